@@ -114,7 +114,8 @@ type use struct {
 	around measure.Context
 	done   float64 // share of the workload's messages of that time that were stored and read
 	full   bool    // the device was at its limit, so that what it did is not what was asked
-	spared float64 // bytes of Raft logs that it wrote, and in the long run does not: see logWritten
+	// spared are the bytes of Raft logs that it wrote, and in the long run does not (logWritten); sparedWrites their requests.
+	spared, sparedWrites float64
 }
 
 // use publishes for a time, while so many consumers read. All is synced before and after, so that what the
@@ -143,7 +144,11 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 	if err == nil && g.params.Sync == "always" && u.done < keptUp { // messages that queue up share flushes, so this cannot be scaled
 		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.done)
 	}
+	writeOut := g.env.Measure()
 	err = errors.Join(err, settle(g.env.Dir))
+	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
+		u.sparedWrites = float64(d.Writes) * min(1, u.spared/float64(d.WrittenBytes))
+	}
 	u.around = sampler.Stop()
 	u.full = g.params.Sync != "always" && u.around.Device != nil && u.around.Device.Busy > atLimit
 	return u, err
@@ -199,7 +204,7 @@ func (u use) second() map[string]float64 {
 		return nil
 	}
 	return map[string]float64{
-		measure.Reads: float64(d.Reads) / seconds, measure.Writes: float64(d.Writes) / seconds,
+		measure.Reads: float64(d.Reads) / seconds, measure.Writes: (float64(d.Writes) - u.sparedWrites) / seconds,
 		measure.Flushes: float64(d.Flushes) / seconds, measure.WrittenBytes: max(0, float64(d.WrittenBytes)-u.spared) / seconds,
 	}
 }

@@ -13,9 +13,10 @@ const (
 	snapshotEvery = 150.0   // seconds at most, on average: compactInterval, and up to a minute more
 	compressFrom  = 8 << 10 // bytes of a message: compressThreshold
 	entryOverhead = 160     // bytes: the heads of record and append entry, subject and reply
-	// writeOutEvery is after how many seconds the kernel is taken to write all that is dirty: vm.dirty_expire_centisecs. One
-	// that leaves younger files alone writes less, so the need is rather too high.
-	writeOutEvery = 30.0
+	syncInterval  = 120.0   // seconds: defaultSyncInterval in filestore.go
+	// writeOutAfter is for how many seconds the kernel leaves a dirty file alone: vm.dirty_expire_centisecs. Logs that
+	// last over tooYoung seconds on average get that old at times.
+	writeOutAfter, tooYoung = 30.0, 24.0
 )
 
 // logWritten is how many bytes of Raft log reach the disk for a message, in the long run.
@@ -26,10 +27,12 @@ func (p raftParams) logWritten() float64 {
 	}
 	entry += entryOverhead
 	cycle := min(snapshotEvery, snapshotBytes/(entry*p.Rate/float64(p.Streams)))
-	if cycle < writeOutEvery {
-		return entry * cycle / 2 / writeOutEvery // the kernel finds half a log on average
+	byKernel := 1 - writeOutAfter/2/cycle // a snapshot drops what came since the kernel last wrote
+	if cycle < writeOutAfter {
+		byKernel = (cycle - tooYoung) / (writeOutAfter - tooYoung) / 2
 	}
-	return entry * (1 - writeOutEvery/2/cycle) // a snapshot drops what came since the kernel last wrote
+	bySync := cycle / 2 / syncInterval // which finds half a log on average
+	return entry * max(byKernel, bySync)
 }
 
 // blocks are the sizes of files in bytes, by their names.

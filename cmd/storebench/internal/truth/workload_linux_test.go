@@ -3,6 +3,8 @@ package truth
 import (
 	"flag"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +20,7 @@ import (
 var (
 	workloadFile = flag.String("workload", "", "hold plan against real clusters, keep the answers in this file, and go on where it ends")
 	workloadRuns = flag.Int("workload-runs", 1, "answers a row, of plan and of the cluster")
+	workloadSeed = flag.Uint64("workload-seed", 0, "for the needs: draw eight workloads, in place of the chosen ones")
 )
 
 // workload is what clients do to a cluster, and the volumes of its servers.
@@ -86,6 +89,24 @@ var needsRows = []workload{
 	{"always", 150, 1 << 10, 6, 0, 3, "xfs", ""},
 }
 
+// drawnNeeds are two workloads for each sync mode and file system, none more than two CPUs and a volume of 2 GiB carry.
+func drawnNeeds(seed uint64) (rows []workload) {
+	dice := rand.New(rand.NewPCG(seed, 1))
+	between := func(low, high float64) int { return int(low * math.Pow(high/low, dice.Float64())) }
+	for len(rows) < 8 {
+		w := workload{sync: "default", fs: []string{"ext4", "xfs"}[len(rows)/2%2], rate: between(100, 2000), replicas: []int{1, 3, 3}[dice.IntN(3)]}
+		delivered := 3000 // messages a second, at most
+		if len(rows)%2 == 1 {
+			w.sync, w.rate, delivered = "always", between(30, 300), 300
+		}
+		w.size, w.streams, w.consumers = 256<<dice.IntN(7), between(1, 17), between(1, 50)-1
+		if w.rate*w.size <= 3e6 && w.rate*w.consumers/w.streams <= delivered {
+			rows = append(rows, w)
+		}
+	}
+	return rows
+}
+
 // waitsRows have fewer operations a second than their consumers ask for, or just enough; or slow flushes, for which states wait.
 func waitsRows() (rows []workload) {
 	for _, iops := range []int{100, 150, 200, 300, 500} {
@@ -109,7 +130,11 @@ func TestWorkloadRate(t *testing.T) {
 // TestWorkloadNeeds holds the writes and MB a second that plan --needs tells against the counters of the
 // device below a server of a real cluster.
 func TestWorkloadNeeds(t *testing.T) {
-	holdAgainst(t, needsRows, [2]string{"writes/s", "MB/s"}, func(t *testing.T, w workload) [2]float64 {
+	rows := needsRows
+	if *workloadSeed > 0 {
+		rows = drawnNeeds(*workloadSeed)
+	}
+	holdAgainst(t, rows, [2]string{"writes/s", "MB/s"}, func(t *testing.T, w workload) [2]float64 {
 		needs := w.plan(t, "--needs", "--want", w.want()).Verdict.Needs
 		if needs == nil || needs.Always == nil {
 			t.Fatal("no need is told")

@@ -56,6 +56,9 @@ func realNeeds(t *testing.T, w workload) [2]float64 {
 	if w.sync == "always" {
 		warmup, lasts = 10*time.Second, 2*time.Minute
 	}
+	if after, _ := os.ReadFile("/proc/sys/vm/dirty_expire_centisecs"); w.sync == "default" && string(after) != "3000\n" {
+		t.Fatal("the need is told for a kernel with Linux's defaults: sysctl vm.dirty_expire_centisecs=3000")
+	}
 	volume := w.volume(t)
 	c := w.clients(t, volume.Path())
 	c.publish(t, warmup)
