@@ -157,7 +157,7 @@ var loggedLines = []loggedLine{
 	{current, Unknown, outside, "", "Segmentation fault%s", args(" (core dumped)"), Event{Kind: Panic}},
 	{current, Unknown, outside, "", "Killed%s", args(""), Event{Kind: UnitFailed}},
 	{current, Unknown, outside, "", "nats-server: configuration file %s is valid (%s)\n", args("nats.conf", "sha256:5f"), Event{Kind: Harmless}},
-	{current, Unknown, outside, "", "nats-server: %s", args("variable reference for 'NAME' on line 7 can not be found"), Event{Kind: StartFailed}},
+	{current, Unknown, outside, "", "nats-server: %s", args("variable reference for '…' on line 7 can not be found"), Event{Kind: StartFailed}},
 	{current, Unknown, outside, "", "nats-server: %s", args("nats.conf:3:1: unknown field \"jetsream\""), Event{Kind: StartFailed}},
 	{current, Unknown, outside, "", "panic: %v", args("runtime error: invalid memory address or nil pointer dereference"), Event{Kind: Panic}},
 	{current, Unknown, outside, "", "fatal error: %s", args("runtime: out of memory"), Event{Kind: Panic}},

@@ -16,6 +16,8 @@ var secrets = []struct {
 	// A URL's user and password; what url.Parse says of a wrong one quotes a part of them again.
 	{'@', "@", regexp.MustCompile(`("[\w+-]+://)(?:[^"\\]|\\.)*(@)`)},
 	{'@', "@", regexp.MustCompile(`(://)\S*(@)`)},
+	{'@', "@", regexp.MustCompile(`(^|[\s"])[\w.-]+:[^\s"/\\][^\s"]*(@[\w.-]+:\d+\b)`)}, // without its scheme
+	{'?', "?", regexp.MustCompile(`(\bhttps?://[^\s"?]+\?)[^\s"]*(?i:key|secret|sig|auth)[^\s"]*`)},
 	{'v', "invalid ", regexp.MustCompile(`(\binvalid (?:port|URL escape) )"(?:[^"\\]|\\.)*"`)},
 	{'s', "ass", regexp.MustCompile(`(?i)(pass\w*\\*"?\s*[:=]\s*)` + value)},
 	{'k', "oken", regexp.MustCompile(`(?i)(token\\*"?\s*[:=]\s*)` + value)},
@@ -27,11 +29,17 @@ var secrets = []struct {
 	{'k', "-token", regexp.MustCompile(`(\B--?token["',=\s]+)[^\s"',]+`)},
 	{'"', ` "`, regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)},
 	{'\\', `\"`, regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)},
-	// A password that begins with $ is taken for a variable, whose names are in capitals.
-	{'v', "variable reference", regexp.MustCompile(`(variable reference (?:cycle )?for ')[^']*[^A-Z\d_'][^']*(')`)},
+	// A password without quotes is taken for a variable where it begins with $, and for a number where with a digit.
+	{'v', "variable reference", regexp.MustCompile(`(variable reference (?:cycle )?for '?)\S*?('?(?:\s|$))`)},
+	{'\'', "' is out of", regexp.MustCompile(`(\b(?:integer|float) ')[^']*(' is out of)`)},
+	{'\'', "but got '", regexp.MustCompile(`(\bexpected (?:integer|float), but got ).*`)},
+	// What stands in a configuration, or in a client's packet, in the place of something else.
+	{',', ", got ", regexp.MustCompile(`((?:\bExpected [^,]+|\bwith protocol name \S+), got ).*`)},
+	{'"', `unmarshal "`, regexp.MustCompile(`(\bcan not unmarshal )` + inQuotes)},
 	{'e', "earer ", regexp.MustCompile(`(?i)(\bbearer )[^\s",}]+`)},
-	{'J', "eyJ", regexp.MustCompile(`()\beyJ[\w-]+\.[\w-]+\.[\w-]+`)}, // a JWT
-	{'U', "SU", regexp.MustCompile(`()\bSU[A-Z2-7]{56}\b`)},           // the seed of a user's nkey
+	{'J', "eyJ", regexp.MustCompile(`()\beyJ[\w-]+\.[\w.-]+`)},   // a JWT, or its beginning
+	{'U', "SU", regexp.MustCompile(`()\bSU[A-Z2-7]{56}\b`)},      // the seed of a user's nkey
+	{'"', `"S`, regexp.MustCompile(`(")S[ACNOUX][A-Z2-7]{40,}`)}, // any seed, also a mistyped one, in the place of a public key
 	// What a configuration had, with its passwords, where it cannot be reloaded.
 	{'=', "old=", regexp.MustCompile(`(\bold=).*`)},
 	// With -DV, and in errors about what a client sent.

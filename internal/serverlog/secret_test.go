@@ -1,6 +1,7 @@
 package serverlog
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -48,6 +49,34 @@ func TestSecrets(t *testing.T) {
 	for _, s := range secrets {
 		if !strings.Contains(s.mark, string(s.letter)) {
 			t.Errorf("%q is no letter of %q", s.letter, s.mark)
+		}
+	}
+}
+
+// TestValuesOfConfiguration: a value that the server could not use may be a password or a key. The place stays.
+func TestValuesOfConfiguration(t *testing.T) {
+	const key = "AMK2FG4MI6UE3ACF3FK3OIQBCEIEZV7NSWFFEW63UXMRLFM2XLAXK4GY"
+	for _, tt := range []struct{ format, secret string }{
+		{`variable reference for '%s' on line 3 can not be found`, "ECRETPASS"},
+		{`variable reference for %s' on line 3 can not be found`, `\'ECRETPASS\`},
+		{`variable reference for '%s`, "ECRETPA"},
+		{`variable reference cycle for '%s'`, "ECRETPASS"},
+		{`integer '%s' is out of the range`, "98765432109876543210"},
+		{`expected integer, but got %s`, "'9876kib9'"},
+		{`n.conf:3:5: Expected users field to be an array, got %s`, "joe s3cr3t"},
+		{`n.conf:3:5: trust key "%s" required to be a valid public operator nkey`, "SO" + key},
+		{`n.conf:3:5: invalid proxy key "%s"`, "SU" + key[1:]},
+		{`n.conf:3:5: error parsing route url ["%s@10.0.0.1:6222"]`, "a_b:s3cr3t"},
+		{`n.conf:3:5: error parsing operator JWT: open %s: file name too long`, "eyJhbGciOiJIUzI1NiJ9.eyJzM2Ny"},
+		{`could not fetch <"https://r/jwt/?%s">: 500`, "api_key=s3cr3t"},
+		{`can not unmarshal %s`, `"s3cr3t"`},
+		{`expected connect packet with protocol name "MQTT", got %s`, `"s3cr3t"`},
+	} {
+		for _, before := range []string{"nats-server: ", "[ERR] Failed to reload server configuration: "} {
+			e := Parse(before + fmt.Sprintf(tt.format, tt.secret))
+			if want := fmt.Sprintf(tt.format, ellipsis); !strings.HasSuffix(e.Text, want) || strings.Contains(e.Subject, tt.secret) {
+				t.Errorf("got %s of %q\nwant %s", e.Text, e.Subject, want)
+			}
 		}
 	}
 }
