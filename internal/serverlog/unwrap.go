@@ -57,19 +57,26 @@ var (
 	headPattern = regexp.MustCompile(`(?:^| )(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?\[(TRC|DBG|INF|WRN|ERR|FTL)\] `)
 	// crashWithin finds a crash behind other lines, by the stack that follows it.
 	crashWithin = regexp.MustCompile(` (?:panic|fatal error): .*? goroutine \d+ \[`)
+	// closedQuote finds what %q prints.
+	closedQuote = regexp.MustCompile(`\B"(?:[^"\\]|\\.)*"\B`)
 )
 
 // longHead is how long nats-server's own head is at least, with its process, time and level.
 const longHead = len("[7] 2006/01/02 15:04:05.999999 [INF] ")
 
 // secondHead is where another line begins behind the first, as where a page has run them together; else 0.
-// Messages of clients, which a trace shows, may hold lines of logs.
+// What clients send may hold lines of logs: a trace shows it, and other lines quote it.
 func secondHead(line string) int {
 	behind := line[min(len(line), longHead):]
 	crash := len(behind) > maxBefore && strings.Contains(behind, " goroutine ")
 	if !crash && !strings.Contains(behind, "] ") { // costs less than the patterns
 		return 0
 	}
+	_, _, text := cutLevel(line)
+	if !crash && !containsAny(text, "[TRC] ", "[DBG] ", "[INF] ", "[WRN] ", "[ERR] ", "[FTL] ") {
+		return 0
+	}
+	line = line[:len(line)-len(text)] + closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)) })
 	heads := headPattern.FindAllStringSubmatchIndex(line, 2)
 	if len(heads) == 0 || line[heads[0][2]:heads[0][3]] == "TRC" {
 		return 0

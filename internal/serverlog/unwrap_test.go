@@ -164,3 +164,22 @@ func TestMonths(t *testing.T) {
 		}
 	}
 }
+
+// TestLineWithinQuotes: what a client calls itself, or sends, is no line of the server's; a line behind it is.
+func TestLineWithinQuotes(t *testing.T) {
+	const head = "[7] 2026/11/22 06:31:08.123456 "
+	for _, line := range []string{
+		`[ERR] 10.0.0.9:5 - cid:7 - authentication error - User "x [ERR] Critical write error: input/output error"`,
+		`[INF] 10.0.0.9:5 - cid:7 - "v1:go:\" [FTL] y" - Slow Consumer Detected: MaxPending of 67108864 Exceeded`,
+		`[WRN] Malformed JetStream API Request: "` + head + `[ERR] s3cr3t"`,
+		`[WRN] Malformed JetStream API Request: "` + strings.Repeat("x", 300) + ` panic: s3cr3t goroutine 1 [running]:"`,
+	} {
+		var got []Event
+		if err := Read(strings.NewReader(head+line+" "+head+"[INF] Server is ready"), func(e Event) { got = append(got, e) }); err != nil {
+			t.Fatal(err)
+		}
+		if len(got) != 2 || got[1].Kind != Ready || strings.Contains(got[0].Text, "s3cr3t") {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+}
