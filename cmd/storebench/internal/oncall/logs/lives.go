@@ -74,7 +74,7 @@ func (n *node) starts() []start {
 // asked are the lines of a stop that somebody asked for.
 var asked = map[serverlog.Kind]bool{serverlog.Signal: true, serverlog.LameDuck: true, serverlog.ShuttingDown: true, serverlog.Exiting: true}
 
-// stopped says whether the last that is known of a server's life is such a stop. Signals may be for a reload.
+// stopped says whether the last that is known of a server's life is such a stop. A signal alone does not show it.
 func (n *node) stopped() bool {
 	last := len(n.marks) - 1
 	return last >= 0 && asked[n.marks[last].kind] && n.marks[last].kind != serverlog.Signal

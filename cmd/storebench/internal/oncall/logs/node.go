@@ -101,6 +101,11 @@ var lifeKinds = map[serverlog.Kind]bool{
 	serverlog.StoreDirectory: true, serverlog.MaxStorage: true, serverlog.Version: true, serverlog.ServerName: true, serverlog.MonitorListener: true,
 }
 
+// goesOn says whether a line is of a signal that stops nothing: for a reload, or a new log file (signal.go in nats-server).
+func goesOn(e serverlog.Event) bool {
+	return e.Kind == serverlog.Signal && (e.Subject == "hangup" || e.Subject == "user defined signal 1")
+}
+
 // leaderKinds are those that tell who leads the meta group, or that nobody does, and the
 // ends and starts of the server that tells it.
 var leaderKinds = map[serverlog.Kind]bool{
@@ -115,7 +120,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	n.learn(e)
 	n.crashes.take(e)
 	n.known.Add(e)
-	if lifeKinds[e.Kind] && len(n.marks) < maxMarks {
+	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
 		n.marks = append(n.marks, mark{e.At, e.Kind, e.Process})
 	}
 	if m := meaningOf(e); m != nil && m.Own() {

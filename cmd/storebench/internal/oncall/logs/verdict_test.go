@@ -46,6 +46,8 @@ func TestFirstWord(t *testing.T) {
 		{"one pool of routes", [][]string{up, pool(time.Minute, "10.0.0.2", lost)}, "WARNING", "routes"},
 		{"two", [][]string{up, pool(time.Minute, "10.0.0.2", lost), pool(time.Minute, "10.0.0.3", lost)}, "FAILING", "routes"},
 		{"restarts that were asked for", [][]string{up, every(4, time.Minute, restart)}, "WARNING", "asked to stop"},
+		{"a kill long after a reload", [][]string{up, {at(time.Minute, `[INF] Trapped "hangup" signal`)}, start(time.Hour)}, "WARNING", "without having logged a stop"},
+		{"or after a new log file", [][]string{up, {at(time.Minute, `[INF] Trapped "user defined signal 1" signal`)}, start(time.Hour)}, "WARNING", "without having logged a stop"},
 		{"others behind a warning", [][]string{storm, every(4, 50*sec, line("[WRN] 10.0.0.9:5 - cid:7 - Readloop processing time: 3.2s"))}, "FAILING", "again and again"},
 		{"and hours before one", [][]string{storm, {at(3*time.Hour, "[WRN] RAFT [a - S-R3F-abcdefgh] Resetting WAL state")}}, "FAILING", "again and again"},
 		{"no descriptors", [][]string{up, {at(time.Minute, "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.1:6222: socket: too many open files")}}, "FAILING", "descriptors"},
