@@ -260,7 +260,7 @@ func (e *Event) refine(by speaker, line string) {
 		e.Kind = SnapshotMissing
 	case e.Kind == RequestFailed && strings.HasSuffix(line, ")") && apiError.MatchString(line):
 		e.Kind = cmp.Or(apiErrors[apiError.FindStringSubmatch(line)[1]], e.Kind)
-	case e.Grave() && !stopped && closedPattern.MatchString(line):
+	case e.Grave() && !stopped && containsAny(line, "closed", "stopped", "not running", "raft: ") && closedPattern.MatchString(line):
 		e.Kind = PutOff
 	}
 }

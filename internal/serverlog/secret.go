@@ -27,8 +27,6 @@ var secrets = []struct {
 	{'p', "-pass", regexp.MustCompile(`(\B--?pass(?:word)?["',=\s]+)[^\s"',]+`)},
 	{'h', "-auth", regexp.MustCompile(`(\B--?auth["',=\s]+)[^\s"',]+`)},
 	{'k', "-token", regexp.MustCompile(`(\B--?token["',=\s]+)[^\s"',]+`)},
-	{'"', ` "`, regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)},
-	{'\\', `\"`, regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)},
 	// A password without quotes is taken for a variable where it begins with $, and for a number where with a digit.
 	{'v', "variable reference", regexp.MustCompile(`(variable reference (?:cycle )?for '?)\S*?('?(?:\s|$))`)},
 	{'\'', "' is out of", regexp.MustCompile(`(\b(?:integer|float) ')[^']*(' is out of)`)},
@@ -88,12 +86,25 @@ func hideData(text string) string {
 	}
 }
 
+// namedSecret finds one in quotes behind the word for it. Many lines have quotes, so the words are looked for first.
+var namedSecret = regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)
+
 // hide puts an ellipsis in the place of secrets.
 func hide(text string) string {
+	var has [256]bool
+	for i := range len(text) {
+		has[text[i]] = true
+	}
 	for _, s := range secrets {
-		if strings.IndexByte(text, s.letter) >= 0 && strings.Contains(text, s.mark) {
+		if has[s.letter] && strings.Contains(text, s.mark) {
 			text = s.pattern.ReplaceAllString(text, "${1}"+ellipsis+"${2}")
 		}
 	}
-	return hideData(text)
+	if has['"'] && containsAny(strings.ToLower(text), "password ", "token ", "secret ") {
+		text = namedSecret.ReplaceAllString(text, "${1}"+ellipsis)
+	}
+	if has['"'] || has['\''] {
+		text = hideData(text)
+	}
+	return text
 }
