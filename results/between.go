@@ -81,12 +81,24 @@ func seconded(run *Run, f Finding, sure measure.Confidence) Finding {
 		case broken:
 			f.Status, f.Undecided, f.Cause = other.Status, false, other.Cause
 			f.because("over the limit, and so are the small durable writes between the measurements")
-		default:
+		case mostly(f.Limit, watch.Rounds):
 			f.Status, f.Undecided, f.Cause = Inconclusive, true, other.Cause
 			f.because("met by this step's own flushes, but not by the small durable writes between the measurements")
 		}
 	}
 	return f
+}
+
+// mostly says whether the canary's rounds that break a limit are half of all, or more. Each stands for a second at least, however
+// little it looked. Its writes alone make too much of stalls: it looks at all of each, and at little else while steps measure.
+func mostly(limit *profiles.Limit, rounds []measure.Round) bool {
+	seconds := func(rounds []measure.Round) (all float64) {
+		for _, r := range rounds {
+			all += max(1, r.Elapsed)
+		}
+		return all
+	}
+	return 2*seconds(breaking(limit, rounds)) >= seconds(rounds)
 }
 
 // watchedShare is for how much of the time from the first of some rounds to the end of the last one

@@ -49,6 +49,10 @@ func TestBetween(t *testing.T) {
 		}
 		return rounds
 	}
+	stalls := laps(28, 0, .1) // of 1.5 s, in which it sees more than in all other seconds
+	for i := 3; i < len(stalls); i += 7 {
+		stalls[i].Distribution, stalls[i].Elapsed = latencies(ops{750, 750 * ms}).Distribution, 1.5
+	}
 	setBack := laps(14, 0, 1) // the machine's clock, by an hour
 	for i := range setBack[7:] {
 		setBack[7+i].Start = setBack[7+i].Start.Add(-time.Hour)
@@ -72,6 +76,7 @@ func TestBetween(t *testing.T) {
 		{"slow for a second of 60, looked at for a third of the time: open", measure.FileSync, "disk.write p99 < 10ms", laps(60, 1, .3), Warn},
 		{"a median, slow for a third of the time", measure.FileSync, "disk.write p50 < 10ms", laps(14, 5, 1), Pass},
 		{"a median, slow for most of the time: open", measure.FileSync, "disk.write p50 < 10ms", laps(14, 12, 1), Inconclusive},
+		{"a median, and stalls in a fifth of the time", measure.FileSync, "disk.write p50 < 10ms", stalls, Pass},
 		{"no flushes", measure.Latency, "disk.write p99 < 10ms", laps(14, 2, 1), Pass},
 		{"nobody watched", measure.FileSync, "disk.write p99 < 10ms", nil, Pass},
 	} {

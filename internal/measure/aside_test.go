@@ -34,6 +34,8 @@ func TestUndisturbed(t *testing.T) {
 		{"slow ones that are so by themselves", roundOf(withheld(WithheldSlice{Index: 20, Late: .004, Latest: .004}), [2]float64{2.05, 1}, [2]float64{2.06, 25}), 1, 1, 1},
 		{"less than a tenth of a long one's time", roundOf(withheld(WithheldSlice{Index: 20, Steal: .1}), [2]float64{2.05, 1}, [2]float64{2.05, 1200}), 1, 1, 1},
 		{"much of a long one's time, before the slice in which it ended", roundOf(withheld(WithheldSlice{Index: 19, Quota: .1}, WithheldSlice{Index: 18, Quota: .1}), [2]float64{2.05, 1}, [2]float64{2.05, 205}), 0, 2, 0},
+		{"a quota, while the device itself was too slow", roundOf(withheld(WithheldSlice{Index: 20, Quota: .06, Request: .008}), [2]float64{2.05, 20}), 1, 0, 1},
+		{"the hypervisor, which slows the device as well", roundOf(withheld(WithheldSlice{Index: 20, Steal: .06, Request: .008}), [2]float64{2.05, 20}), 0, 1, 0},
 		{"threads that waited often for a little", roundOf(withheld(WithheldSlice{Index: 20, Threads: .09}), [2]float64{2.05, 15}), 1, 0, 1},
 		{"nothing was withheld", roundOf(withheld(), [2]float64{2.05, 15}), 1, 0, 1},
 		{"nothing was observed", roundOf(nil, [2]float64{2.05, 15}), 1, 0, 1},

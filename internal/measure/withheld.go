@@ -152,15 +152,16 @@ func (w *Withheld) often() bool {
 // lost is how long an operation that was under way between two moments waited for a CPU, in seconds:
 // as a thread that only sleeps did at the same time, and at most. One that sleeps on the disk needs a
 // CPU only a few times, so it can lose singleDelays times the longest single delay, and not what
-// all threads waited together. What the hypervisor took and a quota held back met it in any case. No wait explains
-// a slice in which the device's own requests alone take up the bound, in seconds.
+// all threads waited together. What the hypervisor took and a quota held back met it in any case. A slice in
+// which the device's own requests alone take up the bound, in seconds, only the hypervisor explains: it delays their ends, too.
 func (w *Withheld) lost(start time.Time, from, to, bound float64) (likely, most float64) {
 	taken, late, waited, longest := 0.0, 0.0, 0.0, w.Longest()
 	for s := range w.during(start, from, to) {
-		taken += min(w.Width, max(s.Steal, s.Quota))
 		if !w.Served && s.Request > 0 && leastRequests*s.Request >= bound {
+			taken += min(w.Width, s.Steal)
 			continue
 		}
+		taken += min(w.Width, max(s.Steal, s.Quota))
 		late += min(w.Width, s.Late*(1-s.Volume))
 		waited += min(w.Width, s.most())
 	}
