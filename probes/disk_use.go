@@ -15,6 +15,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/internal/natscluster"
+	"storebench/internal/natsfs"
 )
 
 // DiskUse lets a real group do the workload, and counts what the volume's device does for it.
@@ -43,6 +44,10 @@ const (
 // together, and leastReading in any case. What the others cost is scaled from these.
 const leastReading, mostReading, mostDelivered = 4, 64, 6000
 
+// upkeepEvery is after how long a stream has its upkeep again, on average: a sync after 2 minutes, the others after up to half a minute or
+// a minute more. mostAsked streams show what it costs.
+const upkeepEvery, mostAsked = 135 * time.Second, 4
+
 // keptUp is the share of its messages from which on a group has done the workload.
 const keptUp = 0.9
 
@@ -62,7 +67,7 @@ func (p *DiskUse) Info() Info {
 			{Name: "files", Unit: measure.Count, Kind: measure.Demand, Help: "files and directories of the server, for all streams and consumers"},
 		},
 		Need:  Need{Bytes: int64(p.reading()) << 20, Files: int64(p.reading()) * 20},
-		Extra: 2*grace + raftWait + quietFor,
+		Extra: 2*grace + 2*raftWait + quietFor,
 	})
 }
 
@@ -100,6 +105,11 @@ func (p *DiskUse) Run(ctx context.Context, env *Env) ([]measure.Measurement, err
 		if err != nil {
 			return nil, err
 		}
+		if together.second() != nil && env.Raft.Program == "" { // an installed nats-server takes no commands
+			if together.upkeep, err = g.upkeep(ctx); err != nil {
+				return nil, err
+			}
+		}
 		return slices.Concat(
 			together.demands(alone, more, others),
 			g.files(together, float64(1+p.Streams+p.Consumers)/float64(1+p.Streams+reading)), g.losses(ctx, together),
@@ -116,6 +126,7 @@ type use struct {
 	full   bool    // the device was at its limit, so that what it did is not what was asked
 	// spared are the bytes of Raft logs that it wrote, and in the long run does not (logWritten); sparedWrites their requests.
 	spared, sparedWrites float64
+	upkeep               map[string]float64 // what is to be added for each second: see raftGroup.upkeep
 }
 
 // use publishes for a time, while so many consumers read. All is synced before and after, so that what the
@@ -152,6 +163,34 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 	u.around = sampler.Stop()
 	u.full = g.params.Sync != "always" && u.around.Device != nil && u.around.Device.Busy > atLimit
 	return u, err
+}
+
+// upkeep is what the device does a second for what a server does for each stream every two minutes, and so not while a round
+// publishes: a sync, a state file, a snapshot. A few streams are asked for it.
+func (g *raftGroup) upkeep(ctx context.Context) (map[string]float64, error) {
+	commands, asked := []string{natsfs.CommandSync, natsfs.CommandFullState}, g.names[:min(len(g.names), mostAsked)]
+	if !g.params.alone {
+		commands = append(commands, natsfs.CommandStreamSnapshot)
+	}
+	sampler := g.env.Measure()
+	err := inTime(ctx, func(ctx context.Context) error {
+		for i, name := range asked {
+			if _, err := g.nc.RequestWithContext(ctx, g.subjects[i], g.payload); err != nil { // so that there is something to do
+				return err
+			}
+			for _, do := range commands {
+				var answer natsfs.NodeAnswer
+				if err := g.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Do: do, Account: natscluster.Account, Stream: name}, &answer); err != nil {
+					return err
+				}
+				if answer.Error != "" {
+					return fmt.Errorf("%s of %s: %s", do, name, answer.Error)
+				}
+			}
+		}
+		return nil
+	})
+	return use{around: sampler.Stop(), took: upkeepEvery, done: float64(len(asked)) / float64(len(g.names))}.second(), err
 }
 
 // idle watches the device while the group has nothing to do: what it does then is for others.
@@ -221,7 +260,7 @@ func (u use) demands(alone use, more float64, others use) (all []measure.Measure
 	}
 	with, without := u.second(), alone.second()
 	for _, of := range slices.Sorted(maps.Keys(with)) {
-		m := single("demand", measure.PerSecond, u.start, u.took, u.around, with[of]+more*max(0, with[of]-without[of]))
+		m := single("demand", measure.PerSecond, u.start, u.took, u.around, with[of]+more*max(0, with[of]-without[of])+u.upkeep[of])
 		m.Labels, m.Warnings = map[string]string{measure.DemandLabel: of}, warnings
 		if of == measure.WrittenBytes {
 			m.Unit = measure.BytesPerSecond

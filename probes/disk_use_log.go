@@ -11,7 +11,7 @@ import (
 const (
 	snapshotBytes = 8 << 20 // compactSizeMin
 	snapshotEvery = 150.0   // seconds at most, on average: compactInterval, and up to a minute more
-	compressFrom  = 8 << 10 // bytes of a message: compressThreshold
+	compressFrom  = 8 << 10 // bytes of a message with its subject: compressThreshold
 	entryOverhead = 160     // bytes: the heads of record and append entry, subject and reply
 	syncInterval  = 120.0   // seconds: defaultSyncInterval in filestore.go
 	// writeOutAfter is for how many seconds the kernel leaves a dirty file alone: vm.dirty_expire_centisecs. Logs that
@@ -22,7 +22,7 @@ const (
 // logWritten is how many bytes of Raft log reach the disk for a message, in the long run.
 func (p raftParams) logWritten() float64 {
 	entry := float64(p.MessageSize)
-	if entry > compressFrom {
+	if entry >= compressFrom {
 		entry /= 2 // see payload
 	}
 	entry += entryOverhead

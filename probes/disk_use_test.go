@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +19,28 @@ func TestDiskUseOfOthers(t *testing.T) {
 			if len(m.Warnings) != told {
 				t.Errorf("%d writes for others: %q, want %d warnings", others, m.Warnings, told)
 			}
+		}
+	}
+}
+
+// TestLogWritten: what of a Raft log reaches the disk, in MB a second, as it did below real servers (docs/accuracy.md). Those
+// figures are what was left of the device's count without the stream's blocks, so they hold to a tenth of a MB.
+func TestLogWritten(t *testing.T) {
+	for _, test := range []struct {
+		name          string
+		rate          float64
+		size, streams int
+		want          float64
+	}{
+		{"gone after 7 s", 600, 4 << 10, 2, .1},
+		{"gone after 25 s", 1500, 512, 3, .17},
+		{"kept for 30 s at times", 1000, 1 << 10, 4, .5},
+		{"just large enough to be compressed", 127, 8 << 10, 6, .4},
+	} {
+		p := defaultRaft()
+		p.Rate, p.MessageSize, p.Streams = test.rate, measure.Size(test.size), test.streams
+		if got := p.logWritten() * p.Rate / 1e6; math.Abs(got-test.want) > .1 {
+			t.Errorf("%s: %.2f, want %v", test.name, got, test.want)
 		}
 	}
 }

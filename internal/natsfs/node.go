@@ -15,8 +15,7 @@ import (
 // NodeCommand is one line that a node takes on its commands: what nats-server
 // does by itself every minute or two, asked for now.
 type NodeCommand struct {
-	// Do is CommandMetaSnapshot, CommandStreamSnapshot or CommandFullState.
-	Do      string `json:"do"`
+	Do      string `json:"do"` // one of those below
 	Account string `json:"account,omitempty"`
 	Stream  string `json:"stream,omitempty"`
 }
@@ -26,6 +25,7 @@ const (
 	CommandMetaSnapshot   = "meta-snapshot"   // of the meta group; the node has to lead it
 	CommandStreamSnapshot = "stream-snapshot" // of a stream's Raft group
 	CommandFullState      = "full-state"      // WriteFullState of a stream, even where nothing is due
+	CommandSync           = "sync"            // the periodic sync of a stream's blocks
 )
 
 // NodeAnswer is the line that a node writes for each command.
@@ -121,7 +121,9 @@ func (n *node) try(c NodeCommand, answer *NodeAnswer) error {
 	case CommandStreamSnapshot:
 		return n.ns.JetStreamSnapshotStream(c.Account, c.Stream)
 	case CommandFullState:
-		return n.fullState(c)
+		return n.withStore(c, (*Store).ForceWriteFullState)
+	case CommandSync:
+		return n.withStore(c, (*Store).SyncBlocks)
 	}
 	return fmt.Errorf("a node cannot %q", c.Do)
 }
@@ -144,7 +146,8 @@ func (n *node) metaSnapshot(answer *NodeAnswer) error {
 	return err
 }
 
-func (n *node) fullState(c NodeCommand) error {
+// withStore does something with the file store of the command's stream.
+func (n *node) withStore(c NodeCommand, do func(*Store) error) error {
 	account, err := n.ns.LookupAccount(c.Account)
 	if err != nil {
 		return err
@@ -157,5 +160,5 @@ func (n *node) fullState(c NodeCommand) error {
 	if err != nil {
 		return err
 	}
-	return store.ForceWriteFullState()
+	return do(store)
 }
