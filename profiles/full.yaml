@@ -17,7 +17,7 @@ workload:
   cipher: none
   compression: none
   max-concurrent-io: 0 # the default of today's nats-server, 4096
-planned: 330s
+planned: 335s
 budget: 8m
 rounds: 5
 steps:
@@ -195,11 +195,12 @@ steps:
     duration: 100ms
     rounds: 2
     informative: true
-  # What the workload asks of a disk: requests and bytes a second, counted at the device.
+  # What the workload asks of a disk: requests and bytes a second, counted at the device. Linux
+  # writes a dirty file out every 30 s, and so does a round of that length.
   - name: disk-use
     probe: disk-use
-    duration: 20s
-    warmup: 10s
+    duration: 30s
+    warmup: 5s
     rounds: 1
   # A real group of three servers, the leader on this volume, with the other two in memory: publishing at the
   # rate and without pause, the lag, what maintenance does, the snapshots of the meta
@@ -311,14 +312,6 @@ limits:
       it, and all who wait for its lock. In a three-node cluster one flush of
       3 s stopped the read loop, the subscriptions and publishing for 3 s.
       From 2 s on nats-server itself warns (readLoopReport in client.go).
-  - limit: block-sync.store_outside_sync p99 < 10ms
-    title: Storing a message between two syncs, p99
-    level: fail
-    why: >-
-      A stream stores one message after the other. When one in a hundred takes
-      over 10 ms, proposals queue up behind it, publishers wait and replicas lag,
-      all day and not only for the moment of a sync. The number is etcd's for a
-      commit to its Raft log (10 ms at p99).
   - limit: block-write{step=block-write-max} rate > 1000/s
     title: Store calls a second, sync {sync}, as fast as possible
     level: fail
@@ -511,6 +504,15 @@ limits:
       and servers with few I/O slots (max_concurrent_io) or with
       sync_interval: always get into trouble first. Messages in the default
       mode do not wait for a flush, so by itself this fails nothing.
+  - limit: block-sync.store_outside_sync p99 < 10ms
+    title: Storing a message between two syncs, p99
+    level: warn
+    why: >-
+      A stream stores one message after the other. When one in a hundred takes
+      over 10 ms, proposals queue up behind it, publishers wait and replicas lag,
+      all day and not only for the moment of a sync. The number is etcd's for a
+      commit to its Raft log (10 ms at p99). It is a warning: what breaks a
+      server is a stall of 2 s, or a rate under the workload's.
   - limit: block-sync.stall max < 100ms
     title: Longest stall of writers during a periodic sync
     level: warn

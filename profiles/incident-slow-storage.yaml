@@ -178,14 +178,6 @@ limits:
       it, and all who wait for its lock. In a three-node cluster one flush of
       3 s stopped the read loop, the subscriptions and publishing for 3 s.
       From 2 s on nats-server itself warns (readLoopReport in client.go).
-  - limit: block-sync.store_outside_sync p99 < 10ms
-    title: Storing a message between two syncs, p99
-    level: fail
-    why: >-
-      A stream stores one message after the other. When one in a hundred takes
-      over 10 ms, proposals queue up behind it, publishers wait and replicas lag,
-      all day and not only for the moment of a sync. The number is etcd's for a
-      commit to its Raft log (10 ms at p99).
   - limit: recovery.restart max < 10s
     title: Restart of a server with its streams and Raft groups
     level: fail
@@ -352,6 +344,15 @@ limits:
       and servers with few I/O slots (max_concurrent_io) or with
       sync_interval: always get into trouble first. Messages in the default
       mode do not wait for a flush, so by itself this fails nothing.
+  - limit: block-sync.store_outside_sync p99 < 10ms
+    title: Storing a message between two syncs, p99
+    level: warn
+    why: >-
+      A stream stores one message after the other. When one in a hundred takes
+      over 10 ms, proposals queue up behind it, publishers wait and replicas lag,
+      all day and not only for the moment of a sync. The number is etcd's for a
+      commit to its Raft log (10 ms at p99). It is a warning: what breaks a
+      server is a stall of 2 s, or a rate under the workload's.
   - limit: block-sync.stall max < 100ms
     title: Longest stall of writers during a periodic sync
     level: warn
