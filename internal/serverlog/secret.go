@@ -17,6 +17,7 @@ var secrets = []struct {
 	{'@', "@", regexp.MustCompile(`("[\w+-]+://)(?:[^"\\]|\\.)*(@)`)},
 	{'@', "@", regexp.MustCompile(`(://)\S*(@)`)},
 	{'@', "@", regexp.MustCompile(`(^|[\s"])[\w.-]+:[^\s"/\\][^\s"]*(@[\w.-]+:\d+\b)`)}, // without its scheme
+	{'@', "@", regexp.MustCompile(`(\burl \[")[^"/]*(@)`)},
 	{'?', "?", regexp.MustCompile(`(\bhttps?://[^\s"?]+\?)[^\s"]*(?i:key|secret|sig|auth)[^\s"]*`)},
 	{'v', "invalid ", regexp.MustCompile(`(\binvalid (?:port|URL escape) )"(?:[^"\\]|\\.)*"`)},
 	{'s', "ass", regexp.MustCompile(`(?i)(pass\w*\\*"?\s*[:=]\s*)` + value)},

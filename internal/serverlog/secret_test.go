@@ -67,6 +67,8 @@ func TestValuesOfConfiguration(t *testing.T) {
 		{`n.conf:3:5: trust key "%s" required to be a valid public operator nkey`, "SO" + key},
 		{`n.conf:3:5: invalid proxy key "%s"`, "SU" + key[1:]},
 		{`n.conf:3:5: error parsing route url ["%s@10.0.0.1:6222"]`, "a_b:s3cr3t"},
+		{`n.conf:3:5: error parsing route url ["%s@10.0.0.1:6222"]`, "s3cr3t"},
+		{`n.conf:3:5: error parsing route url ["%s@[::1]"]`, "a_b:s3cr3t"},
 		{`n.conf:3:5: error parsing operator JWT: open %s: file name too long`, "eyJhbGciOiJIUzI1NiJ9.eyJzM2Ny"},
 		{`could not fetch <"https://r/jwt/?%s">: 500`, "api_key=s3cr3t"},
 		{`can not unmarshal %s`, `"s3cr3t"`},

@@ -57,8 +57,8 @@ var (
 	headPattern = regexp.MustCompile(`(?:^| )(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?\[(TRC|DBG|INF|WRN|ERR|FTL)\] `)
 	// crashWithin finds a crash behind other lines, by the stack that follows it.
 	crashWithin = regexp.MustCompile(` (?:panic|fatal error): .*? goroutine \d+ \[`)
-	// closedQuote finds what %q prints.
-	closedQuote = regexp.MustCompile(`\B"(?:[^"\\]|\\.)*"\B`)
+	// closedQuote finds what %q prints, and '%s' behind a colon, with the character that follows.
+	closedQuote = regexp.MustCompile(`(?:\B"(?:[^"\\]|\\.)*"|: '.*?')(?:[ ,:;)\]}]|$)`)
 )
 
 // longHead is how long nats-server's own head is at least, with its process, time and level.
@@ -76,7 +76,7 @@ func secondHead(line string) int {
 	if !crash && !containsAny(text, "[TRC] ", "[DBG] ", "[INF] ", "[WRN] ", "[ERR] ", "[FTL] ") {
 		return 0
 	}
-	line = line[:len(line)-len(text)] + closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)) })
+	line = line[:len(line)-len(text)] + closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)-1) + q[len(q)-1:] })
 	heads := headPattern.FindAllStringSubmatchIndex(line, 2)
 	if len(heads) == 0 || line[heads[0][2]:heads[0][3]] == "TRC" {
 		return 0

@@ -172,6 +172,7 @@ func TestLineWithinQuotes(t *testing.T) {
 		`[ERR] 10.0.0.9:5 - cid:7 - authentication error - User "x [ERR] Critical write error: input/output error"`,
 		`[INF] 10.0.0.9:5 - cid:7 - "v1:go:\" [FTL] y" - Slow Consumer Detected: MaxPending of 67108864 Exceeded`,
 		`[WRN] Malformed JetStream API Request: "` + head + `[ERR] s3cr3t"`,
+		`[ERR] 10.0.0.9:5 - lid:7 - processLeafMsgArgs Parse Error: 'a [FTL] s3cr3t b c d'`,
 		`[WRN] Malformed JetStream API Request: "` + strings.Repeat("x", 300) + ` panic: s3cr3t goroutine 1 [running]:"`,
 	} {
 		var got []Event
@@ -181,5 +182,15 @@ func TestLineWithinQuotes(t *testing.T) {
 		if len(got) != 2 || got[1].Kind != Ready || strings.Contains(got[0].Text, "s3cr3t") {
 			t.Errorf("%s: %+v", line, got)
 		}
+	}
+}
+
+// TestLineBehindOpenQuote: a line that was cut off within its quotes hides none behind it.
+func TestLineBehindOpenQuote(t *testing.T) {
+	const head = " [7] 2026/11/22 06:31:08.123456 "
+	text := head + `[WRN] Malformed JetStream API Request: "{a` + head + `[INF] Server is ready` + head + `[INF] Store Directory: "/data"`
+	var got []Event
+	if err := Read(strings.NewReader(text), func(e Event) { got = append(got, e) }); err != nil || len(got) != 3 || got[1].Kind != Ready {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
