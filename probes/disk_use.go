@@ -94,18 +94,20 @@ func (p *DiskUse) Run(ctx context.Context, env *Env) ([]measure.Measurement, err
 		if err != nil {
 			return nil, err
 		}
-		alone, reading, more := use{}, p.reading(), 0.0
+		// A longer time would meet write-outs and syncs, which are added here by calculation.
+		lasts, alone, reading, more := min(env.Duration, writeOutAfter*time.Second), use{}, p.reading(), 0.0
 		if reading < p.Consumers {
 			more = float64(p.Consumers)/float64(reading) - 1
-			if alone, err = g.use(ctx, env.Warmup, 0); err != nil {
+			if alone, err = g.use(ctx, min(env.Warmup, lasts), 0); err != nil {
 				return nil, err
 			}
+			alone.sparedWrites = alone.writtenOut * max(0, 1-alone.took.Seconds()/lasts.Seconds()) // its write-out stands for as long
 		}
-		together, err := g.use(ctx, env.Duration, reading)
+		together, err := g.use(ctx, lasts, reading)
 		if err != nil {
 			return nil, err
 		}
-		if together.second() != nil && env.Raft.Program == "" { // an installed nats-server takes no commands
+		if together.unasked = env.Raft.Program != ""; together.second() != nil && !together.unasked {
 			if together.upkeep, err = g.upkeep(ctx); err != nil {
 				return nil, err
 			}
@@ -126,7 +128,10 @@ type use struct {
 	full   bool    // the device was at its limit, so that what it did is not what was asked
 	// spared are the bytes of Raft logs that it wrote, and in the long run does not (logWritten); sparedWrites their requests.
 	spared, sparedWrites float64
-	upkeep               map[string]float64 // what is to be added for each second: see raftGroup.upkeep
+	writtenOut           float64 // requests with which the kernel wrote at the end what was dirty
+	// upkeep is what is to be added for each second (raftGroup.upkeep); unasked says that the server could not be asked for it.
+	upkeep  map[string]float64
+	unasked bool
 }
 
 // use publishes for a time, while so many consumers read. All is synced before and after, so that what the
@@ -158,7 +163,8 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 	writeOut := g.env.Measure()
 	err = errors.Join(err, settle(g.env.Dir))
 	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
-		u.sparedWrites = float64(d.Writes) * min(1, u.spared/float64(d.WrittenBytes))
+		u.writtenOut = float64(d.Writes)
+		u.sparedWrites = u.writtenOut * max(-1, min(1, u.spared/float64(d.WrittenBytes)))
 	}
 	u.around = sampler.Stop()
 	u.full = g.params.Sync != "always" && u.around.Device != nil && u.around.Device.Busy > atLimit
@@ -166,9 +172,9 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 }
 
 // upkeep is what the device does a second for what a server does for each stream every two minutes, and so not while a round
-// publishes: a sync, a state file, a snapshot. A few streams are asked for it.
+// publishes: a state file, a sync, a snapshot. A few streams are asked for it.
 func (g *raftGroup) upkeep(ctx context.Context) (map[string]float64, error) {
-	commands, asked := []string{natsfs.CommandSync, natsfs.CommandFullState}, g.names[:min(len(g.names), mostAsked)]
+	commands, asked := []string{natsfs.CommandFullState, natsfs.CommandSync}, g.names[:min(len(g.names), mostAsked)]
 	if !g.params.alone {
 		commands = append(commands, natsfs.CommandStreamSnapshot)
 	}
@@ -257,6 +263,9 @@ func (u use) demands(alone use, more float64, others use) (all []measure.Measure
 	}
 	if u.done < keptUp {
 		warnings = append(warnings, fmt.Sprintf("the servers got through only %.0f %% of the messages, and what the disk did is scaled to all of them: count again on a faster disk, or with more CPUs", 100*u.done))
+	}
+	if u.unasked {
+		warnings = append(warnings, "the sync, state file and snapshot that each stream has every two minutes are not counted, about 20 writes together: only the linked-in nats-server can be asked for them")
 	}
 	with, without := u.second(), alone.second()
 	for _, of := range slices.Sorted(maps.Keys(with)) {
