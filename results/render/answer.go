@@ -78,8 +78,12 @@ func figuresOfLimit(f results.Finding) string {
 	if f.Limit == nil || f.Observed == nil {
 		return titleOf(f)
 	}
-	when := page.If(f.Watched && f.Limit.Stat.Name != profiles.StatMax, " between the steps")
-	return fmt.Sprintf("%s: %s%s, limit %s", titleOf(f), observed(f), when, bound(f))
+	return fmt.Sprintf("%s: %s%s, limit %s", titleOf(f), observed(f), when(f), bound(f))
+}
+
+// when tells a figure of the canary's from that of the step which its limit is about.
+func when(f results.Finding) string {
+	return page.If(f.Watched && f.Limit != nil && f.Limit.Stat.Name != profiles.StatMax, " between the steps")
 }
 
 // mostEvidence is how much of what speaks for a cause an answer has.

@@ -75,7 +75,7 @@ func (s story) limits() page.Part {
 		p.Columns = append(p.Columns, "cause")
 	}
 	add := func(f results.Finding) {
-		row := []string{titleOf(f), f.Word(), observed(f), bound(f), margin(f)}
+		row := []string{titleOf(f) + when(f), f.Word(), observed(f), bound(f), margin(f)}
 		if len(causes) > 1 {
 			row = append(row, causeName(f))
 		}
