@@ -55,9 +55,10 @@ func (p *BlockSync) Info() Info {
 			{Name: "store_outside_sync", Unit: measure.Seconds, Help: "storing a message while no sync runs, from when it was due"},
 			{Name: "store_during", Unit: measure.Seconds, Help: "storing a message during a sync, from when it was due"},
 		},
-		Need:   p.room(),
-		Memory: p.keysMemory(),
-		Extra:  syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*int64(p.dirty()+p.share())),
+		Need:      p.room(),
+		Memory:    p.keysMemory(),
+		Unflushed: p.Sync != "always",
+		Extra:     syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*int64(p.dirty()+p.share())),
 		// What is made dirty first is bulk: no rate caps it.
 		Gentle: p.DirtyFor == 0 && p.gentle(p.Rate),
 		Gently: p.gently(),

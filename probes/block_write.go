@@ -35,15 +35,16 @@ func (p *BlockWrite) Info() Info {
 		{Name: "remove", Unit: measure.Seconds, Help: "removing a message of a work queue, from when its acknowledgement was due (open loop)"},
 	}
 	return Info{
-		Name:    "block-write",
-		Topic:   "storing messages",
-		Summary: "store messages in file-based streams, at a rate or as fast as possible",
-		Why:     "StoreMsg runs under the locks of the stream and its store: while one write waits, everything on that stream waits, and in a replicated stream the leader's proposals queue up behind it.",
-		Metrics: metrics,
-		Need:    p.room(),
-		Memory:  p.keysMemory(),
-		Extra:   grace + closeWait + p.keptTime(),
-		Gentle:  p.Mode == "open" && p.gentle(p.Rate*p.Burst),
+		Name:      "block-write",
+		Topic:     "storing messages",
+		Summary:   "store messages in file-based streams, at a rate or as fast as possible",
+		Why:       "StoreMsg runs under the locks of the stream and its store: while one write waits, everything on that stream waits, and in a replicated stream the leader's proposals queue up behind it.",
+		Metrics:   metrics,
+		Need:      p.room(),
+		Memory:    p.keysMemory(),
+		Extra:     grace + closeWait + p.keptTime(),
+		Unflushed: p.Mode == "open" && p.Sync != "always",
+		Gentle:    p.Mode == "open" && p.gentle(p.Rate*p.Burst),
 	}
 }
 

@@ -89,6 +89,7 @@ type Watching struct {
 	probe     Canary
 	volume    Watched
 	measuring atomic.Bool   // a step measures
+	unflushed atomic.Bool   // and waits for no flush
 	writing   chan struct{} // holds one for each write
 	stop      chan struct{}
 	ended     chan struct{}
@@ -143,8 +144,9 @@ func (w *Watching) End(cut bool) error {
 }
 
 // Pause keeps the canary from a volume that is busy, until resume: a step measures. A write that
-// is under way ends before.
-func (w *Watching) Pause() (resume func()) {
+// is under way ends before. Where no device is seen, a volume counts as busy unless the step is Info.Unflushed.
+func (w *Watching) Pause(unflushed bool) (resume func()) {
+	w.unflushed.Store(unflushed)
 	w.measuring.Store(true)
 	w.writing <- struct{}{}
 	<-w.writing
@@ -222,11 +224,12 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 	w.writing <- struct{}{}
 	defer func() { <-w.writing }()
 	now := w.sight()
-	answered, wait := now.requests == 0 || now.requests != w.last.requests, idle
+	measuring, unseen := w.measuring.Load(), now.requests == 0
+	answered, wait := now.requests != w.last.requests || unseen && !w.unflushed.Load(), idle
 	if now.asked && !answered {
 		wait = silent
 	}
-	if w.measuring.Load() {
+	if measuring {
 		if answered {
 			w.last = now
 		}
@@ -234,7 +237,12 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 			return 0, false, nil
 		}
 	}
-	return w.write(now.since)
+	took, wrote, err = w.write(now.since)
+	if measuring && unseen && took < silent { // it may have waited behind the step
+		w.last = w.sight()
+		return 0, false, err
+	}
+	return took, wrote, err
 }
 
 // write returns how long a durable write took. Where the device completes more meanwhile than the write itself

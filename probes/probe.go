@@ -64,6 +64,8 @@ type Info struct {
 	// Extra is what a round may take on a volume that answers, besides its
 	// warm-up and duration: preparation, and what is waited for until it is cut.
 	Extra time.Duration
+	// Unflushed says that a round's operations wait for no flush, and are as many as the workload has. They need not notice a stall.
+	Unflushed bool
 	// Gentle says that the load is capped by a rate, so that it may run beside
 	// live data; Gently are the parameters that make it so.
 	Gentle bool
@@ -119,6 +121,8 @@ type Env struct {
 	Rand     *rand.Rand    // seeded
 	// Canary watches the volume beside the round; nil where nothing does.
 	Canary *Watching
+	// Unflushed is that of the probe's Info.
+	Unflushed bool
 	// Raft is what a Raft group stands on besides Dir, which is the first server's.
 	Raft RaftEnv
 	// FreeMemory is how much memory the machine, or a limit on this process's control
@@ -136,7 +140,7 @@ func (env *Env) Measure(ours ...int) *measure.ContextSampler {
 	if env.Canary == nil {
 		return measure.StartContext(env.Devices, ours...)
 	}
-	resume := env.Canary.Pause()
+	resume := env.Canary.Pause(env.Unflushed)
 	sampler := measure.StartContext(env.Devices, ours...)
 	sampler.Until(resume)
 	return sampler

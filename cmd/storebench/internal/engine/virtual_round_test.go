@@ -76,7 +76,7 @@ func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
 	told := make(chan measure.Round, 1000) // by the canary: more than in any round
 	canary := x.watch(func(r measure.Round) { told <- r })
 	x.until(x.now() + preparations[s.Probe])
-	resume := canary.Pause()
+	resume := canary.Pause(s.probe.Info().Unflushed)
 	before := x.did()
 	ended := make(chan round, 1)
 	go func() { ended <- simulated[s.Probe](x, s) }()

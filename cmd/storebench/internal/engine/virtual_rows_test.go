@@ -30,6 +30,9 @@ func TestVirtualRows(t *testing.T) {
 			m.Busy, m.Burners = v.Slow, 8
 		}, results.Fail, 0},
 		{"stalls of 2.5 s every 20 s", "quick", func(v *virtual.Volume, _ *virtual.Machine) { v.Stalls = spells(20, 2.5) }, results.Fail, 0},
+		{"the same, and no device is seen", "quick", func(v *virtual.Volume, m *virtual.Machine) {
+			v.Stalls, m.Shown.Device = spells(20, 2.5), false
+		}, results.Fail, 0},
 		{"stalls of 0.3 s every 10 s", "sync-always", func(v *virtual.Volume, _ *virtual.Machine) { v.Stalls = spells(10, 0.3) }, results.Fail, 0},
 		{"stalls of 3 s every 40 s, with a burner a CPU", "raft", func(v *virtual.Volume, m *virtual.Machine) {
 			v.Stalls, m.Burners = spells(40, 3), 1

@@ -137,6 +137,7 @@ var truthTable = []truth{
 	{volume: "flush 5 ms longer in a fifth of the time, two CPU burners in step", profile: "sync-always", make: masked(2, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
 	{volume: "flush 5 ms longer in a fifth of the time, eight CPU burners in step", profile: "sync-always", make: masked(8, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
 	{volume: "stall of 2.5 s every 20 s", profile: "quick", make: armed(14*time.Second, block("ext4", "stall 2500ms every 20s")), want: fails, fails: []string{still}, cause: cause.Device},
+	{volume: "stall of 2.5 s every 20 s, no device", profile: "quick", make: armed(14*time.Second, file("stall 2500ms every 20s")), want: fails},
 	{volume: "stall of 300 ms every 10 s", profile: "sync-always", make: block("ext4", "stall 300ms every 10s"), want: fails, cause: cause.Device},
 	{volume: "stall of 1.9 s every 38 s", profile: "sync-always", make: armed(30*time.Second, block("ext4", "stall 1900ms every 38s")), want: fails, cause: cause.Device},
 	{volume: "stall of 3 s every 40 s, four CPU burners", profile: "raft", make: armed(30*time.Second, burnt(4, block("ext4", "stall 3s every 40s"))), want: fails, cause: cause.Device},
