@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,13 +31,18 @@ func TestCanarySeesStalls(t *testing.T) {
 	}{
 		{"stall", "stall 1s every 2s", false, .85, 1.5},
 		{"stall while a step leaves the volume idle", "stall 1s every 2s", true, .65, 1.5},
+		{"the same, and no device is seen", "stall 1500ms every 2s", true, 1, 2},
 		{"slow flushes", "flush 60ms", false, .058, .25},
 		{"bulk", "bandwidth 30MB/s", false, .002, .5},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			canary := probes.Canary{Size: probes.CanaryBytes, Every: 50 * time.Millisecond}
 			var seen []measure.Round
-			env := &probes.Env{Devices: device, Canary: canary.Watch(filepath.Join(v.Path(), "canary"), device, func(r measure.Round) { seen = append(seen, r) })}
+			device := device
+			if strings.Contains(test.name, "no device") {
+				device = nil
+			}
+			env := &probes.Env{Devices: device, Unflushed: true, Canary: canary.Watch(filepath.Join(v.Path(), "canary"), device, func(r measure.Round) { seen = append(seen, r) })}
 			if err := v.SetFaults(slowtest.Faults(t, test.fault)...); err != nil {
 				t.Fatal(err)
 			}
