@@ -122,8 +122,11 @@ func rights(v *virtual.Volume, p *plan, limits []profiles.Limit, lasts float64) 
 	return all
 }
 
-// measures says whether a limit is about something that a step measured.
+// measures says whether a limit is about something that a step measured, or would have, had the run not ended before it.
 func (s *plannedStep) measures(limit *profiles.Limit) bool {
+	if len(s.Measurements) == 0 && (limit.Metric != "throughput" || s.Parameters["pattern"] == "sequential") {
+		return limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+	}
 	return slices.ContainsFunc(s.Measurements, func(m measure.Measurement) bool {
 		return limit.Matches(profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: s.Parameters})
 	})
