@@ -200,7 +200,7 @@ steps:
   - name: disk-use
     probe: disk-use
     duration: 30s
-    warmup: 5s
+    warmup: 2s
     rounds: 1
   # A real group of three servers, the leader on this volume, with the other two in memory: publishing at the
   # rate and without pause, the lag, what maintenance does, the snapshots of the meta
