@@ -160,7 +160,7 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 	if err == nil && g.params.Sync == "always" && u.done < keptUp { // messages that queue up share flushes, so this cannot be scaled
 		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.done)
 	}
-	writeOut := g.env.Measure()
+	writeOut := measure.StartContext(g.env.Devices) // the canary is kept away already, and stays so
 	err = errors.Join(err, settle(g.env.Dir))
 	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
 		u.writtenOut = float64(d.Writes)
