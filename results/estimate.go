@@ -30,12 +30,12 @@ func (f *Finding) hold(limit *profiles.Limit, rounds []measure.Round, sure measu
 	}
 	lost := &measure.Distribution{}
 	if limit.Stat.Name != profiles.StatRate { // which counts those that ended
-		lost = measure.MergedRounds(rounds)
+		lost = measure.LostIn(rounds)
 	}
 	beyond, open := lost.Failed+lost.Missed+lost.Clamped > 0, lost.Unfinished > 0
 	switch {
 	case limit.Stat.Name == profiles.StatQuantile:
-		f.quantile(limit, rounds, lost, sure)
+		f.quantile(limit, rounds, sure)
 	case mustHoldInEachRound(limit.Stat, f.Unit):
 		known, worst := slices.DeleteFunc(slices.Clone(values), math.IsNaN), math.NaN() // of what did not finish maybe no time is
 		switch {
@@ -84,16 +84,19 @@ func mustHoldInEachRound(stat profiles.Stat, unit measure.Unit) bool {
 }
 
 // quantile judges p99 < B as: the share of operations beyond B is at most 1 %.
-func (f *Finding) quantile(limit *profiles.Limit, rounds []measure.Round, all *measure.Distribution, sure measure.Confidence) {
+func (f *Finding) quantile(limit *profiles.Limit, rounds []measure.Round, sure measure.Confidence) {
 	ds, q := measure.Distributions(rounds), limit.Stat.Quantile
 	shareBeyond := measure.ShareBeyond
 	if f.Watched {
 		shareBeyond = measure.ShareOfTime
 	}
 	share, effective, observed := shareBeyond(ds, limit.Bound, sure)
-	value, atLeast := all.QuantileOfAll(q)
-	interval := measure.QuantileInterval(ds, q)
-	f.Observed, f.Low, f.High, f.AtLeast, f.Effective = finite(value), finite(interval.Low), finite(interval.High), atLeast, effective
+	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
+	f.Observed, f.AtLeast, f.Effective = finite(value), atLeast, effective
+	if sure == measure.Final { // no report shows a look before the last
+		interval := measure.QuantileInterval(ds, q)
+		f.Low, f.High = finite(interval.Low), finite(interval.High)
+	}
 	f.decide(share.High <= 1-q, share.Low > 1-q, fmt.Sprintf(
 		"not enough data: %.2f %% of the operations were over the limit (95 %% CI %.2f to %.2f %%), the limit allows %.2f %%; the data is worth %.0f independent operations",
 		100*observed, 100*share.Low, 100*share.High, 100*(1-q), effective))

@@ -15,14 +15,14 @@ import (
 // changes. It needs nothing but the run. A sweep has limits only of the user's: its
 // verdict says whether every cell was measured. That of a plan whether the volume carries what its profile
 // asks, in each dimension, and that of a count whether the device was seen.
-func Judge(run *Run) Verdict { return judge(run, measure.Final) }
+func Judge(run *Run) Verdict { return judgeBy(slices.Concat(ruled(run), found(run)), run) }
 
 // Undecided names the steps, by title, that further rounds could decide: those of limits,
 // and the cells of a sweep that its knees and slots are undecided about. A look after which
 // the run may go on is to be surer (measure.Early) than one that gives a verdict.
 func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 	undecided := map[string]bool{}
-	for _, f := range judge(run, sure).Findings {
+	for _, f := range findings(run, sure) {
 		if f.Undecided {
 			undecided[f.Step] = true
 		}
@@ -43,7 +43,7 @@ func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 func Certain(run *Run, step Step) *Finding {
 	alone := *run.knowingDelays()
 	alone.Steps = slices.DeleteFunc(slices.Clone(alone.Steps), func(s Step) bool { return s.Title() != step.Title() && !s.Beside })
-	for _, f := range judge(&alone, measure.Early).Findings {
+	for _, f := range findings(&alone, measure.Early) {
 		if f.Status != Fail || f.Name == paceRule || f.mayBeFirstUse(&alone, step) {
 			continue
 		}
@@ -54,8 +54,12 @@ func Certain(run *Run, step Step) *Finding {
 	return nil
 }
 
-func judge(run *Run, sure measure.Confidence) Verdict {
-	return judgeBy(slices.Concat(ruled(run), found(run)), run, sure)
+// findings are those of a verdict, without what a report tells besides. A run asks for them again and
+// again, also while a step measures.
+func findings(run *Run, sure measure.Confidence) []Finding {
+	v := Verdict{Findings: slices.Concat(ruled(run), found(run))}
+	v.judgeLimits(run, sure)
+	return v.Findings
 }
 
 // found is what a run says that judges no limit.
@@ -77,14 +81,10 @@ func ruled(run *Run) []Finding {
 }
 
 // judgeBy judges a run with what the rules found already.
-func judgeBy(rules []Finding, run *Run, sure measure.Confidence) Verdict {
+func judgeBy(rules []Finding, run *Run) Verdict {
 	run = run.knowingDelays()
 	v := Verdict{Findings: rules, Needs: needOf(run)}
-	if run.Plan == nil && !run.Needs { // a plan goes on until its limits are not met
-		for i := range run.Profile.Limits {
-			v.judgeLimit(run, &run.Profile.Limits[i], sure)
-		}
-	}
+	v.judgeLimits(run, measure.Final)
 	if run.Plan != nil {
 		v.Saturation = saturation(run)
 	}
@@ -99,6 +99,17 @@ func judgeBy(rules []Finding, run *Run, sure measure.Confidence) Verdict {
 		v.Headroom = edge.Headroom
 	}
 	return v
+}
+
+// judgeLimits adds the findings of the profile's limits.
+func (v *Verdict) judgeLimits(run *Run, sure measure.Confidence) {
+	if run.Plan != nil || run.Needs { // a plan goes on until its limits are not met
+		return
+	}
+	run = run.knowingDelays()
+	for i := range run.Profile.Limits {
+		v.judgeLimit(run, &run.Profile.Limits[i], sure)
+	}
 }
 
 // judgeLimit judges one limit against every measurement that it matches.

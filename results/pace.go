@@ -245,7 +245,9 @@ func afterwards(limit *profiles.Limit, values []float64) (last []float64, before
 // though the whole run may: a server goes on after it.
 func (f *Finding) afterIt(run *Run, at float64) {
 	var broken []string
-	for _, after := range judgeBy(nil, run.during(at, math.Inf(1)), measure.Final).Findings {
+	var later Verdict
+	later.judgeLimits(run.during(at, math.Inf(1)), measure.Final)
+	for _, after := range later.Findings {
 		if after.Status == Fail {
 			broken, f.Status, f.Cause = append(broken, after.Title), Fail, after.Cause
 		}

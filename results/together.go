@@ -65,5 +65,5 @@ func judgeTogether(runs []*Run) (*Run, Verdict) {
 	}
 	rules = slices.DeleteFunc(rules, func(f Finding) bool { return f.Status == Inconclusive && with[f.Name] < len(runs) })
 	whole := together(runs)
-	return whole, judgeBy(rules, whole, measure.Final)
+	return whole, judgeBy(rules, whole)
 }

@@ -37,6 +37,18 @@ func (d *Distribution) AddLost(other *Distribution) {
 	d.GivenUp = joinGivenUp(slices.Concat(d.GivenUp, other.GivenUp))
 }
 
+// LostIn returns the operations of some rounds that have no latency, or none that could be recorded.
+func LostIn(rounds []Round) *Distribution {
+	lost := &Distribution{}
+	for _, r := range rounds {
+		if d := r.Distribution; d != nil {
+			lost.AddLost(d)
+			lost.Clamped += d.Clamped
+		}
+	}
+	return lost
+}
+
 // joinGivenUp sorts in place, shortest first, and joins equal times.
 func joinGivenUp(all []GivenUp) []GivenUp {
 	slices.SortFunc(all, func(a, b GivenUp) int { return cmp.Compare(a.Seconds, b.Seconds) })

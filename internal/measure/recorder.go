@@ -41,6 +41,7 @@ type Shard struct {
 	width         int64 // of a slice, nanoseconds
 	currentStart  int64
 	current       int // the slice of the last operation
+	latest        int // no later slice is used
 	clamped       int64
 
 	bins   [fineBuckets]uint32
@@ -115,7 +116,7 @@ func (s *Shard) slice(end int64) *denseSlice {
 			s.fold()
 		}
 		s.current = int(end / s.width)
-		s.currentStart = int64(s.current) * s.width
+		s.currentStart, s.latest = int64(s.current)*s.width, max(s.latest, s.current)
 	}
 	return &s.slices[s.current]
 }
@@ -157,14 +158,14 @@ func (s *Shard) distribution() *Distribution {
 		return d // nothing was recorded
 	}
 	d.hist = newPacked()
-	for bin, n := range s.bins {
-		if n > 0 {
+	for bin, last := fineIndex(s.min), fineIndex(s.max); bin <= last; bin++ {
+		if n := s.bins[bin]; n > 0 {
 			_ = d.hist.RecordValues(fineFloor(bin), int64(n)) // in range, so it cannot fail
 		}
 	}
 	d.min, d.max, d.sum = s.min, s.max, s.sum
 	d.width = s.width
-	for i := range s.slices {
+	for i := range s.latest + 1 {
 		if sparse := s.slices[i].sparse(i); sparse.count > 0 {
 			d.slices = append(d.slices, sparse)
 		}

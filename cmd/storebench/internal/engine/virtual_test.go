@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ var (
 	virtualStep = flag.Uint64("virtual-step", 1, "from one seed to the next: rules are tuned on even seeds and held against odd ones")
 	virtualOnly = flag.String("virtual-profile", "", "the profile to run on them; empty for all that can")
 	virtualTold = flag.Int("virtual-told", 20, "how many answers are told")
-	virtualTell = flag.String("virtual-tell", "", "which, such as undecided; empty for the wrong ones")
+	virtualTell = flag.String("virtual-tell", "", "which, as a regular expression such as undecided|false; empty for the wrong ones")
 )
 
 // virtualProfile is a built-in profile that can run in virtual time, but for some steps: real servers cannot,
@@ -130,6 +131,7 @@ type virtualAnswer struct {
 	volume   *virtual.Volume
 	machine  *virtual.Machine
 	verdict  results.Verdict
+	lasted   float64 // seconds
 	rights   []right
 	right    results.Status
 	distance float64
@@ -141,15 +143,15 @@ func (one virtualAnswer) asked() bool {
 	if *virtualTell == "" {
 		return one.answer.wrong()
 	}
-	return string(one.answer) == *virtualTell
+	return regexp.MustCompile(*virtualTell).MatchString(string(one.answer))
 }
 
 func answerOf(t *testing.T, p virtualProfile, seed uint64, v *virtual.Volume, m *virtual.Machine) virtualAnswer {
 	t.Helper()
 	one := virtualAnswer{profile: p.name, seed: seed, volume: v, machine: m}
 	run, plan := virtualRun(t, p, seed, v, m)
-	one.verdict = results.Judge(run)
-	one.rights = rights(one.volume, plan, run.Profile.Limits, run.Ended.Sub(run.Started).Seconds())
+	one.verdict, one.lasted = results.Judge(run), run.Ended.Sub(run.Started).Seconds()
+	one.rights = rights(one.volume, plan, run.Profile.Limits, one.lasted)
 	one.right, one.distance = rightStatus(one.rights)
 	one.answer = answered(one.verdict, one.right)
 	return one
@@ -158,8 +160,8 @@ func answerOf(t *testing.T, p virtualProfile, seed uint64, v *virtual.Volume, m 
 // String tells a wrong answer small enough to read.
 func (one virtualAnswer) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s, seed %d: the verdict is %v, right is %v\n  volume   %v\n  machine  %v\n",
-		one.answer, one.profile, one.seed, one.verdict.Status, one.right, one.volume, one.machine)
+	fmt.Fprintf(&b, "%s: %s, seed %d: the verdict after %.0f s is %v, right is %v by a factor of %v\n  volume   %v\n  machine  %v\n",
+		one.answer, one.profile, one.seed, one.lasted, one.verdict.Status, one.right, one.distance, one.volume, one.machine)
 	for _, r := range one.rights {
 		if f, has := r.finding(one.verdict); has && r.distance > 1 && r.of(f) != correct {
 			fmt.Fprintf(&b, "  %s, %s\n    truth  %s, by a factor of %v and more\n    said   %s: %s\n", r.limit.Text, r.step, r.word(), r.distance, f.Word(), f.Reason())
