@@ -64,13 +64,13 @@ func longest(format string) string {
 // holds finds the longest text of nats-server's errors within a line, or of its lines as well. It gives that text,
 // or the whole line where nothing but the errors around it stands before; empty where there is none.
 func (e *Event) holds(line string, rules bool) (found string) {
-	if m := apiError.FindStringSubmatch(line); m != nil {
+	if m := apiError.FindStringSubmatch(line[max(0, len(line)-len("(10000)")):]); m != nil {
 		e.Kind = cmp.Or(apiErrors[m[1]], RequestFailed)
 		return line
 	}
-	longest := 0
-	for at := 0; at+textKey <= len(line); at++ {
-		for _, t := range texts()[line[at:at+textKey]] {
+	longest, all := 0, texts()
+	for at := 0; at+2*textKey <= len(line); at++ {
+		for _, t := range all[line[at:at+textKey]] {
 			if len(t.text) > longest && strings.HasPrefix(line[at:], t.text) && (rules || !t.rule) {
 				longest, e.Kind, found = len(t.text), t.kind, t.text
 				before, _, begun := strings.Cut(line, t.begin[:min(len(t.begin), 2*textKey)])
@@ -82,7 +82,7 @@ func (e *Event) holds(line string, rules bool) (found string) {
 			}
 		}
 	}
-	if e.Kind == RequestFailed && damagePattern.MatchString(line) {
+	if e.Kind == RequestFailed && tellsDamage(line) {
 		e.Kind = DataDamaged
 	}
 	return found
@@ -94,8 +94,9 @@ var aroundError = regexp.MustCompile(`^(?:\d{4}[/-]\d\d[/-]\d\d (?:\d\d:\d\d:\d\
 // OwnReason says whether a line ends with an error that nats-server itself has made, and not the system.
 func OwnReason(line string) bool {
 	line = strings.TrimRight(line, `: 0123456789"`)
-	for at := 0; at+textKey <= len(line); at++ {
-		if slices.ContainsFunc(texts()[line[at:at+textKey]], func(t told) bool { return !t.rule && t.text == line[at:] }) {
+	all := texts()
+	for at := 0; at+2*textKey <= len(line); at++ {
+		if slices.ContainsFunc(all[line[at:at+textKey]], func(t told) bool { return !t.rule && t.text == line[at:] }) {
 			return true
 		}
 	}
@@ -125,6 +126,10 @@ func (e *Event) isCut(line string) bool {
 
 // damagePattern finds the errors of a store, or of Raft, whose files are not as they were written.
 var damagePattern = regexp.MustCompile(`\bcorrupt|block data missing|checksums? d(?:id|o) not match`)
+
+func tellsDamage(line string) bool {
+	return containsAny(line, "corrupt", "data missing", "checksum") && damagePattern.MatchString(line)
+}
 
 // apiError finds the number of an error of JetStream's API, which ends a line; apiErrors are those that tell more than
 // that a request was refused (errors.json in nats-server).

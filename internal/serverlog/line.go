@@ -3,6 +3,7 @@ package serverlog
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -195,8 +196,8 @@ func (m *matcher) goesOn(at int, text string) bool {
 	case at == len(m.verbs):
 		return false
 	case m.verbs[at] != nil:
-		found := m.verbs[at].FindString(rest)
-		return found != "" && m.goesOn(at+1, rest[len(found):]) || m.fields[at] == "took" && rest != "" && strings.Trim(rest, "0123456789.hmµs") == "" || found == "" && m.verbs[at] == quotedPattern && openQuote.MatchString(rest)
+		found := rest[:m.verbs[at](rest)]
+		return found != "" && m.goesOn(at+1, rest[len(found):]) || m.fields[at] == "took" && rest != "" && strings.Trim(rest, "0123456789.hmµs") == "" || found == "" && openQuote.MatchString(rest) && m.verbs[at](`""`) > 0
 	}
 	next := strings.Index(rest, m.literals[at+1])
 	return next < 0 || m.literals[at+1] != "" && m.goesOn(at+1, rest[next:])
@@ -215,8 +216,12 @@ var limits = []struct {
 	{"maximum messages per subject exceeded", AccountLimit},
 }
 
+// reasons are words of which a line has one if it tells of a limit, of a key, or of what was closed.
+var reasons = NewSieve("exceeded", "insufficient", "cipher", "encrypt", " keys", "main key", "closed", "stopped", "not running", "raft: ")
+
 // refine gives a line another meaning for the reason that it ends with.
 func (e *Event) refine(by speaker, line string) {
+	may := (e.Level != Info && by != connection || e.Grave()) && reasons.May(line) != 0
 	// A health check repeats the error at which a replica stopped, and that error counts as in any other line.
 	stopped := (e.Kind == HealthcheckFailed || e.Kind == NotCurrent) && strings.Contains(line, " write error: ")
 	if stopped {
@@ -225,7 +230,7 @@ func (e *Event) refine(by speaker, line string) {
 			e.Subject = printable(m[1], maxName)
 		}
 	}
-	if e.Grave() && containsAny(line, "exceeded", "insufficient") {
+	if may && e.Grave() {
 		for _, l := range limits {
 			if strings.Contains(line, l.words) {
 				e.Kind = l.kind
@@ -244,7 +249,7 @@ func (e *Event) refine(by speaker, line string) {
 		e.Kind = ReplicaNew
 	case e.Kind == NotStorage && by == connection && containsAny(line, "JetStream system temporarily unavailable", "request type ", "Request type "):
 		e.Kind = APISilent // as MQTT's clients are told (mqtt.go in nats-server)
-	case by != connection && e.Level != Info && containsAny(line, "cipher", "encrypt", "keys") && keyPattern.MatchString(line):
+	case may && by != connection && e.Level != Info && containsAny(line, "cipher", "encrypt", "keys") && keyPattern.MatchString(line):
 		e.Kind = KeyMissing // whatever was to be read
 	case e.Kind == ApplyFailed && strings.HasSuffix(line, "old update ignored") && !strings.Contains(line, "snapshot entry"): // that one stopped a consumer
 		e.Kind = Harmless
@@ -254,13 +259,13 @@ func (e *Event) refine(by speaker, line string) {
 		e.Kind = RaftLogReset // an entry is missing, and none is damaged
 	case readKinds[e.Kind] && strings.Contains(line, "corrupt") && by == raft:
 		e.Kind = RaftLogBroken
-	case readKinds[e.Kind] && damagePattern.MatchString(line):
+	case readKinds[e.Kind] && tellsDamage(line):
 		e.Kind = DataDamaged
 	case e.Kind == RaftCatchupFailed && strings.HasSuffix(line, "raft: no snapshot available"):
 		e.Kind = SnapshotMissing
 	case e.Kind == RequestFailed && strings.HasSuffix(line, ")") && apiError.MatchString(line):
 		e.Kind = cmp.Or(apiErrors[apiError.FindStringSubmatch(line)[1]], e.Kind)
-	case e.Grave() && !stopped && containsAny(line, "closed", "stopped", "not running", "raft: ") && closedPattern.MatchString(line):
+	case may && e.Grave() && !stopped && containsAny(line, "closed", "stopped", "not running", "raft: ") && closedPattern.MatchString(line):
 		e.Kind = PutOff
 	}
 }
@@ -340,9 +345,8 @@ var markPattern = regexp.MustCompile("^\\s*(?:>\\s*|[-*+]\\s+)+(`|[\\[{A-Za-z0-9
 // maxHead is how far into a line its level is looked for.
 const maxHead = 1 << 10
 
-var labels = map[string]Level{
-	"[TRC]": Trace, "[DBG]": Debug, "[INF]": Info, "[WRN]": Warning, "[ERR]": Error, "[FTL]": Fatal,
-}
+// labels are the levels from Trace on, as nats-server writes them.
+var labels = []string{"[TRC]", "[DBG]", "[INF]", "[WRN]", "[ERR]", "[FTL]"}
 
 // ownHead finds what nats-server writes before a level.
 var ownHead = regexp.MustCompile(`\[\d+\] \d{4}/\d\d/\d\d [\d:.]+ $`)
@@ -363,13 +367,11 @@ func cutLevel(line string) (head string, level Level, text string) {
 		if at += next; next < 0 || at >= maxHead || at+5 > len(line) {
 			return "", Unknown, line
 		}
-		level, known := labels[line[at:at+5]]
-		end := at + 5
-		if !known && line[at+1] >= 'D' && line[at+1] <= 'W' {
+		level, end := Trace+Level(slices.Index(labels, line[at:at+5])), at+5
+		if level == Unknown && line[at+1] >= 'D' && line[at+1] <= 'W' {
 			level, end = longLabel(line, at)
-			known = level != Unknown
 		}
-		if rest := line[end:]; known && (rest == "" || rest[0] == ' ') {
+		if rest := line[end:]; level != Unknown && (rest == "" || rest[0] == ' ') {
 			return line[:at], level, strings.TrimPrefix(rest, " ")
 		}
 	}

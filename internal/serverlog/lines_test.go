@@ -210,12 +210,10 @@ func (l loggedLine) logged() string {
 }
 
 func label(level Level) string {
-	for text, l := range labels {
-		if l == level {
-			return text
-		}
+	if level == Unknown {
+		return ""
 	}
-	return ""
+	return labels[level-Trace]
 }
 
 func TestLines(t *testing.T) {

@@ -22,12 +22,12 @@ type rule struct {
 // matcher is a rule made ready.
 type matcher struct {
 	rule
-	begin    string           // how the line begins
-	literals []string         // between the verbs, the first and the last may be empty
-	longest  string           // of them: it is looked for first, as that costs little
-	verbs    []*regexp.Regexp // what each prints; nil where that is any words
-	fields   []string         // one a verb
-	loose    bool             // other words may follow
+	begin    string    // how the line begins
+	literals []string  // between the verbs, the first and the last may be empty
+	longest  string    // of them: it is looked for first, as that costs little
+	verbs    []scanner // what each prints; nil where that is any words
+	fields   []string  // one a verb
+	loose    bool      // other words may follow
 }
 
 // keyLength is how many bytes of a line choose the rules to try.
@@ -141,36 +141,6 @@ func (r rule) words() []string {
 	return words
 }
 
-// What verbs print, as regular expressions.
-var (
-	quotedPattern   = regexp.MustCompile(`^"(?:[^"\\]|\\.)*"`)
-	integerPattern  = regexp.MustCompile(`^-?\d+`)
-	floatPattern    = regexp.MustCompile(`^-?\d+\.\d+`)
-	durationPattern = regexp.MustCompile(`^-?(?:\d+(?:\.\d+)?(?:h|ms|m|s|µs|ns))+`)
-	sizePattern     = regexp.MustCompile(`^-?\d+(?:\.\d+)? ?[KMGTPE]?B`)
-	countPattern    = regexp.MustCompile(`^-?[\d,]+`)
-)
-
-// printed is what a verb prints; nil for any words.
-func printed(verb, field string) *regexp.Regexp {
-	switch kind := verb[len(verb)-1]; {
-	case kind == 'q':
-		return quotedPattern
-	case kind == 'd':
-		return integerPattern
-	case kind == 'f':
-		return floatPattern
-	case field == "took":
-		return durationPattern
-	case field == "bytes":
-		return sizePattern
-	case field == "count":
-		return countPattern
-	default:
-		return nil
-	}
-}
-
 // fit finds what the verbs from one on have printed in the rest of a line, behind the literal before them. Words are as
 // short as they may be. Behind the text of a connection stands whose it is. Words that were looked for in vain are not
 // looked for again further on, so that no line takes long.
@@ -182,7 +152,7 @@ func (m *matcher) fit(at int, text string, found []string, failed *uint64) bool 
 	case at == len(m.verbs):
 		return text == "" || m.loose || m.by == connection && strings.HasPrefix(text, " - ")
 	case m.verbs[at] != nil:
-		found[at] = m.verbs[at].FindString(text)
+		found[at] = text[:m.verbs[at](text)]
 		return found[at] != "" && m.fit(at+1, text[len(found[at]):], found, failed)
 	case at+1 == len(m.verbs) && m.literals[at+1] == "":
 		found[at] = text

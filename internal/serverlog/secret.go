@@ -2,51 +2,51 @@ package serverlog
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // secrets are what stands in the lines of nats-servers and must go no further: what lets somebody
 // log in, and what clients send. The groups of a pattern stay. Its mark is in every text that the
-// pattern fits, and is looked for first, as that costs little; before it one letter of it that few lines have.
+// pattern fits, and is looked for first, as that costs little.
 var secrets = []struct {
-	letter  byte
 	mark    string
 	pattern *regexp.Regexp
 }{
 	// A URL's user and password; what url.Parse says of a wrong one quotes a part of them again.
-	{'@', "@", regexp.MustCompile(`("[\w+-]+://)(?:[^"\\]|\\.)*(@)`)},
-	{'@', "@", regexp.MustCompile(`(://)\S*(@)`)},
-	{'@', "@", regexp.MustCompile(`(^|[\s"])[\w.-]+:[^\s"/\\][^\s"]*(@[\w.-]+:\d+\b)`)}, // without its scheme
-	{'@', "@", regexp.MustCompile(`(\burl \[")[^"/]*(@)`)},
-	{'?', "?", regexp.MustCompile(`(\bhttps?://[^\s"?]+\?)[^\s"]*(?i:key|secret|sig|auth)[^\s"]*`)},
-	{'v', "invalid ", regexp.MustCompile(`(\binvalid (?:port|URL escape) )"(?:[^"\\]|\\.)*"`)},
-	{'s', "ass", regexp.MustCompile(`(?i)(pass\w*\\*"?\s*[:=]\s*)` + value)},
-	{'k', "oken", regexp.MustCompile(`(?i)(token\\*"?\s*[:=]\s*)` + value)},
-	{'S', "ASS", regexp.MustCompile(`(PASS\w*\\*"?\s*[:=]\s*)` + value)},
-	{'K', "OKEN", regexp.MustCompile(`(TOKEN\\*"?\s*[:=]\s*)` + value)},
+	{"@", regexp.MustCompile(`("[\w+-]+://)(?:[^"\\]|\\.)*(@)`)},
+	{"@", regexp.MustCompile(`(://)\S*(@)`)},
+	{"@", regexp.MustCompile(`(^|[\s"])[\w.-]+:[^\s"/\\][^\s"]*(@[\w.-]+:\d+\b)`)}, // without its scheme
+	{"@", regexp.MustCompile(`(\burl \[")[^"/]*(@)`)},
+	{"?", regexp.MustCompile(`(\bhttps?://[^\s"?]+\?)[^\s"]*(?i:key|secret|sig|auth)[^\s"]*`)},
+	{"invalid ", regexp.MustCompile(`(\binvalid (?:port|URL escape) )"(?:[^"\\]|\\.)*"`)},
+	{"ass", regexp.MustCompile(`(?i)(pass\w*\\*"?\s*[:=]\s*)` + value)},
+	{"oken", regexp.MustCompile(`(?i)(token\\*"?\s*[:=]\s*)` + value)},
+	{"ASS", regexp.MustCompile(`(PASS\w*\\*"?\s*[:=]\s*)` + value)},
+	{"OKEN", regexp.MustCompile(`(TOKEN\\*"?\s*[:=]\s*)` + value)},
 	// On a command line, which Docker and Kubernetes quote.
-	{'p', "-pass", regexp.MustCompile(`(\B--?pass(?:word)?["',=\s]+)[^\s"',]+`)},
-	{'h', "-auth", regexp.MustCompile(`(\B--?auth["',=\s]+)[^\s"',]+`)},
-	{'k', "-token", regexp.MustCompile(`(\B--?token["',=\s]+)[^\s"',]+`)},
+	{"-pass", regexp.MustCompile(`(\B--?pass(?:word)?["',=\s]+)[^\s"',]+`)},
+	{"-auth", regexp.MustCompile(`(\B--?auth["',=\s]+)[^\s"',]+`)},
+	{"-token", regexp.MustCompile(`(\B--?token["',=\s]+)[^\s"',]+`)},
 	// A password without quotes is taken for a variable where it begins with $, and for a number where with a digit.
-	{'v', "variable reference", regexp.MustCompile(`(variable reference (?:cycle )?for '?)\S*?('?(?:\s|$))`)},
-	{'\'', "' is out of", regexp.MustCompile(`(\b(?:integer|float) ')[^']*(' is out of)`)},
-	{'\'', "but got '", regexp.MustCompile(`(\bexpected (?:integer|float), but got ).*`)},
+	{"variable reference", regexp.MustCompile(`(variable reference (?:cycle )?for '?)\S*?('?(?:\s|$))`)},
+	{"' is out of", regexp.MustCompile(`(\b(?:integer|float) ')[^']*(' is out of)`)},
+	{"but got '", regexp.MustCompile(`(\bexpected (?:integer|float), but got ).*`)},
 	// What stands in a configuration, or in a client's packet, in the place of something else.
-	{',', ", got ", regexp.MustCompile(`((?:\bExpected [^,]+|\bwith protocol name \S+), got ).*`)},
-	{'"', `unmarshal "`, regexp.MustCompile(`(\bcan not unmarshal )` + inQuotes)},
-	{'e', "earer ", regexp.MustCompile(`(?i)(\bbearer )[^\s",}]+`)},
-	{'J', "eyJ", regexp.MustCompile(`()\beyJ[\w-]+\.[\w.-]+`)},   // a JWT, or its beginning
-	{'U', "SU", regexp.MustCompile(`()\bSU[A-Z2-7]{56}\b`)},      // the seed of a user's nkey
-	{'"', `"S`, regexp.MustCompile(`(")S[ACNOUX][A-Z2-7]{40,}`)}, // any seed, also a mistyped one, in the place of a public key
+	{", got ", regexp.MustCompile(`((?:\bExpected [^,]+|\bwith protocol name \S+), got ).*`)},
+	{`unmarshal "`, regexp.MustCompile(`(\bcan not unmarshal )` + inQuotes)},
+	{"earer ", regexp.MustCompile(`(?i)(\bbearer )[^\s",}]+`)},
+	{"eyJ", regexp.MustCompile(`()\beyJ[\w-]+\.[\w.-]+`)},   // a JWT, or its beginning
+	{"SU", regexp.MustCompile(`()\bSU[A-Z2-7]{56}\b`)},      // the seed of a user's nkey
+	{`"S`, regexp.MustCompile(`(")S[ACNOUX][A-Z2-7]{40,}`)}, // any seed, also a mistyped one, in the place of a public key
 	// What a configuration had, with its passwords, where it cannot be reloaded.
-	{'=', "old=", regexp.MustCompile(`(\bold=).*`)},
+	{"old=", regexp.MustCompile(`(\bold=).*`)},
 	// With -DV, and in errors about what a client sent.
-	{'{', "CONNECT {", regexp.MustCompile(`(\bCONNECT ){.*`)},
-	{'_', "MSG_PAYLOAD: ", regexp.MustCompile(`(\bMSG_PAYLOAD: ).*`)},
+	{"CONNECT {", regexp.MustCompile(`(\bCONNECT ){.*`)},
+	{"MSG_PAYLOAD: ", regexp.MustCompile(`(\bMSG_PAYLOAD: ).*`)},
 	// How it begins shows who speaks: a browser, TLS, or a client that has lost count of its bytes.
-	{'=', "proto=", regexp.MustCompile(`(\bproto=(?:'"(?:GET |HEAD |POST |PUT |OPTIONS |PRI |\\x16\\x03|(?:\\r)?\\n(?:PING|PONG|H?PUB |(?:UN)?SUB )))?).*`)},
-	{'p', "snip: ", regexp.MustCompile(`(\bsnip: ).*`)},
+	{"proto=", regexp.MustCompile(`(\bproto=(?:'"(?:GET |HEAD |POST |PUT |OPTIONS |PRI |\\x16\\x03|(?:\\r)?\\n(?:PING|PONG|H?PUB |(?:UN)?SUB )))?).*`)},
+	{"snip: ", regexp.MustCompile(`(\bsnip: ).*`)},
 }
 
 const (
@@ -67,9 +67,6 @@ var (
 
 // hideData empties those quotes. They stay, as the rules expect them.
 func hideData(text string) string {
-	if !containsAny(text, `: "`, `: '`, `: \`, `] "`, `] \`) {
-		return text
-	}
 	const longestWords = 32
 	var kept strings.Builder
 	for {
@@ -90,21 +87,36 @@ func hideData(text string) string {
 // namedSecret finds one in quotes behind the word for it. Many lines have quotes, so the words are looked for first.
 var namedSecret = regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)
 
+// The marks of namedSecret, and of quotes behind a colon.
+var (
+	namedMarks = []string{"password ", "token ", "secret "}
+	dataMarks  = []string{`: "`, `: '`, `: \`, `] "`, `] \`}
+)
+
+// marks are those of secrets, in their order, and behind them these.
+var marks = func() *Sieve {
+	var words []string
+	for _, s := range secrets {
+		words = append(words, s.mark)
+	}
+	return NewSieve(slices.Concat(words, namedMarks, dataMarks)...)
+}()
+
 // hide puts an ellipsis in the place of secrets.
 func hide(text string) string {
-	var has [256]bool
-	for i := range len(text) {
-		has[text[i]] = true
+	may := marks.May(text)
+	if may == 0 {
+		return text
 	}
-	for _, s := range secrets {
-		if has[s.letter] && strings.Contains(text, s.mark) {
+	for i, s := range secrets {
+		if may>>i&1 != 0 && strings.Contains(text, s.mark) {
 			text = s.pattern.ReplaceAllString(text, "${1}"+ellipsis+"${2}")
 		}
 	}
-	if has['"'] && containsAny(strings.ToLower(text), "password ", "token ", "secret ") {
+	if may>>len(secrets)&(1<<len(namedMarks)-1) != 0 && strings.Contains(text, `"`) && containsAny(strings.ToLower(text), namedMarks...) {
 		text = namedSecret.ReplaceAllString(text, "${1}"+ellipsis)
 	}
-	if has['"'] || has['\''] {
+	if may>>(len(secrets)+len(namedMarks)) != 0 && containsAny(text, dataMarks...) {
 		text = hideData(text)
 	}
 	return text

@@ -46,10 +46,8 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("%+v", e)
 		}
 	}
-	for _, s := range secrets {
-		if !strings.Contains(s.mark, string(s.letter)) {
-			t.Errorf("%q is no letter of %q", s.letter, s.mark)
-		}
+	if n := len(secrets) + len(namedMarks) + len(dataMarks); n > 64 {
+		t.Errorf("%d marks are too many for a sieve", n)
 	}
 }
 

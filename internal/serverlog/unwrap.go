@@ -292,8 +292,8 @@ func levelOf(text string) Level {
 
 // logfmt reads a line of key=value pairs; nil where it is not one that carries a line.
 func logfmt(line string) map[string]any {
-	first := strings.IndexAny(line, "= ")
-	if first <= 0 || line[first] != '=' || !strings.Contains(line, "msg=") && !strings.Contains(line, "message=") && !strings.Contains(line, "log=") {
+	first := strings.IndexByte(line, '=')
+	if first <= 0 || strings.Contains(line[:first], " ") || !strings.Contains(line, "msg=") && !strings.Contains(line, "message=") && !strings.Contains(line, "log=") {
 		return nil
 	}
 	fields := map[string]any{}

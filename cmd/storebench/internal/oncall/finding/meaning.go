@@ -20,7 +20,7 @@ type Meaning struct {
 	Why    string
 	Like   *regexp.Regexp
 	marks  []string
-	has    [][]string
+	has    [][]word
 	of, in []string
 }
 
@@ -43,7 +43,9 @@ const (
 func (m *Meaning) Marked(mark string) bool { return slices.Contains(m.marks, mark) }
 
 // Names says whether a text is among the words by which a line has this meaning.
-func (m *Meaning) Names(text string) bool { return slices.Contains(slices.Concat(m.has...), text) }
+func (m *Meaning) Names(text string) bool {
+	return slices.ContainsFunc(slices.Concat(m.has...), func(w word) bool { return w.text == text })
+}
 
 // Meanings are all entries of the table, in its order. Nobody may change them.
 var Meanings = sync.OnceValue(func() (all []*Meaning) {
@@ -59,7 +61,11 @@ var Meanings = sync.OnceValue(func() (all []*Meaning) {
 			}
 			all = append(all, m)
 		case "has":
-			m.has = append(m.has, strings.Split(text, "|"))
+			var row []word
+			for one := range strings.SplitSeq(text, "|") {
+				row = append(row, wordOf(one))
+			}
+			m.has = append(m.has, row)
 		case "like":
 			m.Like = regexp.MustCompile(text)
 		case "of":
@@ -110,23 +116,46 @@ var Table = sync.OnceValue(func() *Choices {
 // Own says whether lines with this meaning leave their kind, and make a finding of their own.
 func (m *Meaning) Own() bool { return m.of != nil && !m.Marked(Aside) }
 
+// word is one of a row "has", with the hashes of its first and last three letters.
+type word struct {
+	text        string
+	first, last uint16
+}
+
+// hashes is how many there are of three letters.
+const hashes = 1 << 12
+
+// roll gives the hash of the three letters that end with this one.
+func roll(hash uint16, letter byte) uint16 { return (hash<<4 ^ uint16(letter&0x1f)) % hashes }
+
+// wordOf takes three letters or more.
+func wordOf(text string) word {
+	hash := func(three string) uint16 { return roll(roll(roll(0, three[0]), three[1]), three[2]) }
+	return word{text, hash(text), hash(text[len(text)-3:])}
+}
+
 // Find is the first meaning that a line has; nil where it has none.
 func (c Choice) Find(text string) *Meaning {
 	if len(c) == 0 {
 		return nil
 	}
-	line := strings.ToLower(withoutNames(text))
 	// A word is looked for only where the line may have its first and last three letters, as that costs little.
-	var seen [2048]bool
-	at := func(text string, i int) uint {
-		return (uint(text[i])*961 + uint(text[i+1])*31 + uint(text[i+2])) % uint(len(seen))
+	var seen [hashes]bool
+	var hash uint16
+	for i := range len(text) {
+		hash = roll(hash, text[i])
+		seen[hash] = true
 	}
-	for i := range len(line) - 2 {
-		seen[at(line, i)] = true
-	}
-	lacks := func(words []string) bool {
-		for _, word := range words {
-			if seen[at(word, 0)] && seen[at(word, len(word)-3)] && strings.Contains(line, word) {
+	line := ""
+	lacks := func(words []word) bool {
+		for _, w := range words {
+			if !seen[w.first] || !seen[w.last] {
+				continue
+			}
+			if line == "" {
+				line = strings.ToLower(withoutNames(text))
+			}
+			if strings.Contains(line, w.text) {
 				return false
 			}
 		}

@@ -39,9 +39,9 @@ func TestMeanings(t *testing.T) {
 		}
 		line := ""
 		for _, words := range m.has {
-			line += words[0] + " "
-			if slices.ContainsFunc(words, func(word string) bool { return len(word) < 3 || word != strings.ToLower(word) }) {
-				t.Fatalf("%s: words have three letters or more, all small: %q", name, words)
+			line += words[0].text + " "
+			if slices.ContainsFunc(words, func(w word) bool { return w.text != strings.ToLower(w.text) }) {
+				t.Fatalf("%s: words are in small letters: %v", name, words)
 			}
 		}
 		if got := part.Find(line); got != m {

@@ -176,7 +176,10 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 			who, _ := end(e.Text)
 			n.losses = append(n.losses, link{at: e.At, of: who})
 		}
-		if of, ok := peerOf(e); ok && s == routeLost {
+		if s != routeLost {
+			continue
+		}
+		if of, ok := peerOf(e); ok {
 			n.count(routePeer, of, l)
 		}
 	}

@@ -65,6 +65,14 @@ var errnos = []struct {
 	{"too many open files", tooManyOpen},
 }
 
+var errnoSieve = func() *serverlog.Sieve {
+	var words []string
+	for _, errno := range errnos {
+		words = append(words, errno.text)
+	}
+	return serverlog.NewSieve(words...)
+}()
+
 // notFiles are kinds whose text names errors that no file system made.
 var notFiles = map[serverlog.Kind]bool{
 	serverlog.ListenFailed: true, serverlog.AddressInUse: true, serverlog.StartFailed: true, serverlog.RouteClosed: true,
@@ -110,7 +118,7 @@ func signsOf(e serverlog.Event) (signs []sign) {
 			signs = append(signs, routeLeft)
 		}
 	}
-	if slices.Contains(writes[failed:], e.Kind) && (ownError.MatchString(e.Text) || serverlog.OwnReason(e.Text)) {
+	if slices.Contains(writes[failed:], e.Kind) && (isOwnError(e.Text) || serverlog.OwnReason(e.Text)) {
 		return append(signs, ownMistake)
 	}
 	if (e.Level >= serverlog.Warning || e.Level == serverlog.Unknown || e.Kind == serverlog.Panic) && !notFiles[e.Kind] && (e.Kind != serverlog.Other && e.Kind != serverlog.Panic || aboutFiles(e.Text)) {
@@ -125,8 +133,9 @@ func signsOf(e serverlog.Event) (signs []sign) {
 
 // errnoOf is what the system refused, as a line tells; empty where it tells nothing of that.
 func errnoOf(line string) (text string, s sign) {
-	for _, errno := range errnos {
-		if strings.Contains(line, errno.text) {
+	may := errnoSieve.May(line)
+	for i, errno := range errnos {
+		if may>>i&1 != 0 && strings.Contains(line, errno.text) {
 			return errno.text, errno.sign
 		}
 	}
@@ -144,6 +153,10 @@ func notRead(e serverlog.Event) bool {
 
 // ownError finds errors of nats-server's store that serverlog.OwnReason does not, as they are short, and a file without a name.
 var ownError = regexp.MustCompile(`: (?:partial cache|lmb missing|message overrun|deleted message|failed to truncate msg block \d+, file not open)"?$|: store is closed"?$|\bopen : no such file`)
+
+var ownErrorSieve = serverlog.NewSieve("partial cache", "lmb m", "overrun", "deleted m", "not open", "is closed", "open : ")
+
+func isOwnError(line string) bool { return ownErrorSieve.May(line) != 0 && ownError.MatchString(line) }
 
 // ofStream finds the subjects of messages for streams, those of key-value and object
 // stores included. What takes them off a connection only copies them into a queue

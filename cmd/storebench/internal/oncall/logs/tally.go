@@ -63,7 +63,7 @@ func (t *tally) add(o tally) {
 		return
 	case o.count == 0:
 		return
-	case graver(o, *t):
+	case graver(&o, t):
 		t.example, t.at, t.warned = o.example, o.at, o.warned
 	}
 	t.count += o.count
@@ -86,21 +86,22 @@ func (t *tally) add(o tally) {
 
 // addTo adds a tally to the one that a key has.
 func addTo[K comparable](tallies map[K]*tally, key K, t tally) {
-	if tallies[key] == nil {
-		tallies[key] = &tally{}
+	sum := tallies[key]
+	if sum == nil {
+		sum = &tally{}
+		tallies[key] = sum
 	}
-	tallies[key].add(t)
+	sum.add(t)
 }
 
 // graver says whose example is worth more: of equals the first one's, as it was there
 // before what came of it, then the longer one's, as lines may be cut. So the order in which lines are read tells nothing.
-func graver(a, b tally) bool {
+func graver(a, b *tally) bool {
 	if a.warned != b.warned {
 		return a.warned
 	}
-	return cmp.Or(
-		cmp.Compare(a.took, b.took), cmp.Compare(a.n, b.n), b.at.Compare(a.at), cmp.Compare(len(a.example), len(b.example)), cmp.Compare(b.example, a.example),
-	) > 0
+	by := cmp.Or(cmp.Compare(a.took, b.took), cmp.Compare(a.n, b.n), b.at.Compare(a.at), cmp.Compare(len(a.example), len(b.example)))
+	return by > 0 || by == 0 && a.example < b.example
 }
 
 func earliest(a, b time.Time) time.Time {
