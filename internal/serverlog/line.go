@@ -109,7 +109,7 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 	if !known && by == connection && (e.Level >= Warning || e.Level == Unknown && ofTrouble.MatchString(line)) {
 		e.Kind, known = NotStorage, true // its trouble is its own
 	}
-	known = known || (logged || by == connection) && told && e.holds(line, false) != ""
+	known = known || (logged || by == connection) && told && (e.holds(line, false) != "" || e.holds(uncapitalised(line), false) != "")
 	if known {
 		if e.Subject == "" {
 			e.Subject = of
@@ -131,6 +131,15 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.Kind = Died
 	}
 	return known
+}
+
+// uncapitalised is the error that a line may be: nats-server logs some with a capital letter (titleCase in its
+// auth_callout.go). It is empty where the line has none.
+func uncapitalised(line string) string {
+	if line == "" || line[0] < 'A' || line[0] > 'Z' {
+		return ""
+	}
+	return strings.ToLower(line[:1]) + line[1:]
 }
 
 // ofTrouble finds a line without a level that tells of trouble.
@@ -197,7 +206,7 @@ func (m *matcher) goesOn(at int, text string) bool {
 		return false
 	case m.verbs[at] != nil:
 		found := rest[:m.verbs[at](rest)]
-		return found != "" && m.goesOn(at+1, rest[len(found):]) || m.fields[at] == "took" && rest != "" && strings.Trim(rest, "0123456789.hmµs") == "" || found == "" && openQuote.MatchString(rest) && m.verbs[at](`""`) > 0
+		return found != "" && m.goesOn(at+1, rest[len(found):]) || m.fields[at] == "took" && rest != "" && strings.Trim(rest, "0123456789.hmµs ") == "" || found == "" && openQuote.MatchString(rest) && m.verbs[at](`""`) > 0
 	}
 	next := strings.Index(rest, m.literals[at+1])
 	return next < 0 || m.literals[at+1] != "" && m.goesOn(at+1, rest[next:])

@@ -15,7 +15,8 @@ func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
 // Read gives each line of a log as an event, in their order, until the log ends
 // or reading it fails. It gives a line as soon as it is whole, so it can follow a
 // running server through a pipe; a last line without an end is given as well, and
-// blank ones are not. A crash waits for a line that shows whose it is. What containerd wrote as several parts is one line again. It
+// blank ones are not. A crash waits for a line that shows whose it is.
+// What containerd wrote as several parts is one line again, and so is a warning that was wrapped in a short log. It
 // holds one line of at most MaxLine bytes, and of its parts as many again.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
 	in := bufio.NewReaderSize(r, readSize)
@@ -23,8 +24,13 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 	var parts partial
 	take, end := p.taking(each)
 	defer end()
-	give := func(line []byte) {
-		first, more := p.unwrap(string(line))
+	lines := 0
+	give := func(read []byte) {
+		line := string(read)
+		if lines++; lines <= pasted && !p.Server {
+			line = rejoined(line, in)
+		}
+		first, more := p.unwrap(line)
 		take(first)
 		for _, w := range more {
 			take(w)
