@@ -146,9 +146,15 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 		f := aside{k, &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
+	gone := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })
 	for _, a := range all {
 		f := a.finding(nodes)
+		if gone > 0 && strings.HasPrefix(a.Example, noRoute) {
+			f.What += "; it closed its routes, as when it is stopped, and is not back after " + page.Duration(gone)
+			found = append(found, f)
+			continue
+		}
 		explains := unwell && ofRoute(a.Example) && end.Sub(a.Last) <= scrapeEvery
 		if a.Marked(finding.Advice) || f.Status != results.Fail && !matters && !a.stays(end) && !explains {
 			f.Status = results.Pass
@@ -156,6 +162,26 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 		found = append(found, f)
 	}
 	return found
+}
+
+// restartsWithin is how long a server may be away that is restarted, or moved to another machine.
+const restartsWithin = 10 * time.Minute
+
+// away is for how long logs go on behind a server that closed its routes and was not reached again, where that is longer
+// than a restart takes; else 0. Any new route counts as its return, as it may have another address by then.
+func away(nodes []*node) (longest time.Duration) {
+	for _, n := range nodes {
+		left, tried := rowsOf([]*node{n}, routeLeft), rowsOf([]*node{n}, unreachable)
+		if left == nil || tried == nil || left[0].Last.IsZero() || tried[0].Last.Before(left[0].Last) || len(n.links) >= maxMarks {
+			continue
+		}
+		since := left[0].Last
+		back := func(l link) bool { return !l.ends && strings.HasPrefix(l.of, ends["rid"]) && l.at.After(since) }
+		if gone := n.last.Sub(since); gone > restartsWithin && !slices.ContainsFunc(n.links, back) {
+			longest = max(longest, gone)
+		}
+	}
+	return longest
 }
 
 // ofRoute says whether a line is about the way to another server of the cluster.

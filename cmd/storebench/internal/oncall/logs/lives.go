@@ -32,8 +32,15 @@ type start struct {
 func (n *node) starts() []start {
 	var list []start
 	ended, shutDown := false, false
+	var before mark
 	for _, m := range n.marks {
 		last := len(list) - 1
+		if m.kind == serverlog.Starting && before.kind == serverlog.LameDuck && !n.closedStore(before.at, m.at) {
+			ended, shutDown = false, false // it was killed before it had stopped
+		}
+		if m.kind != serverlog.Signal {
+			before = m
+		}
 		if m.kind == serverlog.Starting {
 			if last >= 0 && !m.at.IsZero() && m.at.Equal(list[last].at) {
 				continue // the same line in two files
@@ -69,6 +76,17 @@ func (n *node) starts() []start {
 		}
 	}
 	return list
+}
+
+// closedStore says whether JetStream told its end between two times. Some versions end it in lame duck mode before
+// they let the clients go, and a kill does no harm to the store from then on.
+func (n *node) closedStore(from, to time.Time) bool {
+	for key, t := range n.cells {
+		if key.sign == serverlog.JetStreamStopped && !t.last.Before(from) && !t.first.After(to) {
+			return true
+		}
+	}
+	return false
 }
 
 // asked are the lines of a stop that somebody asked for.

@@ -16,7 +16,7 @@ import (
 func meaningOf(e serverlog.Event) *finding.Meaning {
 	switch {
 	case e.Level == serverlog.Trace, e.Kind == serverlog.SlowConsumer && e.Storage(), e.Kind == serverlog.Harmless && e.Level < serverlog.Warning:
-	case e.Kind == serverlog.Other && (strings.HasSuffix(e.Text, " Ping Timer") || !strings.Contains(e.Text, "id:") || strings.Contains(e.Text, " connection c")): // as most are
+	case e.Kind == serverlog.Other && (strings.HasSuffix(e.Text, " Ping Timer") || !mayBeOfConnection(e) || strings.Contains(e.Text, " connection c")): // as most are
 	default:
 		m := finding.Table().OfKind[string(e.Kind)].Find(e.Text)
 		if (e.Grave() || endsWithError[e.Kind]) && strings.Contains(e.Text, ": ") {
@@ -33,6 +33,11 @@ func meaningOf(e serverlog.Event) *finding.Meaning {
 		return finding.Table().Topics.Find(e.Text)
 	}
 	return nil
+}
+
+// mayBeOfConnection says whether a line names a connection, or is for debuggers and not Raft's: people leave the name out.
+func mayBeOfConnection(e serverlog.Event) bool {
+	return strings.Contains(e.Text, "id:") || e.Level == serverlog.Debug && !strings.HasPrefix(e.Text, "RAFT")
 }
 
 // endsWithError are the kinds that may end with an error of a store's file, besides those that are grave.

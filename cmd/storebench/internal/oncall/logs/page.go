@@ -10,6 +10,7 @@ import (
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
+	"storebench/internal/serverlog"
 	"storebench/results"
 	"storebench/results/page"
 )
@@ -52,7 +53,7 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 		switch {
 		case !tellsMore(f):
 			return 3
-		case f.Is(finding.NotUnderstood), f.Is(finding.Unknown) && f.Certainty == finding.Possible: // short waits, say
+		case f.Is(finding.NotUnderstood), f.Is(finding.Unknown) && f.Certainty == finding.Possible && !heldLong(f): // short waits, say
 			return 2
 		case slices.Contains(d.NotStorage, f):
 			return 1
@@ -62,6 +63,9 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 	slices.SortStableFunc(found, func(a, b *finding.Finding) int { return rank(a) - rank(b) })
 	return found
 }
+
+// heldLong says whether a finding is of a wait that outlasts the deadlines of connections, and so explains their trouble.
+func heldLong(f *finding.Finding) bool { return serverlog.Parse("[WRN] "+f.Line).Took >= writeDeadline }
 
 // tellsMore says whether a finding is more than that the server is old, or its start not over.
 func tellsMore(f *finding.Finding) bool { return !f.Is(finding.TooOld, finding.StillStarting) }

@@ -132,7 +132,8 @@ func (in *incident) heldUp(slow tally) string {
 		with = "requests such as " + m[1] + " on " + m[2]
 	}
 	over := slices.ContainsFunc(in.servers, func(v *view) bool { return !slow.last.IsZero() && v.last.After(slow.last) })
-	return "the server was held up " + page.If(slow.count > 1, "%d times, ", slow.count) + "for " + page.If(slow.count > 1, "up to ") + page.Duration(slow.took) + ", by " + with + page.If(over, ", and went on")
+	return "the server was held up " + page.If(slow.count > 1, "%d times, ", slow.count) +
+		page.If(slow.took > 0, "for %s%s, ", page.If(slow.count > 1, "up to "), page.Duration(slow.took)) + "by " + with + page.If(over, ", and went on")
 }
 
 // slowestRequest is what request finds in the subject of the slowest subscription.

@@ -1,0 +1,49 @@
+package logs
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestPasted: lines that were wrapped, causes beside what follows from them, and ends that are not in order.
+func TestPasted(t *testing.T) {
+	at := func(clock string) string { return "[7] 2026/05/02 " + clock + ".100000 " }
+	ready := at("03:00:00") + "[INF] Starting nats-server\n" + at("03:00:01") + "[INF] Server is ready\n" + at("03:00:02") + "[INF] 10.0.0.2:6222 - rid:7 - Route connection created\n"
+	left := ready + at("04:00:00") + "[INF] 10.0.0.2:6222 - rid:7 - Router connection closed: Client Closed\n" +
+		at("04:00:01") + "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: connect: connection refused\n"
+	goesOn := func(clock string) string {
+		return at(clock) + "[INF] JetStream cluster new stream leader for 'SHOP > ORDERS'\n"
+	}
+	duck := ready + at("04:00:00") + "[INF] Entering lame duck mode, stop accepting new clients\n"
+	again := at("04:00:40") + "[INF] Starting nats-server\n" + at("04:00:41") + "[INF] Server is ready"
+	for _, tt := range []struct{ name, log, word, says, not string }{
+		{"indented", "[ERR] 10.0.0.9:5100 - cid:7 - \"shop\"\n   - Publish Violation - Subject \"orders.new\"", "WARNING", "may not publish", ""},
+		{"wrapped behind its connection", "[WRN] 10.0.0.9:5100 - cid:7\n   Readloop processing time: 3.5 s", "UNKNOWN", "held up", "not storage"},
+		{"a consumer without its account", "[WRN] Consumer 'ORDERS > mail' error on write store state from check pending: bad pending entry, sequence [7] out of range", "FAILING", "a defect of the server", ""},
+		{"wrapped between words", "[ERR] Failed to reload server\nconfiguration: config reload not supported for Port", "WARNING", "needs a restart", ""},
+		{"wrapped within a word", "[ERR] JetStream failed to store a m\nsg on stream 'SHOP > ORDERS': write /d/jetstream/7.blk: no space left on device", "FAILING", "full", ""},
+		{"another program's line", "[ERR] Failed to reload server configuration: x\ncard 4111", "WARNING", "not reloaded", "4111"},
+		{"an indented crash", at("03:00:00") + "[WRN] Waiting for routing to be established...\n   panic: corrupt state file", "FAILING", "panic: corrupt state file", "established... panic"},
+		{"an error with a capital", "[WRN] Auth callout service returned an error: no", "WARNING", "callout service refuses", ""},
+		{"a wait without its time", "[WRN] Internal subscription on \"orders.new\" took too lo", "UNKNOWN", "held up by", ""},
+		{"a long wait", "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: i/o timeout\n[WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 48s", "UNKNOWN", "held up for 48 s", ""},
+		{"a short one", "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: i/o timeout\n[WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 3s", "UNKNOWN", "does not reach", ""},
+		{"a revoked user", "[ERR] 10.0.0.2:7422 - lid:7 - Leafnode Error 'User Authentication Revoked'\n[ERR] 10.0.0.2:7422 - lid:8 - Leafnode Error 'Authorization Violation'", "WARNING", "was revoked", ""},
+		{"a revoked certificate", "[WRN] OCSP verify fail for [CN=shop] with CA status [revoked]", "WARNING", "has revoked it", ""},
+		{"a slow leaf node", "[INF] Slow Consumer Detected: MaxPending of 1024 Exceeded\n[INF] Leafnode connection closed: Slow Consumer (Pending Bytes)", "WARNING", "another server", ""},
+		{"a reason without its connection", "[DBG] User in cert [\"CN=shop\"], not found\n[ERR] authentication error", "WARNING", "verify_and_map", ""},
+
+		{"a peer that stays away", left + goesOn("05:00:00"), "WARNING", "is not back after 60m", ""},
+		{"one that may be restarting", left + goesOn("04:02:00"), "CLEAR", "", ""},
+		{"one that is back at another address", left + at("04:20:00") + "[INF] 10.0.0.5:6222 - rid:9 - Route connection created\n" + goesOn("05:00:00"), "CLEAR", "", ""},
+		{"killed in lame duck mode", duck + again, "WARNING", "restarted without", ""},
+		{"killed when its store was closed", duck + at("04:00:01") + "[INF] JetStream Shutdown\n" + again, "CLEAR", "", ""},
+		{"stopped by lame duck mode", duck + at("04:00:30") + "[INF] Server Exiting..\n" + again, "CLEAR", "", ""},
+	} {
+		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
+		if line.Name != tt.word || !strings.Contains(line.Value, tt.says) || tt.not != "" && strings.Contains(line.Value, tt.not) {
+			t.Errorf("%s: %s %s; want %s …%s…, without %q", tt.name, line.Name, line.Value, tt.word, tt.says, tt.not)
+		}
+	}
+}
