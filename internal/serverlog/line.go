@@ -22,6 +22,7 @@ type Parser struct {
 	Server bool
 	// programs are the nats-servers of this log; see crash.go.
 	programs programs
+	said     Memo[said]
 }
 
 // Parse reads one line of the log of a server whose clock showed UTC.
@@ -72,8 +73,10 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 		e.Source = printable(w.source, maxName)
 	}
 	e.Source = hide(e.Source)
-	text = hide(strings.TrimRight(printable(text[:min(len(text), maxInner)], maxInner), " "))
-	known := e.classify(text, level != Unknown) || level == Unknown && (own && e.ofStack(text) || !own && e.ofManager(text))
+	s := p.said.Of(level, text, func(text string) said { return saying(e.Level, text, level != Unknown) })
+	s.Source, s.At, s.Process = e.Source, e.At, e.Process
+	e, text = s.Event, s.Text
+	known := s.known || level == Unknown && (own && e.ofStack(text) || !own && e.ofManager(text))
 	own = own && (e.Kind != Died || known || p.owns(w, head))
 	if own && !known && e.Level == Unknown && ofTrouble.MatchString(text) {
 		e.Level = Error // as a person would take it
@@ -88,6 +91,19 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	e.Text = shorten(text, MaxText)
 	p.programs.learn(w, head, e)
 	return e, strange || e.Foreign && (len(p.programs) == 0 && mayQuote(line) || level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text))
+}
+
+// said is what the text of a line tells, and whether a rule knows it.
+type said struct {
+	Event
+	known bool
+}
+
+func saying(level Level, text string, logged bool) (s said) {
+	s.Level, s.Kind = level, Other
+	s.Text = hide(strings.TrimRight(printable(text[:min(len(text), maxInner)], maxInner), " "))
+	s.known = s.classify(s.Text, logged)
+	return s
 }
 
 // classify finds the rule that the text fits, and says whether there is one. What a server logs at the two

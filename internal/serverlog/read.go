@@ -20,7 +20,7 @@ func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
 // holds one line of at most MaxLine bytes, and of its parts as many again.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
 	in := bufio.NewReaderSize(r, readSize)
-	p.programs = programs{}
+	p.programs, p.said = programs{}, Memo[said]{}
 	var parts partial
 	take, end := p.taking(each)
 	defer end()

@@ -35,6 +35,7 @@ type Lines struct {
 	undated int64
 	skipped int64
 	hung    []*finding.Finding
+	read    serverlog.Memo[reading]
 }
 
 const (
@@ -57,7 +58,7 @@ type Source struct {
 // one themselves.
 func (l *Lines) Source(label string) *Source {
 	if l.nodes == nil {
-		l.nodes, l.step = map[string]*node{}, firstStep
+		l.nodes, l.step, l.read = map[string]*node{}, firstStep, serverlog.Memo[reading]{}
 	}
 	return &Source{logs: l, label: label}
 }

@@ -113,6 +113,29 @@ var leaderKinds = map[serverlog.Kind]bool{
 	serverlog.Starting: true, serverlog.ShuttingDown: true, serverlog.Exiting: true, serverlog.Died: true, serverlog.Panic: true,
 }
 
+// reading is what a line is a sign of by its own words.
+type reading struct {
+	of, kind serverlog.Kind // as the line came, and as it counts
+	meant    sign           // of its meaning, if it has one
+	own      bool           // it counts as that alone
+	signs    []sign
+}
+
+func readingOf(e serverlog.Event) reading {
+	r := reading{of: e.Kind}
+	if m := meaningOf(e); m != nil && m.Own() {
+		r.meant, r.own = signOf(m, ""), true
+		return r
+	} else if m != nil {
+		r.meant = signOf(m, e.Text)
+	}
+	if e.Kind == serverlog.DataDamaged && tooLong(e.Text) {
+		e.Kind = recordTooLong
+	}
+	r.kind, r.signs = e.Kind, signsOf(e)
+	return r
+}
+
 // take counts a line.
 func (n *node) take(e serverlog.Event, l *Lines) {
 	n.lines++
@@ -123,16 +146,17 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
 		n.marks = append(n.marks, mark{e.At, e.Kind, e.Process})
 	}
-	if m := meaningOf(e); m != nil && m.Own() {
-		n.count(signOf(m, ""), e, l)
-		return
-	} else if m != nil {
-		n.count(signOf(m, e.Text), e, l)
+	r := l.read.Of(e.Level, e.Text, func(string) reading { return readingOf(e) })
+	if r.of != e.Kind { // the same words, told by somebody else
+		r = readingOf(e)
 	}
-	switch {
-	case e.Kind == serverlog.DataDamaged && tooLong(e.Text):
-		e.Kind = recordTooLong
-	case e.Kind == serverlog.Other && e.Level == serverlog.Debug && strings.HasPrefix(e.Text, "RAFT"):
+	if r.meant != "" {
+		n.count(r.meant, e, l)
+	}
+	if r.own {
+		return
+	}
+	if e.Kind = r.kind; e.Kind == serverlog.Other && e.Level == serverlog.Debug && strings.HasPrefix(e.Text, "RAFT") {
 		if m := behindGroup.FindStringSubmatch(e.Text); m != nil {
 			if empty := ofEmptyLog.FindStringSubmatch(e.Text); empty != nil {
 				e.Subject = cmp.Or(empty[1], "this server")
@@ -170,7 +194,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	if e.Kind != serverlog.Other && !quietKinds[e.Kind] && !notRead(e) {
 		n.count(e.Kind, e, l)
 	}
-	for _, s := range signsOf(e) {
+	for _, s := range r.signs {
 		n.count(s, e, l)
 		if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
 			who, _ := end(e.Text)
