@@ -29,7 +29,7 @@ func (e *Event) ofManager(text string) bool {
 		return false
 	}
 	for _, r := range managerRules {
-		m := r.pattern.FindStringSubmatch(text)
+		m := r.pattern.FindStringSubmatch(strings.TrimLeft(text, " "))
 		if m == nil {
 			continue
 		}

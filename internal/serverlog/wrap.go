@@ -3,6 +3,7 @@ package serverlog
 import (
 	"bufio"
 	"bytes"
+	"regexp"
 	"strings"
 )
 
@@ -12,7 +13,8 @@ const pasted = 100
 // rejoined is a warning or an error with the lines behind it that go on with it. It takes only what has been read
 // already, and so never waits for a server.
 func rejoined(line string, in *bufio.Reader) string {
-	if _, level, _ := cutLevel(plain(line)); level < Warning {
+	head, level, _ := cutLevel(plain(strings.TrimRight(line, "\r\n")))
+	if level < Warning || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
 		return line
 	}
 	for len(line) < MaxText {
@@ -21,7 +23,7 @@ func rejoined(line string, in *bufio.Reader) string {
 		if len(next) > MaxText {
 			break
 		}
-		joined, is := joinWrapped(strings.TrimRight(line, " \r\n"), strings.TrimRight(string(next), " \r"))
+		joined, is := joinWrapped(strings.TrimRight(line, "\r\n"), strings.TrimRight(string(next), "\r"))
 		if !is {
 			break
 		}
@@ -31,26 +33,53 @@ func rejoined(line string, in *bufio.Reader) string {
 	return line
 }
 
-// joinWrapped makes one line of two where the second is nothing by itself, and is indented below the first, or goes on
-// with words of nats-server's. Any other line may be another program's, and is not for others to read.
+// joinWrapped makes one line of two where the second goes on with words of nats-server's, or with a secret, or where the
+// first cannot end as it does. An indent is enough only where somebody has edited the first, and the second is nothing
+// by itself. Any other line may be another program's, and is not for others to read.
 func joinWrapped(line, next string) (joined string, is bool) {
+	broken := strings.HasSuffix(line, " ") && !strings.HasSuffix(line, "  ") // a screen fills its lines with more
+	line = strings.TrimRight(line, " ")
+	indent := len(line) - len(strings.TrimLeft(line, " "))
+	if mark := commentMark.FindString(line); mark != "" && strings.HasPrefix(next, mark) {
+		next, indent = next[len(mark):], 0
+	}
 	rest := strings.TrimLeft(next, " ")
 	_, level, _ := cutLevel(plain(next))
 	if rest == "" || level != Unknown || strings.HasSuffix(line, `"}`) || datePattern.MatchString(rest) || bareOwnTime.MatchString(rest) ||
 		crashPattern.MatchString(rest) || stackPattern.MatchString(rest) {
 		return "", false
 	}
+	last := line[strings.LastIndexByte(line, ' ')+1:]
+	if first, _, _ := strings.Cut(rest, " "); hide(last+first) != hide(last)+hide(first) && Parse(rest).Foreign {
+		return line + rest, true // with a blank in it the secret would not be found
+	}
 	for _, joint := range []string{" ", ""} { // a page wraps between words, a terminal anywhere
 		if joined = line + joint + rest; spans(joined, len(line), len(line+joint)) {
 			return joined, true
 		}
 	}
-	if numberEnd(line[strings.LastIndexByte(line, ' ')+1:]) > 0 && rest[0] != '-' { // behind a connection's number
-		line += " -"
+	head, _, text := cutLevel(plain(line))
+	indented := len(next)-len(rest) > indent+1
+	if numberEnd(last) > 0 && rest[0] != '-' { // behind a connection's number
+		return line + " - " + rest, indented
 	}
-	indent := len(line) - len(strings.TrimLeft(line, " "))
-	return line + " " + rest, len(next)-len(rest) > indent+1
+	joined = line + " " + rest
+	switch alone := Parse(rest); {
+	case indented && rest[0] == '-' && !ownHead.MatchString(head):
+		return joined, true
+	case text == "":
+		return joined, !alone.Foreign
+	case !alone.Foreign:
+		return "", false
+	case last == ">" || last == "-" || broken && (rest[0] == '"' || strings.Contains(text, `"`)):
+		return joined, true
+	}
+	whole := Parse(line).Kind != Other && Parse(joined).Kind == Other
+	return joined, indented && !whole && (strings.HasSuffix(line, ":") || !ownHead.MatchString(head))
 }
+
+// commentMark finds what stands before each line of a comment in a program or a configuration.
+var commentMark = regexp.MustCompile(`^\s*(?://|#)[ \t]`)
 
 // spans says whether a text of nats-server's begins before one place of a line, and ends behind another.
 func spans(line string, from, to int) bool {

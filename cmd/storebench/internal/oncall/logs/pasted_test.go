@@ -40,6 +40,16 @@ func TestPasted(t *testing.T) {
 		{"killed in lame duck mode", duck + again, "WARNING", "restarted without", ""},
 		{"killed when its store was closed", duck + at("04:00:01") + "[INF] JetStream Shutdown\n" + again, "CLEAR", "", ""},
 		{"stopped by lame duck mode", duck + at("04:00:30") + "[INF] Server Exiting..\n" + again, "CLEAR", "", ""},
+
+		{"a kill below a warning", ready + "[WRN] Plaintext passwords detected, use nkeys or bcrypt\n   nats-server.service: Main process exited, code=killed, status=9/KILL", "FAILING", "9/KILL", "bcrypt"},
+		{"a line without a level below one", ready + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error\n   JetStream out of File resources, will be DISABLED", "FAILING", "", "authentication"},
+		{"a remark below a whole line", "[WRN] Filestore [ORDERS] WriteFullState took 1m6s (73 bytes)\n   and so on", "UNKNOWN", "held up for 66 s", "does not know"},
+		{"another program's indented line", at("03:00:00") + "[ERR] Failed to reload server configuration: x\n    card 4111", "WARNING", "not reloaded", "4111"},
+		{"wrapped within a password", "[ERR] Error trying to connect to route (attempt 1): missing port in nats://shop:open\n   sesame@10.0.0.2", "WARNING", "does not reach", "open"},
+		{"wrapped behind its level and within a name", at("03:00:00") + "[WRN]\nDetected orphaned stream 'SHOP >\nORDERS', will cleanup", "FAILING", "know: SHOP > ORDERS", ""},
+		{"wrapped behind a blank", "[ERR] Error trying to connect to route (attempt 9): lookup for host \n\"n2\": lookup n2 \non 10.0.0.10:53: no such host", "WARNING", "n2 on 10.0.0.10:53", ""},
+		{"wrapped within a collector's quotes", "level=info msg=\"[7] [FTL] Can't start monitoring:\n    listen tcp 0.0.0.0:8222: bind: address already in use", "FAILING", "port 8222", ""},
+		{"wrapped in a comment", "# [FTL] Can't start JetStream: could not create storage\n#    directory - mkdir /d: permission denied", "FAILING", "mkdir /d: permission denied", ""},
 	} {
 		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
 		if line.Name != tt.word || !strings.Contains(line.Value, tt.says) || tt.not != "" && strings.Contains(line.Value, tt.not) {
