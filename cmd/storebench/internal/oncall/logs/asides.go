@@ -146,12 +146,15 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 		f := aside{k, &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
-	gone := away(nodes)
+	gone, left := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })
 	for _, a := range all {
 		f := a.finding(nodes)
 		if gone > 0 && strings.HasPrefix(a.Example, noRoute) {
-			f.What += "; it closed its routes, as when it is stopped, and is not back after " + page.Duration(gone)
+			// Its first failed attempt may be an old one, to another server.
+			f.What = "another server of the cluster closed its routes, as when it is stopped, and is not back after " + page.Duration(gone)
+			f.Since, f.Told, f.Now = left, "", []string{"which one is missing, and was it meant to stay away? `nats server list`"}
+			gone = 0
 			found = append(found, f)
 			continue
 		}
@@ -167,21 +170,34 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 // restartsWithin is how long a server may be away that is restarted, or moved to another machine.
 const restartsWithin = 10 * time.Minute
 
+// spareRoute is within what time a route is closed that two servers made too many, as both dialled.
+const spareRoute = 5 * time.Second
+
 // away is for how long logs go on behind a server that closed its routes and was not reached again, where that is longer
-// than a restart takes; else 0. Any new route counts as its return, as it may have another address by then.
-func away(nodes []*node) (longest time.Duration) {
+// than a restart takes, and since when; else 0. Any new route counts as its return, as it may have another address by then.
+func away(nodes []*node) (longest time.Duration, from time.Time) {
 	for _, n := range nodes {
 		left, tried := rowsOf([]*node{n}, routeLeft), rowsOf([]*node{n}, unreachable)
 		if left == nil || tried == nil || left[0].Last.IsZero() || tried[0].Last.Before(left[0].Last) || len(n.links) >= maxMarks {
 			continue
 		}
 		since := left[0].Last
-		back := func(l link) bool { return !l.ends && strings.HasPrefix(l.of, ends["rid"]) && l.at.After(since) }
-		if gone := n.last.Sub(since); gone > restartsWithin && !slices.ContainsFunc(n.links, back) {
-			longest = max(longest, gone)
+		back := func(l link) bool {
+			return !l.ends && strings.HasPrefix(l.of, ends["rid"]) && since.Sub(l.at) < spareRoute
+		}
+		if gone := n.ranUntil(since).Sub(since); gone > max(restartsWithin, longest) && !slices.ContainsFunc(n.links, back) {
+			longest, from = gone, since
 		}
 	}
-	return longest
+	return longest, from
+}
+
+// ranUntil is how far the log shows the life of a server that ran at some time. Where it was started again, that time is all.
+func (n *node) ranUntil(at time.Time) time.Time {
+	if slices.ContainsFunc(n.marks, func(m mark) bool { return m.kind == serverlog.Starting && m.at.After(at) }) {
+		return at
+	}
+	return n.last
 }
 
 // ofRoute says whether a line is about the way to another server of the cluster.

@@ -50,6 +50,10 @@ func TestPasted(t *testing.T) {
 		{"wrapped behind a blank", "[ERR] Error trying to connect to route (attempt 9): lookup for host \n\"n2\": lookup n2 \non 10.0.0.10:53: no such host", "WARNING", "n2 on 10.0.0.10:53", ""},
 		{"wrapped within a collector's quotes", "level=info msg=\"[7] [FTL] Can't start monitoring:\n    listen tcp 0.0.0.0:8222: bind: address already in use", "FAILING", "port 8222", ""},
 		{"wrapped in a comment", "# [FTL] Can't start JetStream: could not create storage\n#    directory - mkdir /d: permission denied", "FAILING", "mkdir /d: permission denied", ""},
+
+		{"a spare route is no peer that left", ready + at("04:00:00") + "[INF] 10.0.0.5:4100 - rid:9 - Route connection created\n" + left[len(ready):] + goesOn("05:00:00"), "CLEAR", "", ""},
+		{"a cluster that was stopped", left + at("04:00:02") + "[INF] Server Exiting..\n" + at("09:00:00") + "[INF] Starting nats-server\n" + at("09:00:01") + "[INF] Server is ready", "CLEAR", "", ""},
+		{"an old reason", at("03:00:01") + "[ERR] Error trying to connect to route (attempt 1): lookup for host \"n3\": no such host\n" + left + goesOn("05:00:00"), "WARNING", "is not back", "DNS"},
 	} {
 		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
 		if line.Name != tt.word || !strings.Contains(line.Value, tt.says) || tt.not != "" && strings.Contains(line.Value, tt.not) {
