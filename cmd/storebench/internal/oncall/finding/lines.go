@@ -83,6 +83,8 @@ var (
 		"who creates that many, and is there a meta leader? `nats server report jetstream`", "fewer short-lived consumers, or a longer inactive_threshold"))
 	NoCluster = elsewhere(plain("no-cluster", results.Warn, "has reached no other server of its cluster since its start{why}",
 		"do the others run, and do the routes in nats.conf lead to them? `nats server list`", "lines that follow may show that it joined: \"Route connection created\""))
+	GatewayWaits = elsewhere(plain("gateway-waits", results.Warn, "a gateway to another cluster got a connection, but its handshake does not end",
+		"is that cluster connected? `nats server report gateways`", "see that the address which it advertises leads to its gateway port from here, and not to a proxy without a server"))
 	PeerSilent = elsewhere(plain("peer-silent", results.Warn, "another server did not say within 4 s how its streams are: it is slow, or away",
 		"which one is it? `nats server list`", "look in its log"))
 	NoRoom = elsewhere(plain("no-room", results.Warn, "a stream, a consumer or an account asks for more than the servers may still promise",

@@ -146,6 +146,9 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 		f := aside{k, &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
+	for _, n := range nodes {
+		found = append(found, n.unregistered()...)
+	}
 	gone, left := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })
 	for _, a := range all {

@@ -36,6 +36,7 @@ type node struct {
 	applied     map[string]sample // of a group, since when it has applied so many entries
 	processes   map[int]bool      // those that wrote lines
 	links       []link
+	dials       []link               // outbound gateways, by their cluster: one ends when it is registered
 	led         map[string]time.Time // streams and consumers, since when they have a leader
 	known       defect.Log
 }
@@ -349,6 +350,7 @@ func (n *node) merge(o *node) {
 	n.losses = append(n.losses, o.losses...)
 	n.endings = append(n.endings, o.endings...)
 	n.links = append(n.links, o.links...)
+	n.dials = append(n.dials, o.dials...)
 	for name, at := range o.led {
 		n.led[name] = latest(n.led[name], at)
 	}

@@ -15,6 +15,7 @@ func TestPasted(t *testing.T) {
 	goesOn := func(clock string) string {
 		return at(clock) + "[INF] JetStream cluster new stream leader for 'SHOP > ORDERS'\n"
 	}
+	dial := ready + at("04:00:00") + "[INF] 10.1.0.2:7222 - gid:9 - Creating outbound gateway connection to \"west\"\n"
 	duck := ready + at("04:00:00") + "[INF] Entering lame duck mode, stop accepting new clients\n"
 	again := at("04:00:40") + "[INF] Starting nats-server\n" + at("04:00:41") + "[INF] Server is ready"
 	for _, tt := range []struct{ name, log, word, says, not string }{
@@ -54,6 +55,10 @@ func TestPasted(t *testing.T) {
 		{"a spare route is no peer that left", ready + at("04:00:00") + "[INF] 10.0.0.5:4100 - rid:9 - Route connection created\n" + left[len(ready):] + goesOn("05:00:00"), "CLEAR", "", ""},
 		{"a cluster that was stopped", left + at("04:00:02") + "[INF] Server Exiting..\n" + at("09:00:00") + "[INF] Starting nats-server\n" + at("09:00:01") + "[INF] Server is ready", "CLEAR", "", ""},
 		{"an old reason", at("03:00:01") + "[ERR] Error trying to connect to route (attempt 1): lookup for host \"n3\": no such host\n" + left + goesOn("05:00:00"), "WARNING", "is not back", "DNS"},
+
+		{"a gateway without an answer", dial + goesOn("04:30:00"), "WARNING", "gateway to west got a connection, but is not registered after 30m", ""},
+		{"one that was just dialled", dial + goesOn("04:00:01"), "CLEAR", "", ""},
+		{"one that is registered", dial + at("04:00:00") + "[INF] 10.1.0.2:7222 - gid:9 - Outbound gateway connection to \"west\" (NABC) registered\n" + goesOn("04:30:00"), "CLEAR", "", ""},
 	} {
 		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
 		if line.Name != tt.word || !strings.Contains(line.Value, tt.says) || tt.not != "" && strings.Contains(line.Value, tt.not) {

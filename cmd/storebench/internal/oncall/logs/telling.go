@@ -2,6 +2,7 @@ package logs
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,9 +83,39 @@ func (n *node) takeLink(e serverlog.Event) {
 	if e.Level != serverlog.Info || e.At.IsZero() || strings.Contains(e.Text, " - cid:") || !strings.Contains(e.Text, "onnection ") || len(n.links) >= maxMarks {
 		return
 	}
+	if strings.Contains(e.Text, "utbound gateway") && len(n.dials) < maxMarks {
+		if m := dialled.FindStringSubmatch(e.Text); m != nil {
+			n.dials = append(n.dials, link{e.At, brief(m[2]), brief(e.Text), m[1] == "Outbound"})
+		}
+	}
 	if m := linked.FindStringSubmatch(e.Text); m != nil && (m[3] != "closed: " || closedFor(e.Text) != "") {
 		n.links = append(n.links, link{e.At, ends[m[2]] + " " + m[1], brief(e.Text), m[3] == "closed: "})
 	}
+}
+
+// dialled finds the begin and the end of the handshake of an outbound gateway (gateway.go in nats-server).
+var dialled = regexp.MustCompile(` - gid:\d+ - (Creating outbound|Outbound) gateway connection to "([^"]+)"`)
+
+// handshakeWithin is far more than the handshake of a gateway takes.
+const handshakeWithin = time.Minute
+
+// unregistered are the gateways whose last handshake did not end, although the log goes on. No warning tells of that.
+func (n *node) unregistered() (found []*finding.Finding) {
+	last := map[string]link{}
+	for _, l := range n.dials {
+		if before := last[l.of].at; l.at.After(before) || l.at.Equal(before) && l.ends {
+			last[l.of] = l
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(last)) {
+		l := last[name]
+		if waited := n.ranUntil(l.at).Sub(l.at); !l.ends && waited > handshakeWithin && len(n.dials) < maxMarks && len(n.links) < maxMarks {
+			f := finding.GatewayWaits.On("")
+			f.Nodes, f.Since, f.Line, f.For = []string{n.name()}, l.at, l.line, []string{l.line}
+			found = append(found, f.Says("%s: its gateway to %s got a connection, but is not registered after %s", n.name(), name, page.Duration(waited)))
+		}
+	}
+	return found
 }
 
 // reconnects pairs the end of a connection with the next one from the same address: for so long that one was cut off.
