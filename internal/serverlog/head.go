@@ -109,6 +109,9 @@ var (
 	sternPattern = regexp.MustCompile(`^[a-z0-9-]+ ([a-z0-9.-]+ [a-z0-9-]+)$`)
 )
 
+// wrapperLevels are what a program puts before the lines of a server that it has started.
+var wrapperLevels = map[string]bool{"DEBUG": true, "INFO": true, "WARN": true, "WARNING": true, "ERROR": true, "SEVERE": true}
+
 // readPrefix reads what a collector put before a line.
 func (p Parser) readPrefix(prefix string) (source string, at time.Time, process int) {
 	if strings.TrimSpace(prefix) == "" {
@@ -130,8 +133,8 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, process 
 	if strings.HasPrefix(prefix, "[") && strings.HasSuffix(prefix, "]") {
 		prefix = prefix[1 : len(prefix)-1]
 	}
-	if strings.IndexFunc(prefix, unicode.IsLetter) < 0 || strings.Count(prefix, " ") > 3 {
-		prefix = "" // a viewer's time or number, or a sentence, not a name
+	if strings.IndexFunc(prefix, unicode.IsLetter) < 0 || strings.Count(prefix, " ") > 3 || wrapperLevels[prefix] {
+		prefix = "" // a viewer's time, number or level, or a sentence, not a name
 	}
 	prefix = sternPattern.ReplaceAllString(prefix, "$1")
 	return printable(prefix, maxName), at, process

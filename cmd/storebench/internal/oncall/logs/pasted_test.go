@@ -59,6 +59,12 @@ func TestPasted(t *testing.T) {
 		{"a gateway without an answer", dial + goesOn("04:30:00"), "WARNING", "gateway to west got a connection, but is not registered after 30m", ""},
 		{"one that was just dialled", dial + goesOn("04:00:01"), "CLEAR", "", ""},
 		{"one that is registered", dial + at("04:00:00") + "[INF] 10.1.0.2:7222 - gid:9 - Outbound gateway connection to \"west\" (NABC) registered\n" + goesOn("04:30:00"), "CLEAR", "", ""},
+
+		{"a block without a file", "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': error opening msg block file [\"\"]: open : no such file or directory", "FAILING", "a cleaner or a lost mount", ""},
+		{"a directory that went with the last stream", "[WRN] Stream create failed for 'SHOP > ORDERS': could not create storage directory - mkdir /d/jetstream/SHOP/streams/ORDERS: no such file or directory", "FAILING", "an account's last stream", ""},
+		{"a newer server's request", "[WRN] Invalid JetStream request 'SHOP > $JS.API.CONSUMER.CREATE.ORDERS': json: unknown field \"sourcing\"", "WARNING", "a newer server", "a client"},
+		{"a read loop without its connection", "[WRN] Readloop processing time: 4s", "UNKNOWN", "what a connection had sent", ""},
+		{"a level before the line", "INFO: " + at("03:00:00") + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error", "WARNING", "n0: ", "INFO"},
 	} {
 		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
 		if line.Name != tt.word || !strings.Contains(line.Value, tt.says) || tt.not != "" && strings.Contains(line.Value, tt.not) {

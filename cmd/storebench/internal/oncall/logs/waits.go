@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -125,6 +126,7 @@ func (in *incident) heldUp(slow tally) string {
 	with, of := "its own subscriptions", in.sum(serverlog.ReadLoopSlow)
 	if of.count == slow.count {
 		with, _ = end(of.example)
+		with = cmp.Or(with, "a connection")
 		with = "what " + page.If(len(of.subjects) > 1, "%d connections had sent, such as ", len(of.subjects)) + with + page.If(len(of.subjects) < 2, " had sent")
 	} else if of.count == 0 && len(slow.subjects) == 1 {
 		with = subject(slow)
