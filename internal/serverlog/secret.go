@@ -8,7 +8,7 @@ import (
 
 // secrets are what stands in the lines of nats-servers and must go no further: what lets somebody
 // log in, and what clients send. The groups of a pattern stay. Its mark is in every text that the
-// pattern fits, and is looked for first, as that costs little.
+// pattern fits, in either case where that takes both, and is looked for first, as that costs little.
 var secrets = []struct {
 	mark    string
 	pattern *regexp.Regexp
@@ -22,8 +22,6 @@ var secrets = []struct {
 	{"invalid ", regexp.MustCompile(`(\binvalid (?:port|URL escape) )"(?:[^"\\]|\\.)*"`)},
 	{"ass", regexp.MustCompile(`(?i)(pass\w*\\*"?\s*[:=]\s*)` + value)},
 	{"oken", regexp.MustCompile(`(?i)(token\\*"?\s*[:=]\s*)` + value)},
-	{"ASS", regexp.MustCompile(`(PASS\w*\\*"?\s*[:=]\s*)` + value)},
-	{"OKEN", regexp.MustCompile(`(TOKEN\\*"?\s*[:=]\s*)` + value)},
 	// On a command line, which Docker and Kubernetes quote.
 	{"-pass", regexp.MustCompile(`(\B--?pass(?:word)?["',=\s]+)[^\s"',]+`)},
 	{"-auth", regexp.MustCompile(`(\B--?auth["',=\s]+)[^\s"',]+`)},
@@ -109,7 +107,7 @@ func hide(text string) string {
 		return text
 	}
 	for i, s := range secrets {
-		if may>>i&1 != 0 && strings.Contains(text, s.mark) {
+		if may>>i&1 != 0 && (strings.HasPrefix(s.pattern.String(), "(?i)") || strings.Contains(text, s.mark)) {
 			text = s.pattern.ReplaceAllString(text, "${1}"+ellipsis+"${2}")
 		}
 	}

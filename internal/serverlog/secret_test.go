@@ -25,6 +25,7 @@ func TestSecrets(t *testing.T) {
 		`[ERR] 10.0.0.9:5 - cid:7 - authentication error - Nkey "` + seed + `"`:                                                                                 `10.0.0.9:5 - cid:7 - authentication error - Nkey "…"`,
 		`[ERR] bad options {"user":"a","password":"s3cr3t \" s3cr3t","auth_token": "s3cr3t"} or Password: s3cr3t, or token=s3cr3t`:                              `bad options {"user":"a","password":…,"auth_token": …} or Password: …, or token=…`,
 		`[ERR] could not fetch eyJhbGciOiJIUzI1NiJ9.eyJzM2NyM3QiOjF9.s3cr3t-x_1 of the resolver`:                                                                `could not fetch … of the resolver`,
+		`[ERR] refused BEARER s3cr3t and pAss=s3cr3t with TOKEN: s3cr3t, by a`:                                                                                  `refused BEARER … and pAss=… with TOKEN: …, by a`,
 		`[ERR] refused password "s3cr3t s3cr3t" and token "s3cr3t", sent as Authorization: Bearer s3cr3t, by a`:                                                 `refused password … and token …, sent as Authorization: Bearer …, by a`,
 		`[ERR] started with PASSWORD=s3cr3t and NATS_TOKEN=s3cr3t`:                                                                                              `started with PASSWORD=… and NATS_TOKEN=…`,
 		`[ERR] exec: "nats-server --user a --pass s3cr3t": not found, nor ["nats-server","--auth","s3cr3t"], nor nats --token=s3cr3t`:                           `exec: "nats-server --user a --pass …": not found, nor ["nats-server","--auth","…"], nor nats --token=…`,
