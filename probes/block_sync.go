@@ -57,7 +57,7 @@ func (p *BlockSync) Info() Info {
 		},
 		Need:      p.room(),
 		Memory:    p.keysMemory(),
-		Unflushed: p.Sync != "always",
+		Watchable: p.Sync != "always",
 		Extra:     syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*int64(p.dirty()+p.share())),
 		// What is made dirty first is bulk: no rate caps it.
 		Gentle: p.DirtyFor == 0 && p.gentle(p.Rate),

@@ -43,7 +43,7 @@ func (p *BlockWrite) Info() Info {
 		Need:      p.room(),
 		Memory:    p.keysMemory(),
 		Extra:     grace + closeWait + p.keptTime(),
-		Unflushed: p.Mode == "open" && p.Sync != "always",
+		Watchable: p.Mode == "open" && p.Sync != "always",
 		Gentle:    p.Mode == "open" && p.gentle(p.Rate*p.Burst),
 	}
 }

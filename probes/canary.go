@@ -18,7 +18,7 @@ import (
 // volume between what they measure: while they prepare and clean up, and while they leave it idle.
 type Canary struct {
 	Size  measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
-	Every time.Duration `param:"every" min:"1ms" max:"10s" help:"from the end of a write to the next; four times as long as the write took, where that is longer"`
+	Every time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
 }
 
 // CanaryBytes is the size of a canary's write: etcd's recipe, as raw-sync.
@@ -27,12 +27,12 @@ const CanaryBytes = 2300
 var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Every: 20 * time.Millisecond} })
 
 const (
-	// restShare times as long as a write took the canary rests, so that it takes a fifth of a slow
-	// volume at most; longestRest is short of the stalls that matter.
+	// restShare times as long as the quickest write of this lap and the last the canary rests, so that it takes a fifth of a
+	// volume that stays slow. Resting after each slow write would hide short spells. longestRest is short of the stalls that matter.
 	restShare   = 4
 	longestRest = time.Second
 	// idle is how long the device has had nothing to do before the canary asks while a step measures,
-	// and silent how long it has completed nothing of what it has: a step's own slow flush is no stall.
+	// and silent how long it has completed nothing of what it has: the flush of a step's own large writes is no stall.
 	idle   = 200 * time.Millisecond
 	silent = time.Second
 	// enough is how long a stall is looked at once a step was cut: over the 2 s at which nats-server
@@ -88,9 +88,8 @@ type Watched struct {
 type Watching struct {
 	probe     Canary
 	volume    Watched
-	measuring atomic.Bool   // a step measures
-	unflushed atomic.Bool   // and waits for no flush
-	writing   chan struct{} // holds one for each write
+	measuring atomic.Pointer[Info] // of the step that measures; nil while none does
+	writing   chan struct{}        // holds one for each write
 	stop      chan struct{}
 	ended     chan struct{}
 	cut       atomic.Bool // writes of a step are still in flight
@@ -100,6 +99,9 @@ type Watching struct {
 	seen sight  // the latest
 	last sight  // of an answer
 	err  error  // that ended it
+
+	quickest time.Duration // of its writes in the last lap
+	next     time.Duration // how long it rests before the next one
 }
 
 // Watch begins to write to a file, whose volume has these devices. It goes on until End or an error, and
@@ -125,7 +127,10 @@ func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) 
 
 // WatchVolume is Watch with any volume.
 func (p *Canary) WatchVolume(v Watched, tell func(measure.Round)) *Watching {
-	w := &Watching{probe: *p, volume: v, tell: tell, writing: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{})}
+	w := &Watching{
+		probe: *p, volume: v, tell: tell, quickest: longestRest / restShare, next: p.Every,
+		writing: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}),
+	}
 	go w.watch()
 	return w
 }
@@ -144,13 +149,12 @@ func (w *Watching) End(cut bool) error {
 }
 
 // Pause keeps the canary from a volume that is busy, until resume: a step measures. A write that
-// is under way ends before. Where no device is seen, a volume counts as busy unless the step is Info.Unflushed.
-func (w *Watching) Pause(unflushed bool) (resume func()) {
-	w.unflushed.Store(unflushed)
-	w.measuring.Store(true)
+// is under way ends before. Where no device is seen, a volume counts as busy unless the step is Info.Watchable.
+func (w *Watching) Pause(step Info) (resume func()) {
+	w.measuring.Store(&step)
 	w.writing <- struct{}{}
 	<-w.writing
-	return func() { w.measuring.Store(false) }
+	return func() { w.measuring.Store(nil) }
 }
 
 func (w *Watching) watch() {
@@ -184,21 +188,23 @@ func (w *Watching) sight() sight {
 func (w *Watching) round() (on bool, err error) {
 	recorder, looked := measure.NewRecorder(1, lap), time.Duration(0)
 	start, sampled, until := w.last.at, w.volume.Sample(), time.Now().Add(lap)
-	rest := w.probe.Every
+	before := w.quickest
+	w.quickest = longestRest / restShare
 	for on = true; on && time.Now().Before(until); {
-		on = w.rest(rest)
+		on = w.rest()
 		began := time.Now()
 		took, wrote, err := w.turn()
 		if err != nil {
 			return false, err
 		}
-		if rest = w.probe.Every; !wrote {
+		if w.next = w.probe.Every; !wrote {
 			continue
 		}
 		now := w.sight()
-		ended := now.at.Sub(start)
-		recorder.Shard(0).RecordSpan(ended-took, ended, took, w.probe.Every)
-		rest = max(rest, min(restShare*now.at.Sub(began), longestRest))
+		recorder.Shard(0).RecordSpan(now.at.Sub(start), took, w.probe.Every)
+		lasted := now.at.Sub(began)
+		w.quickest = min(w.quickest, lasted)
+		w.next = max(w.probe.Every-lasted, restShare*min(before, w.quickest))
 		looked += now.at.Sub(w.last.at)
 		w.last = now
 	}
@@ -209,11 +215,11 @@ func (w *Watching) round() (on bool, err error) {
 }
 
 // rest waits, and says whether the canary is to go on.
-func (w *Watching) rest(d time.Duration) bool {
+func (w *Watching) rest() bool {
 	select {
 	case <-w.stop:
 		return false
-	case <-time.After(d):
+	case <-time.After(w.next):
 		return true
 	}
 }
@@ -224,21 +230,20 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 	w.writing <- struct{}{}
 	defer func() { <-w.writing }()
 	now := w.sight()
-	measuring, unseen := w.measuring.Load(), now.requests == 0
-	answered, wait := now.requests != w.last.requests || unseen && !w.unflushed.Load(), idle
-	if now.asked && !answered {
-		wait = silent
-	}
-	if measuring {
-		if answered {
+	step, unseen := w.measuring.Load(), now.requests == 0
+	if step != nil {
+		wait := idle
+		if now.requests != w.last.requests || unseen && !step.Watchable {
 			w.last = now
+		} else if now.asked && !step.Small {
+			wait = silent
 		}
 		if now.at.Sub(w.last.at) < wait {
 			return 0, false, nil
 		}
 	}
 	took, wrote, err = w.write(now.since)
-	if measuring && unseen && took < silent { // it may have waited behind the step
+	if step != nil && unseen && took < silent { // it may have waited behind the step
 		w.last = w.sight()
 		return 0, false, err
 	}

@@ -42,7 +42,7 @@ func TestCanarySeesStalls(t *testing.T) {
 			if strings.Contains(test.name, "no device") {
 				device = nil
 			}
-			env := &probes.Env{Devices: device, Unflushed: true, Canary: canary.Watch(filepath.Join(v.Path(), "canary"), device, func(r measure.Round) { seen = append(seen, r) })}
+			env := &probes.Env{Devices: device, Probe: probes.Info{Watchable: true}, Canary: canary.Watch(filepath.Join(v.Path(), "canary"), device, func(r measure.Round) { seen = append(seen, r) })}
 			if err := v.SetFaults(slowtest.Faults(t, test.fault)...); err != nil {
 				t.Fatal(err)
 			}

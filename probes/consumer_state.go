@@ -86,7 +86,7 @@ func (p *ConsumerState) Info() Info {
 		Capped:    p.Busy > 0,
 		Busy:      busy.Consumers,
 		Memory:    busy.statesMemory() + p.keysMemory(),
-		Unflushed: p.Sync != "always",
+		Watchable: p.Sync != "always",
 		Extra:     5*grace + closeWait + p.keptTime() + busy.statesTime() + 3*queueing,
 		// On ext4 each state is a write of the disk.
 		Gentle: p.gentle(p.Rate) && p.Sync == "default" && states*max(1, float64(p.Pending)/100) <= gentleRate/100,

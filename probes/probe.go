@@ -64,8 +64,11 @@ type Info struct {
 	// Extra is what a round may take on a volume that answers, besides its
 	// warm-up and duration: preparation, and what is waited for until it is cut.
 	Extra time.Duration
-	// Unflushed says that a round's operations wait for no flush, and are as many as the workload has. They need not notice a stall.
-	Unflushed bool
+	// Watchable says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
+	// it times no single flushes, and it has too little under way to hold the canary up for long.
+	Watchable bool
+	// Small says that it writes little at a time: a device that answers none of that for a moment stands still.
+	Small bool
 	// Gentle says that the load is capped by a rate, so that it may run beside
 	// live data; Gently are the parameters that make it so.
 	Gentle bool
@@ -121,8 +124,8 @@ type Env struct {
 	Rand     *rand.Rand    // seeded
 	// Canary watches the volume beside the round; nil where nothing does.
 	Canary *Watching
-	// Unflushed is that of the probe's Info.
-	Unflushed bool
+	// Probe is what the canary knows of the round.
+	Probe Info
 	// Raft is what a Raft group stands on besides Dir, which is the first server's.
 	Raft RaftEnv
 	// FreeMemory is how much memory the machine, or a limit on this process's control
@@ -140,7 +143,7 @@ func (env *Env) Measure(ours ...int) *measure.ContextSampler {
 	if env.Canary == nil {
 		return measure.StartContext(env.Devices, ours...)
 	}
-	resume := env.Canary.Pause(env.Unflushed)
+	resume := env.Canary.Pause(env.Probe)
 	sampler := measure.StartContext(env.Devices, ours...)
 	sampler.Until(resume)
 	return sampler

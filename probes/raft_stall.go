@@ -46,7 +46,7 @@ func (p *RaftStall) Info() Info {
 			{Name: "subscription", Unit: measure.Seconds, Help: "longest pause of an internal subscription that it logged, in the same way"},
 			{Name: "raftz", Unit: measure.Seconds, Help: "how long the server on the volume takes to answer /raftz, which needs the locks of its Raft groups; unfinished after 5 s"},
 		},
-		Unflushed: p.Sync != "always",
+		Watchable: p.Sync != "always",
 		Logged:    []string{"readloop", "subscription"},
 		Raftz:     []string{"raftz"},
 	})

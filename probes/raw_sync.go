@@ -30,6 +30,9 @@ var _ = register(func() Probe {
 	return &RawSync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20}
 })
 
+// smallWrite is how many bytes any volume takes as one operation.
+const smallWrite = 16 << 10
+
 // syncEvery is after how many bytes the pattern sequential syncs, so that a slow
 // disk is measured by its own writes and not by the page cache.
 const syncEvery = 4 << 20
@@ -49,6 +52,9 @@ func (p *RawSync) Info() Info {
 		Need:   Need{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
 		Extra:  grace,
 		Gentle: p.Pattern == "append" && p.Rate > 0,
+
+		Watchable: p.Pattern == "sequential" && p.Concurrency == 1,
+		Small:     p.Pattern == "append" && p.Size <= smallWrite,
 	}
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync

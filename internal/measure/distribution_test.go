@@ -116,13 +116,17 @@ func TestRecordSpan(t *testing.T) {
 	recorder := NewRecorder(1, 10*time.Second)
 	shard, at := recorder.Shard(0), time.Duration(0)
 	for range 100 {
-		shard.RecordSpan(at, at+every+time.Millisecond, time.Millisecond, every)
+		shard.RecordSpan(at+every+time.Millisecond, time.Millisecond, every)
 		at += every + time.Millisecond
 	}
-	shard.RecordSpan(at, at+stood, stood, every)
+	shard.RecordSpan(at+stood, stood, every)
 	d := recorder.Distribution()
 	if d.Count() != 146 || d.Beyond(1) != 46 {
 		t.Errorf("%d operations, %d of them over 1 s; want 146 and 46", d.Count(), d.Beyond(1))
+	}
+	// What happened before it began must not be held against a part of it.
+	if all := d.Slices(); all[len(all)-1].Count != 46 {
+		t.Errorf("%d of its parts end when it does, want all 46", all[len(all)-1].Count)
 	}
 	if len(d.Stalls) != 1 || d.Stalls[0].Seconds != stood.Seconds() {
 		t.Errorf("stalls %v, want the one", d.Stalls)

@@ -81,12 +81,12 @@ func (s *Shard) Record(end, d time.Duration) {
 	}
 }
 
-// RecordSpan counts an operation that took d and ended at end for all of the time since begin: as
-// one in each of its parts that are every long. So a writer that waits does not hide a stall.
-func (s *Shard) RecordSpan(begin, end, d, every time.Duration) {
+// RecordSpan counts an operation that took d and ended at end for all of its time: once for
+// each of its parts that are every long. So a writer that waits does not hide a stall.
+func (s *Shard) RecordSpan(end, d, every time.Duration) {
 	s.Record(end, d)
-	for at := end - every; at >= begin+every/2; at -= every {
-		s.count(at, d)
+	for left := d - every; left >= every/2; left -= every {
+		s.count(end, d)
 	}
 }
 

@@ -76,7 +76,7 @@ func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
 	told := make(chan measure.Round, 1000) // by the canary: more than in any round
 	canary := x.watch(func(r measure.Round) { told <- r })
 	x.until(x.now() + preparations[s.Probe])
-	resume := canary.Pause(s.probe.Info().Unflushed)
+	resume := canary.Pause(s.probe.Info())
 	before := x.did()
 	ended := make(chan round, 1)
 	go func() { ended <- simulated[s.Probe](x, s) }()
@@ -212,19 +212,23 @@ func (x *simulation) rawSync(s *plannedStep) round {
 		out := x.operate(s, writers, nil, func(int) { x.commit() })
 		return x.measured(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
 	}
-	size := s.number("size")
-	out := x.operate(s, writers, nil, func(int) { x.until(ofDisk(x, func(d *virtual.Disk) float64 { return sequential(d, x.now(), size) })) })
-	return x.measured(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, float64(out.Done)*size/out.Elapsed.Seconds()))
+	// As the probe does, it counts bytes from the last flush of a round's first half on.
+	from, later := began, 0.0
+	out := x.operate(s, writers, nil, func(int) {
+		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return sequential(d, x.now()) }))
+		if later += flushEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
+			from, later = x.now(), 0
+		}
+	})
+	return x.measured(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, later/(x.now()-from)))
 }
 
-// sequential is a large write with its share of a flush, which comes every 4 MiB.
-func sequential(d *virtual.Disk, t, size float64) float64 {
-	const flushEvery = 4 << 20
-	written := d.Write(t, size)
-	if int(d.Did.Bytes/size)%int(flushEvery/size) == 0 {
-		return d.Commit(d.Submit(written))
-	}
-	return written
+// flushEvery is how many bytes large writes leave in the page cache before a flush.
+const flushEvery = 4 << 20
+
+// sequential is such a flush.
+func sequential(d *virtual.Disk, t float64) float64 {
+	return d.Commit(d.Submit(d.Write(t, flushEvery)))
 }
 
 func (x *simulation) dirSync(s *plannedStep) round {

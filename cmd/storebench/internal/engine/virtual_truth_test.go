@@ -22,7 +22,7 @@ const everyFlush, everySeldom = 4.9973e-3, 0.09973
 //   - a consumer's state: how long one takes while all consumers write theirs;
 //   - a state file, a storm and a restart: how long one takes that begins at any moment; a periodic sync, which
 //     goes through the streams one after the other: how long it holds one of them at most;
-//   - what a second holds: how many there would be had this step all of the time.
+//   - what a second holds: how many there would be had this step all of the time; bytes count once a cache is full.
 var truths = map[string]func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth{
 	"raw-sync.fdatasync": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
 		return v.Each(lasts, everyFlush, func(d *virtual.Disk, t float64) float64 {
@@ -35,10 +35,10 @@ var truths = map[string]func(v *virtual.Volume, s *plannedStep, lasts float64) v
 	"canary.write": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
 		return v.Each(lasts, everyFlush, (*virtual.Disk).Commit)
 	},
-	"raw-sync.throughput": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
-		size := s.number("size")
-		truth := v.Fastest(lasts, 1, func(d *virtual.Disk, t float64) float64 { return sequential(d, t, size) })
-		return virtual.Truth{Rate: truth.Rate * size}
+	"raw-sync.throughput": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
+		bare := *v
+		bare.Cache = 0
+		return virtual.Truth{Rate: bare.Fastest(lasts, 1, sequential).Rate * flushEvery}
 	},
 	"block-write.store": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
 		streams, always, shared := int(s.number("streams")), s.Parameters["sync"] == "always", s.Parameters["flushes"] == "shared"

@@ -141,7 +141,7 @@ func (w *worker) exercise(ctx context.Context, t roundTask, probe probes.Probe) 
 	if err != nil {
 		return err
 	}
-	env.Unflushed = probe.Info().Unflushed
+	env.Probe = probe.Info()
 	if env.Canary, err = w.canary(t); err != nil {
 		return err
 	}

@@ -1,0 +1,74 @@
+package probes_test
+
+import (
+	"math"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/internal/measure"
+	"storebench/probes"
+)
+
+// pacedVolume is a volume in virtual time whose writes take as long as a function says of their beginning.
+type pacedVolume struct {
+	began    time.Time
+	takes    func(at time.Duration) time.Duration
+	requests atomic.Uint64
+	busy     atomic.Int64
+	seen     []measure.Round
+}
+
+func (v *pacedVolume) watch() *probes.Watching {
+	v.began = time.Now()
+	canary := probes.Canary{Size: probes.CanaryBytes, Every: 20 * time.Millisecond}
+	return canary.WatchVolume(probes.Watched{
+		Write: func() (time.Duration, error) {
+			took := v.takes(time.Since(v.began))
+			time.Sleep(took)
+			v.requests.Add(1)
+			v.busy.Add(int64(took))
+			return 0, nil
+		},
+		Completed: func() (uint64, bool) { return 1000 + v.requests.Load(), false },
+		Sample:    func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
+	}, func(r measure.Round) { v.seen = append(v.seen, r) })
+}
+
+// Slow spells count for their share of the time. Of a volume that stays slow the canary takes a fifth, after two seconds.
+func TestCanaryCountsTime(t *testing.T) {
+	const lasts = 20 * time.Second
+	spells := func(slow time.Duration) func(time.Duration) time.Duration {
+		return func(at time.Duration) time.Duration {
+			if at%(5*time.Second) >= 4*time.Second {
+				return slow
+			}
+			return time.Millisecond
+		}
+	}
+	for _, tt := range []struct {
+		name       string
+		takes      func(time.Duration) time.Duration
+		slow, busy float64 // shares of its writes, and at most of the time
+	}{
+		{"15 ms for a fifth of the time", spells(15 * time.Millisecond), .2, .21},
+		{"60 ms for a fifth of the time", spells(60 * time.Millisecond), .2, .25},
+		{"always 30 ms", func(time.Duration) time.Duration { return 30 * time.Millisecond }, 1, .21},
+		{"30 ms once a credit is spent", func(at time.Duration) time.Duration { return min(at/time.Second*29+1, 30) * time.Millisecond }, .85, .3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			v := &pacedVolume{takes: tt.takes}
+			w := v.watch()
+			time.Sleep(lasts)
+			if err := w.End(false); err != nil {
+				t.Fatal(err)
+			}
+			d := measure.MergedRounds(v.seen)
+			slow, busy := float64(d.Beyond(.01))/float64(d.Count()), float64(v.busy.Load())/float64(lasts)
+			if math.Abs(slow-tt.slow) > .02 || busy > tt.busy {
+				t.Errorf("%s: %.2f of %d writes are slow, and took %.2f of the time; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
+			}
+		})
+	}
+}
