@@ -52,13 +52,14 @@ func between(run *Run, f Finding, m measure.Measurement, step Step, sure measure
 
 // excused says whether what is left of the canary's writes keeps a limit, once those are set aside that the machine
 // disturbed while the device was seen not to be slow. They need not prove it: the step's own flushes have to.
+// Nobody knows which those are where it was not seen when CPUs were missing.
 func (f *Finding) excused(limit *profiles.Limit, rounds []measure.Round, sure measure.Confidence) bool {
-	if slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Device == nil }) {
+	if slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Device == nil || r.Context.Withheld == nil }) {
 		return false
 	}
-	kept, aside := quiet(limit, rounds)
+	kept, _ := quiet(limit, rounds)
 	rest := f.again(limit, doubtful(limit, rounds, kept), sure)
-	return 2*aside.Operations <= aside.Of && rest.Observed != nil && limit.Holds(*rest.Observed)
+	return rest.Observed != nil && limit.Holds(*rest.Observed)
 }
 
 // seconded lets the canary decide a limit on the usual flush that the step's own flushes break, but are too few for: the

@@ -39,7 +39,9 @@ func TestBetween(t *testing.T) {
 		for i := range rounds {
 			c := &rounds[i].Context
 			c.Device = &measure.Device{Name: "sda"}
-			if c.Withheld != nil {
+			if c.Withheld == nil {
+				c.Withheld = &measure.Withheld{Start: rounds[i].Start, Width: .1, Seen: []string{"steal"}}
+			} else {
 				held := *c.Withheld
 				held.Slices, c.Withheld = slices.Clone(held.Slices), &held
 				for j := range held.Slices {
@@ -48,6 +50,10 @@ func TestBetween(t *testing.T) {
 			}
 		}
 		return rounds
+	}
+	unseen := seen(.0005)
+	for i := range unseen {
+		unseen[i].Context.Withheld = nil
 	}
 	stalls := laps(28, 0, .1) // of 1.5 s, in which it sees more than in all other seconds
 	for i := 3; i < len(stalls); i += 7 {
@@ -72,6 +78,7 @@ func TestBetween(t *testing.T) {
 		{"never slow, and the clock was set back", measure.FileSync, "disk.write p99 < 10ms", setBack, Pass},
 		{"slow while CPUs were missing: open", measure.FileSync, "disk.write p99 < 10ms", stolen, Warn},
 		{"the same, and the device was fast", measure.FileSync, "disk.write p99 < 10ms", seen(.0005), Pass},
+		{"the same, and nobody saw when they were missing: open", measure.FileSync, "disk.write p99 < 10ms", unseen, Warn},
 		{"the same, and the device was slow: open", measure.FileSync, "disk.write p99 < 10ms", seen(.02), Warn},
 		{"slow for a second of 60, looked at for a third of the time: open", measure.FileSync, "disk.write p99 < 10ms", laps(60, 1, .3), Warn},
 		{"a median, slow for a third of the time", measure.FileSync, "disk.write p50 < 10ms", laps(14, 5, 1), Pass},

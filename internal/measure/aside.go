@@ -59,8 +59,12 @@ func (r Round) Calm(span float64) Round {
 }
 
 // Doubtful returns what Undisturbed does and those that were over the bound while the volume's device was slow
-// as well: whichever of the two made the other slow, they are no reason to pass.
+// as well: whichever of the two made the other slow, they are no reason to pass. Where nobody saw when
+// CPUs were missing, that is all of a round whose requests took as long on average.
 func (r Round) Doubtful(bound float64) *Distribution {
+	if d := r.Context.Device; r.Context.Withheld == nil && d != nil && max(d.FlushSeconds, d.WriteSeconds) >= bound {
+		return r.Distribution
+	}
 	all, _ := r.without(func(start, end, took float64) bool {
 		if took > bound {
 			for s := range r.Context.Withheld.during(r.Start, start-took, end) {
