@@ -1,4 +1,4 @@
-# The built-in profile capacity, which plan begins with. It is quick, and what a volume takes in the long run.
+# The built-in profile capacity, which plan begins with. It is much like quick, with what a volume takes in the long run.
 name: capacity
 version: 1
 description: >-

@@ -2,7 +2,7 @@
 name: quick
 version: 1
 description: >-
-  A first look in 15 s: the workload of raft, but only its limits on the device, on
+  A first look in 15 s: the workload of raft, but only its limits on flushes, bandwidth,
   writes, syncs, consumers and election storms, in short rounds. It has no Raft group
   and no restart, and sees stalls only of the 14 s that it looks.
 workload:
@@ -30,18 +30,11 @@ steps:
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 400ms
     warmup: 50ms
-  # Messages stored at the rate that is asked, each due at its own moment.
-  - name: block-write
-    probe: block-write
-    set: {mode: open}
-    duration: 1.3s
-    warmup: 50ms
-  # What writers feel while nats-server syncs its dirty blocks. Between the syncs
-  # too few messages are stored here to judge; block-write judges the same rate.
-  - name: block-sync
-    probe: block-sync
-    duration: 700ms
-    warmup: 50ms
+  # The bandwidth that syncs, catch-ups and snapshots have to share.
+  - name: raw-sync-sequential
+    probe: raw-sync
+    set: {size: 1MiB, pattern: sequential}
+    duration: 500ms
   # Consumers that read write their states all of the time, while messages are stored.
   # Of many consumers most are idle, and nobody knows which share.
   - name: consumer-state
@@ -50,6 +43,17 @@ steps:
     duration: 500ms
     warmup: 400ms
     rounds: 2
+  # Messages stored at the rate that is asked, each due at its own moment.
+  - name: block-write
+    probe: block-write
+    set: {mode: open}
+    duration: 750ms # without a warm-up, which at a low rate would take all messages
+  # What writers feel while nats-server syncs its dirty blocks. Between the syncs
+  # too few messages are stored here to judge; block-write judges the same rate.
+  - name: block-sync
+    probe: block-sync
+    duration: 700ms
+    warmup: 50ms
   # All Raft groups vote at once, as after a restart or a cut network.
   - name: election-storm
     probe: term-vote
@@ -110,6 +114,17 @@ limits:
       it, and all who wait for its lock. In a three-node cluster one flush of
       3 s stopped the read loop, the subscriptions and publishing for 3 s.
       From 2 s on nats-server itself warns (readLoopReport in client.go).
+  - limit: raw-sync.throughput value > 10MB/s
+    title: Bytes written and flushed a second
+    level: fail
+    why: >-
+      Each message is written twice, into the Raft log of its stream and into the
+      stream: 1,000 messages of 1 KiB make the leader's server write 2.25 MB a
+      second (raft-propose.written). The kernel keeps up to 30 s of that in
+      memory and then writes it out at once, and a flush that comes then waits
+      for all of it. In ten minutes of a real group publishers waited up to
+      7.3 s on a volume of 10 MB/s, and at 4 MB/s a stream lost its quorum. No
+      check of a minute meets that.
   - limit: consumer-state.write{step=consumer-state} p50 < 200ms
     title: Writing the states of busy consumers, p50
     level: fail
@@ -120,6 +135,12 @@ limits:
       a real group with 43 consumers waited up to 3.3 s on 100 IOPS, and 2.1 s on 200,
       where a state takes just over 200 ms (one run each).
   # What a healthy volume does.
+  - limit: raw-sync.throughput value > 25MB/s
+    title: Bytes written and flushed a second
+    level: warn
+    why: >-
+      In ten minutes of a real group publishers waited up to 0.8 s on a volume of
+      25 MB/s, and up to 7.3 s at 10 MB/s.
   - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: warn
@@ -155,3 +176,5 @@ figures:
     title: Flush, p99
   - figure: raw-sync.fdatasync{step=raw-sync} rate
     title: Flushes a second, one writer
+  - figure: raw-sync.throughput{step=raw-sync-sequential} value
+    title: Bytes written and flushed

@@ -316,14 +316,15 @@ limits:
       minutes and leaves less room before the 2 s at which nats-server warns.
       The number is the normal figure of a healthy three-node cluster, so
       crossing it breaks nothing by itself.
-  - limit: full-state.during max < 100ms
+  - limit: full-state.during max < 200ms
     title: Longest WriteFullState during a periodic sync
     level: warn
     why: >-
       Every 2 to 2.5 minutes nats-server writes the state of each stream, and
       when that meets the sync of the stream's blocks it waits for the same
       locks; so does every write that comes after it. On a healthy node the
-      call takes under 100 ms. In an outage it took 66 s for 73 bytes.
+      call takes under 100 ms, and here it waits for a sync of 8 MiB besides:
+      67 ms at 125 MB/s. In an outage it took 66 s for 73 bytes.
   - limit: consumer-state.write{step=consumer-state} p50 < 100ms
     title: Writing the states of busy consumers, p50
     level: warn
