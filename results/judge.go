@@ -40,18 +40,28 @@ func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 // must be broken at a surer one (measure.Early), and by two rounds: one bad second says nothing of a volume.
 // One that got slower may get faster again. What the whole run showed by then may excuse the step, as it may
 // in the verdict: how long this machine delayed threads, and what was seen beside all steps.
-func Certain(run *Run, step Step) *Finding {
+//
+// suspect says that none is certain yet, but more rounds like those so far would make one so.
+func Certain(run *Run, step Step) (failure *Finding, suspect bool) {
 	alone := *run.knowingDelays()
 	alone.Steps = slices.DeleteFunc(slices.Clone(alone.Steps), func(s Step) bool { return s.Title() != step.Title() && !s.Beside })
 	for _, f := range findings(&alone, measure.Early) {
+		own := f.Limit != nil && f.Step == step.Title()
+		each := own && mustHoldInEachRound(f.Limit.Stat, f.Unit)
+		suspect = suspect || own && !each && f.looksFailed()
 		if f.Status != Fail || f.Name == paceRule || f.mayBeFirstUse(&alone, step) {
 			continue
 		}
-		if f.Limit == nil || f.Step == step.Title() && (mustHoldInEachRound(f.Limit.Stat, f.Unit) || step.turns() > 1) {
-			return &f
+		if f.Limit == nil || each || own && step.turns() > 1 {
+			return &f, false
 		}
 	}
-	return nil
+	return nil, suspect
+}
+
+// looksFailed says whether what was observed breaks a limit at level fail, and the machine does not explain it.
+func (f Finding) looksFailed() bool {
+	return f.Limit.Level == profiles.LevelFail && f.Observed != nil && !f.Limit.Holds(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
 }
 
 // findings are those of a verdict, without what a report tells besides. A run asks for them again and

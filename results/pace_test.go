@@ -164,7 +164,7 @@ func TestPaceAfterwards(t *testing.T) {
 			return 2 * ms
 		})
 		run.Profile.Limits = runOf(t, nil, text).Profile.Limits
-		certain := Certain(run, run.Steps[0])
+		certain, _ := Certain(run, run.Steps[0])
 		if v := Judge(run); v.Status != want || certain != nil {
 			t.Errorf("%s: %s, want %s; certain: %v", text, v.Status, want, certain)
 		}

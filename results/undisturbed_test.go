@@ -299,7 +299,7 @@ func TestCertainWithDelaysElsewhere(t *testing.T) {
 	}
 	r.Context.Withheld = &w
 	run := runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")
-	if Certain(run, run.Steps[0]) == nil {
+	if f, _ := Certain(run, run.Steps[0]); f == nil {
 		t.Error("it is not certain without another step")
 	}
 	run.Steps = append(run.Steps, Step{Name: "other", Probe: "other", Measurements: []measure.Measurement{
@@ -308,7 +308,7 @@ func TestCertainWithDelaysElsewhere(t *testing.T) {
 	if f := Judge(run).Findings[0]; f.Status == Fail {
 		t.Errorf("%s: %s", f.Status, f.Reason())
 	}
-	if f := Certain(run, run.Steps[0]); f != nil {
+	if f, _ := Certain(run, run.Steps[0]); f != nil {
 		t.Errorf("certain: %s", f.Reason())
 	}
 }

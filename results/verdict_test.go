@@ -306,25 +306,26 @@ func TestStatusText(t *testing.T) {
 func TestCertain(t *testing.T) {
 	slow, fast := latencies(ops{1000, 50 * ms}), latencies(ops{1000, ms})
 	for _, tt := range []struct {
-		name, limit string
-		rounds      []measure.Round
-		certain     bool
+		name, limit      string
+		rounds           []measure.Round
+		certain, suspect bool
 	}{
-		{"a maximum", "disk.write max < 10ms", times(1, slow), true},
-		{"a maximum that holds", "disk.write max < 10ms", times(2, fast), false},
-		{"a quantile of one round", "disk.write p99 < 10ms", times(1, slow), false},
-		{"a quantile", "disk.write p99 < 10ms", times(2, slow), true},
-		{"a quantile that some more may decide", "disk.write p99 < 10ms", times(2, latencies(ops{987, ms}, ops{13, 50 * ms})), false},
-		{"a rate of two rounds", "disk.write rate > 2000/s", times(2, slow), true},
+		{"a maximum", "disk.write max < 10ms", times(1, slow), true, false},
+		{"a maximum that holds", "disk.write max < 10ms", times(2, fast), false, false},
+		{"a quantile of one round", "disk.write p99 < 10ms", times(1, slow), false, true},
+		{"one that holds", "disk.write p99 < 10ms", times(1, fast), false, false},
+		{"a quantile", "disk.write p99 < 10ms", times(2, slow), true, false},
+		{"a quantile that some more may decide", "disk.write p99 < 10ms", times(2, latencies(ops{987, ms}, ops{13, 50 * ms})), false, true},
+		{"a rate of two rounds", "disk.write rate > 2000/s", times(2, slow), true, false},
 	} {
 		run := runOf(t, tt.rounds, tt.limit)
-		if got := Certain(run, run.Steps[0]); (got != nil) != tt.certain {
-			t.Errorf("%s: %v, want that it is certain: %v", tt.name, got, tt.certain)
+		if got, suspect := Certain(run, run.Steps[0]); (got != nil) != tt.certain || suspect != tt.suspect {
+			t.Errorf("%s: %v, suspect: %v; want that it is certain: %v, suspect: %v", tt.name, got, suspect, tt.certain, tt.suspect)
 		}
 	}
 	run := runOf(t, nil)
 	run.Volume.Persistence.State = volume.NotPersistent
-	if Certain(run, run.Steps[0]) == nil {
+	if f, _ := Certain(run, run.Steps[0]); f == nil {
 		t.Error("a volume that does not persist data may become one that does")
 	}
 }
@@ -363,7 +364,7 @@ func TestCertainByTheWholeRun(t *testing.T) {
 				}},
 			}})
 		}
-		if got := Certain(run, run.Steps[0]); (got != nil) != tt.certain {
+		if got, _ := Certain(run, run.Steps[0]); (got != nil) != tt.certain {
 			t.Errorf("%s: %v, want that it is certain: %v", tt.name, got, tt.certain)
 		}
 	}

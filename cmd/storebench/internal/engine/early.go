@@ -21,10 +21,14 @@ const (
 	toldLeast = 9 * time.Second
 )
 
+// began is when the budget of the run began.
+func (e *engine) began() time.Time {
+	return e.deadline.Add(-time.Duration(e.run.Budget * float64(time.Second)))
+}
+
 // toldBy is when a run is to be over whose failure is certain.
 func (e *engine) toldBy() time.Time {
-	began := e.deadline.Add(-time.Duration(e.run.Budget * float64(time.Second)))
-	return began.Add(max(toldLeast, e.run.Profile.PlannedTime()/toldShare))
+	return e.began().Add(max(toldLeast, e.run.Profile.PlannedTime()/toldShare))
 }
 
 // check runs the rounds of a check. Runs that begin together are to be compared, and that takes
@@ -52,9 +56,21 @@ func (e *engine) judgeEarly(s *plannedStep) {
 	if e.stop == nil || e.certain != nil {
 		return
 	}
-	if e.certain = results.Certain(e.end(), s.Step); e.certain != nil {
+	if e.certain, s.suspect = results.Certain(e.end(), s.Step); e.certain != nil {
 		stop := e.stop
 		time.AfterFunc(time.Until(e.toldBy())-closing, func() { stop(errCertain) })
+	}
+}
+
+// confirm runs the next rounds of a step that looks like failing now: in their turn they would come too late to tell
+// a volume early that is sick all of the time. They lie a third of the time until then after its first one, so that no
+// short spell or first use of blocks meets them all. They end with the first third of the budget: other steps need the rest.
+func (e *engine) confirm(ctx context.Context) {
+	apart, until := e.toldBy().Sub(e.began())/toldShare, e.began().Add(e.deadline.Sub(e.began())/toldShare)
+	for _, s := range e.plan.steps {
+		for s.suspect && e.certain == nil && time.Since(s.first) >= apart && time.Now().Before(until) && e.round(ctx, s) {
+			s.Extended = s.done > s.Rounds
+		}
 	}
 }
 

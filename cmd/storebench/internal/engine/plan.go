@@ -42,8 +42,10 @@ type plannedStep struct {
 	results.Step
 	probe   probes.Probe
 	done    int           // rounds so far
+	first   time.Time     // when the first of them began
 	longest time.Duration // of its rounds so far, with their preparation
 	left    string        // the directory of the last round, where it was cut
+	suspect bool          // its rounds so far break a limit, and are too few to be sure
 	stopped bool          // no further round: it was cut, met an error, has no time left, or never has rounds of its own
 }
 

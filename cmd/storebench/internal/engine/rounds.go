@@ -122,8 +122,8 @@ func (e *engine) planned(ctx context.Context) {
 			order = e.shuffled(order)
 		}
 		for _, s := range order {
-			if s.due(set, sets) {
-				e.round(ctx, s)
+			if s.due(set, sets) && e.round(ctx, s) {
+				e.confirm(ctx)
 			}
 		}
 	}
@@ -175,14 +175,32 @@ func (e *engine) extend(ctx context.Context) {
 	undecided := e.undecided(measure.Final)
 	for more := true; more; {
 		more = false
-		for _, s := range e.shuffled(e.plan.steps) {
-			if undecided[s.Title()] && e.round(ctx, s) {
+		for _, s := range e.shuffled(e.furtherSet(undecided)) {
+			if e.round(ctx, s) {
 				s.Extended, more = s.done > s.Rounds, true
 			}
 		}
 		still := e.undecided(measure.Early)
 		maps.DeleteFunc(undecided, func(title string, _ bool) bool { return !still[title] })
 	}
+}
+
+// mostInSet bounds the rounds of a step between two looks, so that a short one is not run long after it is decided.
+const mostInSet = 5
+
+// furtherSet has each undecided step as often as its round fits into the longest of theirs. With one round
+// each, a Raft group would leave a step of a second little of the budget.
+func (e *engine) furtherSet(undecided map[string]bool) (set []*plannedStep) {
+	steps := slices.DeleteFunc(slices.Clone(e.plan.steps), func(s *plannedStep) bool { return !undecided[s.Title()] || s.stopped })
+	var longest time.Duration
+	for _, s := range steps {
+		longest = max(longest, s.longest)
+	}
+	for _, s := range steps {
+		times := max(1, min(longest/max(s.longest, 1), mostInSet))
+		set = append(set, slices.Repeat([]*plannedStep{s}, int(times))...)
+	}
+	return set
 }
 
 // round runs one round of a step unless the run is halted or the step is
@@ -205,6 +223,9 @@ func (e *engine) round(ctx context.Context, s *plannedStep) bool {
 	}
 	e.tell(Progress{Step: title, Round: s.done, Rounds: most})
 	began := time.Now()
+	if s.done == 1 {
+		s.first = began
+	}
 	err := e.perform(ctx, s)
 	s.longest = max(s.longest, time.Since(began))
 	e.done++

@@ -33,6 +33,9 @@ func TestVirtualRows(t *testing.T) {
 		{"the same, and no device is seen", "quick", func(v *virtual.Volume, m *virtual.Machine) {
 			v.Stalls, m.Shown.Device = spells(20, 2.5), false
 		}, results.Fail, 0},
+		{"stalls of 0.4 s every 5 s, of which a writer that waits meets each once", "quick", func(v *virtual.Volume, _ *virtual.Machine) {
+			v.Stalls = spells(5, 0.4)
+		}, results.Warn, 0},
 		{"stalls of 0.3 s every 10 s", "sync-always", func(v *virtual.Volume, _ *virtual.Machine) { v.Stalls = spells(10, 0.3) }, results.Fail, 0},
 		{"stalls of 3 s every 40 s, with a burner a CPU", "raft", func(v *virtual.Volume, m *virtual.Machine) {
 			v.Stalls, m.Burners = spells(40, 3), 1
@@ -44,6 +47,16 @@ func TestVirtualRows(t *testing.T) {
 		{"40 times slower for 3 s, by first touch", "quick", func(v *virtual.Volume, _ *virtual.Machine) {
 			v.Touched, v.FirstTimes = 3, 40
 		}, results.Pass, 0},
+		{"the same with sync always", "sync-always", func(v *virtual.Volume, _ *virtual.Machine) {
+			v.Touched, v.FirstTimes = 3, 40
+		}, results.Pass, 0},
+		{"200 times slower for 5 s, by first touch", "raft", func(v *virtual.Volume, _ *virtual.Machine) {
+			v.Touched, v.FirstTimes = 5, 200
+		}, results.Pass, 0},
+		{"20 ms longer for an eighth of the time, above the device, with burners that nobody saw", "quick", func(v *virtual.Volume, m *virtual.Machine) {
+			v.Slow, v.More, v.Above = spells(4, 0.5), 0.02, true
+			m.Busy, m.Burners, m.Shown.Sentinel = spells(16, 12), 2, false
+		}, results.Warn, 0},
 		{"70 % of the CPUs stolen, and not counted", "quick", func(_ *virtual.Volume, m *virtual.Machine) {
 			m.Steal, m.Turn, m.Hidden = 0.7, 0.01, true
 		}, results.Pass, 3},
