@@ -15,7 +15,7 @@ func TestFailFast(t *testing.T) {
 	t.Parallel()
 	dir := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir(), Faults: slowtest.Faults(t, "flush 100ms")}).Path()
 	programtest.Ask(t, func(doc string) programtest.Outcome {
-		return programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--limit", "raw-sync.fdatasync max < 1ms",
+		return programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--limit", "raw-sync.fdatasync max < 1ms",
 			"--budget", "10s", "-o", "text", "-o", "json="+doc)
 	}, func(a programtest.Answer) []string {
 		wrong := a.Exits(3)

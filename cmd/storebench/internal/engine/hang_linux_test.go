@@ -26,7 +26,7 @@ func TestHungVolumeGetsItsVerdict(t *testing.T) {
 	const budget = 12 * time.Second
 	volume := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
 	// A pipe behind the program must end with it: no worker holds it open.
-	shell := programtest.Command(t, "bash", "-c", `"$0" check "$1" --profile quick --only raw-sync --budget 12s | cat; exit "${PIPESTATUS[0]}"`, programtest.Path, volume.Path())
+	shell := programtest.Command(t, "bash", "-c", `"$0" check "$1" --profile quick --only raw-sync --skip raw-sync-sequential --budget 12s | cat; exit "${PIPESTATUS[0]}"`, programtest.Path, volume.Path())
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
@@ -93,7 +93,7 @@ func TestHungMountBelow(t *testing.T) {
 		t.Fatal(err)
 	}
 	clean := programtest.Run(t, "clean", dir)
-	check := programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--budget", "30s")
+	check := programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s")
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestHungElsewhere(t *testing.T) {
 	if err := volume.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	check := programtest.Run(t, "check", programtest.Target(t), "--profile", "quick", "--only", "raw-sync", "--budget", "30s")
+	check := programtest.Run(t, "check", programtest.Target(t), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s")
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestKilledRunIsFoundAgain(t *testing.T) {
 	if err != nil || len(leftover) != 1 {
 		t.Fatalf("leftovers: %v, %v", leftover, err)
 	}
-	again := []string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--budget", "30s"}
+	again := []string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s"}
 	if o := programtest.Run(t, again...); o.Code != 1 || !strings.Contains(o.Stderr, "still waits for the disk") {
 		t.Errorf("beside a living worker: exit code %d\n%s", o.Code, o.Stderr)
 	}

@@ -115,7 +115,7 @@ func TestSearchPlan(t *testing.T) {
 			steps[d.Name] = strings.TrimSpace(steps[d.Name] + " " + point.Step)
 		}
 	}
-	for name, want := range map[string]string{"rate": "block-write block-sync", "size": "block-write block-sync", "streams": "block-write block-sync", "publishers": "block-write block-sync", "groups": "election-storm", "consumers": ""} {
+	for name, want := range map[string]string{"rate": "raw-sync-sequential block-write block-sync", "size": "raw-sync-sequential block-write block-sync", "streams": "block-write block-sync", "publishers": "block-write block-sync", "groups": "election-storm", "consumers": ""} {
 		if steps[name] != want {
 			t.Errorf("%s: steps %q, want %q", name, steps[name], want)
 		}

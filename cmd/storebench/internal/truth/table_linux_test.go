@@ -150,6 +150,8 @@ var truthTable = []truth{
 	// Its consumers ask for 430, and publishers of a real group waited for over 2 s.
 	{volume: "100 IOPS", profile: "quick", make: block("ext4", "iops 100"), want: fails, fails: []string{states}, cause: cause.Device,
 		short: []string{"--only", "consumer-state", "--budget", "20s"}},
+	// It only got a warning, since quick did not measure bytes a second.
+	{volume: "2 MB/s", profile: "quick", make: block("ext4", "bandwidth 2MB/s"), want: fails, fails: []string{throughput}, cause: cause.Device},
 	{volume: "flush 20 ms longer in a fifth of the time", profile: "raft", make: block("ext4", "spell 2s every 10s then flush 20ms"), want: atLeastWarns, warns: []string{rawSync}},
 	{volume: "made from a snapshot", profile: "raft", make: block("ext4", "first read 100ms"), want: passes},
 	{volume: "throttled to 1 MiB/s", profile: "raft", make: throttled(slowvolume.Throttle{WriteBytesPerS: 1 << 20}), want: fails, fails: []string{throughput}, cause: cause.Throttle, says: []string{"1.0 MiB written a second"},
