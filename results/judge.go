@@ -183,7 +183,7 @@ func judgeOne(run *Run, limit *profiles.Limit, m measure.Measurement, step Step,
 		f.firstUse(run, limit, m, sure)
 	}
 	if f.Status != Pass {
-		spoken = f.giveBack(limit, m, sure)
+		spoken = f.giveBack(limit, m, step, sure)
 	}
 	if f.Status == Pass {
 		if reason := unproven(limit, m, step); reason != "" {

@@ -13,7 +13,7 @@ import (
 // withheld, would the limit have been kept? What it disturbed is set aside, slow and quick alike,
 // and the rest passes where it is at least half. Where the rest breaks the limit, that speaks against
 // the volume. Else the machine may be the cause.
-func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, sure measure.Confidence) (spoken against) {
+func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, step Step, sure measure.Confidence) (spoken against) {
 	each := mustHoldInEachRound(limit.Stat, f.Unit)
 	if f.Observed == nil || each && (m.Kind == measure.Whole || limit.Stat.Name == profiles.StatValue) { // which have no moments of their own
 		return against{}
@@ -22,9 +22,9 @@ func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, sure me
 	if aside.Operations == 0 && aside.Slices == 0 { // in a moment without a CPU maybe nothing ended
 		return against{}
 	}
-	without, best := f.again(limit, kept, sure), f.again(limit, atBest(limit, m.Rounds, kept), sure)
+	without, best := f.again(limit, kept, sure), f.again(limit, atBest(limit, step, m.Rounds, kept), sure)
 	// What is left may have waited, too, if for less: it speaks against the volume without that time.
-	slow := f.again(limit, atBest(limit, calm(limit, m.Rounds, kept, *f.Observed), kept), sure).Status == Fail
+	slow := f.again(limit, atBest(limit, step, calm(limit, m.Rounds, kept, *f.Observed), kept), sure).Status == Fail
 	clear := without.Status == Pass && f.again(limit, doubtful(limit, m.Rounds, kept), sure).Status == Pass
 	half := 2*aside.Operations <= aside.Of && 2*measure.Elapsed(kept) >= measure.Elapsed(m.Rounds)
 	what, rounds := "operations", limit.Stat.Name == profiles.StatValue
@@ -109,13 +109,14 @@ func calm(limit *profiles.Limit, rounds, kept []measure.Round, observed float64)
 
 // atBest are rounds with the time given back for which operations can have waited for a CPU; for a
 // rate that is the time in which nobody had to wait.
-func atBest(limit *profiles.Limit, rounds, kept []measure.Round) []measure.Round {
+func atBest(limit *profiles.Limit, step Step, rounds, kept []measure.Round) []measure.Round {
 	if ofTime(limit.Stat) {
 		return kept
 	}
 	var best []measure.Round
+	queued := step.Loop == measure.AtRate && limit.Stat.Name != profiles.StatMax // the longest one is the first of its queue
 	for _, r := range rounds {
-		best = append(best, r.AtBest(limit.Bound))
+		best = append(best, r.AtBest(limit.Bound, queued))
 	}
 	return best
 }

@@ -75,6 +75,46 @@ func TestJudgeDisturbed(t *testing.T) {
 	}
 }
 
+// TestJudgeBacklog: messages at a rate that are slow just after the CPUs were missing wait for those before them. That
+// explains nothing of a later moment, of a writer without a queue, or of a longest operation.
+func TestJudgeBacklog(t *testing.T) {
+	for _, tt := range []struct {
+		name, limit string
+		atRate      bool
+		slowAt      int // the slice; CPUs are missing in 2 to 9
+		want        Status
+	}{
+		{"just after", "disk.write p99 < 10ms", true, 12, Inconclusive},
+		{"long after", "disk.write p99 < 10ms", true, 30, Fail},
+		{"without a queue", "disk.write p99 < 10ms", false, 12, Fail},
+		{"the longest", "disk.write max < 10ms", true, 12, Fail},
+	} {
+		recorder := measure.NewRecorder(1, 4*time.Second)
+		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		for index := range 40 {
+			if 2 <= index && index < 10 {
+				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .1, Latest: .8})
+				continue
+			}
+			took := ms
+			if index == tt.slowAt || index == tt.slowAt+1 {
+				took = 50 * ms
+			}
+			for i := range 50 {
+				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(2*i)*ms, took)
+			}
+		}
+		round := measure.Round{Start: started, Elapsed: 4, Distribution: recorder.Distribution(), Context: measure.Context{Withheld: w}}
+		run := runOf(t, times(10, round), tt.limit)
+		if tt.atRate {
+			run.Steps[0].Loop = measure.AtRate
+		}
+		if f := Judge(run).Findings[0]; f.Status != tt.want {
+			t.Errorf("%s: %s: %s; want %s", tt.name, f.Status, f.Reason(), tt.want)
+		}
+	}
+}
+
 // TestJudgeSlowInStep: a volume whose device is slow in just the moments that lack CPU never passes.
 // Where the device has hardware of its own, no CPU slowed it, and the volume fails.
 func TestJudgeSlowInStep(t *testing.T) {

@@ -24,11 +24,15 @@ func (a *Aside) Add(other Aside) {
 }
 
 // AtBest returns the round as if no operation had waited for a CPU: each without the time that it
-// can have lost. What breaks a bound in seconds even so, no lack of CPU explains.
-func (r Round) AtBest(bound float64) Round {
+// can have lost. What breaks a bound in seconds even so, no lack of CPU explains. Operations that are queued lose
+// besides what those before them lost.
+func (r Round) AtBest(bound float64, queued bool) Round {
 	if d := r.Distribution; d != nil && r.Context.Withheld.any() {
 		r.Distribution = d.remade(func(start, end, least, _ float64) (float64, bool) {
 			_, lost := r.Context.Withheld.lost(r.Start, start-least, end, bound)
+			if queued {
+				lost += r.Context.Withheld.backlog(r.Start, start-least, bound)
+			}
 			return max(0, least-lost), true
 		})
 	}

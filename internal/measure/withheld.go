@@ -157,7 +157,7 @@ func (w *Withheld) often() bool {
 func (w *Withheld) lost(start time.Time, from, to, bound float64) (likely, most float64) {
 	taken, late, waited, longest := 0.0, 0.0, 0.0, w.Longest()
 	for s := range w.during(start, from, to) {
-		if !w.Served && s.Request > 0 && leastRequests*s.Request >= bound {
+		if w.deviceAlone(s, bound) {
 			taken += min(w.Width, s.Steal)
 			continue
 		}
@@ -166,6 +166,27 @@ func (w *Withheld) lost(start time.Time, from, to, bound float64) (likely, most 
 		waited += min(w.Width, s.most())
 	}
 	return max(taken, min(late, singleDelays*longest)), max(taken, min(waited, singleDelays*longest))
+}
+
+// deviceAlone says whether the requests of a device that needs no CPU took up a bound in seconds in a slice.
+func (w *Withheld) deviceAlone(s WithheldSlice, bound float64) bool {
+	return !w.Served && s.Request > 0 && leastRequests*s.Request >= bound
+}
+
+// backlog is how long an operation that is due at a moment waits for earlier ones that lacked a CPU, in seconds. A queue
+// grows by what is withheld, and shrinks by the rest of the time: that is so where the volume is half used.
+func (w *Withheld) backlog(start time.Time, at, bound float64) (seconds float64) {
+	next, offset := 0, start.Sub(w.Start).Seconds()
+	for s := range w.during(start, 0, at-w.Width) { // lost has the slices from then on
+		held := min(w.Width, s.most())
+		if w.deviceAlone(s, bound) {
+			held = min(w.Width, s.Steal)
+		}
+		seconds = max(0, seconds-float64(s.Index-next)*w.Width)
+		seconds, next = max(0, seconds+held-(w.Width-held)), s.Index+1
+	}
+	calm := max(0, at-w.Width+offset-float64(next)*w.Width)
+	return min(max(0, seconds-calm), singleDelays*w.Longest())
 }
 
 // Longest is the longest delay of a thread that only sleeps, in seconds.
