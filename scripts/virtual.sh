@@ -4,7 +4,7 @@
 # first TOLD wrong answers, or those that TELL names ("undecided", "false pass"), and prints a table: right,
 # undecided and wrong by how far the truth is from a limit, by profile, machine, trouble and limit.
 #
-# Needs no root and no volume, and uses one CPU: a minute for about 1,000 runs of quick.
+# Needs no root and no volume, and uses one CPU: two minutes for about 1,000 runs of quick, or 300 of raft.
 #
 #   RUNS=20000 SEED=1 PROFILE=quick TOLD=20 scripts/virtual.sh
 #
