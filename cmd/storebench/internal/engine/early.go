@@ -65,10 +65,11 @@ func (e *engine) judgeEarly(s *plannedStep) {
 // confirm runs the next rounds of a step that looks like failing now: in their turn they would come too late to tell
 // a volume early that is sick all of the time. They lie a third of the time until then after its first one, so that no
 // short spell or first use of blocks meets them all. They end with the first third of the budget: other steps need the rest.
+// A Raft group waits for its turn: one round of it takes what several others need.
 func (e *engine) confirm(ctx context.Context) {
 	apart, until := e.toldBy().Sub(e.began())/toldShare, e.began().Add(e.deadline.Sub(e.began())/toldShare)
 	for _, s := range e.plan.steps {
-		for s.suspect && e.certain == nil && time.Since(s.first) >= apart && time.Now().Before(until) && e.round(ctx, s) {
+		for s.suspect && !s.Raft && e.certain == nil && time.Since(s.first) >= apart && time.Now().Before(until) && e.round(ctx, s) {
 			s.Extended = s.done > s.Rounds
 		}
 	}
