@@ -88,8 +88,9 @@ func (e *Event) holds(line string, rules bool) (found string) {
 	return found
 }
 
-// aroundError finds what programs put before an error that they pass on, as nats-server does the kind of a connection. Other words may be anything, and are not shown.
-var aroundError = regexp.MustCompile(`^(?:\d{4}[/-]\d\d[/-]\d\d (?:\d\d:\d\d:\d\d\S* )?)?(?:[A-Za-z -]{1,12}: ?|code=\d+ |err_code=\d+ |description=)*(?:(?:Client|Router?|Gateway|Leafnode) (?:Error '?)?)?$`)
+// aroundError finds what programs put before an error that they pass on, as nats-server does the kind of a connection, or its user.
+// Other words may be anything, and are not shown.
+var aroundError = regexp.MustCompile(`^(?:\d{4}[/-]\d\d[/-]\d\d (?:\d\d:\d\d:\d\d\S* )?)?(?:[A-Za-z -]{1,12}: ?|code=\d+ |err_code=\d+ |description=)*(?:(?:Client|Router?|Gateway|Leafnode) (?:Error '?)?|(?:(?:User )?"[^"]*" - )+)?$`)
 
 // OwnReason says whether a line ends with an error that nats-server itself has made, and not the system.
 func OwnReason(line string) bool {

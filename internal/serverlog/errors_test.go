@@ -25,6 +25,9 @@ var tellingFiles = []struct {
 	{NotStorage, regexp.MustCompile(`^\w+\.go$`)},
 }
 
+// checksOptions finds the functions that refuse a configuration, in whichever file they stand.
+var checksOptions = regexp.MustCompile(`^validate(?:\w*Options|Cluster\w*|LeafNode|Auth|NoAuthUser|TrustedOperators|PinnedCerts)\(`)
+
 // TestErrors holds errors.txt against nats-server's source; with -update it is written anew, of the versions in the list.
 func TestErrors(t *testing.T) {
 	dir, err := natsDir()
@@ -112,9 +115,14 @@ func readErrors(t *testing.T, dir string) map[string]Kind {
 			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "_generated.go") {
 				continue
 			}
-			for _, m := range errorCall.FindAllStringSubmatch(string(source), -1) {
-				if format, err := strconv.Unquote(m[1]); err == nil {
-					add(filepath.Base(path), format)
+			for function := range strings.SplitSeq(string(source), "\nfunc ") {
+				for _, m := range errorCall.FindAllStringSubmatch(function, -1) {
+					format, err := strconv.Unquote(m[1])
+					if err == nil && (checksOptions.MatchString(function) || strings.HasSuffix(format, " gateway definitions")) {
+						add("opts.go", format)
+					} else if err == nil {
+						add(filepath.Base(path), format)
+					}
 				}
 			}
 		}

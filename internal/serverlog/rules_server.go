@@ -50,6 +50,7 @@ var serverRules = []rule{
 	{ListenFailed, server, "Error listening on router port: %d - %v", "subject -", ""},
 	{ListenFailed, server, "Error listening on leafnode port: %d - %v", "subject -", ""},
 	{ListenFailed, server, "Error listening on gateway port: %d - %v", "subject -", ""},
+	{ListenFailed, server, "Unable to listen for %s connections: %v", "", ""},
 	{ListenFailed, server, "Can't start monitoring: %v", "", ""},
 	{JetStreamFailed, server, "Can't start JetStream: %v", "", ""},
 	{JetStreamFailed, server, "Could not start metadata controller: %v", "", ""},
@@ -183,7 +184,6 @@ monitoring: %s
 Not allowed to enable JetStream on the system account
 Received OCSP status %s
 Unable to get %s
-Unable to listen for %s
 Unimplemented OCSP %s
 Unknown command %s
 websocket listener error: %v

@@ -43,7 +43,7 @@ var secrets = []struct {
 	{"CONNECT {", regexp.MustCompile(`(\bCONNECT ){.*`)},
 	{"MSG_PAYLOAD: ", regexp.MustCompile(`(\bMSG_PAYLOAD: ).*`)},
 	// How it begins shows who speaks: a browser, TLS, or a client that has lost count of its bytes.
-	{"proto=", regexp.MustCompile(`(\bproto=(?:'"(?:GET |HEAD |POST |PUT |OPTIONS |PRI |\\x16\\x03|(?:\\r)?\\n(?:PING|PONG|H?PUB |(?:UN)?SUB )))?).*`)},
+	{"proto=", regexp.MustCompile(`(\bproto=(?:'"(?:GET |HEAD |POST |PUT |OPTIONS |PRI |RS\+ |LS\+ |\\x16\\x03|(?:\\r)?\\n(?:PING|PONG|H?PUB |(?:UN)?SUB )))?).*`)},
 	{"snip: ", regexp.MustCompile(`(\bsnip: ).*`)},
 }
 

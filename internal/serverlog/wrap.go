@@ -10,11 +10,11 @@ import (
 // pasted is how many lines somebody copies from a screen or a page, which may have wrapped them.
 const pasted = 100
 
-// rejoined is a warning or an error with the lines behind it that go on with it. It takes only what has been read
-// already, and so never waits for a server.
+// rejoined is a warning, an error, or why a server did not start, with the lines behind it that go on with it. It takes
+// only what has been read already, and so never waits for a server.
 func rejoined(line string, in *bufio.Reader) string {
 	head, level, _ := cutLevel(plain(strings.TrimRight(line, "\r\n")))
-	if level < Warning || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
+	if level < Warning && !strings.HasPrefix(line, "nats-server: ") || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
 		return line
 	}
 	for len(line) < MaxText {
