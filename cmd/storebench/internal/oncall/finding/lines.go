@@ -83,6 +83,15 @@ var (
 		"who creates that many, and is there a meta leader? `nats server report jetstream`", "fewer short-lived consumers, or a longer inactive_threshold"))
 	NoCluster = elsewhere(plain("no-cluster", results.Warn, "has reached no other server of its cluster since its start{why}",
 		"do the others run, and do the routes in nats.conf lead to them? `nats server list`", "lines that follow may show that it joined: \"Route connection created\""))
+	ServerAway = know(About{Name: "server-away", Status: results.Warn, Elsewhere: true, What: "another server of the cluster is down",
+		Now: []string{
+			"how does its log end? Restart no other server until it is back: `nats server list`",
+			"start it again, with its name and its store",
+		},
+		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream: `nats server cluster peer-remove NAME`"}})
+	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
+		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
+		"give it its old name again, and rename no other server: groups wait for the old names, and lose their majority"))
 	GatewayWaits = elsewhere(plain("gateway-waits", results.Warn, "a gateway to another cluster got a connection, but its handshake does not end",
 		"is that cluster connected? `nats server report gateways`", "see that the address which it advertises leads to its gateway port from here, and not to a proxy without a server"))
 	PeerSilent = elsewhere(plain("peer-silent", results.Warn, "another server did not say within 4 s how its streams are: it is slow, or away",

@@ -69,12 +69,13 @@ func isAside(e serverlog.Event) bool {
 type aside struct {
 	Kind
 	*finding.Meaning
+	over bool // attempts to connect, all of which ended in a connection
 }
 
 // rank is the one order of such lines: a cause before what follows from it, then a connection between servers before a
 // client's, as it serves many, then what is ten times as frequent.
 func (a aside) rank() []int {
-	step := slices.Index([]bool{a.Marked(finding.Advice), a.Marked(finding.Follows), !a.Marked(finding.Cause), true}, true)
+	step := slices.Index([]bool{a.over, a.Marked(finding.Advice), a.Marked(finding.Follows), !a.Marked(finding.Cause), true}, true)
 	return []int{-step, min(betweenOf(a.Example), clientsFrom), -len(measure.Grouped(a.Count)), a.Place}
 }
 
@@ -86,15 +87,15 @@ func (a aside) stays(end time.Time) bool {
 		(a.Marked(finding.Stays) || a.Marked(finding.Link) && betweenOf(a.Example) < clientsFrom || again)
 }
 
-// asidesOf are those of some logs in that order, but for what a start told before it found its meta leader.
+// asidesOf are those of some logs in that order, but for what a start told before it found its meta leader, or at that moment.
 func asidesOf(nodes []*node) (list []aside) {
 	var led time.Time
 	for _, k := range rowsOf(nodes, serverlog.MetaLeaderSelf, serverlog.MetaLeaderOther) {
 		led = latest(led, k.Last)
 	}
 	for _, k := range kinds(nodes, func(s sign) bool { return meant(s) != nil && !meant(s).Own() }) {
-		a := aside{k, meant(sign(k.Kind))}
-		if !a.Marked(finding.OfStart) || !led.After(k.Last) || k.Last.Sub(k.First) >= longLeaderless {
+		a := aside{k, meant(sign(k.Kind)), reachedSince(nodes, targetOf(k.Example).kind)}
+		if !a.Marked(finding.OfStart) || led.IsZero() || !led.Add(time.Second).After(k.Last) || k.Last.Sub(k.First) >= longLeaderless {
 			list = append(list, a)
 		}
 	}
@@ -119,7 +120,10 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 		f.Now, f.After = []string{between[on].now}, nil
 	}
 	if back := rowsOf(nodes, cutOff); back != nil && !back[0].Last.Before(a.Last) && a.Marked(finding.Ends) && on < clientsFrom {
-		f.What = regained(tally{count: back[0].Count, took: back[0].Took, subjects: back[0].Subjects})
+		f.What = regained(tally{count: back[0].Count, first: back[0].First, last: back[0].Last, took: back[0].Took, subjects: back[0].Subjects})
+	}
+	if a.over {
+		f.What, f.Now, f.After = "another server was not reached for a while, and is connected since", []string{"nothing, if it was starting or restarting"}, nil
 	}
 	if a.Marked(finding.OfStart) && rowsOf(nodes, anotherLife) != nil && !a.stays(a.Last) {
 		f.What = "at its starts the server waited for the others of its cluster, as it always does"
@@ -137,13 +141,16 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 }
 
 // asides are what lines tell that are no trouble of storage. They take good news away where they were chosen for it, where
-// a server has found no other one, or where one of them stays or fails.
-func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
+// a server has found no other one, or where one of them stays or fails. toldAway says that a finding already tells of servers that are down.
+func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Finding) {
 	all := asidesOf(nodes)
 	lonely := rowsOf(chosen(nodes, (*node).alone), unreachable)
 	matters := lonely != nil || isExcerpt(nodes, all)
 	for _, k := range lonely {
-		f := aside{k, &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
+		if slices.ContainsFunc(all, func(a aside) bool { return betweenOf(a.Example) == 0 && a.Last.After(k.Last) }) {
+			continue // it was reached later, and those lines say why that was of no use
+		}
+		f := aside{Kind: k, Meaning: &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
 	for _, n := range nodes {
@@ -151,8 +158,20 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 	}
 	gone, left := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })
+	down := serverAway(nodes)
 	for _, a := range all {
-		f := a.finding(nodes)
+		f, dialled := a.finding(nodes), targetOf(a.Example).kind
+		if down != nil && dialled == "rid" {
+			if !toldAway {
+				found, toldAway = slices.Insert(found, 0, down), true
+			}
+			continue
+		}
+		missed := unreached(nodes, dialled)
+		if missed != nil { // the first attempt that failed may be an old one, to another server
+			a.Example, a.Nodes = brief(missed[0].line), missed[0].nodes
+			f = a.finding(nodes)
+		}
 		if gone > 0 && strings.HasPrefix(a.Example, noRoute) {
 			// Its first failed attempt may be an old one, to another server.
 			f.What = "another server of the cluster closed its routes, as when it is stopped, and is not back after " + page.Duration(gone)
@@ -162,7 +181,7 @@ func asides(nodes []*node, end time.Time) (found []*finding.Finding) {
 			continue
 		}
 		explains := unwell && ofRoute(a.Example) && end.Sub(a.Last) <= scrapeEvery
-		if a.Marked(finding.Advice) || f.Status != results.Fail && !matters && !a.stays(end) && !explains {
+		if a.Marked(finding.Advice) || a.over || f.Status != results.Fail && !matters && !a.stays(end) && !explains && missed == nil {
 			f.Status = results.Pass
 		}
 		found = append(found, f)

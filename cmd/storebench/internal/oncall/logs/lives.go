@@ -3,6 +3,7 @@ package logs
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -197,6 +198,26 @@ func emptyVolume(in *incident) *finding.Finding {
 	f.AddAgainst(f.Certainty == "", "a new server in the cluster looks the same")
 	f.Certainty, f.Nodes = cmp.Or(f.Certainty, finding.Possible), slices.Compact(f.Nodes)
 	return f
+}
+
+// renamed finds a server that was stopped, and found its Raft files again under another name. Raft knows a server by its
+// name alone. Where a log has more names, or more lives, it may be that of several servers.
+func renamed(in *incident) *finding.Finding {
+	f := finding.Renamed.On("")
+	for _, v := range in.servers {
+		lives := v.starts()
+		if len(v.names) != 2 || len(lives) != 2 || !lives[1].orderly || !lives[1].recovered || !slices.Contains(v.starting, lives[1]) {
+			continue
+		}
+		names := slices.SortedFunc(maps.Keys(v.names), func(a, b string) int { return v.names[a].Compare(v.names[b]) })
+		f.Nodes, f.Since = append(f.Nodes, v.key), earliest(f.Since, lives[1].at)
+		f.For = append(f.For, names[0]+" came back as "+names[1])
+	}
+	if f.Nodes == nil {
+		return nil
+	}
+	f.Certainty, f.Against = finding.Likely, []string{"the logs of two servers in one file look the same"}
+	return f.Says("%s, with the old Raft files: JetStream takes a new name for a new server, and misses the old one", page.Names(f.For))
 }
 
 // cleaned adds to a finding that the system removes the store's files.

@@ -16,7 +16,8 @@ import (
 // node is what the lines of one server tell.
 type node struct {
 	key         string
-	names       map[string]bool // that the server gave itself
+	names       map[string]time.Time // that the server gave itself, and when it last did
+	twin        bool                 // it met another server of its name
 	version     string
 	versionAt   time.Time
 	storeDir    string
@@ -39,6 +40,7 @@ type node struct {
 	dials       []link               // outbound gateways, by their cluster: one ends when it is registered
 	led         map[string]time.Time // streams and consumers, since when they have a leader
 	known       defect.Log
+	reach       reach
 }
 
 // cellKey is a sign in a step of time; lines without a time stand at the zero one.
@@ -81,7 +83,10 @@ const (
 )
 
 func newNode(key string) *node {
-	return &node{key: key, names: map[string]bool{}, cells: map[cellKey]*tally{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{}}
+	return &node{
+		key: key, names: map[string]time.Time{}, cells: map[cellKey]*tally{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
+		reach: reach{map[target]attempts{}, map[string]time.Time{}, map[string]string{}},
+	}
 }
 
 // nodeName is the server in what a collector puts before a line: of a pod its name.
@@ -173,6 +178,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		n.leaders = append(n.leaders, mark{e.At, e.Kind, e.Process})
 	}
 	n.takeLink(e)
+	n.reach.take(e)
 	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
 		if n.processes[e.Process] = true; len(n.processes) > 1 {
 			n.count(anotherLife, e, l)
@@ -222,8 +228,10 @@ func (n *node) learn(e serverlog.Event) {
 	switch e.Kind {
 	case serverlog.ServerName:
 		if len(n.names) < maxSubjects {
-			n.names[e.Subject] = true
+			n.names[e.Subject] = latest(n.names[e.Subject], e.At)
 		}
+	case serverlog.DuplicateName:
+		n.twin = true
 	case serverlog.Version:
 		if n.version == "" || !e.At.Before(n.versionAt) {
 			n.version, n.versionAt = e.Subject, e.At
@@ -317,9 +325,9 @@ func (n *node) standing(e serverlog.Event, l *Lines) {
 	}
 }
 
-// name is what the server calls itself, if that is one name.
+// name is what the server calls itself, if that is one name and its own: logs of one name are taken for one server's.
 func (n *node) name() string {
-	if len(n.names) == 1 {
+	if len(n.names) == 1 && !n.twin {
 		for name := range n.names {
 			return name
 		}
@@ -355,6 +363,8 @@ func (n *node) merge(o *node) {
 		n.led[name] = latest(n.led[name], at)
 	}
 	n.known.Merge(&o.known)
+	n.reach.merge(o.reach)
+	maps.Copy(n.names, o.names)
 	for group, list := range o.pending {
 		n.pending[group] = append(n.pending[group], list...)
 	}

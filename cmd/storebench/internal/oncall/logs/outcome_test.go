@@ -146,3 +146,35 @@ func TestShortExcerpts(t *testing.T) {
 		{"one request among waits", `[WRN] Internal subscription on "$JS.API.STREAM.PURGE.CARTS" took too long: 2.5s` + "\n[WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 6s", "STREAM.PURGE on CARTS", ""},
 	})
 }
+
+// TestProvoked: lines as real servers write them for mistakes that operators make, whole and as people paste them.
+func TestProvoked(t *testing.T) {
+	const (
+		ready  = "[INF] Starting nats-server\n[INF] Server is ready\n"
+		client = "[ERR] 10.0.0.9:5100 - cid:7 - "
+		inUse  = "listen tcp 0.0.0.0:4222: bind: Only one usage of each socket address"
+		route  = "10.0.0.2:6222 - rid:7 - "
+	)
+	checkOutcomes(t, []outcome{
+		{"settings that are refused, without the program's name", "websocket requires TLS configuration", "did not start", "other side"},
+		{"names that differ in one file", "cluster name conflicts between cluster and gateway definitions", "did not start", "each other"},
+		{"a mistake's place alone", "/etc/shop.conf:2:1: interface conversion: interface {} is string, not int64", "for a line of its configuration", ""},
+		{"a wrapped one", "nats-server: jetstream cluster requires\n`server_name` to be set", "needs a server_name", "asked for"},
+		{"a listener without a level", "Unable to listen for websocket connections: listen tcp 0.0.0.0:443: bind: permission denied", "may not listen", "proxy"},
+		{"a resolver", `nats-server: could not fetch <"http://jwt:9090/a/">: dial tcp 10.0.0.4:9090: connect: connection refused`, "account resolver", ""},
+		{"a user without its connection", `"SHOP/user:joe" - Publish Violation - Subject "carts.new"`, `user:joe" - Publish Violation - Subject "carts.new"`, ""},
+		{"a port on Windows", inUse, "netstat", "ss -"},
+		{"that of routes", "[FTL] Error listening on router port: 4222 - " + inUse, "netstat", "ss -"},
+		{"port 0", "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:0: connect: connection refused", "has port 0", "does that server run"},
+		{"a route to the client port", "[ERR] " + route + "Route Error 'Unknown Protocol Operation'", "a route leads to a port", ""},
+		{"its other end", client + `Client parser ERROR, state=0, i=90: proto='"RS+ SHOP s3cr3t\r\n"...'`, "route or leaf node connects to the client port", "s3cr3t"},
+		{"the warning has the names", "[INF] " + route + "Router connection closed: Cluster Name Conflict\n[ERR] " + route + `Rejecting connection, cluster name "a" does not match "b"`, `"a" does not match "b"`, ""},
+		{"a client that breaks off", client + "TLS handshake error: local error: tls: bad record MAC", "does not trust", ""},
+		{"no more connections", ready + client + "maximum connections exceeded", "WARNING", ""},
+		{"an account that has expired", ready + "[WRN] Account [ASHOP] has validation issues:\n[WRN]   - claim is expired\n" + client + "authentication error", "JWT of an account has expired", "CLEAR"},
+		{"an account that is gone", ready + "[WRN] Account [SHOP] lookup for stream create failed: account missing", "replica is missing", "CLEAR"},
+		{"a downgrade", "[WRN] Filestore [CARTS] Stream state magic and version mismatch", "after a downgrade", "were damaged"},
+		{"an edited stream", `[WRN]   Stream metafile "/js/jetstream/SHOP/streams/CARTS/meta.inf": checksums do not match "aa" vs "bb"`, "was not loaded", "other replicas alone"},
+		{"no key", "[WRN]   Error decrypting our stream metafile: encryption not enabled", "started without a key", "does not open"},
+	})
+}

@@ -169,7 +169,7 @@ var makes = regexp.MustCompile(`^\$JS\.API\.(?:STREAM|CONSUMER)\.(?:CREATE|DURAB
 var ofClient = regexp.MustCompile(` - cid:\d+`)
 
 // lostRoutes are the reasons for which a route is closed though both servers live.
-var lostRoutes = regexp.MustCompile(`^(?:Stale Connection|Slow Consumer|Read Error|Write Error|Write Deadline|Parse Error)`)
+var lostRoutes = regexp.MustCompile(`^(?:Stale Connection|Slow Consumer|Read Error|Write Error|Write Deadline)`)
 
 // remote finds the server at the other end of a route, which newer servers name.
 var remote = regexp.MustCompile(` - Remote: ([^\s,]+)`)

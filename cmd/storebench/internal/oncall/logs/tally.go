@@ -22,7 +22,7 @@ type tally struct {
 	n, bytes    int64 // the largest
 	example     string
 	at          time.Time // of the example
-	warned      bool      // the example is no line for debuggers, which repeat a warning without its names
+	loud        int       // of the example: lines for debuggers, and notes of a closed connection, repeat a warning without its names
 	subjects    []string  // the first ones by name, in order
 	more        bool
 }
@@ -30,7 +30,12 @@ type tally struct {
 // newTally is of one line.
 func newTally(e serverlog.Event) tally {
 	t := tally{count: 1, first: e.At, last: e.At, began: began(e), took: e.Took, n: e.Count, bytes: e.Bytes, example: brief(e.Text), at: e.At}
-	t.warned = e.Level != serverlog.Trace && e.Level != serverlog.Debug
+	switch e.Level {
+	case serverlog.Trace, serverlog.Debug:
+		t.loud = -2
+	case serverlog.Info:
+		t.loud = -1
+	}
 	if e.Subject != "" {
 		t.subjects = []string{brief(e.Subject)}
 	}
@@ -64,7 +69,7 @@ func (t *tally) add(o tally) {
 	case o.count == 0:
 		return
 	case graver(&o, t):
-		t.example, t.at, t.warned = o.example, o.at, o.warned
+		t.example, t.at, t.loud = o.example, o.at, o.loud
 	}
 	t.count += o.count
 	t.first, t.last = earliest(t.first, o.first), latest(t.last, o.last)
@@ -97,10 +102,7 @@ func addTo[K comparable](tallies map[K]*tally, key K, t tally) {
 // graver says whose example is worth more: of equals the first one's, as it was there
 // before what came of it, then the longer one's, as lines may be cut. So the order in which lines are read tells nothing.
 func graver(a, b *tally) bool {
-	if a.warned != b.warned {
-		return a.warned
-	}
-	by := cmp.Or(cmp.Compare(a.took, b.took), cmp.Compare(a.n, b.n), b.at.Compare(a.at), cmp.Compare(len(a.example), len(b.example)))
+	by := cmp.Or(cmp.Compare(a.loud, b.loud), cmp.Compare(a.took, b.took), cmp.Compare(a.n, b.n), b.at.Compare(a.at), cmp.Compare(len(a.example), len(b.example)))
 	return by > 0 || by == 0 && a.example < b.example
 }
 

@@ -135,6 +135,10 @@ func (n *node) reconnects(step time.Duration) {
 }
 
 // regained says which servers were cut off, for how long, and that it is over.
+// A connection is logged as soon as TCP has it, also to a process that stands still: one that is cut off all the time is not back.
 func regained(t tally) string {
+	if lasted := t.last.Sub(t.first); t.count >= manyChecks && lasted > 0 && lasted < time.Duration(t.count)*writeDeadline {
+		return page.Names(t.subjects) + ": cut off from this server again and again for " + page.Duration(lasted) + ", each time soon after it had connected"
+	}
 	return page.If(t.count > 0, "%s: cut off from this server for %s%s, and connected again", page.Names(t.subjects), page.If(t.count > 1, "up to "), page.Duration(t.took))
 }

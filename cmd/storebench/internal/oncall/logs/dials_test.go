@@ -1,0 +1,74 @@
+package logs
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestOtherServers: what became of a server that was dialled is told by what the logs end with.
+func TestOtherServers(t *testing.T) {
+	const (
+		refused = "[ERR] Error trying to connect to route (attempt %d): dial tcp 10.0.0.3:6222: connect: connection refused"
+		silent  = "[ERR] Error trying to connect to route (attempt %d): dial tcp 10.0.0.3:6222: i/o timeout"
+		noHub   = `[ERR] Error trying to connect as leafnode to remote server "10.0.0.8:7422" (attempt %d): dial tcp 10.0.0.8:7422: connect: connection refused`
+		noWest  = `[ERR] Error connecting to explicit gateway "west" (10.1.0.1:7222) at 10.1.0.1:7222 (attempt %d): dial tcp 10.1.0.1:7222: i/o timeout`
+		third   = "[INF] 10.0.0.3:6222 - rid:9 - "
+		made    = "Route connection created"
+		hub     = "[INF] 10.0.0.8:7422 - lid:4 - Leafnode connection created for account: SHOP"
+		later   = "[INF] JetStream cluster new stream leader for 'SHOP > CARTS'"
+	)
+	one := func(seconds int, text string) []string { return []string{at(time.Duration(seconds)*sec, "%s", text)} }
+	tries := func(from, n int, format string) (lines []string) {
+		for i := range n {
+			lines = append(lines, at(time.Duration(from+i)*sec, format, i+1))
+		}
+		return lines
+	}
+	up := append(banner(0, "n0", "2.15.3"), one(2, third+made)...)
+	killed := one(60, third+"Router connection closed: Read Error - Remote: n2, Host: 10.0.0.3:6222")
+	stop, twin := one(60, "[INF] Initiating Shutdown..."), one(9, `[ERR] 10.0.0.3:6222 - rid:9 - Remote server has a duplicate name: "n0"`)
+	var flaps []string
+	for i := range 4 {
+		flaps = slices.Concat(flaps, one(60+7*i, third+"Router connection closed: Stale Connection"), one(61+7*i, third+made))
+	}
+	for _, tt := range []struct {
+		name            string
+		log             [][]string
+		word, says, not string
+	}{
+		{"killed", [][]string{up, killed, tries(61, 30, refused)}, "WARNING", "n2 at 10.0.0.3:6222 is down, and not back when the logs end, 29 s later", "routes"},
+		{"stopped", [][]string{up, tries(61, 30, refused)}, "WARNING", "10.0.0.3:6222 is down", ""},
+		{"without the first attempt", [][]string{tries(61, 30, refused)[20:]}, "WARNING", "is down", "later"},
+		{"beside another's restart", [][]string{up, killed, tries(61, 9, refused), one(70, "[INF] 10.0.0.2:6222 - rid:12 - "+made), tries(61, 30, refused)[10:]}, "WARNING", "is down", ""},
+		{"with the quorum", [][]string{up, killed, tries(61, 30, refused), one(80, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")}, "FAILING", "29 s later; meanwhile no quorum: SHOP > CARTS", ""},
+		{"cut off", [][]string{up, killed, tries(61, 30, silent)}, "WARNING", "routes", "is down"},
+		{"back", [][]string{up, tries(61, 30, refused), one(92, third+made)}, "CLEAR", "is connected since", "does that server run"},
+		{"back at another address", [][]string{up, tries(61, 30, refused), one(92, "[INF] 10.0.0.7:6222 - rid:12 - "+made)}, "CLEAR", "", "is connected since"},
+		{"given up", [][]string{up, tries(61, 3, refused), one(300, later)}, "CLEAR", "", "is down"},
+		{"all are stopped", [][]string{up, tries(55, 5, refused), stop}, "CLEAR", "", "is down"},
+		{"standing still", [][]string{up, flaps}, "WARNING", "again and again", "connected again"},
+		{"a hub that is lost", [][]string{up, one(3, hub), tries(61, 3, noHub)}, "WARNING", "does not reach its hub", ""},
+		{"and back", [][]string{up, one(3, hub), tries(61, 3, noHub), one(65, hub)}, "CLEAR", "is connected since", ""},
+		{"a gateway that never answers", [][]string{up, tries(3, 1, noWest), one(300, later)}, "WARNING", "does not reach a gateway", ""},
+		{"reached, and refused", [][]string{banner(0, "n0", "2.15.3"), tries(2, 1, refused), one(3, "[ERR] 10.0.0.3:6222 - rid:9 - TLS route handshake error: remote error: tls: bad certificate"),
+			one(4, "[ERR] 10.0.0.3:6222 - rid:10 - TLS route handshake error: tls: failed to verify certificate: x509: certificate signed by unknown authority")}, "WARNING", "issuer is not trusted", "has reached no other"},
+		{"a login that is refused", [][]string{up, one(3, "[ERR] 10.0.0.3:6222 - rid:9 - Route Error 'Authorization Violation'"), one(3, third+"Router connection closed: Parse Error"), one(4, third+made)}, "WARNING", "refuses the login", "cut off"},
+		{"one name twice", [][]string{up, twin, killed}, "FAILING", "two servers have one name", "routes"},
+		{"renamed", [][]string{up, stop, banner(70*sec, "pod-7", "2.15.3")}, "WARNING", "n0 came back as pod-7", ""},
+		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
+	} {
+		lines := diagnose(t, map[string][]string{"n0": slices.Concat(tt.log...)}).Page().Lines
+		got := strings.Join(strings.Fields(strings.Join(lines.Text(), " ")), " ")
+		if !strings.HasPrefix(got, tt.word) || !strings.Contains(got, tt.says) || tt.not != "" && strings.Contains(lines[0].Value+lines[1].Value, tt.not) {
+			t.Errorf("%s: %s\n\twant %s …%s…, without %q", tt.name, got, tt.word, tt.says, tt.not)
+		}
+	}
+	anew := func(after time.Duration) []string {
+		return slices.Concat([]string{at(after, "[INF] Starting nats-server"), at(after, "[INF]   Name:     n0"), at(after, "[INF] JetStream cluster bootstrapping"), at(after, "[INF] Server is ready")}, twin)
+	}
+	if d := diagnose(t, map[string][]string{"a": anew(0), "b": anew(2 * sec)}); len(d.Nodes) != 2 || d.Findings[0].Name != "duplicate-name" {
+		t.Errorf("two logs with one name: %+v", d.Findings[0])
+	}
+}
