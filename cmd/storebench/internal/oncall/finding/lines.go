@@ -45,7 +45,7 @@ var (
 	KilledInStart = plain("killed-in-start", results.Fail, "",
 		"did its memory run out, or a probe fail? `kubectl describe pod POD`; `journalctl -u nats-server`", "allow the start more time and memory: each kill makes the next one longer")
 	LongStart = plain("long-start", results.Warn, "",
-		"nothing, once it is ready", "compare the stream's size with what the volume reads a second (storebench check); stop servers cleanly, so that they need not read every block")
+		"let it finish, and give a startup probe more time than that: a kill makes the next start longer", "compare the stream's size with what the volume reads a second (storebench check); stop servers cleanly, so that they need not read every block")
 	StreamOverrun = plain("stream-overrun", results.Warn, "publishers send faster than messages are stored, and over 10,000 wait",
 		"do the publishers wait for acknowledgements? If not, let them, or slow them down", "if they do, it is the disk; on the stream's leader and its replicas: `iostat -x 5`")
 	NotStarted = plain("not-started", results.Fail, "the server did not start",

@@ -146,10 +146,10 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 	all := asidesOf(nodes)
 	lonely := rowsOf(chosen(nodes, (*node).alone), unreachable)
 	matters := lonely != nil || isExcerpt(nodes, all)
+	lonely = chosen(lonely, func(k Kind) bool { // lines of a route behind it say why it was of no use to reach one
+		return !slices.ContainsFunc(all, func(a aside) bool { return betweenOf(a.Example) == 0 && a.Last.After(k.Last) })
+	})
 	for _, k := range lonely {
-		if slices.ContainsFunc(all, func(a aside) bool { return betweenOf(a.Example) == 0 && a.Last.After(k.Last) }) {
-			continue // it was reached later, and those lines say why that was of no use
-		}
 		f := aside{Kind: k, Meaning: &finding.Meaning{About: *finding.NoCluster}}.finding(nodes)
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
@@ -161,8 +161,8 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 	down := serverAway(nodes)
 	for _, a := range all {
 		f, dialled := a.finding(nodes), targetOf(a.Example).kind
-		if down != nil && dialled == "rid" {
-			if !toldAway {
+		if dialled == "rid" && (down != nil || lonely != nil && lonely[0].Count == a.Count) { // which tell the same lines
+			if down != nil && !toldAway {
 				found, toldAway = slices.Insert(found, 0, down), true
 			}
 			continue

@@ -33,6 +33,7 @@ type attempts struct {
 	first, last time.Time
 	anew        time.Time // the last one that was the first of a row
 	line        string    // of the last
+	count       int64
 }
 
 func (a attempts) since() time.Time { return latest(a.first, a.anew) }
@@ -70,7 +71,7 @@ func (r *reach) take(e serverlog.Event) {
 		}
 	case e.Kind == serverlog.NotStorage:
 		if to := targetOf(e.Text); to.address != "" {
-			a := attempts{first: e.At, last: e.At, line: e.Text}
+			a := attempts{first: e.At, last: e.At, line: e.Text, count: 1}
 			if strings.Contains(e.Text, "(attempt 1)") {
 				a.anew = e.At
 			}
@@ -92,7 +93,7 @@ func (r *reach) add(to target, a attempts) {
 	if before.last.After(a.last) {
 		a.line = before.line
 	}
-	r.failed[to] = attempts{earliest(before.first, a.first), latest(before.last, a.last), latest(before.anew, a.anew), a.line}
+	r.failed[to] = attempts{earliest(before.first, a.first), latest(before.last, a.last), latest(before.anew, a.anew), a.line, before.count + a.count}
 }
 
 func (r *reach) merge(o reach) {
@@ -126,7 +127,8 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 	}
 	for _, n := range nodes {
 		for to, a := range n.reach.failed {
-			goesOn := end.Sub(a.last) <= retryWithin && a.last.After(a.since())
+			lasted := a.last.Sub(a.since())
+			goesOn := end.Sub(a.last) <= retryWithin && lasted > 0 && lasted <= time.Duration(a.count)*retryWithin
 			if kind != "rid" { // it was lost, or a log that would show the connection goes on without one
 				goesOn = !n.reach.made[kind].IsZero() || len(n.marks) > 0 && n.last.Sub(a.first) >= handshakeWithin
 			}
@@ -166,6 +168,9 @@ func serverAway(nodes []*node) *finding.Finding {
 		return nil
 	}
 	f.Nodes, f.For, f.Lasts, f.Certainty = unique(f.Nodes), []string{f.Line}, true, finding.Certain
+	if strings.Contains(f.Line, "no such host") {
+		f.Certainty, f.Against = finding.Likely, []string{"a name that was taken out of DNS looks the same"}
+	}
 	who := "the server " + names[0] + " is"
 	if len(names) > 1 {
 		who = "the servers " + (&incident{}).few(names) + " are"

@@ -46,6 +46,8 @@ func TestOtherServers(t *testing.T) {
 		{"cut off", [][]string{up, killed, tries(61, 30, silent)}, "WARNING", "routes", "is down"},
 		{"back", [][]string{up, tries(61, 30, refused), one(92, third+made)}, "CLEAR", "is connected since", "does that server run"},
 		{"back at another address", [][]string{up, tries(61, 30, refused), one(92, "[INF] 10.0.0.7:6222 - rid:12 - "+made)}, "CLEAR", "", "is connected since"},
+		{"never there", [][]string{{at(time.Hour, refused, 3600), at(2*time.Hour, refused, 7200)}}, "WARNING", "nothing listens", "is down"},
+		{"gone from DNS", [][]string{up, tries(61, 9, `[ERR] Error trying to connect to route (attempt %d): lookup for host "n2.shop": lookup n2.shop: no such host`)}, "WARNING", "n2.shop is down, and not back when the logs end, 8 s later, probably", ""},
 		{"given up", [][]string{up, tries(61, 3, refused), one(300, later)}, "CLEAR", "", "is down"},
 		{"all are stopped", [][]string{up, tries(55, 5, refused), stop}, "CLEAR", "", "is down"},
 		{"standing still", [][]string{up, flaps}, "WARNING", "again and again", "connected again"},
@@ -56,6 +58,7 @@ func TestOtherServers(t *testing.T) {
 			one(4, "[ERR] 10.0.0.3:6222 - rid:10 - TLS route handshake error: tls: failed to verify certificate: x509: certificate signed by unknown authority")}, "WARNING", "issuer is not trusted", "has reached no other"},
 		{"a login that is refused", [][]string{up, one(3, "[ERR] 10.0.0.3:6222 - rid:9 - Route Error 'Authorization Violation'"), one(3, third+"Router connection closed: Parse Error"), one(4, third+made)}, "WARNING", "refuses the login", "cut off"},
 		{"one name twice", [][]string{up, twin, killed}, "FAILING", "two servers have one name", "routes"},
+		{"a check at the moment of the election", [][]string{up, one(5, "[INF] Self is new JetStream cluster metadata leader"), {at(5*sec+time.Millisecond, "[WRN] JetStream is not current with the meta leader")}}, "CLEAR", "no other trouble", ""},
 		{"renamed", [][]string{up, stop, banner(70*sec, "pod-7", "2.15.3")}, "WARNING", "n0 came back as pod-7", ""},
 		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
 	} {

@@ -136,6 +136,11 @@ func (n *node) inStart() (at time.Time, is bool) {
 	last := n.marks[len(n.marks)-1]
 	switch last.kind {
 	case serverlog.Starting, serverlog.Version, serverlog.ServerName, serverlog.MonitorListener, serverlog.StoreDirectory, serverlog.MaxStorage, serverlog.Recovering, serverlog.Bootstrapping:
+		for _, t := range n.cells {
+			if t.last.After(last.at) && ofClient.MatchString(t.example) {
+				return at, false // it takes clients
+			}
+		}
 		return last.at, n.last.Sub(last.at) <= 2*longRestore // else it runs, and a line is missing
 	}
 	return at, false

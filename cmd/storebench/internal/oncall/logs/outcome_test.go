@@ -157,7 +157,7 @@ func TestProvoked(t *testing.T) {
 	)
 	checkOutcomes(t, []outcome{
 		{"settings that are refused, without the program's name", "websocket requires TLS configuration", "did not start", "other side"},
-		{"names that differ in one file", "cluster name conflicts between cluster and gateway definitions", "did not start", "each other"},
+		{"names that differ in one file", "cluster name conflicts between cluster and gateway definitions", "give both blocks the same name", "each other"},
 		{"a mistake's place alone", "/etc/shop.conf:2:1: interface conversion: interface {} is string, not int64", "for a line of its configuration", ""},
 		{"a wrapped one", "nats-server: jetstream cluster requires\n`server_name` to be set", "needs a server_name", "asked for"},
 		{"a listener without a level", "Unable to listen for websocket connections: listen tcp 0.0.0.0:443: bind: permission denied", "may not listen", "proxy"},
@@ -175,6 +175,10 @@ func TestProvoked(t *testing.T) {
 		{"an account that is gone", ready + "[WRN] Account [SHOP] lookup for stream create failed: account missing", "replica is missing", "CLEAR"},
 		{"a downgrade", "[WRN] Filestore [CARTS] Stream state magic and version mismatch", "after a downgrade", "were damaged"},
 		{"an edited stream", `[WRN]   Stream metafile "/js/jetstream/SHOP/streams/CARTS/meta.inf": checksums do not match "aa" vs "bb"`, "was not loaded", "other replicas alone"},
+		{"TLS that begins too early", client + "TLS handshake error: tls: received record with version 302 when expecting version 303", "handshake_first", "trust"},
+		{"a start that a client shows to be over", "[INF]   Version:  2.15.3\n" + client + "authentication error", "WARNING", "while the server starts"},
+		{"alone, said once", ready + "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: i/o timeout", "has reached no other", "also"},
+		{"a long start", "[INF]   Restored 9 messages for stream 'SHOP > CARTS' in 4m2s", "startup probe", ""},
 		{"no key", "[WRN]   Error decrypting our stream metafile: encryption not enabled", "started without a key", "does not open"},
 	})
 }
