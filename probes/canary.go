@@ -41,6 +41,9 @@ const (
 	// lap is how long the canary looks before it begins another round, so that what else happened
 	// is known of the seconds in which the volume was slow.
 	lap = time.Second
+	// fewAhead operations and littleAhead bytes are what a step may have under way to be Info.Watchable. A volume that keeps
+	// the limits of the built-in profiles takes under a second for these bytes.
+	fewAhead, littleAhead = 16, 8 << 20
 )
 
 // Info describes the probe.
@@ -197,7 +200,8 @@ func (w *Watching) round() (on bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if w.next = w.probe.Every; !wrote {
+		if !wrote { // one that does not count has used the volume all the same
+			w.next = max(w.probe.Every, min(restShare*took, longestRest))
 			continue
 		}
 		now := w.sight()
@@ -245,7 +249,7 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 	took, wrote, err = w.write(now.since)
 	if step != nil && unseen && took < silent { // it may have waited behind the step
 		w.last = w.sight()
-		return 0, false, err
+		return took, false, err
 	}
 	return took, wrote, err
 }

@@ -15,6 +15,7 @@ import (
 type pacedVolume struct {
 	began    time.Time
 	takes    func(at time.Duration) time.Duration
+	unseen   bool // its device
 	requests atomic.Uint64
 	busy     atomic.Int64
 	seen     []measure.Round
@@ -31,8 +32,13 @@ func (v *pacedVolume) watch() *probes.Watching {
 			v.busy.Add(int64(took))
 			return 0, nil
 		},
-		Completed: func() (uint64, bool) { return 1000 + v.requests.Load(), false },
-		Sample:    func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
+		Completed: func() (uint64, bool) {
+			if v.unseen {
+				return 0, false
+			}
+			return 1000 + v.requests.Load(), false
+		},
+		Sample: func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
 	}, func(r measure.Round) { v.seen = append(v.seen, r) })
 }
 
@@ -71,4 +77,20 @@ func TestCanaryCountsTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Where no device is seen, the writes beside a step count for nothing, and take a fifth of the volume at most all the same.
+func TestCanaryBesideAStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lasts = 20 * time.Second
+		v := &pacedVolume{takes: func(time.Duration) time.Duration { return 150 * time.Millisecond }, unseen: true}
+		w := v.watch()
+		resume := w.Pause(probes.Info{Watchable: true})
+		time.Sleep(lasts)
+		busy := float64(v.busy.Load()) / float64(lasts)
+		resume()
+		if err := w.End(false); err != nil || busy < .1 || busy > .21 {
+			t.Errorf("it took %.2f of the time, want 0.1 to 0.21; error %v", busy, err)
+		}
+	})
 }

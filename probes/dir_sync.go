@@ -33,6 +33,8 @@ func (p *DirSync) Info() Info {
 		Metrics: []Metric{{Name: "rename", Unit: measure.Seconds, Help: "the rename and the fsync of the directory together"}},
 		Need:    Need{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
 		Extra:   grace,
+
+		Watchable: p.Concurrency <= fewAhead,
 	}
 	if p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.DirSync

@@ -55,6 +55,8 @@ func (p *FullState) Info() Info {
 		Unfit: p.unfit(),
 		Need:  p.room(),
 		Extra: syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+
+		Watchable: p.Dirty <= littleAhead,
 	}
 }
 

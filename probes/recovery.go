@@ -55,6 +55,8 @@ func (p *Recovery) Info() Info {
 		Need:     p.need(),
 		Foretold: int64(p.StoreSize),
 		Extra:    p.CutAfter + 2*closeWait + preparation(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupPreparation + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+
+		Watchable: p.Streams <= fewAhead,
 	}
 }
 

@@ -61,6 +61,8 @@ func (p *TermVote) Info() Info {
 		// A group takes a directory, its file and the temporary one, a block each.
 		Need:  Need{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
 		Extra: waits + time.Duration(groups)*groupPreparation,
+
+		Watchable: min(groups, int64(p.Slots)) <= fewAhead,
 	}
 }
 

@@ -62,7 +62,7 @@ func TestVirtualRows(t *testing.T) {
 		}, results.Pass, 3},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			p, wrong := virtualProfiles[slices.IndexFunc(virtualProfiles, func(p virtualProfile) bool { return p.name == row.profile })], 0
+			p, wrong := virtualProfileOf(row.profile), 0
 			for i := range moments {
 				v, m := healthy()
 				row.trouble(v, m)
@@ -90,4 +90,32 @@ func TestVirtualRows(t *testing.T) {
 func healthy() (*virtual.Volume, *virtual.Machine) {
 	return &virtual.Volume{Commit: virtual.Law{Kind: "lognormal", Median: 1e-3, Spread: 0.1}, Times: 1, Bandwidth: 5e8, Read: 1e-3},
 		&virtual.Machine{Shown: virtual.Shown{Pressure: true, Sentinel: true, Device: true}}
+}
+
+// TestVirtualStallAnywhere: a single stall of 2.6 s fails a volume in whichever step it begins, also where no
+// device is seen. The storm with all I/O slots is left out there: a canary would wait behind it on any volume.
+func TestVirtualStallAnywhere(t *testing.T) {
+	if !alone() {
+		t.Skip("it computes for long: -run TestVirtualStallAnywhere runs it")
+	}
+	raft := virtualProfileOf("raft")
+	for _, device := range []bool{true, false} {
+		v, m := healthy()
+		m.Shown.Device = device
+		calm, _ := virtualRun(t, raft, 1, v, m)
+		for _, step := range calm.Steps {
+			if step.Beside || !device && step.Name == "election-storm" {
+				continue
+			}
+			second := step.Measurements[0].Rounds[1].Start.Sub(calm.Started).Seconds()
+			v.Stalls = virtual.Spells{First: second + 0.01, Every: 1000, Lasts: 2.6}
+			if run, _ := virtualRun(t, raft, 1, v, m); results.Judge(run).Status != results.Fail {
+				t.Errorf("a stall in %s, device seen: %v: the verdict is %v", step.Title(), device, results.Judge(run).Status)
+			}
+		}
+	}
+}
+
+func virtualProfileOf(name string) virtualProfile {
+	return virtualProfiles[slices.IndexFunc(virtualProfiles, func(p virtualProfile) bool { return p.name == name })]
 }
