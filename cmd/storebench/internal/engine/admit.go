@@ -268,6 +268,9 @@ func (e *engine) less() string {
 	if !e.plan.checks() {
 		return "smaller values, --set max-bytes=1MiB or --set groups=100 where the probe has them, --reserve"
 	}
+	if e.run.Profile.Name == "quick" {
+		return "--skip, --reserve"
+	}
 	return "--profile quick, --skip, --reserve"
 }
 

@@ -68,9 +68,12 @@ func (e *engine) judgeEarly(s *plannedStep) {
 // A Raft group waits for its turn: one round of it takes what several others need.
 func (e *engine) confirm(ctx context.Context) {
 	apart, until := e.toldBy().Sub(e.began())/toldShare, e.began().Add(e.deadline.Sub(e.began())/toldShare)
+	due := func(s *plannedStep) bool { return s.suspect && !s.Raft && time.Since(s.first) >= apart }
 	for _, s := range e.plan.steps {
-		for s.suspect && !s.Raft && e.certain == nil && time.Since(s.first) >= apart && time.Now().Before(until) && e.round(ctx, s) {
-			s.Extended = s.done > s.Rounds
+		for due(s) && e.certain == nil && time.Now().Before(until) {
+			if !e.round(ctx, s) {
+				break
+			}
 		}
 	}
 }

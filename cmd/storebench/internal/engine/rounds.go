@@ -176,9 +176,7 @@ func (e *engine) extend(ctx context.Context) {
 	for more := true; more; {
 		more = false
 		for _, s := range e.shuffled(e.furtherSet(undecided)) {
-			if e.round(ctx, s) {
-				s.Extended, more = s.done > s.Rounds, true
-			}
+			more = e.round(ctx, s) || more
 		}
 		still := e.undecided(measure.Early)
 		maps.DeleteFunc(undecided, func(title string, _ bool) bool { return !still[title] })
@@ -234,6 +232,7 @@ func (e *engine) round(ctx context.Context, s *plannedStep) bool {
 		e.failed(ctx, s, err)
 		e.judgeEarly(s)
 	}
+	s.Extended = s.done > s.Rounds
 	e.endEarly()
 	return true
 }

@@ -238,7 +238,6 @@ func (e *engine) try(ctx context.Context, s *plannedStep) {
 		}
 	}
 	if s.done > 0 {
-		s.Extended = s.done > s.Rounds
 		e.tell(Progress{Step: s.Title(), Tried: triedWords(held)})
 	}
 }
