@@ -118,14 +118,14 @@ func changeOf(moments []moment, by func(moment) float64) (best change, found boo
 			late.add(a.latency)
 		}
 	}
-	most, at := 0.0, 0
+	most, at, fast := 0.0, 0, 0.0
 	every := max(1, len(moments)/maxSplits)
 	for i, a := range moments {
 		// The same slice of another round is on the same side.
 		if i%every == 0 && i >= fewBefore && len(late) >= fewAfter && by(a) > by(moments[i-1]) {
 			if clear, is := clearly(early, late); is && clear > most {
-				most, at = clear, i
-				best = change{at: by(a), ratio: late.median() / early.median()}
+				most, at, fast = clear, i, early.median()
+				best.ratio = late.median() / fast
 			}
 		}
 		early.add(a.latency)
@@ -136,6 +136,10 @@ func changeOf(moments []moment, by func(moment) float64) (best change, found boo
 	if most == 0 {
 		return change{}, false
 	}
+	for moments[at].latency <= 2*fast { // not every moment was tried as the first slow one
+		at++
+	}
+	best.at = by(moments[at])
 	best.before, best.after = perSecond(moments[:at]), perSecond(moments[at:])
 	return best, true
 }

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -167,6 +168,22 @@ func TestPaceAfterwards(t *testing.T) {
 		certain, _ := Certain(run, run.Steps[0])
 		if v := Judge(run); v.Status != want || certain != nil {
 			t.Errorf("%s: %s, want %s; certain: %v", text, v.Status, want, certain)
+		}
+	}
+}
+
+// Of a long run only some moments are tried as the change. The one that is told is slow all the same, and not the
+// end of the round before.
+func TestPaceOfALongRun(t *testing.T) {
+	for _, slowFrom := range []float64{200, 210, 220} {
+		run := paced(t, 41, func(run, _ float64) time.Duration {
+			if run >= slowFrom {
+				return 12 * ms
+			}
+			return 2 * ms
+		})
+		if f, want := pace(run), fmt.Sprintf(" %.0f s into the run", slowFrom); len(f) != 1 || !strings.Contains(f[0].Reason(), want) {
+			t.Errorf("findings %v, want one with %q", f, want)
 		}
 	}
 }
