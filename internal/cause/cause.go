@@ -76,6 +76,7 @@ const (
 const (
 	slotShare     = 0.5  // of the operations' time spent waiting for a slot
 	deviceRequest = 0.1  // of the latency, spent in one request
+	deviceSpell   = 2    // times as long as on average, in a slow spell
 	deviceIdle    = 0.1  // of the device's time
 	deviceLong    = 0.05 // of the latency, spent in one request of a device that is full
 	threadsSlowed = 2    // times as long as the lost CPUs explain
@@ -118,7 +119,7 @@ func Find(c Case) Cause {
 		return s.by(FileSystem, c)
 	case !cleared && s.lost >= s.explains(c): // the threads that serve the volume wait for a CPU, too
 		return s.by(CPU, c)
-	case s.stoodStill(c): // for a moment, which no mean shows
+	case s.stoodStill(c), s.inSpells(c) > 0: // for moments, which no mean shows
 		return s.by(Device, c)
 	}
 	return s.by(Unknown, c)
@@ -184,6 +185,23 @@ func (s seen) slow(c Case) bool {
 
 // stoodStill: at some moment the device's requests alone took half of the latency or more.
 func (s seen) stoodStill(c Case) bool { return s.stood >= max(DeviceStands, c.Seconds/2) }
+
+// inSpells is how long the device's requests took while operations were over their bound, in the middle one of those
+// moments. It is 0 unless that is much longer than at other times, and a good part of the bound: beyond that operations queue.
+func (s seen) inSpells(c Case) float64 {
+	if c.Over == 0 || c.Seconds == 0 {
+		return 0
+	}
+	var requests []float64
+	bound := c.Seconds / c.Over
+	for _, r := range c.Rounds {
+		requests = append(requests, r.RequestsBeside(bound)...)
+	}
+	if len(requests) == 0 || measure.Median(requests) < max(deviceRequest*bound, deviceSpell*s.request()) {
+		return 0
+	}
+	return measure.Median(requests)
+}
 
 // all says whether there are file systems, and each of them is one.
 func all(fileSystems []string, is func(string) bool) bool {

@@ -283,3 +283,35 @@ func TestOfHost(t *testing.T) {
 		}
 	}
 }
+
+// A device that is slow for a fifth of the time is mostly idle and fast on average. It is the cause where
+// operations were slow just then.
+func TestSpells(t *testing.T) {
+	const tenth = 100 * time.Millisecond
+	recorder := measure.NewRecorder(1, time.Second)
+	for i := range time.Duration(10) {
+		took := time.Millisecond
+		if i == 6 || i == 7 {
+			took = 40 * time.Millisecond
+		}
+		recorder.Shard(0).Record(i*tenth+tenth/2, took)
+	}
+	for _, tt := range []struct {
+		name          string
+		at            int     // the first of two slices
+		request, mean float64 // in these, and in all
+		want          Name
+		evidence      string
+	}{
+		{"slow just then", 6, .005, .0008, Device, "while operations were slow its requests took 5 ms"},
+		{"slow at another time", 1, .005, .0008, Unknown, ""},
+		{"as slow as always", 6, .005, .003, Unknown, ""},
+		{"slower, and little of the bound", 6, .0019, .0002, Unknown, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			round := measure.Round{Elapsed: 1, Distribution: recorder.Distribution(), Context: observed{io: .3, device: .2, request: tt.mean}.context()}
+			round.Context.Withheld.Slices = []measure.WithheldSlice{{Index: tt.at, Request: tt.request}, {Index: tt.at + 1, Request: tt.request}}
+			check(t, Find(Case{Seconds: .04, Over: 2, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
+		})
+	}
+}

@@ -122,6 +122,7 @@ func (s seen) by(name Name, c Case) Cause {
 	tell(s.pressure && s.io < ioSilent && (served || unknown), "the wait is not in a block device")
 	if s.device != "" && (name == Device || name == Throttle || unknown) {
 		tell(true, "%s was %.0f %% busy", s.device, 100*s.busy)
+		tell(s.inSpells(c) > 0 && !s.slow(c), "while operations were slow its requests took %s", seconds(s.inSpells(c)))
 		tell(s.stoodStill(c) && !s.slow(c) && c.Seconds > 0, "at one moment its requests took %s", seconds(s.stood))
 		took := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
 		requests := []string{"flush", "write", "read"} // the slowest first: a short report has room for one

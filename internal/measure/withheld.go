@@ -13,7 +13,7 @@ import (
 type Withheld struct {
 	Start time.Time `json:"start"`
 	Width float64   `json:"slice_width_seconds"`
-	// Slices are those in which something was withheld, in order of time.
+	// Slices are those in which something was withheld or the device's requests took a millisecond, in order of time.
 	Slices []WithheldSlice `json:"slices,omitempty"`
 	// Seen is what was observed: some of steal, quota, threads, sentinel.
 	Seen []string `json:"observed"`
@@ -114,7 +114,7 @@ func (s *sentinel) between(from, to time.Time) *Withheld {
 		if one.Index == last && last == s.ended.Index+1 {
 			one = s.underWay(one)
 		}
-		if one.Index >= first && one.Index <= last && one.most() >= leastWithheld {
+		if one.Index >= first && one.Index <= last && max(one.most(), one.Request) >= leastWithheld {
 			one.Index -= first
 			w.Slices = append(w.Slices, one)
 		}
@@ -232,4 +232,25 @@ func (w *Withheld) during(start time.Time, from, to float64) iter.Seq[WithheldSl
 }
 
 // any says whether something is known to have been withheld.
-func (w *Withheld) any() bool { return w != nil && len(w.Slices) > 0 }
+func (w *Withheld) any() bool {
+	return w != nil && slices.ContainsFunc(w.Slices, func(s WithheldSlice) bool { return s.most() >= leastWithheld })
+}
+
+// RequestsBeside returns how long the device's requests took in each slice of a round in which an operation ended
+// that took over bound seconds: the most of the time in which it was under way, and 0 where that was not noted.
+func (r Round) RequestsBeside(bound float64) (seconds []float64) {
+	if r.Distribution == nil {
+		return nil
+	}
+	for _, s := range r.Distribution.Slices() {
+		if s.Max <= bound {
+			continue
+		}
+		longest := 0.0
+		for beside := range r.Context.Withheld.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
+			longest = max(longest, beside.Request)
+		}
+		seconds = append(seconds, longest)
+	}
+	return seconds
+}

@@ -86,7 +86,7 @@ func (d *Disk) withheld(began time.Time, from, to float64) *measure.Withheld {
 			s.Threads = d.waited[i]
 		}
 		s.Request = d.requestIn((first + float64(s.Index)) * slice)
-		if max(s.Late, s.Steal, s.Quota, s.Threads) >= 1e-3 {
+		if max(s.Late, s.Steal, s.Quota, s.Threads, s.Request) >= 1e-3 {
 			w.Slices = append(w.Slices, s)
 		}
 	}
