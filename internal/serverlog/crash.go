@@ -42,6 +42,9 @@ var (
 	ofServer = regexp.MustCompile(`\b(?:route|[Ll]eaf[Nn]odes?|[Gg]ateway|JetStream|MQTT|OCSP|ClientAdvertise|websocket|(?:for|from) (?:cluster traffic )?account)\b`)
 )
 
+// configWarning is in what a server says of a setting with which it starts all the same (configWarningErr in nats-server's errors.go).
+const configWarning = ": invalid use of field "
+
 // cutCrash cuts a line of a crash as cutLevel cuts others; ours is false where the
 // line is none, or another program's.
 func (p Parser) cutCrash(w wrapped, line string) (head, text string, ours bool) {
@@ -55,7 +58,7 @@ func (p Parser) cutCrash(w wrapped, line string) (head, text string, ours bool) 
 	if at := strings.Index(line, "nats-server: "); at >= 0 && (containersPattern.MatchString(line[:at]) || settingsPattern.MatchString(line[at:])) {
 		return line[:at], line[at:], true
 	}
-	if strings.Contains(line, ".conf:") && placePattern.MatchString(line) { // further mistakes stand alone on their lines
+	if strings.Contains(line, ".conf:") && placePattern.MatchString(line) && !strings.Contains(line, configWarning) { // further mistakes stand alone on their lines
 		return "", "nats-server: " + line, true
 	}
 	if mayBeStack(line) {
