@@ -205,7 +205,7 @@ func away(nodes []*node) (longest time.Duration, from time.Time) {
 		}
 		since := left[0].Last
 		back := func(l link) bool {
-			return !l.ends && strings.HasPrefix(l.of, ends["rid"]) && since.Sub(l.at) < spareRoute
+			return !l.ends && l.isRoute() && since.Sub(l.at) < spareRoute
 		}
 		if gone := n.ranUntil(since).Sub(since); gone > max(restartsWithin, longest) && !slices.ContainsFunc(n.links, back) {
 			longest, from = gone, since

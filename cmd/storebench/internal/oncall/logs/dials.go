@@ -21,29 +21,49 @@ import (
 // reach is what a server tells of the others that it dials.
 type reach struct {
 	failed map[target]attempts
-	made   map[string]time.Time // the last connection, by its kind
+	made   map[target]time.Time // the last connection, by its peer
+	reload time.Time            // the last one, which may have taken a target out of the configuration
 	names  map[string]string    // of servers by their address, which newer ones tell when a route ends
 }
 
 // target is whom a server dials: the kind of connection as nats-server numbers it, and the address or the gateway's name.
 type target struct{ kind, address string }
 
+// peer is what a connection to a target is known by: only a gateway has a name, and the others may have another address by then.
+func (t target) peer() target { return target{t.kind, page.If(t.kind == "gid", "%s", t.address)} }
+
 // attempts are those that failed to one target.
 type attempts struct {
 	first, last time.Time
-	anew        time.Time // the last one that was the first of a row
+	since       time.Time // when the last row of them began, or the log's part of it
+	whole       bool      // the log has the first attempt of that row
 	line        string    // of the last
-	count       int64
 }
 
-func (a attempts) since() time.Time { return latest(a.first, a.anew) }
+// retryWithin is the longest time between two attempts (connect_backoff in nats.conf), and one more that takes its time.
+const retryWithin = 40 * time.Second
+
+// with are these attempts and others, in whichever order they came.
+func (a attempts) with(b attempts) attempts {
+	if a.last.After(b.last) {
+		a, b = b, a
+	}
+	if !b.whole && b.since.Sub(a.last) <= retryWithin && a.since.Before(b.since) {
+		b.since, b.whole = a.since, a.whole
+	}
+	b.first = earliest(a.first, b.first)
+	return b
+}
+
+// repeated says whether the row has more than one attempt. Those for a pool of routes come together, and count as one.
+func (a attempts) repeated() bool { return a.last.Sub(a.since) > time.Second/2 }
 
 // targetOf is whom a line of a failed attempt names; its kind is empty where the line is none.
 func targetOf(line string) target {
 	between := func(text, from, to string) string {
 		_, text, _ = strings.Cut(text, from)
 		text, _, _ = strings.Cut(text, to)
-		return text
+		return brief(text)
 	}
 	switch {
 	case strings.HasPrefix(line, noRoute):
@@ -64,46 +84,83 @@ func (r *reach) take(e serverlog.Event) {
 	switch {
 	case e.At.IsZero():
 	case e.Kind == serverlog.RouteCreated:
-		r.made["rid"] = latest(r.made["rid"], e.At)
+		r.connect(target{kind: "rid"}, e.At)
 	case e.Kind == serverlog.RouteClosed && len(r.names) < maxGroups && strings.Contains(e.Text, ", Host: "):
 		if m := remoteAt.FindStringSubmatch(e.Text); m != nil {
-			r.names[m[2]] = m[1]
+			r.names[brief(m[2])] = brief(m[1])
 		}
 	case e.Kind == serverlog.NotStorage:
-		if to := targetOf(e.Text); to.address != "" {
-			a := attempts{first: e.At, last: e.At, line: e.Text, count: 1}
-			if strings.Contains(e.Text, "(attempt 1)") {
-				a.anew = e.At
-			}
-			r.add(to, a)
+		if to := targetOf(e.Text); to.kind != "" {
+			r.add(to, attempts{e.At, e.At, e.At, strings.Contains(e.Text, "(attempt 1)"), e.Text})
 		}
 	case e.Level != serverlog.Info || strings.Contains(e.Text, " - cid:"):
-	case strings.Contains(e.Text, "Leafnode connection created"):
-		r.made["lid"] = latest(r.made["lid"], e.At)
+	case strings.HasPrefix(e.Text, "Reloaded server configuration"):
+		r.reload = latest(r.reload, e.At)
+	case strings.Contains(e.Text, "Leafnode connection created for account"): // one that is accepted names none
+		r.connect(target{kind: "lid"}, e.At)
 	case strings.Contains(e.Text, "utbound gateway connection"):
-		r.made["gid"] = latest(r.made["gid"], e.At)
+		if m := dialled.FindStringSubmatch(e.Text); m != nil {
+			r.connect(target{"gid", brief(m[2])}, e.At)
+		}
 	}
 }
 
-func (r *reach) add(to target, a attempts) {
-	before, known := r.failed[to]
-	if !known && len(r.failed) >= maxGroups {
-		return
+func (r *reach) connect(to target, at time.Time) {
+	if at.After(r.made[to]) && (len(r.made) < maxGroups || !r.made[to].IsZero()) {
+		r.made[to] = at
 	}
-	if before.last.After(a.last) {
-		a.line = before.line
-	}
-	r.failed[to] = attempts{earliest(before.first, a.first), latest(before.last, a.last), latest(before.anew, a.anew), a.line, before.count + a.count}
 }
+
+// add keeps attempts. Where there are too many targets, as pods leave them behind, the one that was dialled longest ago goes.
+func (r *reach) add(to target, a attempts) {
+	if before, known := r.failed[to]; known {
+		a = before.with(a)
+	} else if len(r.failed) >= maxTargets {
+		delete(r.failed, slices.MinFunc(slices.Collect(maps.Keys(r.failed)), func(x, y target) int {
+			return cmp.Or(r.failed[x].last.Compare(r.failed[y].last), cmp.Compare(x.address, y.address))
+		}))
+	}
+	r.failed[to] = a
+}
+
+// maxTargets is more than a server dials at one time.
+const maxTargets = 50
 
 func (r *reach) merge(o reach) {
 	for to, a := range o.failed {
 		r.add(to, a)
 	}
-	for kind, at := range o.made {
-		r.made[kind] = latest(r.made[kind], at)
+	for to, at := range o.made {
+		r.connect(to, at)
 	}
+	r.reload = latest(r.reload, o.reload)
 	maps.Copy(r.names, o.names)
+}
+
+// movedOn says whether a row of attempts went on at another address, as when a pod's name leaves DNS, or gets a new address.
+func (r *reach) movedOn(from target) bool {
+	a := r.failed[from]
+	for to, b := range r.failed {
+		if to.kind == from.kind && !b.whole && b.last.After(a.last) && b.since.After(a.since) && b.since.Sub(a.last) > -time.Second/2 {
+			return true
+		}
+	}
+	return false
+}
+
+// misses says whether a server that runs has not reached a target when the logs end. A route that nobody configured is
+// given up after one attempt, so its attempts have to go on, unless it broke just before.
+func (n *node) misses(to target, end time.Time) bool {
+	a, made := n.reach.failed[to], n.reach.made[to.peer()]
+	if n.stopped() || made.After(a.last) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
+		return false
+	}
+	if to.kind != "rid" { // it was lost, or a log that would show the connection goes on without one
+		return !made.IsZero() || len(n.marks) > 0 && n.last.Sub(a.first) >= handshakeWithin
+	}
+	goesOn := a.repeated() && end.Sub(a.last) <= retryWithin
+	broke := func(l link) bool { return !l.at.After(a.since) && a.since.Sub(l.at) <= spareRoute }
+	return (goesOn || !a.repeated() && a.whole && slices.ContainsFunc(n.losses, broke)) && !n.reach.movedOn(to)
 }
 
 // missing is a target that servers had not reached when their logs ended.
@@ -113,11 +170,7 @@ type missing struct {
 	nodes []string
 }
 
-// retryWithin is the longest time between two attempts (connect_backoff in nats.conf), and one more that takes its time.
-const retryWithin = 40 * time.Second
-
-// unreached are the targets of a kind that running servers still miss. Any later connection counts as a target's return, as
-// it may have another address by then; and a route that nobody configured is given up, so its attempts have to go on.
+// unreached are the targets of a kind that servers miss.
 func unreached(nodes []*node, kind string) (list []*missing) {
 	var end time.Time
 	names, all := map[string]string{}, map[string]*missing{}
@@ -127,12 +180,7 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 	}
 	for _, n := range nodes {
 		for to, a := range n.reach.failed {
-			lasted := a.last.Sub(a.since())
-			goesOn := end.Sub(a.last) <= retryWithin && lasted > 0 && lasted <= time.Duration(a.count)*retryWithin
-			if kind != "rid" { // it was lost, or a log that would show the connection goes on without one
-				goesOn = !n.reach.made[kind].IsZero() || len(n.marks) > 0 && n.last.Sub(a.first) >= handshakeWithin
-			}
-			if to.kind != kind || !goesOn || n.stopped() || n.reach.made[kind].After(a.last) || !n.ranUntil(a.last).Equal(n.last) {
+			if to.kind != kind || !n.misses(to, end) {
 				continue
 			}
 			m := all[to.address]
@@ -149,8 +197,9 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 	return list
 }
 
-// refusedDial finds the errors which show that the process is gone, or its pod, and that the network is not cut.
-var refusedDial = regexp.MustCompile(`connection refused|actively refused|no such host`)
+// refusedDial finds the errors which show that the process is gone, or its pod, and that the network is not cut. A name
+// server that refuses shows neither.
+var refusedDial = regexp.MustCompile(`\): dial tcp \S+ .*refused|no such host`)
 
 // serverAway finds servers of the cluster that had been there, and whose process is gone when the logs end.
 func serverAway(nodes []*node) *finding.Finding {
@@ -160,8 +209,8 @@ func serverAway(nodes []*node) *finding.Finding {
 	for _, m := range unreached(chosen(nodes, func(n *node) bool { return !n.alone() }), "rid") {
 		if refusedDial.MatchString(m.line) && !strings.HasSuffix(m.name, ":0") {
 			names, f.Nodes = append(names, m.name), append(f.Nodes, m.nodes...)
-			f.Since, f.Until, f.Line = earliest(f.Since, m.since()), latest(f.Until, m.last), brief(m.line)
-			whole = whole && !m.anew.IsZero()
+			f.Since, f.Until, f.Line = earliest(f.Since, m.since), latest(f.Until, m.last), brief(m.line)
+			whole = whole && m.whole && m.repeated()
 		}
 	}
 	if names == nil {
@@ -183,17 +232,17 @@ func lostServer(in *incident) *finding.Finding {
 	if in.count(serverlog.DuplicateName) > 0 && in.count(routeSlow) == 0 {
 		return nil // such servers close their routes all the time
 	}
-	var nodes []*node
-	for _, v := range in.servers {
-		nodes = append(nodes, v.node)
-	}
-	f, lost, stalled := serverAway(nodes), in.sum(routeLost), in.sum(serverlog.NoQuorum)
+	f, lost, stalled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum)
 	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
 	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled)) {
 		return network(in)
 	}
 	if stalled.count > 0 && !in.ledAgain(stalled) {
 		f.Status = results.Fail
+	}
+	if slices.Contains(lost.subjects, staleRoute) { // which a closed port does not explain
+		others := chosen(in.sum(routePeer).subjects, func(name string) bool { return !strings.Contains(f.What, name+" at ") })
+		f.What += page.If(others != nil, "; routes to %s are lost, too", page.Names(others))
 	}
 	return f
 }

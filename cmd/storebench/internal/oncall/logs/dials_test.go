@@ -29,6 +29,12 @@ func TestOtherServers(t *testing.T) {
 	up := append(banner(0, "n0", "2.15.3"), one(2, third+made)...)
 	killed := one(60, third+"Router connection closed: Read Error - Remote: n2, Host: 10.0.0.3:6222")
 	stop, twin := one(60, "[INF] Initiating Shutdown..."), one(9, `[ERR] 10.0.0.3:6222 - rid:9 - Remote server has a duplicate name: "n0"`)
+	var pods []string
+	for i := range 2 * maxGroups {
+		pods = append(pods, at(10*sec, strings.Replace(refused, "10.0.0.3", "pod-%d", 1), 1, i))
+	}
+	const noName = `[ERR] Error trying to connect to route (attempt %d): lookup for host "n2.shop": lookup n2.shop: no such host`
+	stalled := one(200, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")
 	var flaps []string
 	for i := range 4 {
 		flaps = slices.Concat(flaps, one(60+7*i, third+"Router connection closed: Stale Connection"), one(61+7*i, third+made))
@@ -60,6 +66,19 @@ func TestOtherServers(t *testing.T) {
 		{"one name twice", [][]string{up, twin, killed}, "FAILING", "two servers have one name", "routes"},
 		{"a check at the moment of the election", [][]string{up, one(5, "[INF] Self is new JetStream cluster metadata leader"), {at(5*sec+time.Millisecond, "[WRN] JetStream is not current with the meta leader")}}, "CLEAR", "no other trouble", ""},
 		{"renamed", [][]string{up, stop, banner(70*sec, "pod-7", "2.15.3")}, "WARNING", "n0 came back as pod-7", ""},
+		{"taken out of the routes", [][]string{up, tries(61, 3, refused), one(64, "[INF] Reloaded server configuration"), one(80, later)}, "CLEAR", "", "is down"},
+		{"a hub, too", [][]string{up, one(3, hub), tries(61, 3, noHub), one(64, "[INF] Reloaded server configuration"), one(900, later)}, "CLEAR", "", ""},
+		{"a reload that changes nothing", [][]string{up, tries(61, 9, refused), one(64, "[INF] Reloaded server configuration")}, "WARNING", "is down", ""},
+		{"a name server that refuses", [][]string{up, tries(61, 9, strings.Replace(noName, "no such host", "read udp 10.0.0.1:4000->10.96.0.10:53: read: connection refused", 1))}, "WARNING", "DNS", "is down"},
+		{"a pod, by its address and then by its name", [][]string{up, tries(61, 3, refused), tries(61, 20, noName)[3:]}, "WARNING", "the server n2.shop is down", "10.0.0.3"},
+		{"behind many other addresses", [][]string{up, pods, one(11, third+made), tries(61, 9, refused)}, "WARNING", "the server 10.0.0.3:6222 is down", ""},
+		{"long after an earlier time", [][]string{up, tries(3, 2, refused), one(6, third+made), tries(9000, 30, refused)[20:]}, "WARNING", "is down", "later"},
+		{"back, and then another error", [][]string{up, tries(3, 2, refused), one(6, third+made), tries(61, 9, "[ERR] Error trying to connect to route (attempt %d): missing port in address")}, "WARNING", "", "connected since"},
+		{"known by gossip, and killed", [][]string{up, killed, tries(60, 1, refused), one(300, later)}, "WARNING", "n2 at 10.0.0.3:6222 is down", "later"},
+		{"beside one that stands still", [][]string{up, killed, tries(61, 30, refused), one(66, "[INF] 10.0.0.2:6222 - rid:8 - Router connection closed: Stale Connection - Remote: n1, Host: 10.0.0.2:6222")}, "", "routes to n1 are lost, too", ""},
+		{"back before the quorum went", [][]string{up, tries(61, 3, refused), one(65, third+made), stalled}, "", "no quorum", "cannot be reached"},
+		{"a leaf node that comes is not the hub", [][]string{up, one(3, hub), tries(61, 3, noHub), one(64, "[INF] 10.0.0.9:50122 - lid:9 - Leafnode connection created")}, "WARNING", "does not reach its hub", ""},
+		{"nor is one gateway another", [][]string{up, tries(3, 1, noWest), one(9, `[INF] 10.2.0.1:7222 - gid:5 - Outbound gateway connection to "south" (N) registered`), one(300, later)}, "WARNING", "does not reach a gateway", ""},
 		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
 	} {
 		lines := diagnose(t, map[string][]string{"n0": slices.Concat(tt.log...)}).Page().Lines

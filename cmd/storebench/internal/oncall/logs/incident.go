@@ -169,6 +169,14 @@ func (in *incident) on(signs ...sign) []string {
 	})
 }
 
+// nodes are the servers with all their lines, also those of other times.
+func (in *incident) nodes() (nodes []*node) {
+	for _, v := range in.servers {
+		nodes = append(nodes, v.node)
+	}
+	return nodes
+}
+
 // those are the names of the nodes that fit.
 func (in *incident) those(fit func(*view) bool) (names []string) {
 	for _, v := range chosen(in.servers, fit) {

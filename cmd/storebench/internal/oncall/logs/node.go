@@ -85,7 +85,7 @@ const (
 func newNode(key string) *node {
 	return &node{
 		key: key, names: map[string]time.Time{}, cells: map[cellKey]*tally{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
-		reach: reach{map[target]attempts{}, map[string]time.Time{}, map[string]string{}},
+		reach: reach{failed: map[target]attempts{}, made: map[target]time.Time{}, names: map[string]string{}},
 	}
 }
 

@@ -168,6 +168,9 @@ var makes = regexp.MustCompile(`^\$JS\.API\.(?:STREAM|CONSUMER)\.(?:CREATE|DURAB
 
 var ofClient = regexp.MustCompile(` - cid:\d+`)
 
+// staleRoute is the reason for which a route is closed whose pings are not answered.
+const staleRoute = "Stale Connection"
+
 // lostRoutes are the reasons for which a route is closed though both servers live.
 var lostRoutes = regexp.MustCompile(`^(?:Stale Connection|Slow Consumer|Read Error|Write Error|Write Deadline)`)
 

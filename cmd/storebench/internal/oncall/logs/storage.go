@@ -348,7 +348,7 @@ func (in *incident) ledAgain(t tally) bool {
 func (in *incident) before(t tally) (why, now string) {
 	near := func(o tally) bool { return o.count > 0 && !o.first.After(t.last) && t.began.Sub(o.last) <= backAfter }
 	switch away, left := in.lately(unreachable), in.lately(routeLeft); {
-	case away.count > 0:
+	case away.count > 0 && !in.routedBetween(away.last, t.last):
 		return ", while another server cannot be reached: " + away.example, "does that server run, and is its name known to DNS? `nats server list`"
 	case near(left):
 		return ", after another server closed its route: " + quote(left.example, 0), "did that server stop, and is it back? Its own log says it: `nats server list`"
@@ -356,6 +356,12 @@ func (in *incident) before(t tally) (why, now string) {
 		return ", just after a start", "does it pass within minutes, as it should? Restart no other server until then: `nats stream report`"
 	}
 	return "", ""
+}
+
+// routedBetween says whether a route was made between two times, and no server is dialled in vain at the end.
+func (in *incident) routedBetween(from, to time.Time) bool {
+	routed := func(l link) bool { return l.isRoute() && !l.ends && l.at.After(from) && l.at.Before(to) }
+	return slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(v.links, routed) }) && unreached(in.nodes(), "rid") == nil
 }
 
 // unexplained finds trouble that nothing above has named.

@@ -78,6 +78,8 @@ type link struct {
 	ends bool
 }
 
+func (l link) isRoute() bool { return strings.HasPrefix(l.of, ends["rid"]) }
+
 // takeLink keeps a line of a connection between servers that begins, or that ends and was not to.
 func (n *node) takeLink(e serverlog.Event) {
 	if e.Level != serverlog.Info || e.At.IsZero() || strings.Contains(e.Text, " - cid:") || !strings.Contains(e.Text, "onnection ") || len(n.links) >= maxMarks {
