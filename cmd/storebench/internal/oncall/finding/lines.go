@@ -92,6 +92,9 @@ var (
 	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
 		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
 		"give it its old name again, and rename no other server: groups wait for the old names, and lose their majority"))
+	MixedDomains = elsewhere(plain("mixed-domains", results.Warn, "servers of one cluster have different JetStream domains",
+		"compare jetstream.domain in their configurations: a request to a domain is answered only by servers that have it",
+		"give all of them the same one, and restart those that change, one at a time"))
 	GatewayWaits = elsewhere(plain("gateway-waits", results.Warn, "a gateway to another cluster got a connection, but its handshake does not end",
 		"is that cluster connected? `nats server report gateways`", "see that the address which it advertises leads to its gateway port from here, and not to a proxy without a server"))
 	PeerSilent = elsewhere(plain("peer-silent", results.Warn, "another server did not say within 4 s how its streams are: it is slow, or away",

@@ -120,7 +120,7 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 		f.Now, f.After = []string{between[on].now}, nil
 	}
 	if back := rowsOf(nodes, cutOff); back != nil && !back[0].Last.Before(a.Last) && a.Marked(finding.Ends) && on < clientsFrom {
-		f.What = regained(tally{count: back[0].Count, first: back[0].First, last: back[0].Last, took: back[0].Took, subjects: back[0].Subjects})
+		f.What = regained(tally{count: back[0].Count, first: back[0].First, last: back[0].Last, took: back[0].Took, subjects: back[0].Subjects}, nodes)
 	}
 	if a.over {
 		f.What, f.Now, f.After = "another server was not reached for a while, and is connected since", []string{"nothing, if it was starting or restarting"}, nil
@@ -155,6 +155,9 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 	}
 	for _, n := range nodes {
 		found = append(found, n.unregistered()...)
+	}
+	if f := mixedDomains(nodes); f != nil {
+		found = append(found, f)
 	}
 	gone, left := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })

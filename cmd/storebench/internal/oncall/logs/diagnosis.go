@@ -130,7 +130,7 @@ func (l *Lines) Diagnose() *Diagnosis {
 // Same says whether another diagnosis tells a person the same: the verdict, and the
 // findings with their nodes and how certain they are.
 func (d *Diagnosis) Same(o *Diagnosis) bool {
-	return d.Verdict == o.Verdict && slices.EqualFunc(d.Findings, o.Findings, func(a, b *finding.Finding) bool {
+	return d.Verdict == o.Verdict && slices.EqualFunc(d.ranked(), o.ranked(), func(a, b *finding.Finding) bool {
 		return a.Name == b.Name && a.Status == b.Status && a.Certainty == b.Certainty && slices.Equal(a.Nodes, b.Nodes)
 	})
 }

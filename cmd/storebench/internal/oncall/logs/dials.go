@@ -2,6 +2,7 @@ package logs
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -55,8 +56,16 @@ func (a attempts) with(b attempts) attempts {
 	return b
 }
 
-// repeated says whether the row has more than one attempt. Those for a pool of routes come together, and count as one.
-func (a attempts) repeated() bool { return a.last.Sub(a.since) > time.Second/2 }
+// hourly is the attempt that is logged of a target that was never reached (DEFAULT_CONNECT_ERROR_REPORTS in nats-server's const.go).
+const hourly = 3600
+
+// repeated says whether attempts are logged one by one. Those for a pool of routes come together, and count as one.
+func (a attempts) repeated() bool {
+	var n int
+	_, rest, _ := strings.Cut(a.line, "(attempt ")
+	_, err := fmt.Sscanf(rest, "%d", &n)
+	return a.last.Sub(a.since) > time.Second/2 || a.last.After(a.since) && err == nil && n%hourly > 1
+}
 
 // targetOf is whom a line of a failed attempt names; its kind is empty where the line is none.
 func targetOf(line string) target {
@@ -116,9 +125,14 @@ func (r *reach) add(to target, a attempts) {
 	if before, known := r.failed[to]; known {
 		a = before.with(a)
 	} else if len(r.failed) >= maxTargets {
-		delete(r.failed, slices.MinFunc(slices.Collect(maps.Keys(r.failed)), func(x, y target) int {
-			return cmp.Or(r.failed[x].last.Compare(r.failed[y].last), cmp.Compare(x.address, y.address))
-		}))
+		var oldest target
+		var at time.Time
+		for t, b := range r.failed {
+			if at.IsZero() || cmp.Or(b.last.Compare(at), cmp.Compare(t.address, oldest.address)) < 0 {
+				oldest, at = t, b.last
+			}
+		}
+		delete(r.failed, oldest)
 	}
 	r.failed[to] = a
 }
@@ -245,6 +259,19 @@ func lostServer(in *incident) *finding.Finding {
 		f.What += page.If(others != nil, "; routes to %s are lost, too", page.Names(others))
 	}
 	return f
+}
+
+// refusedAfter is a line that shows a closed port behind routes that broke at once, where routes were made since; else it is empty.
+func (in *incident) refusedAfter(lost tally) (line string) {
+	for _, v := range in.servers {
+		for to, a := range v.reach.failed {
+			within := a.last.After(lost.last) && a.since.Sub(lost.last) <= backAfter && v.reach.made[to.peer()].After(a.last)
+			if to.kind == "rid" && within && closedAtOnce(lost) && refusedDial.MatchString(a.line) {
+				line = max(line, brief(a.line))
+			}
+		}
+	}
+	return line
 }
 
 // reachedSince says whether each target of a kind that was dialled in vain got a connection later.

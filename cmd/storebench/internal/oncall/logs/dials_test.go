@@ -35,6 +35,10 @@ func TestOtherServers(t *testing.T) {
 	}
 	const noName = `[ERR] Error trying to connect to route (attempt %d): lookup for host "n2.shop": lookup n2.shop: no such host`
 	stalled := one(200, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")
+	stale := one(60, third+"Router connection closed: Stale Connection")
+	notCurrent := func(after time.Duration) []string {
+		return []string{at(after, "[INF] Server is ready"), at(after+sec/9, "[WRN] JetStream stream 'SHOP > CARTS' is not current: group node unhealthy")}
+	}
 	var flaps []string
 	for i := range 4 {
 		flaps = slices.Concat(flaps, one(60+7*i, third+"Router connection closed: Stale Connection"), one(61+7*i, third+made))
@@ -79,6 +83,14 @@ func TestOtherServers(t *testing.T) {
 		{"back before the quorum went", [][]string{up, tries(61, 3, refused), one(65, third+made), stalled}, "", "no quorum", "cannot be reached"},
 		{"a leaf node that comes is not the hub", [][]string{up, one(3, hub), tries(61, 3, noHub), one(64, "[INF] 10.0.0.9:50122 - lid:9 - Leafnode connection created")}, "WARNING", "does not reach its hub", ""},
 		{"nor is one gateway another", [][]string{up, tries(3, 1, noWest), one(9, `[INF] 10.2.0.1:7222 - gid:5 - Outbound gateway connection to "south" (N) registered`), one(300, later)}, "WARNING", "does not reach a gateway", ""},
+		{"killed, and back", [][]string{up, killed, tries(61, 3, refused), one(65, third+made)}, "WARNING", "process was gone, and is back", "cut off"},
+		{"stale, and dialled", [][]string{up, stale, one(61, third+made)}, "WARNING", "may still not", "connected again"},
+		{"stale, and it dials", [][]string{up, stale, one(61, "[INF] 10.0.0.3:41000 - rid:12 - "+made)}, "WARNING", "connected again", ""},
+		{"stale once", [][]string{up, stale, one(61, third+made), one(300, later)}, "WARNING", "connected again", ""},
+		{"refused, and so lost", [][]string{up, one(59, "[ERR] 10.0.0.3:6222 - rid:9 - Route Error 'Authorization Violation'"), killed}, "WARNING not storage: n0: the other server refuses the login", "", ""},
+		{"not current at its start", [][]string{up, notCurrent(3 * sec), one(9, later)}, "CLEAR", "", ""},
+		{"and later", [][]string{up, notCurrent(3 * sec), notCurrent(20 * sec)[1:], one(29, later)}, "UNKNOWN", "not current", ""},
+		{"a pool's attempts of one second", [][]string{{at(61*sec, refused, 23), at(61*sec+time.Millisecond, refused, 23)}}, "WARNING", "is down", ""},
 		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
 	} {
 		lines := diagnose(t, map[string][]string{"n0": slices.Concat(tt.log...)}).Page().Lines
@@ -92,5 +104,56 @@ func TestOtherServers(t *testing.T) {
 	}
 	if d := diagnose(t, map[string][]string{"a": anew(0), "b": anew(2 * sec)}); len(d.Nodes) != 2 || d.Findings[0].Name != "duplicate-name" {
 		t.Errorf("two logs with one name: %+v", d.Findings[0])
+	}
+}
+
+// TestLogsTogether: what only the logs of several servers tell.
+func TestLogsTogether(t *testing.T) {
+	const route = "[INF] 10.0.0.3:6222 - rid:9 - "
+	up := func(after time.Duration, name, cluster, domain string) []string {
+		lines := append(banner(after, name, "2.15.3"), at(after, `[INF]   Store Directory: "/js/jetstream"`))
+		if domain != "" {
+			lines = append(lines, at(after, "[INF]   Domain:          %s", domain))
+		}
+		return append(lines, at(after+2*sec, "[INF] Cluster name is %s", cluster), at(after+2*sec, route+"Route connection created"))
+	}
+	lost := func(name, reason string, back time.Duration) []string {
+		return append(up(0, name, "shop", ""), at(60*sec, route+"Router connection closed: %s", reason), at(back, "[INF] 10.0.0.3:41000 - rid:12 - Route connection created"))
+	}
+	restarted := func(after time.Duration, domain string) []string {
+		return slices.Concat(up(0, "b", "shop", domain), []string{at(after, "[INF] Initiating Shutdown..."), at(after, "[INF] Server Exiting..")}, up(after+5*sec, "b", "shop", ""))
+	}
+	for _, tt := range []struct {
+		name       string
+		logs       [][]string
+		word, says string
+	}{
+		{"two domains", [][]string{up(0, "a", "shop", "hub"), up(0, "b", "shop", "edge")}, "WARNING", "a has hub, b has edge"},
+		{"one without", [][]string{up(0, "a", "shop", "hub"), up(0, "b", "shop", "")}, "WARNING", "b has none"},
+		{"of two clusters", [][]string{up(0, "a", "shop", "hub"), up(0, "b", "van", "edge")}, "CLEAR", ""},
+		{"mended since", [][]string{up(0, "a", "shop", ""), restarted(60*sec, "edge")}, "CLEAR", ""},
+		{"a stop resets a route", [][]string{lost("a", "Read Error", 67*sec), restarted(60*sec, "")}, "CLEAR", ""},
+		{"at another time", [][]string{lost("a", "Read Error", 67*sec), restarted(30*sec, "")}, "WARNING", ""},
+		{"it makes none stale", [][]string{lost("a", "Stale Connection", 67*sec), restarted(60*sec, "")}, "WARNING", ""},
+		{"a partition that ends for all", [][]string{lost("a", "Stale Connection", 80*sec), lost("b", "Stale Connection", 80*sec), lost("c", "Stale Connection", 81*sec)}, "WARNING", "up to 21 s, and connected again"},
+	} {
+		logs := map[string][]string{}
+		for i, log := range tt.logs {
+			logs[string(rune('a'+i))] = log
+		}
+		got := strings.Join(strings.Fields(strings.Join(diagnose(t, logs).Page().Lines.Text(), " ")), " ")
+		if !strings.HasPrefix(got, tt.word) || !strings.Contains(got, tt.says) {
+			t.Errorf("%s: %s\n\twant %s …%s…", tt.name, got, tt.word, tt.says)
+		}
+	}
+
+	// --follow tells of a peer that goes while the first word stays.
+	before := append(up(0, "a", "shop", ""), at(50*sec, "[ERR] 10.0.0.9:5100 - cid:7 - maximum connections exceeded"))
+	after := slices.Clone(before)
+	for i := range 3 {
+		after = append(after, at(time.Duration(60+i)*sec, "[ERR] Error trying to connect to route (attempt %d): dial tcp 10.0.0.3:6222: connect: connection refused", i+1))
+	}
+	if diagnose(t, map[string][]string{"a": before}).Same(diagnose(t, map[string][]string{"a": after})) {
+		t.Error("a server that went down is no news")
 	}
 }

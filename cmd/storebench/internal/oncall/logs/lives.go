@@ -220,6 +220,22 @@ func renamed(in *incident) *finding.Finding {
 	return f.Says("%s, with the old Raft files: JetStream takes a new name for a new server, and misses the old one", page.Names(f.For))
 }
 
+// mixedDomains finds servers of one cluster whose last starts named different JetStream domains. No server warns of that.
+func mixedDomains(nodes []*node) *finding.Finding {
+	told := chosen(nodes, func(n *node) bool { return n.cluster != "" && !n.domainAt.IsZero() && n.routed && !n.stopped() })
+	for _, n := range told {
+		i := slices.IndexFunc(told, func(o *node) bool { return o.cluster == n.cluster && o.domain != n.domain })
+		if i < 0 {
+			continue
+		}
+		f := finding.MixedDomains.On("")
+		f.Nodes, f.Since = []string{n.key, told[i].key}, latest(n.domainAt, told[i].domainAt)
+		f.Certainty, f.Against = finding.Likely, []string{"the logs of two clusters of one name look the same"}
+		return f.Says("%s: %s has %s, %s has %s", f.What, n.key, cmp.Or(n.domain, "none"), told[i].key, cmp.Or(told[i].domain, "none"))
+	}
+	return nil
+}
+
 // cleaned adds to a finding that the system removes the store's files.
 func (v *view) cleaned(f *finding.Finding) {
 	f.AddFor(v.temporary || strings.HasPrefix(v.storeDir, "/tmp/"), "%s stores in %s, which the system cleans up from time to time", v.key, v.storeDir)
@@ -288,7 +304,7 @@ func (v *view) rebuilding() bool {
 // network finds routes that are lost though both servers live.
 func network(in *incident) *finding.Finding {
 	lostRoute, slowRoute := in.sum(routeLost), in.sum(routeSlow)
-	if lostRoute.count+slowRoute.count == 0 {
+	if slowRoute.count == 0 && in.stoppedFor(lostRoute) {
 		return nil
 	}
 	f := in.finding(finding.Network, routeLost, routeSlow).Says("routes between servers are lost, or stand still")
@@ -304,10 +320,13 @@ func network(in *incident) *finding.Finding {
 	if restarted := in.restartedFor(lostRoute, slowRoute); restarted != nil {
 		return restarted
 	}
-	if lostRoute.count == 0 && one == "" {
+	if gone := in.refusedAfter(lostRoute); slowRoute.count == 0 && gone != "" {
+		f.Says("%s's process was gone, and is back: it was killed or stopped, as its port was closed meanwhile", cmp.Or(one, "another server"))
+		f.For, f.Now, f.After = []string{gone}, []string{"how does its log end before each start? `kubectl describe pod POD`; `journalctl -u nats-server`"}, nil
+	} else if lostRoute.count == 0 && one == "" {
 		in.waitsThere(f, slowRoute)
 	} else if back := in.sum(cutOff); back.count > 0 && one == "" {
-		f.Says("%s", regained(back))
+		f.Says("%s", regained(back, in.nodes()))
 	}
 	f.Certainty = finding.Possible
 	stalled := in.sum(serverlog.CatchupStalled)
@@ -421,14 +440,32 @@ func (in *incident) everyRoute() string {
 	return ""
 }
 
-// endedAt reports whether a server's end explains the routes to it that were lost: it
-// started again behind that, and its side was closed by the system, which is an error of
-// reading or writing at once and no deadline.
-func (in *incident) endedAt(name string, lost tally) bool {
-	if slices.ContainsFunc(lost.subjects, func(reason string) bool { return reason != "Read Error" && reason != "Write Error" }) {
-		return false
+// closedAtOnce says whether the other side of lost routes was closed, which is an error of reading or writing and no deadline.
+func closedAtOnce(lost tally) bool {
+	return without(lost.subjects, []string{"Read Error", "Write Error"}) == nil
+}
+
+// stopsWithin is how far apart two logs tell of a stop and of the routes that it closes.
+const stopsWithin = time.Second
+
+// stoppedFor says whether every route that was lost went when another server stopped in order. Where that one has not
+// read all, the system resets the connection.
+func (in *incident) stoppedFor(lost tally) bool {
+	var explained int64
+	for _, v := range in.servers {
+		for _, l := range v.lost {
+			exits := func(m mark) bool { return m.kind == serverlog.Exiting && m.at.Sub(l.at).Abs() <= stopsWithin }
+			if slices.ContainsFunc(in.servers, func(o *view) bool { return o != v && slices.ContainsFunc(o.marks, exits) }) {
+				explained++
+			}
+		}
 	}
-	return slices.ContainsFunc(in.servers, func(v *view) bool {
+	return explained == lost.count && closedAtOnce(lost)
+}
+
+// endedAt reports whether a server's end explains the routes to it that were lost: it started again behind that.
+func (in *incident) endedAt(name string, lost tally) bool {
+	return closedAtOnce(lost) && slices.ContainsFunc(in.servers, func(v *view) bool {
 		return v.key == name && slices.ContainsFunc(v.starting, func(s start) bool { return s.unclean && s.at.After(lost.first) })
 	})
 }

@@ -21,6 +21,9 @@ type node struct {
 	version     string
 	versionAt   time.Time
 	storeDir    string
+	cluster     string
+	domain      string // of JetStream, at its last start
+	domainAt    time.Time
 	crashes     crashes
 	encrypted   bool
 	maxStorage  int64
@@ -238,6 +241,13 @@ func (n *node) learn(e serverlog.Event) {
 		}
 	case serverlog.StoreDirectory:
 		n.storeDir = e.Subject
+		n.inDomain("", e.At) // the line of a domain follows, if there is one
+	case serverlog.Other:
+		if domain, ok := strings.CutPrefix(strings.TrimSpace(e.Text), "Domain:  "); ok {
+			n.inDomain(brief(strings.TrimSpace(domain)), e.At)
+		}
+	case serverlog.ClusterName:
+		n.cluster = e.Subject
 	case serverlog.Stack:
 		if m := moduleVersion.FindStringSubmatch(e.Text); m != nil {
 			n.version = cmp.Or(n.version, m[1])
@@ -253,6 +263,13 @@ func (n *node) learn(e serverlog.Event) {
 	}
 	if n.storeDir == "" && e.Level >= serverlog.Warning && strings.Contains(e.Text, "jetstream") {
 		n.storeDir = storePath.FindString(e.Text)
+	}
+}
+
+// inDomain keeps the newest that is told of the domain.
+func (n *node) inDomain(domain string, at time.Time) {
+	if !at.Before(n.domainAt) {
+		n.domain, n.domainAt = domain, at
 	}
 }
 
@@ -344,6 +361,8 @@ func (n *node) merge(o *node) {
 	if n.storeDir == "" {
 		n.storeDir = o.storeDir
 	}
+	n.cluster = cmp.Or(n.cluster, o.cluster)
+	n.inDomain(o.domain, o.domainAt)
 	n.crashes.all = append(n.crashes.all, o.crashes.all...)
 	n.maxStorage = max(n.maxStorage, o.maxStorage)
 	n.encrypted, n.temporary = n.encrypted || o.encrypted, n.temporary || o.temporary

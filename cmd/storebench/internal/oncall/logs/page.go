@@ -55,6 +55,8 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 			return 3
 		case f.Is(finding.NotUnderstood), f.Is(finding.Unknown) && f.Certainty == finding.Possible && !heldLong(f): // short waits, say
 			return 2
+		case f.Is(finding.Network) && f.Certainty == finding.Possible && slices.ContainsFunc(d.NotStorage, refusesRoute):
+			return 2
 		case slices.Contains(d.NotStorage, f):
 			return 1
 		}
@@ -62,6 +64,13 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 	}
 	slices.SortStableFunc(found, func(a, b *finding.Finding) int { return rank(a) - rank(b) })
 	return found
+}
+
+// refusesRoute says whether a finding is of a route that is refused for a cause that stays, which makes lines of lost ones, too.
+func refusesRoute(f *finding.Finding) bool {
+	return f.Status != results.Pass && betweenOf(f.Line) == 0 && slices.ContainsFunc(finding.Meanings(), func(m *finding.Meaning) bool {
+		return m.Name == f.Name && m.Marked(finding.Cause) && m.Marked(finding.Stays)
+	})
 }
 
 // heldLong says whether a finding is of a wait that outlasts the deadlines of connections, and so explains their trouble.

@@ -364,12 +364,27 @@ func (in *incident) routedBetween(from, to time.Time) bool {
 	return slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(v.links, routed) }) && unreached(in.nodes(), "rid") == nil
 }
 
+// notCurrentAtStart counts the lines of replicas that were not current within a second of their server's start, as none is,
+// where the log goes on and does not say it again.
+func (in *incident) notCurrentAtStart() (n int64) {
+	for _, v := range in.servers {
+		t := v.signs[serverlog.NotCurrent]
+		atStart := func(m mark) bool {
+			return m.kind == serverlog.Ready && m.at.Before(t.first) && t.last.Sub(m.at) < time.Second && v.last.Sub(t.last) > time.Second
+		}
+		if t != nil && slices.ContainsFunc(v.marks, atStart) {
+			n += t.count
+		}
+	}
+	return n
+}
+
 // unexplained finds trouble that nothing above has named.
 func unexplained(in *incident) *finding.Finding {
 	signs := slices.Concat(behind, lost, []sign{serverlog.CatchupAborted, serverlog.SnapshotReplayed})
 	f := in.told(finding.Unknown, signs...)
 	over := in.count(serverlog.CatchupStalled)*min(1, in.count(serverlog.CatchupDone)) + in.count(serverlog.HealthBehind)*min(1, in.count(serverlog.HealthRecovered))
-	if f == nil || in.count(signs...) == over { // it went on
+	if f == nil || in.count(signs...) == over+in.notCurrentAtStart() { // it went on
 		return nil
 	}
 	i := slices.IndexFunc(gravest, func(s grave) bool { return in.count(s.sign) > 0 })

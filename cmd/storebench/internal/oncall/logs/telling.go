@@ -138,9 +138,28 @@ func (n *node) reconnects(step time.Duration) {
 
 // regained says which servers were cut off, for how long, and that it is over.
 // A connection is logged as soon as TCP has it, also to a process that stands still: one that is cut off all the time is not back.
-func regained(t tally) string {
-	if lasted := t.last.Sub(t.first); t.count >= manyChecks && lasted > 0 && lasted < time.Duration(t.count)*writeDeadline {
+func regained(t tally, nodes []*node) string {
+	if lasted := t.last.Sub(t.first); t.count >= manyChecks && lasted > t.took && lasted < time.Duration(t.count)*writeDeadline {
 		return page.Names(t.subjects) + ": cut off from this server again and again for " + page.Duration(lasted) + ", each time soon after it had connected"
 	}
+	if t.took <= spareRoute && slices.ContainsFunc(nodes, (*node).unanswered) { // where it took longer, dials failed, and then did not
+		return page.Names(t.subjects) + ": did not answer pings, and may still not: a new connection is also made to a process that stands still"
+	}
 	return page.If(t.count > 0, "%s: cut off from this server for %s%s, and connected again", page.Names(t.subjects), page.If(t.count > 1, "up to "), page.Duration(t.took))
+}
+
+// staleWithin is when a route is closed at the latest that does not answer: pings go every 30 s, and two may be missed
+// (defaultRouteMaxPingInterval in nats-server's route.go).
+const staleWithin = 90 * time.Second
+
+// unanswered says whether a log ends soon after a route went stale, and has none but new connections to that same address.
+func (n *node) unanswered() bool {
+	for i, l := range slices.Backward(n.links) {
+		if l.ends && l.isRoute() {
+			address, _, _ := strings.Cut(l.line, " - ")
+			other := func(o link) bool { return o.of == l.of && !strings.HasPrefix(o.line, address+" - ") }
+			return strings.Contains(l.line, staleRoute) && n.last.Sub(l.at) < staleWithin && !slices.ContainsFunc(n.links[i:], other)
+		}
+	}
+	return false
 }
