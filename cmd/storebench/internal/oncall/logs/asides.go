@@ -95,12 +95,28 @@ func asidesOf(nodes []*node) (list []aside) {
 	}
 	for _, k := range kinds(nodes, func(s sign) bool { return meant(s) != nil && !meant(s).Own() }) {
 		a := aside{k, meant(sign(k.Kind)), reachedSince(nodes, targetOf(k.Example).kind)}
-		if !a.Marked(finding.OfStart) || led.IsZero() || !led.Add(time.Second).After(k.Last) || k.Last.Sub(k.First) >= longLeaderless {
+		passed := !led.IsZero() && led.Add(time.Second).After(k.Last) && k.Last.Sub(k.First) < longLeaderless
+		if !a.Marked(finding.OfStart) || !passed && !joinedLate(nodes, k) {
 			list = append(list, a)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b aside) int { return slices.Compare(a.rank(), b.rank()) })
 	return list
+}
+
+// joinedLate says whether lines came no more than once a start, on servers that got a route, while another one knew a meta
+// leader. nats-server 2.10 names no leader that it learns of by a catch-up.
+func joinedLate(nodes []*node, k Kind) bool {
+	var starts int64
+	for _, n := range nodes {
+		if n.noLeader() || !n.routed {
+			return false
+		}
+		starts += int64(len(n.starts()))
+	}
+	return k.Count <= starts && slices.ContainsFunc(nodes, func(n *node) bool {
+		return len(n.leaders) > 0 && n.leaders[len(n.leaders)-1].leads(time.Time{}) && n.last.After(k.Last)
+	})
 }
 
 // finding is what the lines tell, and whether it is over.

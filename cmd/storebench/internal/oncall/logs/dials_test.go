@@ -120,6 +120,11 @@ func TestLogsTogether(t *testing.T) {
 	lost := func(name, reason string, back time.Duration) []string {
 		return append(up(0, name, "shop", ""), at(60*sec, route+"Router connection closed: %s", reason), at(back, "[INF] 10.0.0.3:41000 - rid:12 - Route connection created"))
 	}
+	waits := func(after time.Duration, name, then string) []string {
+		return append(up(after, name, "shop", ""), at(after+3*sec, "[WRN] Waiting for routing to be established..."), at(40*sec, "[INF] %s", then))
+	}
+	const leads, none, other = "Self is new JetStream cluster metadata leader", "JetStream cluster no metadata leader", "Reloaded server configuration"
+	early := append(waits(0, "a", other), at(5*sec, "[INF] "+leads))
 	restarted := func(after time.Duration, domain string) []string {
 		return slices.Concat(up(0, "b", "shop", domain), []string{at(after, "[INF] Initiating Shutdown..."), at(after, "[INF] Server Exiting..")}, up(after+5*sec, "b", "shop", ""))
 	}
@@ -132,6 +137,8 @@ func TestLogsTogether(t *testing.T) {
 		{"one without", [][]string{up(0, "a", "shop", "hub"), up(0, "b", "shop", "")}, "WARNING", "b has none"},
 		{"of two clusters", [][]string{up(0, "a", "shop", "hub"), up(0, "b", "van", "edge")}, "CLEAR", ""},
 		{"mended since", [][]string{up(0, "a", "shop", ""), restarted(60*sec, "edge")}, "CLEAR", ""},
+		{"one joins late", [][]string{early, waits(0, "b", other), waits(20*sec, "c", other)}, "CLEAR", ""},
+		{"and finds no leader", [][]string{early, waits(0, "b", other), waits(20*sec, "c", none)}, "UNKNOWN", "without a leader"},
 		{"a stop resets a route", [][]string{lost("a", "Read Error", 67*sec), restarted(60*sec, "")}, "CLEAR", ""},
 		{"at another time", [][]string{lost("a", "Read Error", 67*sec), restarted(30*sec, "")}, "WARNING", ""},
 		{"it makes none stale", [][]string{lost("a", "Stale Connection", 67*sec), restarted(60*sec, "")}, "WARNING", ""},
