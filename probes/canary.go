@@ -95,7 +95,8 @@ type Watching struct {
 	writing   chan struct{}        // holds one for each write
 	stop      chan struct{}
 	ended     chan struct{}
-	cut       atomic.Bool // writes of a step are still in flight
+	cut       atomic.Bool   // writes of a step are still in flight
+	answers   atomic.Uint64 // calls of Answered
 
 	tell func(measure.Round)
 	own  uint64 // requests of its device that a write needs: the fewest that one took; 0 before the first
@@ -160,6 +161,14 @@ func (w *Watching) Pause(step Info) (resume func()) {
 	return func() { w.measuring.Store(nil) }
 }
 
+// Answered tells that an operation of a step that flushes has ended, which keeps the canary away as a request of the device
+// does. So a step that times its flushes can be Info.Watchable. It is safe for concurrent use, and w may be nil.
+func (w *Watching) Answered() {
+	if w != nil {
+		w.answers.Add(1)
+	}
+}
+
 func (w *Watching) watch() {
 	defer close(w.ended)
 	w.last = w.sight()
@@ -173,11 +182,12 @@ func (w *Watching) watch() {
 type sight struct {
 	at, since time.Time
 	requests  uint64
+	answers   uint64
 	asked     bool
 }
 
 func (w *Watching) sight() sight {
-	s := sight{at: time.Now()}
+	s := sight{at: time.Now(), answers: w.answers.Load()}
 	s.since = s.at
 	s.requests, s.asked = w.volume.Completed()
 	if s.asked && w.seen.asked && s.requests == w.seen.requests {
@@ -237,7 +247,7 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 	step, unseen := w.measuring.Load(), now.requests == 0
 	if step != nil {
 		wait := idle
-		if now.requests != w.last.requests || unseen && !step.Watchable {
+		if now.requests != w.last.requests || unseen && (!step.Watchable || now.answers != w.last.answers) {
 			w.last = now
 		} else if now.asked && !step.Small {
 			wait = silent

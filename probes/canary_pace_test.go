@@ -94,3 +94,26 @@ func TestCanaryBesideAStep(t *testing.T) {
 		}
 	})
 }
+
+// Where no device is seen, the canary keeps away from a step that gets answers, and sees the stall that ends them. The
+// step's own limit is about its flushes, and on FUSE a write waits as well.
+func TestCanaryAsksWhenAnswersEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const begins, ends = time.Second, 3500 * time.Millisecond
+		v := &pacedVolume{takes: func(at time.Duration) time.Duration { return max(time.Millisecond, ends-at) }, unseen: true}
+		w := v.watch()
+		resume := w.Pause((&probes.RawSync{Pattern: "append", Size: probes.CanaryBytes, Concurrency: 1}).Info())
+		for time.Since(v.began) < begins {
+			time.Sleep(5 * time.Millisecond)
+			w.Answered()
+		}
+		time.Sleep(ends - begins)
+		resume()
+		if err := w.End(false); err != nil {
+			t.Fatal(err)
+		}
+		if longest := measure.MergedRounds(v.seen).Max(); longest < 2.25 || longest > 2.5 {
+			t.Errorf("the longest write took %v s, want all of the stall but its first 0.2 s", longest)
+		}
+	})
+}

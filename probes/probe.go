@@ -65,7 +65,7 @@ type Info struct {
 	// warm-up and duration: preparation, and what is waited for until it is cut.
 	Extra time.Duration
 	// Watchable says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
-	// no limit is held against its single flushes, and it has too little under way to hold the canary up for long.
+	// no limit is held against its single flushes unless it tells of each (Watching.Answered), and it has too little under way to hold the canary up for long.
 	Watchable bool
 	// Small says that it writes little at a time: a device that answers none of that for a moment stands still.
 	Small bool

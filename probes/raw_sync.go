@@ -53,9 +53,9 @@ func (p *RawSync) Info() Info {
 		Extra:  grace,
 		Gentle: p.Pattern == "append" && p.Rate > 0,
 
-		Watchable: p.Pattern == "sequential" && p.Concurrency == 1,
-		Small:     p.Pattern == "append" && p.Size <= smallWrite,
+		Small: p.Pattern == "append" && p.Size <= smallWrite,
 	}
+	info.Watchable = p.Concurrency == 1 && p.Size <= littleAhead || info.Small && p.Concurrency <= fewAhead
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync
 	}
@@ -115,7 +115,10 @@ func (p *RawSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: p.Concurrency, Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) },
-	}, func(worker int, _ int64) error { return p.write(writers[worker], data) })
+	}, func(worker int, _ int64) error {
+		defer env.Canary.Answered()
+		return p.write(writers[worker], data)
+	})
 	around := sampler.Stop()
 	start = start.Add(env.Warmup)
 	ended := ending(out)

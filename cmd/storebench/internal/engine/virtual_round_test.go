@@ -19,6 +19,7 @@ import (
 type simulation struct {
 	engine *engine
 	began  time.Time
+	canary *probes.Watching // of the round
 
 	asking sync.Mutex // the steps' writers and the canary ask the disk
 	disk   *virtual.Disk
@@ -75,6 +76,7 @@ func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
 	time.Sleep(overhead)
 	told := make(chan measure.Round, 1000) // by the canary: more than in any round
 	canary := x.watch(func(r measure.Round) { told <- r })
+	x.canary = canary
 	x.until(x.now() + preparations[s.Probe])
 	resume := canary.Pause(s.probe.Info())
 	before := x.did()
@@ -207,15 +209,16 @@ func (s *plannedStep) number(parameter string) float64 {
 }
 
 func (x *simulation) rawSync(s *plannedStep) round {
-	began, writers := x.now(), int(s.number("concurrency"))
+	began, writers, canary := x.now(), int(s.number("concurrency")), x.canary
 	if s.Parameters["pattern"] == "append" {
-		out := x.operate(s, writers, nil, func(int) { x.commit() })
+		out := x.operate(s, writers, nil, func(int) { x.commit(); canary.Answered() })
 		return x.measured(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
 	}
 	// As the probe does, it counts bytes from the last flush of a round's first half on.
 	from, later := began, 0.0
 	out := x.operate(s, writers, nil, func(int) {
 		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return sequential(d, x.now()) }))
+		canary.Answered()
 		if later += flushEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
 			from, later = x.now(), 0
 		}
