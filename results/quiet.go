@@ -19,8 +19,9 @@ func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, step St
 		return against{}
 	}
 	kept, aside := quiet(limit, m.Rounds)
+	unseen := slices.ContainsFunc(m.Rounds, func(r measure.Round) bool { return r.Context.Withheld == nil })
 	if aside.Operations == 0 && aside.Slices == 0 { // in a moment without a CPU maybe nothing ended
-		return against{}
+		return against{always: each && f.Status == Fail && !unseen && f.again(limit, atBest(limit, step, m.Rounds, kept), sure).Status == Fail}
 	}
 	without, best := f.again(limit, kept, sure), f.again(limit, atBest(limit, step, m.Rounds, kept), sure)
 	// What is left may have waited, too, if for less: it speaks against the volume without that time.
@@ -44,7 +45,7 @@ func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, step St
 	case clear && half && !each:
 		without.also("%s are not counted: this process had no CPU for %.2f s; with them %v is %s", disturbed, aside.Seconds, limit.Stat, measure.Amount(*f.Observed, f.Unit))
 		*f = without
-	case !rounds && slices.ContainsFunc(m.Rounds, func(r measure.Round) bool { return r.Context.Withheld == nil }):
+	case !rounds && unseen:
 		// Nobody saw when CPUs were missing, so whole rounds were set aside: they blame nobody.
 	case f.Status == Fail && (slow || best.Status == Fail):
 		spoken.always = best.Status == Fail

@@ -224,6 +224,42 @@ func TestJudgeLongestDisturbed(t *testing.T) {
 	}
 }
 
+// TestJudgeStandstillOnABusyMachine: the mean share of lost CPUs does not excuse a write of the canary that lost little
+// itself. It does excuse an operation of many steps, and one beside which nobody saw when CPUs were missing.
+func TestJudgeStandstillOnABusyMachine(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		kind       measure.Kind
+		late, once float64 // in each slice, and at most
+		unseen     bool
+		want       Status
+	}{
+		{"short delays", measure.Watch, .02, .01, false, Fail},
+		{"long ones", measure.Watch, .05, .2, false, Inconclusive},
+		{"nobody saw when", measure.Watch, 0, 0, true, Inconclusive},
+		{"another operation", "", .02, .01, false, Inconclusive},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			recorder := measure.NewRecorder(1, 3*time.Second)
+			recorder.Shard(0).Record(2600*ms, 2500*ms)
+			r := measure.Round{Start: started, Elapsed: 3, Distribution: recorder.Distribution(), Context: measure.Context{
+				CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .3},
+			}}
+			if !tt.unseen {
+				r.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+				for i := range 30 {
+					r.Context.Withheld.Slices = append(r.Context.Withheld.Slices, measure.WithheldSlice{Index: i, Late: tt.late, Latest: tt.once})
+				}
+			}
+			run := runOf(t, []measure.Round{r}, "disk.write max < 2s")
+			run.Steps[0].Measurements[0].Kind = tt.kind
+			if f := Judge(run).Findings[0]; f.Status != tt.want {
+				t.Errorf("%s by %v: %s; want %s", f.Status, f.Cause, f.Reason(), tt.want)
+			}
+		})
+	}
+}
+
 // TestUnseenWithheld: a run that does not know when the machine withheld its CPUs
 // says so.
 func TestUnseenWithheld(t *testing.T) {

@@ -96,8 +96,8 @@ const (
 func Find(c Case) Cause {
 	s := look(c.Rounds)
 	short := s.lost >= measure.CPUMuch
-	// One flush after the other has no queue in which waits for a CPU could add up.
-	cleared := c.Always && !c.Longest && c.Kind == measure.FileSync && !s.served
+	// One flush after the other has no queue in which waits for a CPU could add up, and one small write needs a CPU only a few times.
+	cleared := c.Always && (c.Longest && c.Kind == measure.Watch || !c.Longest && c.Kind == measure.FileSync && !s.served)
 	switch {
 	case c.Kind == measure.Integrity && s.device == "": // whatever goes on beside it, no volume may lose data
 		return s.by(FileSystem, c)
