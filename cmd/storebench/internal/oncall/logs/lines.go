@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -197,6 +198,34 @@ func newReplica(in *incident) *finding.Finding {
 func onDisk(group string) bool { return !ofMemory.MatchString(group) }
 
 var ofMemory = regexp.MustCompile(`^[SC]-R\d+M-`)
+
+// standsFor is for how long a group may apply nothing. A health check asks every 10 s: from the third one on it is
+// worth a word.
+const (
+	standsFor  = 5 * time.Minute
+	worthAWord = 2 * probeEvery
+)
+
+var appliedIndex = regexp.MustCompile(`applied (\d+)$`)
+
+// standing takes a line of a group that is behind, and counts one that has applied nothing for long.
+func (n *node) standing(e serverlog.Event, l *Lines) {
+	m := appliedIndex.FindStringSubmatch(e.Text)
+	if m == nil || e.At.IsZero() {
+		return
+	}
+	index, _ := strconv.ParseInt(m[1], 10, 64)
+	before, known := n.applied[e.Subject]
+	switch {
+	case known && before.n == index:
+		if took := e.At.Sub(before.at); took >= worthAWord-time.Second {
+			e.Took = took
+			n.count(standsStill, e, l)
+		}
+	case known || len(n.applied) < maxGroups:
+		n.applied[e.Subject] = sample{at: e.At, n: index}
+	}
+}
 
 // notApplying finds groups that stand still while others go on.
 func notApplying(in *incident) *finding.Finding {

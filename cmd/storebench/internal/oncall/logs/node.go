@@ -5,7 +5,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -312,34 +311,6 @@ func (n *node) sample(e serverlog.Event) {
 		list = list[:maxSamples/2]
 	}
 	n.pending[e.Subject] = list
-}
-
-// standsFor is for how long a group may apply nothing. A health check asks every 10 s: from the third one on it is
-// worth a word.
-const (
-	standsFor  = 5 * time.Minute
-	worthAWord = 2 * probeEvery
-)
-
-var appliedIndex = regexp.MustCompile(`applied (\d+)$`)
-
-// standing takes a line of a group that is behind, and counts one that has applied nothing for long.
-func (n *node) standing(e serverlog.Event, l *Lines) {
-	m := appliedIndex.FindStringSubmatch(e.Text)
-	if m == nil || e.At.IsZero() {
-		return
-	}
-	index, _ := strconv.ParseInt(m[1], 10, 64)
-	before, known := n.applied[e.Subject]
-	switch {
-	case known && before.n == index:
-		if took := e.At.Sub(before.at); took >= worthAWord-time.Second {
-			e.Took = took
-			n.count(standsStill, e, l)
-		}
-	case known || len(n.applied) < maxGroups:
-		n.applied[e.Subject] = sample{at: e.At, n: index}
-	}
 }
 
 // name is what the server calls itself, if that is one name and its own: logs of one name are taken for one server's.
