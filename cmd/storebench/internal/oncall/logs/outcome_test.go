@@ -182,6 +182,8 @@ func TestProvoked(t *testing.T) {
 		{"a start that a client shows to be over", "[INF]   Version:  2.15.3\n" + client + "authentication error", "WARNING", "while the server starts"},
 		{"alone, said once", ready + "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: i/o timeout", "has reached no other", "also"},
 		{"a long start", "[INF]   Restored 9 messages for stream 'SHOP > CARTS' in 4m2s", "startup probe", ""},
+		{"a directory that takes no file", "[ERR] Error creating filestore WAL: storage directory is not writable", "could not create a file", "a bug"},
+		{"a scanner on the MQTT port", `[ERR] 10.0.0.9:5100 - mid:8 - "" - error reading protocol name: unexpected EOF`, "sends no MQTT CONNECT", "3.1.1"},
 		{"no key", "[WRN]   Error decrypting our stream metafile: encryption not enabled", "started without a key", "does not open"},
 	})
 }
