@@ -209,7 +209,9 @@ func (in *incident) findings() []*finding.Finding {
 		add(writeFailed.find(in))
 	}
 	found = append(found, in.crashes()...)
-	found = append(found, in.own(true)...)
+	if found = append(found, in.own(true)...); len(found) == 0 { // else that says why no stream was loaded
+		add(noStreams(in))
+	}
 	for _, find := range []func(*incident) *finding.Finding{
 		emptyVolume, renamed, notApplying, slowStorage, suspected, unhealthy, starvation, restarts, applyQueue, ingest.find, lostServer, slowWithoutStorage, metaLayer, catchups, uncleanStop,
 	} {

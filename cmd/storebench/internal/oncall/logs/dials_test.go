@@ -39,6 +39,13 @@ func TestOtherServers(t *testing.T) {
 	notCurrent := func(after time.Duration) []string {
 		return []string{at(after, "[INF] Server is ready"), at(after+sec/9, "[WRN] JetStream stream 'SHOP > CARTS' is not current: group node unhealthy")}
 	}
+	single := func(seconds int, lines ...string) (log []string) {
+		for i, line := range slices.Concat([]string{"[INF] Starting nats-server"}, lines, []string{"[INF] Server is ready"}) {
+			log = append(log, at(time.Duration(seconds+i)*sec, "%s", line))
+		}
+		return log
+	}
+	const dir, carts = `[INF]   Store Directory: "/js/jetstream"`, "[INF]   Restored 9 messages for stream 'SHOP > CARTS' in 1ms"
 	var flaps []string
 	for i := range 4 {
 		flaps = slices.Concat(flaps, one(60+7*i, third+"Router connection closed: Stale Connection"), one(61+7*i, third+made))
@@ -91,6 +98,9 @@ func TestOtherServers(t *testing.T) {
 		{"not current at its start", [][]string{up, notCurrent(3 * sec), one(9, later)}, "CLEAR", "", ""},
 		{"and later", [][]string{up, notCurrent(3 * sec), notCurrent(20 * sec)[1:], one(29, later)}, "UNKNOWN", "not current", ""},
 		{"a pool's attempts of one second", [][]string{{at(61*sec, refused, 23), at(61*sec+time.Millisecond, refused, 23)}}, "WARNING", "is down", ""},
+		{"its streams are gone", [][]string{single(0, dir, carts), stop, single(70, dir)}, "WARNING", "started with no stream, and had SHOP > CARTS before", ""},
+		{"they are there", [][]string{single(0, dir, carts), stop, single(70, dir, carts)}, "CLEAR", "", ""},
+		{"it has no JetStream now", [][]string{single(0, dir, carts), stop, single(70)}, "", "", "no stream"},
 		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
 	} {
 		lines := diagnose(t, map[string][]string{"n0": slices.Concat(tt.log...)}).Page().Lines

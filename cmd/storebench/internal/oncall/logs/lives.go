@@ -24,6 +24,7 @@ type start struct {
 	ready     bool // it came to its end
 	took      time.Duration
 	killed    bool // the next one began before this was ready, without a word
+	stores    bool // it named the directory of JetStream
 	recovered bool // the meta group's files were there
 	empty     bool // they were not
 	stopped   bool // by an error that it told
@@ -70,6 +71,8 @@ func (n *node) starts() []start {
 		switch m.kind {
 		case serverlog.Ready:
 			list[last].ready, list[last].took = true, m.at.Sub(list[last].at)
+		case serverlog.StoreDirectory:
+			list[last].stores = true
 		case serverlog.Recovering:
 			list[last].recovered = true
 		case serverlog.Bootstrapping:
@@ -198,6 +201,23 @@ func emptyVolume(in *incident) *finding.Finding {
 	f.AddAgainst(f.Certainty == "", "a new server in the cluster looks the same")
 	f.Certainty, f.Nodes = cmp.Or(f.Certainty, finding.Possible), slices.Compact(f.Nodes)
 	return f
+}
+
+// noStreams finds a server without a cluster that had streams at one start, and none at the next. No line warns of that.
+func noStreams(in *incident) *finding.Finding {
+	for _, v := range in.servers {
+		had, lives := rowsOf([]*node{v.node}, serverlog.StreamRestored), v.starts()
+		i := slices.IndexFunc(lives, func(s start) bool { return had != nil && s.ready && s.at.After(had[0].Last) })
+		if i < 0 || len(v.names) > 1 || !lives[i].stores || lives[i].recovered || lives[i].empty || !slices.Contains(v.starting, lives[i]) {
+			continue
+		}
+		f := finding.EmptyVolume.On("").Says("%s started with no stream, and had %s before: its store is lost, or they were deleted", v.key, in.few(had[0].Subjects))
+		f.Nodes, f.Since, f.Status, f.Certainty, f.For = []string{v.key}, lives[i].at, results.Warn, finding.Possible, []string{had[0].Example}
+		f.Now, f.After = []string{"did somebody delete them? If not, create none anew, and see what is mounted at store_dir: `findmnt -T STORE_DIR`"}, nil
+		v.cleaned(f)
+		return f
+	}
+	return nil
 }
 
 // renamed finds a server that was stopped, and found its Raft files again under another name. Raft knows a server by its
