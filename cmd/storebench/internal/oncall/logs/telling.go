@@ -143,7 +143,7 @@ func regained(t tally, nodes []*node) string {
 		return page.Names(t.subjects) + ": cut off from this server again and again for " + page.Duration(lasted) + ", each time soon after it had connected"
 	}
 	if t.took <= spareRoute && slices.ContainsFunc(nodes, (*node).unanswered) { // where it took longer, dials failed, and then did not
-		return page.Names(t.subjects) + ": did not answer pings, and may still not: a new connection is also made to a process that stands still"
+		return page.Names(t.subjects) + ": did not answer, and may still not: a new connection is also made to a process that stands still"
 	}
 	return page.If(t.count > 0, "%s: cut off from this server for %s%s, and connected again", page.Names(t.subjects), page.If(t.count > 1, "up to "), page.Duration(t.took))
 }
@@ -152,13 +152,17 @@ func regained(t tally, nodes []*node) string {
 // (defaultRouteMaxPingInterval in nats-server's route.go).
 const staleWithin = 90 * time.Second
 
-// unanswered says whether a log ends soon after a route went stale, and has none but new connections to that same address.
+// unanswered says whether a log ends soon after a route went stale or was not read, and has no new connection but to addresses that it
+// had before: one that the other server dials comes from a new port.
 func (n *node) unanswered() bool {
 	for i, l := range slices.Backward(n.links) {
 		if l.ends && l.isRoute() {
-			address, _, _ := strings.Cut(l.line, " - ")
-			other := func(o link) bool { return o.of == l.of && !strings.HasPrefix(o.line, address+" - ") }
-			return strings.Contains(l.line, staleRoute) && n.last.Sub(l.at) < staleWithin && !slices.ContainsFunc(n.links[i:], other)
+			dials := func(o link) bool {
+				address, _, _ := strings.Cut(o.line, " - ")
+				return o.of == l.of && !slices.ContainsFunc(n.links[:i+1], func(old link) bool { return strings.HasPrefix(old.line, address+" - ") })
+			}
+			silent := strings.Contains(l.line, staleRoute) || strings.Contains(l.line, "Slow Consumer")
+			return silent && n.last.Sub(l.at) < staleWithin && !slices.ContainsFunc(n.links[i:], dials)
 		}
 	}
 	return false

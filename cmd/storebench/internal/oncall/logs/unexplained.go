@@ -80,12 +80,12 @@ func (in *incident) ledAgain(t tally) bool {
 // before is what explains that replicas or leaders are missing, and what to do then; empty where nothing does.
 func (in *incident) before(t tally) (why, now string) {
 	near := func(o tally) bool { return o.count > 0 && !o.first.After(t.last) && t.began.Sub(o.last) <= backAfter }
-	switch away, left := in.lately(unreachable), in.lately(routeLeft); {
+	switch away, left, ready := in.lately(unreachable), in.lately(routeLeft), in.lately(serverlog.Ready); {
 	case away.count > 0 && !in.routedBetween(away.last, t.last):
 		return ", while another server cannot be reached: " + away.example, "does that server run, and is its name known to DNS? `nats server list`"
-	case near(left):
+	case near(left) && !in.routedBetween(left.last.Add(-spareRoute), left.last.Add(spareRoute)): // else it was one too many
 		return ", after another server closed its route: " + quote(left.example, 0), "did that server stop, and is it back? Its own log says it: `nats server list`"
-	case near(in.lately(serverlog.Ready)) && t.last.Sub(t.first) < longUnhealthy:
+	case near(ready) && t.last.Sub(t.first) < longUnhealthy && (in.count(serverlog.NoQuorum) == 0 || !in.ledAgain(tally{last: ready.last, subjects: t.subjects})):
 		return ", just after a start", "does it pass within minutes, as it should? Restart no other server until then: `nats stream report`"
 	}
 	return "", ""
