@@ -288,8 +288,12 @@ func uncleanStop(in *incident) *finding.Finding {
 	f := in.finding(finding.UncleanStop, serverlog.StateOutdated)
 	f.For = []string{fmt.Sprintf("%s about stores with an outdated state file, such as %s", measure.Counted(t.count, "line"), subject(t))}
 	f.Where = t.subjects
+	orderly := ""
 	for _, v := range in.servers {
 		for _, s := range v.starting {
+			if own := v.signs[serverlog.StateOutdated]; own != nil && s.orderly && own.first.After(s.at) && own.first.Sub(s.at) <= s.took {
+				orderly = "index.db does not fit the blocks after an orderly stop (an upgrade, or their end is lost)"
+			}
 			if s.unclean {
 				f.Certainty = finding.Certain
 				f.AddFor(true, "%s started at %s, and had not logged a stop before", v.key, page.Clock(s.at))
@@ -303,7 +307,7 @@ func uncleanStop(in *incident) *finding.Finding {
 		}
 	}
 	if !slices.ContainsFunc(in.servers, (*view).rebuilding) {
-		why := cmp.Or(page.If(f.Certainty == finding.Certain, "a server was killed"), "a kill or an upgrade left index.db outdated")
+		why := cmp.Or(page.If(f.Certainty == finding.Certain, "a server was killed"), orderly, "a kill or an upgrade left index.db outdated")
 		f.Says("%s, and a start has rebuilt the index of %s%s", why, page.If(t.more, "at least "), cmp.Or(in.few(t.subjects), "a stream"))
 		f.Told, f.Now = quote(f.Line, 0), []string{"are its messages there, and is no consumer ahead of it? `nats stream info STREAM`"}
 	}
