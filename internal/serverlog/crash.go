@@ -21,8 +21,9 @@ var (
 	// containersPattern what may stand before other words of its own: the names of a pod and its container.
 	settingsPattern   = regexp.MustCompile(`^nats-server: (?:\S+:\d+:\d+|Parse error on line \d+): `)
 	containersPattern = regexp.MustCompile(`^(?:\[?[\w./-]+\]?\s+)?(?:\[?\S*nats\S*\]?\s+|\S+\s+\|\s+)?$`)
-	// placePattern finds such a mistake without the program's name.
+	// placePattern finds such a mistake without the program's name. Others name a place so, too: the file or the words must be nats-server's.
 	placePattern = regexp.MustCompile(`^\S+\.conf:\d+:\d+: `)
+	ownMistake   = regexp.MustCompile(`^\S*nats|: (?:unknown field "|interface conversion: |Duplicate user )`)
 	// filePattern finds a crash for a file. nats-server has one for files of its store alone.
 	filePattern  = regexp.MustCompile(`^panic: [a-z]+ \S*[/\\]\S*: `)
 	storePattern = regexp.MustCompile(`[/\\]jetstream[/\\]`)
@@ -58,7 +59,8 @@ func (p Parser) cutCrash(w wrapped, line string) (head, text string, ours bool) 
 	if at := strings.Index(line, "nats-server: "); at >= 0 && (containersPattern.MatchString(line[:at]) || settingsPattern.MatchString(line[at:])) {
 		return line[:at], line[at:], true
 	}
-	if strings.Contains(line, ".conf:") && placePattern.MatchString(line) && !strings.Contains(line, configWarning) { // further mistakes stand alone on their lines
+	if strings.Contains(line, ".conf:") && placePattern.MatchString(line) && !strings.Contains(line, configWarning) &&
+		(ownMistake.MatchString(line) || new(Event).holds(line, false) != "") { // further mistakes stand alone on their lines
 		return "", "nats-server: " + line, true
 	}
 	if mayBeStack(line) {

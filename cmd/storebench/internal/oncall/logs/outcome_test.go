@@ -184,6 +184,9 @@ func TestProvoked(t *testing.T) {
 		{"a long start", "[INF]   Restored 9 messages for stream 'SHOP > CARTS' in 4m2s", "startup probe", ""},
 		{"a directory that takes no file", "[ERR] Error creating filestore WAL: storage directory is not writable", "could not create a file", "a bug"},
 		{"a scanner on the MQTT port", `[ERR] 10.0.0.9:5100 - mid:8 - "" - error reading protocol name: unexpected EOF`, "sends no MQTT CONNECT", "3.1.1"},
+		{"another program's mistake", ready + "/etc/proxy/x.conf:1:2: unexpected token", "CLEAR", "did not start"},
+		{"one in the server's file", "/etc/nats/x.conf:1:2: unexpected token", "did not start", ""},
+		{"one in the server's words", "x.conf:1:2: error parsing X509 certificate/key pair: tls: private key does not match public key", "do not belong together", ""},
 		{"no key", "[WRN]   Error decrypting our stream metafile: encryption not enabled", "started without a key", "does not open"},
 	})
 }
