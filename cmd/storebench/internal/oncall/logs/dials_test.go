@@ -104,6 +104,8 @@ func TestOtherServers(t *testing.T) {
 		{"not read, and dialled", [][]string{up, one(60, "[INF] 10.0.0.3:41000 - rid:7 - Router connection closed: Slow Consumer (Write Deadline)"), one(61, third+made)}, "WARNING", "may still not", "connected again"},
 		{"a spare route and a start explain no lost quorum", [][]string{up, one(3, third+"Router connection closed: Client Closed"), one(9, later), one(40, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")}, "UNKNOWN", "do not show why", ""},
 		{"outdated after an orderly stop", [][]string{single(0, dir, carts), stop, single(70, dir, "[WRN] Filestore [CARTS] Stream state outdated, last block has additional entries, will rebuild", carts)}, "WARNING", "their end is lost", "a kill"},
+		{"restarted twice", [][]string{single(0), stop, single(70), one(80, "[INF] Initiating Shutdown..."), single(90)}, "CLEAR", "", ""},
+		{"and a third time", [][]string{single(0), stop, single(70), one(80, "[INF] Initiating Shutdown..."), single(90), one(99, "[INF] Initiating Shutdown..."), single(110)}, "WARNING", "several times", ""},
 		{"two servers in a file", [][]string{up, banner(3*sec, "n1", "2.15.3")}, "", "", "came back as"},
 	} {
 		lines := diagnose(t, map[string][]string{"n0": slices.Concat(tt.log...)}).Page().Lines

@@ -142,7 +142,8 @@ func restarts(in *incident) *finding.Finding {
 	for _, v := range in.servers {
 		unready := len(chosen(v.starting, func(s start) bool { return s.killed }))
 		unclean := len(chosen(v.starting, func(s start) bool { return s.unclean }))
-		if len(v.starting) < 3 && unready < 2 {
+		twice := len(v.starting) == 3 && !v.starting[0].asked && v.starting[1].orderly && v.starting[2].orderly // as for a change, and its correction
+		if len(v.starting) < 3 && unready < 2 || twice {
 			continue
 		}
 		killed += unready
