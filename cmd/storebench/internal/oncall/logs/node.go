@@ -329,10 +329,7 @@ func (n *node) merge(o *node) {
 	if o.version != "" && (n.version == "" || o.versionAt.After(n.versionAt)) {
 		n.version, n.versionAt = o.version, o.versionAt
 	}
-	if n.storeDir == "" {
-		n.storeDir = o.storeDir
-	}
-	n.cluster = cmp.Or(n.cluster, o.cluster)
+	n.storeDir, n.cluster = cmp.Or(n.storeDir, o.storeDir), cmp.Or(n.cluster, o.cluster)
 	n.inDomain(o.domain, o.domainAt)
 	n.crashes.all = append(n.crashes.all, o.crashes.all...)
 	n.maxStorage = max(n.maxStorage, o.maxStorage)

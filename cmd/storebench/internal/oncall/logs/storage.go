@@ -182,12 +182,7 @@ func (in *incident) timeLeft() []string {
 
 // leftOf is the time to the bound at the rate of the last rise.
 func (in *incident) leftOf(list []sample) (left time.Duration, rate float64, ok bool) {
-	var during []sample
-	for _, s := range list {
-		if !s.at.Before(in.from) && s.at.Before(in.to.Add(quiet)) {
-			during = append(during, s)
-		}
-	}
+	during := chosen(list, func(s sample) bool { return !s.at.Before(in.from) && s.at.Before(in.to.Add(quiet)) })
 	if len(during) < 2 {
 		return 0, 0, false
 	}
