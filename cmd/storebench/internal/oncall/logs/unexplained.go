@@ -79,13 +79,16 @@ func (in *incident) ledAgain(t tally) bool {
 
 // before is what explains that replicas or leaders are missing, and what to do then; empty where nothing does.
 func (in *incident) before(t tally) (why, now string) {
-	near := func(o tally) bool { return o.count > 0 && !o.first.After(t.last) && t.began.Sub(o.last) <= backAfter }
-	switch away, left, ready := in.lately(unreachable), in.lately(routeLeft), in.lately(serverlog.Ready); {
+	near := func(o tally) bool {
+		led := in.count(serverlog.NoQuorum) > 0 && in.ledAgain(tally{last: o.last, subjects: t.subjects}) // they had a quorum after it
+		return o.count > 0 && !led && !o.first.After(t.last) && t.began.Sub(o.last) <= backAfter
+	}
+	switch away, left := in.lately(unreachable), in.lately(routeLeft); {
 	case away.count > 0 && !in.routedBetween(away.last, t.last):
 		return ", while another server cannot be reached: " + away.example, "does that server run, and is its name known to DNS? `nats server list`"
-	case near(left) && !in.routedBetween(left.last.Add(-spareRoute), left.last.Add(spareRoute)): // else it was one too many
+	case near(left):
 		return ", after another server closed its route: " + quote(left.example, 0), "did that server stop, and is it back? Its own log says it: `nats server list`"
-	case near(ready) && t.last.Sub(t.first) < longUnhealthy && (in.count(serverlog.NoQuorum) == 0 || !in.ledAgain(tally{last: ready.last, subjects: t.subjects})):
+	case near(in.lately(serverlog.Ready)) && t.last.Sub(t.first) < longUnhealthy:
 		return ", just after a start", "does it pass within minutes, as it should? Restart no other server until then: `nats stream report`"
 	}
 	return "", ""
