@@ -333,8 +333,7 @@ func (n *node) merge(o *node) {
 	n.inDomain(o.domain, o.domainAt)
 	n.crashes.all = append(n.crashes.all, o.crashes.all...)
 	n.maxStorage = max(n.maxStorage, o.maxStorage)
-	n.encrypted, n.temporary = n.encrypted || o.encrypted, n.temporary || o.temporary
-	n.routed = n.routed || o.routed
+	n.encrypted, n.temporary, n.routed = n.encrypted || o.encrypted, n.temporary || o.temporary, n.routed || o.routed
 	n.lines += o.lines
 	n.first, n.last = earliest(n.first, o.first), latest(n.last, o.last)
 	for key, t := range o.cells {

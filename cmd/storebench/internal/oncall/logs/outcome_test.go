@@ -187,6 +187,7 @@ func TestProvoked(t *testing.T) {
 		{"another program's mistake", ready + "/etc/proxy/x.conf:1:2: unexpected token", "CLEAR", "did not start"},
 		{"one in the server's file", "/etc/nats/x.conf:1:2: unexpected token", "did not start", ""},
 		{"one in the server's words", "x.conf:1:2: error parsing X509 certificate/key pair: tls: private key does not match public key", "do not belong together", ""},
+		{"a hub without a network", ready + `[WRN] Could not find any non-local IP for leafnode's listen specification "0.0.0.0"`, "no address but its loopback", "lose their connection"},
 		{"no key", "[WRN]   Error decrypting our stream metafile: encryption not enabled", "started without a key", "does not open"},
 	})
 }
