@@ -42,8 +42,8 @@ const (
 	// is known of the seconds in which the volume was slow.
 	lap = time.Second
 	// fewAhead operations and littleAhead bytes are what a step may have under way to be Info.Watchable. A volume that keeps
-	// the limits of the built-in profiles takes under a second for these bytes.
-	fewAhead, littleAhead = 16, 8 << 20
+	// the 10 MB/s of the built-in profiles takes under 2 s for these bytes.
+	fewAhead, littleAhead = 16, 16 << 20
 )
 
 // Info describes the probe.
@@ -210,15 +210,16 @@ func (w *Watching) round() (on bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if !wrote { // one that does not count has used the volume all the same
-			w.next = max(w.probe.Every, min(restShare*took, longestRest))
+		if w.next = w.probe.Every; wrote || took > 0 { // one that does not count has used the volume all the same
+			lasted := time.Since(began)
+			w.quickest = min(w.quickest, lasted)
+			w.next = max(w.probe.Every-lasted, restShare*min(before, w.quickest))
+		}
+		if !wrote {
 			continue
 		}
 		now := w.sight()
 		recorder.Shard(0).RecordSpan(now.at.Sub(start), took, w.probe.Every)
-		lasted := now.at.Sub(began)
-		w.quickest = min(w.quickest, lasted)
-		w.next = max(w.probe.Every-lasted, restShare*min(before, w.quickest))
 		looked += now.at.Sub(w.last.at)
 		w.last = now
 	}

@@ -56,7 +56,7 @@ func (p *FullState) Info() Info {
 		Need:  p.room(),
 		Extra: syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
 
-		Watchable: p.Dirty <= littleAhead,
+		Watchable: p.Sync != "always" && p.Streams <= fewAhead && int64(p.Syncs)*int64(p.Dirty) <= littleAhead,
 	}
 }
 

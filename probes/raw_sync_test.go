@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -27,5 +28,18 @@ func TestThroughputBehindACache(t *testing.T) {
 		if got := w.lasting(end); got < .99*tt.want || got > 1.01*tt.want {
 			t.Errorf("%s: %.0f bytes a second, want %.0f", name, got, tt.want)
 		}
+	}
+}
+
+// Each write tells the canary to keep away, which else would write among the flushes that are judged.
+func TestRawSyncAnswersTheCanary(t *testing.T) {
+	canary := &Watching{writing: make(chan struct{}, 1)}
+	p := &RawSync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
+	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2)), Canary: canary})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if writes, answers := measure.MergedRounds(measured[0].Rounds).Count(), int64(canary.answers.Load()); answers < writes {
+		t.Errorf("%d answers for %d writes", answers, writes)
 	}
 }

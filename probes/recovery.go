@@ -56,7 +56,7 @@ func (p *Recovery) Info() Info {
 		Foretold: int64(p.StoreSize),
 		Extra:    p.CutAfter + 2*closeWait + preparation(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupPreparation + time.Duration(p.Streams*p.Deletes)*deletePreparation,
 
-		Watchable: p.Streams <= fewAhead,
+		Watchable: p.Streams <= fewAhead && int64(p.Streams)*int64(p.Stored) <= littleAhead,
 	}
 }
 

@@ -103,6 +103,9 @@ func TestVirtualStallAnywhere(t *testing.T) {
 		v, m := healthy()
 		m.Shown.Device = device
 		calm, _ := virtualRun(t, raft, 1, v, m)
+		if status := results.Judge(calm).Status; status != results.Pass {
+			t.Fatalf("without a stall the verdict is %v", status)
+		}
 		for _, step := range calm.Steps {
 			if step.Beside || !device && step.Name == "election-storm" {
 				continue
