@@ -133,12 +133,12 @@ func (s *sentinel) underWay(one WithheldSlice) WithheldSlice {
 }
 
 // slowest is how long the slowest device took for a request between two readings, on average; one
-// that ended none of those in flight has been at it for standing seconds.
+// that had some in flight at both and ended none has been at it for standing seconds.
 func slowest(before, now []*deviceCounters, standing float64) (longest float64) {
 	for i := range min(len(before), len(now)) {
 		if d := deviceBetween("", before[i], now[i], 0); d == nil {
 			continue
-		} else if d.Reads+d.Writes+d.Flushes == 0 && now[i].inFlight > 0 {
+		} else if d.Reads+d.Writes+d.Flushes == 0 && before[i].inFlight > 0 && now[i].inFlight > 0 {
 			longest = max(longest, standing)
 		} else {
 			longest = max(longest, d.ReadSeconds, d.WriteSeconds, d.FlushSeconds)

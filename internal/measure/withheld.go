@@ -142,11 +142,13 @@ func (w *Withheld) often() bool {
 	if w == nil {
 		return true
 	}
-	held := 0.0
+	held, until := 0.0, 0
 	for _, s := range w.Slices {
-		held += min(w.Width, s.most())
+		if s.most() >= leastWithheld {
+			held, until = held+min(w.Width, s.most()), s.Index+1
+		}
 	}
-	return len(w.Slices) > 0 && held >= waitsOften*w.Width*float64(w.Slices[len(w.Slices)-1].Index+1)
+	return until > 0 && held >= waitsOften*w.Width*float64(until)
 }
 
 // lost is how long an operation that was under way between two moments waited for a CPU, in seconds:

@@ -110,3 +110,18 @@ func TestSentinelOfThisProcess(t *testing.T) {
 		t.Errorf("%+v after the sentinel's end", got.Withheld)
 	}
 }
+
+// A slow device is told also where nothing was withheld. It stands still only where requests were in flight for all of a slice.
+func TestSlowDeviceOnAQuietMachine(t *testing.T) {
+	start := time.Now()
+	s := newSentinel(machineAt(fakeMachine(t, idle)), start)
+	s.slice(1).Request = .005
+	s.slice(2).Request = .0005
+	if w := s.between(start, start.Add(time.Second)); len(w.Slices) != 1 || w.Slices[0].Request != .005 || w.any() || w.often() {
+		t.Errorf("slices %+v, want the slow one, in which nothing was withheld", w.Slices)
+	}
+	none, one := []*deviceCounters{{}}, []*deviceCounters{{inFlight: 1}}
+	if begun, all := slowest(none, one, .1), slowest(one, one, .1); begun != 0 || all != .1 {
+		t.Errorf("a request that began in the slice took %v s, and one from before %v s; want 0 and 0.1", begun, all)
+	}
+}
