@@ -233,17 +233,21 @@ func TestJudgeStandstillOnABusyMachine(t *testing.T) {
 		late, once float64 // in each slice, and at most
 		unseen     bool
 		want       Status
+		lost       float64 // by other programs
+		steal      float64
 	}{
-		{"short delays", measure.Watch, .02, .01, false, Fail},
-		{"long ones", measure.Watch, .05, .2, false, Inconclusive},
-		{"nobody saw when", measure.Watch, 0, 0, true, Inconclusive},
-		{"another operation", "", .02, .01, false, Inconclusive},
+		{"short delays", measure.Watch, .02, .01, false, Fail, .3, 0},
+		{"long ones", measure.Watch, .05, .2, false, Inconclusive, .3, 0},
+		{"nobody saw when", measure.Watch, 0, 0, true, Inconclusive, .3, 0},
+		{"another operation", "", .02, .01, false, Inconclusive, .3, 0},
+		{"most of the CPUs lost", measure.Watch, .02, .01, false, Inconclusive, .8, 0},
+		{"one CPU taken by the hypervisor", measure.Watch, .002, .001, false, Inconclusive, 0, .4},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			recorder := measure.NewRecorder(1, 3*time.Second)
 			recorder.Shard(0).Record(2600*ms, 2500*ms)
 			r := measure.Round{Start: started, Elapsed: 3, Distribution: recorder.Distribution(), Context: measure.Context{
-				CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .3},
+				CPU: &measure.CPU{Busy: 1, Steal: tt.steal}, Pressure: &measure.Pressure{CPU: tt.lost},
 			}}
 			if !tt.unseen {
 				r.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}

@@ -96,8 +96,7 @@ const (
 func Find(c Case) Cause {
 	s := look(c.Rounds)
 	short := s.lost >= measure.CPUMuch
-	// One flush after the other has no queue in which waits for a CPU could add up, and one small write needs a CPU only a few times.
-	cleared := c.Always && (c.Longest && c.Kind == measure.Watch || !c.Longest && c.Kind == measure.FileSync && !s.served)
+	cleared := c.Always && s.cleared(c)
 	switch {
 	case c.Kind == measure.Integrity && s.device == "": // whatever goes on beside it, no volume may lose data
 		return s.by(FileSystem, c)
@@ -148,6 +147,16 @@ func (s seen) slowed(c Case) bool {
 		(s.busy < DeviceFull || s.request() < deviceLong*c.Seconds)
 }
 
+// cleared says whether waits for a CPU that were not seen explain nothing either. One flush after the other has no queue in
+// which they could add up. One small write needs a CPU only a few times, but a hypervisor may take just its CPU, and the
+// threads that serve a volume may starve.
+func (s seen) cleared(c Case) bool {
+	if c.Longest {
+		return c.Kind == measure.Watch && s.steal < measure.CPUMuch && s.lost < cpuMost
+	}
+	return c.Kind == measure.FileSync && !s.served
+}
+
 // explains is which share of the CPUs must be lost to be the cause of what nothing else explains.
 func (s seen) explains(c Case) float64 {
 	switch {
@@ -187,7 +196,7 @@ func (s seen) slow(c Case) bool {
 func (s seen) stoodStill(c Case) bool { return s.stood >= max(DeviceStands, c.Seconds/2) }
 
 // inSpells is how long the device's requests took while operations were over their bound, in the middle one of those
-// moments. It is 0 unless that is much longer than at other times, and a good part of the bound: beyond that operations queue.
+// moments. It is 0 unless that is much longer than at other times, and a good part of the latency.
 func (s seen) inSpells(c Case) float64 {
 	if c.Over == 0 || c.Seconds == 0 {
 		return 0
@@ -197,7 +206,11 @@ func (s seen) inSpells(c Case) float64 {
 	for _, r := range c.Rounds {
 		requests = append(requests, r.RequestsBeside(bound)...)
 	}
-	if len(requests) == 0 || measure.Median(requests) < max(deviceRequest*bound, deviceSpell*s.request()) {
+	latency := bound // beyond it operations queue
+	if c.Kind == measure.FileSync {
+		latency = c.Seconds
+	}
+	if len(requests) == 0 || measure.Median(requests) < max(deviceRequest*latency, deviceSpell*s.request()) {
 		return 0
 	}
 	return measure.Median(requests)
