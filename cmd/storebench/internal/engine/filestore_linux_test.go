@@ -126,7 +126,7 @@ func TestPrecondition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := programtest.Run(t, append([]string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s",
+		o := programtest.Run(t, append([]string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "15s",
 			"--set", "raw-sync.max-bytes=64MiB", "--set", "raw-sync.writes-per-second=10"}, flags...)...)
 		if o.Code != 0 && o.Code != 4 { // so short a run may be inconclusive
 			t.Fatalf("exit code %d\n%s\n%s", o.Code, o.Stdout, o.Stderr)

@@ -232,7 +232,7 @@ func (e *engine) round(ctx context.Context, s *plannedStep) bool {
 		e.failed(ctx, s, err)
 		e.judgeEarly(s)
 	}
-	s.Extended = s.done > s.Rounds
+	s.Extended = s.done > s.Rounds && !e.run.Profile.Steady // which fills its budget
 	e.endEarly()
 	return true
 }
