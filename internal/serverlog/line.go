@@ -269,7 +269,7 @@ func (e *Event) refine(by speaker, line string) {
 	case e.Kind == MetaSnapshotBlocking && e.Took > slowSnapshot:
 		e.Kind = MetaSnapshotSlow
 	case e.Kind == HealthcheckFailed && e.Count == 0 && !strings.HasPrefix(line, "Healthcheck"):
-		e.Subject = line // what a server finds once an hour when it asks itself
+		e.Subject = shorten(line, maxName) // what a server finds once an hour when it asks itself
 	case e.Kind == HealthBehind && nothingApplied.MatchString(line):
 		e.Kind = ReplicaNew
 	case e.Kind == NotStorage && by == connection && containsAny(line, "JetStream system temporarily unavailable", "request type ", "Request type "):

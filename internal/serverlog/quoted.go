@@ -26,15 +26,15 @@ func (p Parser) quoted(w wrapped) (e Event, is bool) {
 	e = Event{At: w.at, Level: Error, Quoted: true}
 	if head, level, text := cutLevel(line); level == Fatal && ownHead.MatchString(head) && !ofExporter(text) {
 		e.Source, e.At, e.Process = p.readHead(head)
-		e.Level, e.Kind, e.Text, e.Quoted = Fatal, Died, hide(printable(text, MaxText)), false
+		e.Level, e.Kind, e.Text, e.Quoted = Fatal, Died, shown(text), false
 		return e, true
 	}
 	if text := storeError.FindString(line); text != "" {
-		e.Kind, e.Text = MessageNotStored, hide(printable(text, MaxText))
+		e.Kind, e.Text = MessageNotStored, shown(text)
 		return e, true
 	}
 	if text := connectionWithin.FindString(line); text != "" {
-		if e.Text = hide(printable(text, MaxText)); e.classify(e.Text, false) {
+		if e.Text = shown(text); e.classify(e.Text, false) {
 			return e, true
 		}
 	}
@@ -53,7 +53,7 @@ func (p Parser) quoted(w wrapped) (e Event, is bool) {
 				if e.Subject == "" {
 					e.Subject = of
 				}
-				e.Subject, e.Text = printable(e.Subject, maxName), hide(printable(line[at:], MaxText))
+				e.Subject, e.Text = printable(e.Subject, maxName), shown(line[at:])
 				e.refine(by, rest)
 				return e, true
 			}
@@ -68,9 +68,12 @@ func (p Parser) quoted(w wrapped) (e Event, is bool) {
 		found = line
 	}
 	if found != "" {
-		e.Text = hide(printable(found, MaxText))
+		e.Text = shown(found)
 		e.refine(server, line)
 		return e, true
 	}
 	return e, false
 }
+
+// shown is a text as an Event has it. What stands for a secret may be longer than the secret.
+func shown(text string) string { return shorten(hide(printable(text, MaxText)), MaxText) }
