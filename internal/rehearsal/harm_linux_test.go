@@ -188,19 +188,11 @@ func TestSecret(t *testing.T) {
 	cmd, said := process(t, store, conf, 0)
 	looked := 0
 	var whole strings.Builder
-	for {
-		line, err := said.ReadString('\n')
-		whole.WriteString(line)
+	for ended := drained(io.TeeReader(said, &whole)); !closed(ended); {
 		for process, text := range ours(t) {
 			if looked++; strings.Contains(text, secret) {
-				t.Errorf("%s shows the key: %q", process, text)
+				t.Fatalf("%s shows the key: %q", process, text)
 			}
-		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			t.Fatal(err)
 		}
 	}
 	if err := cmd.Wait(); err != nil || looked == 0 || !strings.Contains(whole.String(), `"messages":1000`) {
