@@ -82,7 +82,7 @@ func (e *Event) ofStack(text string) bool {
 	}
 	e.Kind = Stack
 	if m := functionPattern.FindStringSubmatch(text); m != nil {
-		e.Subject = m[1]
+		e.Subject = shorten(m[1], maxName)
 	}
 	return true
 }

@@ -37,7 +37,7 @@ func (e *Event) ofManager(text string) bool {
 		if r.kind == UnitRestarted {
 			e.Count = parseInt(m[1])
 		} else if e.Subject = managerWords[strings.ToLower(m[1])]; e.Subject == "" {
-			e.Subject = m[1]
+			e.Subject = shorten(m[1], maxName)
 		}
 		return true
 	}
