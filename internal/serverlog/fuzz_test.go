@@ -49,14 +49,21 @@ func FuzzParse(f *testing.F) {
 		checkText(t, e.Subject, maxName)
 		checkText(t, e.Source, maxName)
 		// Of a foreign line the text would be nats-server's behind one of its levels, and tell more.
-		if e.Level != Unknown && !e.Foreign && len(e.Text) < MaxText-len(ellipsis) {
+		alone := label(e.Level) + " " + e.Text
+		if e.Level != Unknown && !e.Foreign && len(e.Text) < MaxText-len(ellipsis) && !looksWrapped(alone) {
 			bare := e
 			bare.At, bare.Source, bare.Process = time.Time{}, "", 0
-			if got := Parse(label(e.Level) + " " + e.Text); got != bare {
+			if got := Parse(alone); got != bare {
 				t.Errorf("%+v of the text alone, not %+v", got, bare)
 			}
 		}
 	})
+}
+
+// looksWrapped says whether a line has a frame, colours or a second line. Parse takes those off once, and
+// of a text that still has some it would take off more.
+func looksWrapped(line string) bool {
+	return secondHead(line) > 0 || unframe(plain(line)) != line
 }
 
 func checkText(t *testing.T, text string, limit int) {

@@ -156,6 +156,7 @@ func TestSeveralInALine(t *testing.T) {
 	for line, want := range map[string][]Kind{
 		"> " + first + " " + second + " " + first:                                                                      {APISilent, NoQuorum, APISilent},
 		`[7] 2026/05/02 03:10:00.100000 [TRC] 10.0.0.9:5 - cid:7 - <<- MSG_PAYLOAD: ` + second:                         {Other},
+		"[1][INF] Starting nats-server " + second:                                                                      {Starting, NoQuorum},
 		"n-1 | [1] [INF] Starting nats-server n-1 | [1] [INF] Server is ready":                                         {Starting, Ready},
 		"[1] [INF] Server is ready panic: it broke" + strings.Repeat(" ", 300) + " goroutine 7 [running]: main.main()": {Ready, Panic},
 	} {

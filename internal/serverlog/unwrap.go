@@ -54,12 +54,16 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 
 var (
 	// headPattern finds a line of nats-server's by what it begins with; people leave out some of it.
-	headPattern = regexp.MustCompile(`(?:^| )(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?\[(TRC|DBG|INF|WRN|ERR|FTL)\] `)
+	headPattern = regexp.MustCompile(` ` + processAndTime + `\[(?:TRC|DBG|INF|WRN|ERR|FTL)\] `)
+	headEnd     = regexp.MustCompile(processAndTime + `$`)
 	// crashWithin finds a crash behind other lines, by the stack that follows it.
 	crashWithin = regexp.MustCompile(` (?:panic|fatal error): .*? goroutine \d+ \[`)
 	// closedQuote finds what %q prints, and '%s' behind a colon, with the character that follows.
 	closedQuote = regexp.MustCompile(`(?:\B"(?:[^"\\]|\\.)*"|: '.*?')(?:[ ,:;)\]}]|$)`)
 )
+
+// processAndTime is what nats-server writes before a level.
+const processAndTime = `(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?`
 
 // longHead is how long nats-server's own head is at least, with its process, time and level.
 const longHead = len("[7] 2006/01/02 15:04:05.999999 [INF] ")
@@ -72,24 +76,21 @@ func secondHead(line string) int {
 	if !crash && !strings.Contains(behind, "] ") { // costs less than the patterns
 		return 0
 	}
-	_, _, text := cutLevel(line)
-	if !crash && !containsAny(text, "[TRC] ", "[DBG] ", "[INF] ", "[WRN] ", "[ERR] ", "[FTL] ") {
+	head, level, text := cutLevel(line)
+	if level <= Trace || !crash && !containsAny(text, "[TRC] ", "[DBG] ", "[INF] ", "[WRN] ", "[ERR] ", "[FTL] ") {
 		return 0
 	}
-	line = line[:len(line)-len(text)] + closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)-1) + q[len(q)-1:] })
-	heads := headPattern.FindAllStringSubmatchIndex(line, 2)
-	if len(heads) == 0 || line[heads[0][2]:heads[0][3]] == "TRC" {
-		return 0
+	from := len(line) - len(text)
+	text = closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)-1) + q[len(q)-1:] })
+	if span := headPattern.FindStringIndex(text); span != nil {
+		// What a collector puts before a line stands before each.
+		before := strings.TrimSpace(headEnd.ReplaceAllString(head, ""))
+		return from + len(strings.TrimSuffix(strings.TrimRight(text[:span[0]], " "), before))
 	}
-	if len(heads) == 1 {
-		if span := crashWithin.FindStringIndex(line); crash && span != nil && span[0] > heads[0][0] {
-			return span[0]
-		}
-		return 0
+	if span := crashWithin.FindStringIndex(text); crash && span != nil {
+		return from + span[0]
 	}
-	// What a collector puts before a line stands before each.
-	before, next := strings.TrimSpace(line[:heads[0][0]]), heads[1][0]
-	return len(strings.TrimSuffix(strings.TrimRight(line[:next], " "), before))
+	return 0
 }
 
 // inside completes what is known of a line by what its wrapper knows.
