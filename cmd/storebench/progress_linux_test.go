@@ -1,8 +1,8 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -43,15 +43,21 @@ func openTerminal(t *testing.T) *terminal {
 	}
 	shown := make(chan string, 1)
 	go func() {
-		all, _ := io.ReadAll(keys) // it ends with an error when nobody has the terminal any more
-		shown <- string(all)
+		all, _ := bufio.NewReader(keys).ReadString(endOfShown[0])
+		shown <- strings.TrimSuffix(all, endOfShown)
 	}()
 	return &terminal{tty, keys, shown}
 }
 
-// close returns all that was shown, once the programs on the terminal have ended.
+// endOfShown is written behind all else. A terminal that is closed may lose what was not read by then.
+const endOfShown = "\x00"
+
+// close returns all that was shown. The programs on the terminal must have ended.
 func (term *terminal) close() string {
-	term.tty.Close()
+	defer term.tty.Close()
+	if _, err := term.tty.WriteString(endOfShown); err != nil {
+		term.tty.Close() // the reader ends at that, too
+	}
 	return <-term.shown
 }
 
