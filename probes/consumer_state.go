@@ -86,6 +86,7 @@ func (p *ConsumerState) Info() Info {
 		Capped:    p.Busy > 0,
 		Busy:      busy.Consumers,
 		Memory:    busy.statesMemory() + p.keysMemory(),
+		Small:     true,
 		Watchable: p.Sync != "always",
 		Extra:     5*grace + closeWait + p.keptTime() + busy.statesTime() + 3*queueing,
 		// On ext4 each state is a write of the disk.

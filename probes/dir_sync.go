@@ -34,6 +34,7 @@ func (p *DirSync) Info() Info {
 		Need:    Need{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
 		Extra:   grace,
 
+		Small:     true,
 		Watchable: p.Concurrency <= fewAhead,
 	}
 	if p.Concurrency == 1 {

@@ -67,7 +67,8 @@ type Info struct {
 	// Watchable says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
 	// no limit is held against its single flushes unless it tells of each (Watching.Answered), and it has too little under way to hold the canary up for long.
 	Watchable bool
-	// Small says that it writes little at a time: a device that answers none of that for a moment stands still.
+	// Small says that it flushes little at a time, at most what a volume of 25 MB/s takes within a fifth of a second: a device
+	// that answers none of that for so long stands still.
 	Small bool
 	// Gentle says that the load is capped by a rate, so that it may run beside
 	// live data; Gently are the parameters that make it so.

@@ -39,6 +39,7 @@ const syncEvery = 4 << 20
 
 // Info describes the probe.
 func (p *RawSync) Info() Info {
+	small := p.Pattern == "append" && p.Size <= smallWrite
 	info := Info{
 		Name:    "raw-sync",
 		Topic:   "device",
@@ -53,9 +54,9 @@ func (p *RawSync) Info() Info {
 		Extra:  grace,
 		Gentle: p.Pattern == "append" && p.Rate > 0,
 
-		Small: p.Pattern == "append" && p.Size <= smallWrite,
+		Small:     small || p.Concurrency == 1 && p.Size <= syncEvery,
+		Watchable: small && p.Concurrency <= fewAhead || p.Concurrency == 1 && p.Size <= littleAhead,
 	}
-	info.Watchable = p.Concurrency == 1 && p.Size <= littleAhead || info.Small && p.Concurrency <= fewAhead
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync
 	}

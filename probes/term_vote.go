@@ -62,6 +62,7 @@ func (p *TermVote) Info() Info {
 		Need:  Need{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
 		Extra: waits + time.Duration(groups)*groupPreparation,
 
+		Small:     true,
 		Watchable: min(groups, int64(p.Slots)) <= fewAhead,
 	}
 }

@@ -119,6 +119,24 @@ func TestVirtualStallAnywhere(t *testing.T) {
 	}
 }
 
+// TestVirtualShortStallAnywhere: a single stall of 0.7 s, a twentieth of a run, is no pass in whichever step it begins.
+// The periodic sync is left out: it has nothing in flight between its syncs, and its own flush may take as long.
+func TestVirtualShortStallAnywhere(t *testing.T) {
+	quick := virtualProfileOf("quick")
+	v, m := healthy()
+	calm, _ := virtualRun(t, quick, 1, v, m)
+	for _, step := range calm.Steps {
+		if step.Beside || step.Name == "block-sync" {
+			continue
+		}
+		second := step.Measurements[0].Rounds[1].Start.Sub(calm.Started).Seconds()
+		v.Stalls = virtual.Spells{First: second + 0.01, Every: 1000, Lasts: 0.7}
+		if run, _ := virtualRun(t, quick, 1, v, m); results.Judge(run).Status != results.Warn {
+			t.Errorf("a stall in %s: the verdict is %v", step.Title(), results.Judge(run).Status)
+		}
+	}
+}
+
 func virtualProfileOf(name string) virtualProfile {
 	return virtualProfiles[slices.IndexFunc(virtualProfiles, func(p virtualProfile) bool { return p.name == name })]
 }
