@@ -101,7 +101,7 @@ var (
 		Now:   []string{"whose are the files? `ls -ln STORE_DIR`", "give them to the user that the server runs as (fsGroup in Kubernetes), then restart it"},
 		After: []string{"find out what changed the owner"}})
 	Corruption = plain("corruption", results.Fail, "files of a store or of a Raft log are damaged",
-		"leave the other replicas alone: are they current? `nats stream report`", "copy the directory before you repair it; was the volume shared, restored, or disconnected? `dmesg -T`")
+		"leave the other replicas alone: are they current, and what is damaged here? `nats stream report`; `storebench inspect STORE_DIR --deep`", "copy the directory before you repair it; was the volume shared, restored, or disconnected? `dmesg -T`")
 	StreamsLost = know(About{Name: "streams-lost", Status: results.Fail, What: "streams cannot be used on %s: they were not loaded, or JetStream is off",
 		Now: []string{
 			"a damaged file, another key, missing rights, a full volume? The log of %s says it: `storebench logs FILE`",

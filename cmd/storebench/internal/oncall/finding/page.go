@@ -44,24 +44,17 @@ func Answer(s results.Status, found []*Finding) (page.Lines, []page.Part) {
 	found = failingFirst(found)
 	f := found[0]
 	lines, steps := page.Lines{{Name: Words[Verdict(s, found)], Value: f.Sentence()}}, f.steps()
-	first := min(1, len(steps)) // of the steps, those of the first with its commands
-	for first < len(steps) && strings.HasPrefix(steps[first].Value, " ") {
-		first++
-	}
+	first := firstStep(steps)
 	fits := func(more ...page.Line) bool {
 		return len(append(lines[:len(lines):len(lines)], more...).Text()) <= MostLines
 	}
-	for short, room := *f, len(f.Told); room > 3*rowWidth/2 && !fits(append(layOut(steps[:first]), page.Line{Name: "since", Value: f.when()})...); {
-		room -= rowWidth / 4 // the first step matters more than the middle of the line
-		short.Told = Shorten(f.Told, room)
-		lines[0].Value = short.Sentence()
-	}
+	since := page.Line{Name: "since", Value: f.when() + page.If(f.Stop != "", "; %s", f.Stop)}
+	f.cut(&lines[0], (*Finding).Sentence, func() bool { return fits(append(layOut(steps[:first]), since)...) })
 	var told page.Lines // of what was seen itself where it is, and why it matters, if there is room beside the first step
 	if f.seenItself() {
 		told.Add("where", f.Where[:min(1, len(f.Where))]...)
 		told.Add("reason", f.Reason)
 	} else {
-		since := page.Line{Name: "since", Value: f.when()}
 		quote := func(name string, cut func(width int) string) {
 			for _, width := range []int{3 * rowWidth, 2 * rowWidth, rowWidth} { // as much of the line as there is room for
 				l := page.Line{Name: name, Value: cut(width)}
@@ -72,7 +65,7 @@ func Answer(s results.Status, found []*Finding) (page.Lines, []page.Part) {
 			}
 		}
 		if f.Told == "" && !strings.Contains(f.What, f.Line) {
-			quote("line", func(width int) string { return text.Snip(f.Line, width, "…") })
+			quote("line", func(width int) string { return Shorten(f.Line, width) })
 		}
 		if f.Before != "" {
 			quote("before", func(width int) string { return Shorten(f.Before, width) })
@@ -111,6 +104,51 @@ func Answer(s results.Status, found []*Finding) (page.Lines, []page.Part) {
 		why.Lines.Add("source", f.Source)
 	}
 	return lines, append([]page.Part{{Title: "Further steps", Lines: layOut(steps[n:])}, why}, Parts(found[1:])...)
+}
+
+// firstStep is how many lines the first of some steps has, with its commands.
+func firstStep(steps page.Lines) int {
+	n := min(1, len(steps))
+	for n < len(steps) && strings.HasPrefix(steps[n].Value, " ") {
+		n++
+	}
+	return n
+}
+
+// accountKey finds the public key by which operator mode names an account.
+var accountKey = regexp.MustCompile(`\b(A[A-Z2-7]{7})[A-Z2-7]{48}\b`)
+
+// cut shortens the row that says a finding until an answer fits, as the first step matters more: first keys of accounts, then
+// the middle of the quoted line, and that of the sentence last.
+func (f *Finding) cut(row *page.Line, say func(*Finding) string, fits func() bool) {
+	short := *f
+	for !fits() {
+		what, told := utf8.RuneCountInString(short.What), utf8.RuneCountInString(short.Told)
+		switch {
+		case accountKey.MatchString(short.What + " " + short.Told):
+			short.What, short.Told = accountKey.ReplaceAllString(short.What, "$1…"), accountKey.ReplaceAllString(short.Told, "$1…")
+		case told > 3*rowWidth/2:
+			short.Told = Shorten(short.Told, told-rowWidth/4)
+		case what > 3*rowWidth:
+			short.What = Shorten(short.What, what-rowWidth/4)
+		case told > 0:
+			short.Told = page.If(told > rowWidth, "%s", Shorten(short.Told, rowWidth))
+		default:
+			return
+		}
+		row.Value = say(&short)
+	}
+}
+
+// Besides adds to good news a finding that does not take it away, with as many of its steps as there is room for.
+func Besides(lines page.Lines, f *Finding) page.Lines {
+	at, steps := len(lines), f.steps()
+	lines = slices.Concat(lines, page.Lines{{Name: "besides", Value: f.Whole()}}, layOut(steps))
+	f.cut(&lines[at], (*Finding).Whole, func() bool { return len(lines[:at+1+firstStep(steps)].Text()) <= MostLines })
+	for len(lines.Text()) > MostLines {
+		lines = lines[:len(lines)-1]
+	}
+	return lines
 }
 
 const (
@@ -172,7 +210,7 @@ func (f *Finding) part(answered bool) page.Part {
 // Sentence says what is wrong with whom, whether that is storage's doing, and how sure it is.
 func (f *Finding) Sentence() string {
 	text := f.Whole()
-	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(name string) bool { return strings.Contains(text, name) }) {
+	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(name string) bool { return strings.Contains(f.What, name) }) {
 		text = page.Names(f.Nodes) + ": " + text
 	}
 	if !f.Storage && f.Name != "" {
@@ -219,9 +257,6 @@ func (f *Finding) steps() (lines page.Lines) {
 	}
 	return lines
 }
-
-// Steps are what to do, as a page shows it.
-func (f *Finding) Steps() page.Lines { return layOut(f.steps()) }
 
 // copied finds the commands that a text ends with.
 var copied = regexp.MustCompile("(?:(?:^| |; )`[^`]+`)+$")

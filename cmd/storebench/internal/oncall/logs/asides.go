@@ -17,7 +17,7 @@ import (
 var between = []struct{ id, port, now string }{
 	{"rid", "a route", "compare the cluster blocks, and the limits, in the configurations of both servers, and their versions: `nats server list`"},
 	{"gid", "a gateway, between two clusters", "compare the gateway blocks in the configurations of both clusters: `nats server report gateways`"},
-	{"lid", "a leaf node's connection", "compare the leafnodes blocks of both servers: the address, the login and the account: `nats server report leafnodes`"},
+	{"lid", "a leaf node's connection", "compare the leafnodes blocks of both servers: the address, the login with its permissions, and the account: `nats server report leafnodes`"},
 	{"mid", "the MQTT port", ""},
 	{"wid", "the WebSocket port", ""},
 }
@@ -100,6 +100,7 @@ func asidesOf(nodes []*node) (list []aside) {
 			list = append(list, a)
 		}
 	}
+	list = append(list, repeated(nodes)...)
 	slices.SortStableFunc(list, func(a, b aside) int { return slices.Compare(a.rank(), b.rank()) })
 	return list
 }
@@ -124,7 +125,7 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	f := a.On("")
 	f.Nodes, f.Since, f.Until, f.Line = a.Nodes, a.First, a.Last, a.Example
 	f.For = []string{measure.Counted(a.Count, "line") + ", such as: " + a.Example}
-	(&incident{}).say(f, a.Meaning, a.Count, nil)
+	(&incident{}).say(f, a.Meaning, a.Count, a.Subjects)
 	if len(a.Subjects) > 1 && ofLine.MatchString(a.Subjects[0]+" - ") {
 		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(a.More, "over ") + measure.Counted(len(a.Subjects), "connection") + ")"
 		who := otherEnds(a.Subjects)

@@ -186,6 +186,8 @@ func (v *view) crash(c crashed) *finding.Finding {
 	f.What += page.If(doing != "", " while it %s", doing) + ": " + why + page.If(ownBug.MatchString(why), " (a mistake in its program)") + page.If(c.in != "", ", in %s", c.in)
 	if doing == shuttingDown {
 		f.Now = []string{"keep the log; it was to stop anyway, but its stores may not have been closed, so allow the next start more time"}
+	} else if ownBug.MatchString(why) {
+		f.Now = []string{"keep the whole log, start it again, and plan an upgrade; restart no other server until this one is back"}
 	}
 	if c.embedded && strings.Contains(why, "close of ") { // as a second Shutdown does
 		f.After = append(f.After, "a program that embeds the server should set NoSigs, so that a signal does not shut it down a second time")

@@ -43,6 +43,8 @@ type Diagnosis struct {
 	Foreign int64 `json:"foreign"`
 	Undated int64 `json:"undated"`
 	Skipped int64 `json:"skipped"` // outside of what was asked for
+
+	Again bool `json:"-"` // the only server was asked to stop before its last start
 }
 
 // Incident is a time of trouble in short.
@@ -89,7 +91,9 @@ func (l *Lines) Diagnose() *Diagnosis {
 		if n.stopped() {
 			d.Stopped = append(d.Stopped, n.key)
 		}
-		d.Nodes = append(d.Nodes, Node{n.key, n.version, n.first, n.last, n.lines, len(n.starts())})
+		starts := n.starts()
+		d.Again = len(nodes) == 1 && starts != nil && starts[len(starts)-1].orderly
+		d.Nodes = append(d.Nodes, Node{n.key, n.version, n.first, n.last, n.lines, len(starts)})
 	}
 	if !slices.ContainsFunc(nodes, func(n *node) bool { return n.lines > 0 }) || l.notOurs() {
 		d.Status = results.Inconclusive // what nobody looked at, or understood, is not clear

@@ -68,6 +68,35 @@ func (d *Diagnosis) behind(nodes []*node) *finding.Finding {
 // manyElections is how many of a group, on average, are more than a restart makes.
 const manyElections = 4
 
+// generated finds a consumer whose name a server or a client library has made up, if that has a capital.
+var generated = regexp.MustCompile(` > .* > ([[:alnum:]]{8}|[[:alnum:]]{22})(?:_\d+)?$`)
+
+// repeated are lines of an excerpt that tell something by their number alone: the same again and again, or of many consumers.
+func repeated(nodes []*node) (list []aside) {
+	if slices.ContainsFunc(nodes, func(n *node) bool { return n.lines > shortLog || n.marks != nil }) {
+		return nil
+	}
+	for _, k := range rowsOf(nodes, serverlog.StreamLeader, serverlog.ConsumerLeader, serverlog.NoQuorum, hubLeft) {
+		madeUp := chosen(k.Subjects, func(s string) bool {
+			m := generated.FindStringSubmatch(s)
+			return m != nil && m[1] != strings.ToLower(m[1])
+		})
+		as, apart := "", k.Last.Sub(k.First)/time.Duration(k.Count)
+		switch {
+		case len(madeUp) >= enough:
+			as, k.Subjects = "generated", madeUp
+		case k.Count >= enough*int64(max(1, len(k.Subjects))) && !k.More && apart >= time.Second/2 && apart <= lead:
+			as = "again"
+		case len(k.Subjects) >= enough:
+			as = "many"
+		}
+		if m := finding.Table().OfKind[as].Find(k.Example); m != nil {
+			list = append(list, aside{Kind: k, Meaning: m})
+		}
+	}
+	return list
+}
+
 // fragment says what lines begin or end with; nil where that needs no word.
 func (n *node) fragment() *finding.Finding {
 	row := func(of ...sign) *Kind {

@@ -31,6 +31,8 @@ const (
 	groupBehind   sign = "debug: a group is behind"        // what only debuggers are told of replicas
 	emptyLog      sign = "debug: a group's log is empty"   // of groupBehind those of a replica that has nothing
 	notRecovered  sign = "healthcheck-failed: not loaded"  // of HealthcheckFailed those of streams that a start could not load
+	hubLeft       sign = "hub closed the connection"
+	loginWaited   sign = "login-waited" // of ReadLoopSlow those of a connection whose login was refused
 )
 
 // longRestore is after how long a stream that is restored is worth a word: its server is away meanwhile.
@@ -58,6 +60,9 @@ func signsOfLine(e serverlog.Event) (signs []sign) {
 	}
 	if e.Kind == serverlog.DataDamaged && strings.HasPrefix(e.Text, "Received an error looking up message") {
 		signs = append(signs, notReadBack)
+	}
+	if e.Kind == serverlog.Other && strings.Contains(e.Text, "Leafnode connection closed: Client Closed") && ofHub.MatchString(e.Text) {
+		signs = append(signs, hubLeft)
 	}
 	if e.Kind == serverlog.StreamRestored && e.Took >= longRestore {
 		signs = append(signs, slowRestore)

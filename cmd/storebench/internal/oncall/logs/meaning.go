@@ -106,20 +106,34 @@ var ofMeta = regexp.MustCompile(`\bmeta (?:layer|group)\b|JetStream cluster (?:e
 // say gives a finding the sentence of a meaning, with whom its lines name and why, and then the telling line itself.
 func (in *incident) say(f *finding.Finding, m *finding.Meaning, count int64, names []string) {
 	why := ""
-	if r := finding.Table().Reasons.Find(f.Line); r != nil && strings.Contains(m.What, "{why}") {
-		why, f.Now = ", as "+r.Why, slices.Concat(r.Now, f.Now)
+	if strings.Contains(m.What, "{why}") {
+		why = because(f)
 	}
 	e := serverlog.Parse("[WRN] " + f.Line)
 	if e.Kind == serverlog.HealthcheckFailed {
-		e.Subject = strings.Trim(named.FindString(f.Line), "'")
+		e.Subject, names = strings.Trim(named.FindString(f.Line), "'"), slices.Clone(names)
+		for i, text := range names {
+			names[i] = strings.Trim(named.FindString(text), "'")
+		}
+		names = without(slices.Compact(names), []string{""})
 	}
 	parts := strings.Split(f.Line, ": ")
-	if len(names) < 2 || e.Kind == serverlog.HealthcheckFailed {
+	if len(names) < 2 {
 		names = []string{cmp.Or(e.Subject, page.If(ofMeta.MatchString(f.Line), "_meta_"), "a stream")}
 	}
 	of := in.few(names)
 	f.What = strings.NewReplacer("{why}", why, "{of}", of, "{error}", parts[len(parts)-1], "{port}", portOf(f.Line)).Replace(m.What)
 	f.Told = quote(f.Line, count)
+}
+
+// because is what the error means that the line of a finding ends with, as the end of a sentence; what to do about it then comes first.
+func because(f *finding.Finding) string {
+	r := finding.Table().Reasons.Find(f.Line)
+	if r == nil {
+		return ""
+	}
+	f.Now = slices.Concat(r.Now, f.Now)
+	return ", as " + r.Why
 }
 
 // localPort finds the server's own port in the error of a connection.

@@ -41,6 +41,7 @@ type node struct {
 	links       []link
 	dials       []link               // outbound gateways, by their cluster: one ends when it is registered
 	led         map[string]time.Time // streams and consumers, since when they have a leader
+	refused     [8]string            // the last connections whose login was
 	known       defect.Log
 	reach       reach
 }
@@ -154,6 +155,11 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
 		n.marks = append(n.marks, mark{e.At, e.Kind, e.Process})
 	}
+	if e.Kind == serverlog.NotStorage && strings.Contains(e.Text, " - authentication error") {
+		n.refused[n.lines%int64(len(n.refused))] = e.Subject
+	} else if e.Kind == serverlog.ReadLoopSlow && e.Subject != "" && slices.Contains(n.refused[:], e.Subject) {
+		e.Kind = loginWaited
+	}
 	r := l.read.Of(e.Level, e.Text, func(string) reading { return readingOf(e) })
 	if r.of != e.Kind { // the same words, told by somebody else
 		r = readingOf(e)
@@ -193,12 +199,14 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		}
 	case serverlog.AppendsPending:
 		n.sample(e)
+		n.countReplica(e, l)
 	case serverlog.StreamLeader, serverlog.ConsumerLeader:
 		if !n.led[e.Subject].IsZero() || len(n.led) < maxMarks {
 			n.led[e.Subject] = latest(n.led[e.Subject], e.At)
 		}
 	case serverlog.HealthBehind:
 		n.standing(e, l)
+		n.countReplica(e, l)
 	}
 	if e.Kind != serverlog.Other && !quietKinds[e.Kind] && !notRead(e) {
 		n.count(e.Kind, e, l)

@@ -53,7 +53,7 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 		switch {
 		case !tellsMore(f):
 			return 3
-		case f.Is(finding.NotUnderstood), f.Is(finding.Unknown) && f.Certainty == finding.Possible && !heldLong(f): // short waits, say
+		case f.Is(finding.NotUnderstood, finding.TemporaryStore), f.Is(finding.Unknown) && f.Certainty == finding.Possible && !heldLong(f): // short waits, say
 			return 2
 		case f.Is(finding.Network) && f.Certainty == finding.Possible && slices.ContainsFunc(d.NotStorage, refusesRoute):
 			return 2
@@ -81,12 +81,23 @@ func tellsMore(f *finding.Finding) bool { return !f.Is(finding.TooOld, finding.S
 
 // Answer is what the logs say, in a few lines.
 func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
+	stop := page.If(d.Stopped != nil, "%s was asked to stop", page.Names(d.Stopped))
 	if found := d.ranked(); len(found) > 0 {
+		if d.Lines <= shortLog { // whatever so few lines tell may be why they were chosen
+			more := chosen(d.NotStorage, func(f *finding.Finding) bool {
+				return f.Status == results.Pass && (ofLine.MatchString(f.Line) || f.Name == "churn")
+			})
+			at := len(found)
+			if at == 1 && found[0].Is(finding.TemporaryStore) { // which a server without settings says at every start
+				at = 0
+			}
+			found = slices.Insert(found, at, more...)
+			found[0].Stop = stop
+		}
 		return finding.Answer(d.Verdict, found)
 	}
-	text := "no trouble with storage in the logs of " + page.Names(d.names()) + page.If(d.Ready, ", which started and became ready") +
-		page.If(d.Stopped != nil, "; %s was asked to stop", page.Names(d.Stopped)) + "; they do not show a disk that is slow for less than a minute"
-	var besides *finding.Finding
+	text := "no trouble with storage in the logs of " + page.Names(d.names()) + page.If(d.Ready, ", which started and became ready%s", page.If(d.Again, " after a stop in order")) +
+		page.If(stop != "", "; %s", stop) + "; they do not show a disk that is slow for less than a minute"
 	switch {
 	case len(d.names()) == 0:
 		text = "no line of nats-server's is left of what was asked for: the time, or the node"
@@ -95,21 +106,9 @@ func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
 	case len(d.NotStorage) == 0:
 		text += ", and tell of no other trouble"
 	default:
-		besides = d.NotStorage[0]
+		return finding.Besides(page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}}, d.NotStorage[0]), finding.Parts(d.NotStorage[1:])
 	}
-	lines := page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}}
-	if besides != nil {
-		lines.Add("besides", besides.Whole()+page.If(besides.Told == "" && len(besides.For) > 0, ": %s", strings.Join(besides.For, "; ")))
-	}
-	if besides == nil {
-		lines.Add("logs", d.Span())
-		return lines, finding.Parts(d.NotStorage)
-	}
-	lines = append(lines, besides.Steps()...)
-	for len(lines.Text()) > finding.MostLines {
-		lines = lines[:len(lines)-1]
-	}
-	return lines, finding.Parts(d.NotStorage[1:])
+	return page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}, {Name: "logs", Value: d.Span()}}, finding.Parts(d.NotStorage)
 }
 
 // names are the servers of which there are lines.

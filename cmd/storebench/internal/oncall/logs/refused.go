@@ -101,6 +101,7 @@ func (r refusal) explain(in *incident, f *finding.Finding) {
 		case finding.Corruption:
 			if v.signs[serverlog.DataDamaged] == nil && v.signs[serverlog.RaftLogBroken] == nil {
 				f.Status, f.What = results.Warn, "state files were damaged and are rebuilt from the blocks"
+				f.Now = []string{"let the start finish; has the stream its messages and its last sequence then? `nats stream info STREAM`"}
 			} else if v.signs[serverlog.DataDamaged] == nil {
 				f.Certainty = finding.Likely
 				f.What = "a Raft log is damaged, and is cut or copied again"

@@ -64,9 +64,14 @@ func slowStorage(in *incident) *finding.Finding {
 			f.Now = slices.Insert(f.Now, 0, "has it millions of subjects or deleted messages, and is memory or CPU short? `nats stream info STREAM`")
 		}
 	}
-	if once := in.sum(serverlog.MetaSnapshotSlow); once.count == 1 && once.took < longSnapshot && in.count(writes...) == 1 {
-		f.Says("a snapshot of the meta group took %s: the disk is slow, or the processors are busy", page.Duration(once.took))
+	switch meta, alone := in.sum(serverlog.MetaSnapshotSlow), effects == 0 && len(in.servers) == 1; {
+	case meta.count == 1 && meta.took < longSnapshot && in.count(writes...) == 1:
+		f.Says("a snapshot of the meta group took %s: the disk is slow, or the processors are busy", page.Duration(meta.took))
 		f.Status, f.Certainty = min(f.Status, results.Inconclusive), finding.Possible
+	case alone && meta.count == in.count(writes...):
+		f.Says("storage is too slow, or the processors are busy: snapshots of the meta group took up to %s", page.Duration(meta.took))
+	case alone && in.count(serverlog.StateWriteSlow) == in.count(writes...) && bytesOf(slow) >= littleWrite:
+		f.Says("storage is too slow, or the stream has millions of subjects or deleted messages: the store of %s took %s to write its index of %s", subject(slow), page.Duration(slow.took), page.Size(bytesOf(slow)))
 	}
 	f.Order = in.order(cascade...)
 	in.argue(f)
@@ -202,7 +207,8 @@ func applyQueue(in *incident) *finding.Finding {
 	if t.count == 0 || t.count == in.count(serverlog.HealthBehind, serverlog.SnapshotReplayed) && t.n < pendingLimit/2 {
 		return nil
 	}
-	f := in.finding(finding.ApplyQueue, signs...)
+	f := in.naming(in.finding(finding.ApplyQueue, signs...), t.subjects)
+	f.What += page.If(t.n > 0, " (up to %s entries)", measure.Grouped(t.n))
 	f.For = []string{fmt.Sprintf("up to %s entries committed and not applied: %s", measure.Grouped(t.n), page.Names(t.subjects))}
 	if n := in.count(serverlog.SnapshotReplayed); n > 0 {
 		f.For = append(f.For, measure.Counted(n, "group")+" paused for a catch-up and then took a snapshot instead of the waiting entries")
@@ -265,6 +271,9 @@ func catchups(in *incident) *finding.Finding {
 		return nil
 	}
 	f := in.finding(finding.CatchUp, signs...).Says("replicas do not finish their catch-up%s", page.If(t.subjects != nil, ": %s", page.Names(in.groups(t.subjects))))
+	if in.count(serverlog.CatchupFailed, serverlog.CatchupAborted) > 0 {
+		f.What += because(f)
+	}
 	f.Storage = true
 	f.For = []string{fmt.Sprintf("%s for %s, such as: %s", measure.Counted(t.count, "line"), page.Names(t.subjects), t.example)}
 	if in.starved() {

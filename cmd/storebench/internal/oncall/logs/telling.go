@@ -28,7 +28,19 @@ func end(line string) (who, says string) {
 	if m == nil || ends[m[2]] == "" {
 		return "", line
 	}
-	return strings.TrimSpace(ends[m[2]]+" "+cmp.Or(m[1], m[2]+":"+m[3])) + strings.TrimPrefix(m[4], " -"), m[5]
+	return endOf(m[2], line) + " " + cmp.Or(m[1], m[2]+":"+m[3]) + strings.TrimPrefix(m[4], " -"), m[5]
+}
+
+// ofHub finds a line whose other end is a hub, as both sides number that connection alike: by a port that it listens on, such as
+// 7422 or 443, or as it refuses a login.
+var ofHub = regexp.MustCompile(`:(?:7\d{3}|8?443|80|8080) - lid|Leafnode Error '(?:Authorization V|(?:User |Account )?Authentication)`)
+
+// endOf is what the other end of a line's connection is.
+func endOf(id, line string) string {
+	if id == "lid" && ofHub.MatchString(line) {
+		return "hub"
+	}
+	return ends[id]
 }
 
 // otherEnds are who is at the other end of a tally's connections, each once.
@@ -54,8 +66,11 @@ func tell(f *finding.Finding) {
 		return detail != "" && strings.Contains(f.What, strings.Trim(detail, `'"[]`))
 	}
 	general := finding.Known(f.Name)
-	if f.Line == "" || f.Told != "" || f.What != general.On(page.Names(f.Nodes)).What &&
-		(strings.Contains(f.What, says) || strings.Contains(f.What, " > ") || slices.ContainsFunc(details.FindAllString(who+" "+says, -1), has)) {
+	names := strings.Contains(f.What, " > ") || slices.ContainsFunc(details.FindAllString(who+" "+says, -1), has)
+	if e := serverlog.Parse("[WRN] " + f.Line); e.Took > 0 && !has(page.Duration(e.Took)) && e.Kind != serverlog.SlowConsumer {
+		names = false // it does not say how long
+	}
+	if f.Line == "" || f.Told != "" || f.What != general.On(page.Names(f.Nodes)).What && (names || strings.Contains(f.What, says)) {
 		return
 	}
 	f.Told = quote(f.Line, 0)
@@ -91,7 +106,7 @@ func (n *node) takeLink(e serverlog.Event) {
 		}
 	}
 	if m := linked.FindStringSubmatch(e.Text); m != nil && (m[3] != "closed: " || closedFor(e.Text) != "") {
-		n.links = append(n.links, link{e.At, ends[m[2]] + " " + m[1], brief(e.Text), m[3] == "closed: "})
+		n.links = append(n.links, link{e.At, endOf(m[2], e.Text) + " " + m[1], brief(e.Text), m[3] == "closed: "})
 	}
 }
 

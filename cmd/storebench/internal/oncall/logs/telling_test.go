@@ -14,7 +14,7 @@ func TestTelling(t *testing.T) {
 		strings.Repeat(d+"0:00.1 [INF] 10.0.0.9:5100 - cid:7 - Slow Consumer Detected: MaxPending of 67108864 Exceeded\n", 2) +
 			d + "0:01.1 [INF] 10.0.0.8:5100 - cid:8 - Slow Consumer Detected: MaxPending of 67108864 Exceeded": {"client 10.0.0.9", "3 lines like this"},
 		d + "0:00.1 [INF] 10.0.0.7:7422 - lid:7 - Leafnode connection closed: Read Error account: SHOP\n" +
-			d + "1:04.1 [INF] 10.0.0.7:7488 - lid:9 - Leafnode connection created": {"leaf node 10.0.0.7: cut off from this server for 64", "and connected again"},
+			d + "1:04.1 [INF] 10.0.0.7:7488 - lid:9 - Leafnode connection created": {"hub 10.0.0.7: cut off from this server for 64", "and connected again"},
 		d + "0:00.1 [WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 7.1s\n" + d + "0:01.1 [INF] 10.0.0.9:5101 - cid:8 - Client connection created": {"held up for 7.1 s, by what client 10.0.0.9 had sent, and went on"},
 		d + "0:00.1 [INF] 10.0.0.7:6222 - rid:7 - Slow Consumer Detected: WriteDeadline of 10s exceeded with 9 chunks of 104857600 total bytes.\n" +
 			d + "0:10.1 [INF] 10.0.0.7:6222 - rid:7 - Slow Consumer State: WriteDeadline of 10s exceeded with 99 chunks of 314572800 total bytes.": {"10.0.0.7", "300 MiB wait in this server's memory, and it grows"},

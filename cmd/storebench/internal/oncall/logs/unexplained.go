@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/internal/measure"
 	"storebench/internal/serverlog"
 	"storebench/results/page"
 )
@@ -32,7 +33,7 @@ var gravest = []grave{
 	{serverlog.LeaderOverrun, "a leader stepped down, as too many entries wait", ""},
 	{serverlog.QuorumPaused, "a replica takes no more entries, as it applies them too slowly", ""},
 	{serverlog.LearnerOverrun, "a replica that is being filled is given more than it can take", ""},
-	{serverlog.AppendsPending, "a replica does not keep up: entries come faster than they are committed and applied", "do they become fewer? If not, lower the load, and look at this server's CPU and disk: `nats stream report`"},
+	{serverlog.AppendsPending, "a replica does not keep up: entries come faster than they are committed and applied", "do they become fewer? If not, lower the load, and look at CPU and disk there: `nats stream report`"},
 	{serverlog.HealthBehind, "a replica is behind", "does its lag become smaller? `nats stream report`"},
 	{serverlog.NotCurrent, "a replica is not current", "does its lag become smaller? `nats stream report`"},
 	{serverlog.AcksPastEnd, "a consumer is ahead of its stream here, which lags or has lost its end", "does the stream's last sequence pass the consumer's? If not, create the consumer anew: `nats stream info STREAM`"},
@@ -40,6 +41,16 @@ var gravest = []grave{
 	{serverlog.SnapshotReplayed, "a replica gave up its catch-up, and begins it again from its snapshot", "has it a leader, and does its lag become smaller? `nats stream report`"},
 	{serverlog.SteppedDown, "a leader stepped down, as another one had been elected", "nothing, if it does not repeat: `nats server report jetstream`"},
 }
+
+// countReplica counts a line of Raft by the server that it names: people paste those of several servers together.
+func (n *node) countReplica(e serverlog.Event, l *Lines) {
+	if rest, is := strings.CutPrefix(e.Text, "RAFT ["); is && n.lines <= shortLog {
+		e.Subject, _, _ = strings.Cut(rest, " ")
+		n.count(e.Kind+byServer, e, l)
+	}
+}
+
+const byServer = ": by server"
 
 // whose names what a sign is about, as far as its lines tell.
 func (in *incident) whose(s sign) string {
@@ -62,7 +73,7 @@ func (in *incident) meanwhile(found []*finding.Finding) {
 		return
 	}
 	for _, s := range []sign{serverlog.NoQuorum, serverlog.CatchupStalled} {
-		if in.count(s) > 0 && (s == serverlog.NoQuorum || in.count(serverlog.CatchupDone) == 0) {
+		if in.count(s) > 0 && (s == serverlog.NoQuorum || in.count(serverlog.CatchupDone) == 0 && !found[0].Is(finding.CatchUp)) {
 			found[0].What += "; meanwhile " + said[s] + in.whose(s)
 			found[0].AddFor(true, "%s", in.sum(s).example)
 			return
@@ -128,7 +139,10 @@ func unexplained(in *incident) *finding.Finding {
 		return f
 	}
 	t, now := in.sum(gravest[i].sign), gravest[i].now
-	what := strings.Replace(gravest[i].says, "%s", " for "+page.Duration(t.took), 1) + in.whose(gravest[i].sign)
+	what := strings.Replace(gravest[i].says, "%s", " for "+page.Duration(t.took), 1) + in.whose(gravest[i].sign) + page.If(t.n > 0, " (up to %s behind)", measure.Grouped(t.n))
+	if on := max(len(in.on(gravest[i].sign)), len(in.sum(gravest[i].sign+byServer).subjects)); on > 1 && strings.HasPrefix(what, "a replica") {
+		what = "on each of " + strconv.Itoa(on) + " servers " + what
+	}
 	f.Line, f.What = t.example, what+", and the logs do not show why"
 	if why, do := in.before(t); why != "" {
 		f.What, now = what+why, do
