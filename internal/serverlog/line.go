@@ -102,9 +102,17 @@ type said struct {
 func saying(level Level, text string, logged bool) (s said) {
 	s.Level, s.Kind = level, Other
 	s.Text = hide(strings.TrimRight(printable(text[:min(len(text), maxInner)], maxInner), " "))
-	s.known = s.classify(s.Text, logged)
+	bare := s
+	if s.known = s.classify(s.Text, logged); !s.known && logged && level >= Info && strings.Contains(s.Text, "  ") {
+		if bare.Text = remark.ReplaceAllString(s.Text, "$1"); bare.Text != s.Text && bare.classify(bare.Text, logged) {
+			return said{bare.Event, true}
+		}
+	}
 	return s
 }
+
+// remark finds what a person has written behind a line, apart from it.
+var remark = regexp.MustCompile(`([^ :]) {2,}(?:\([^()]*\)|(?:#|//|<-+|←) .*)$`)
 
 // classify finds the rule that the text fits, and says whether there is one. What a server logs at the two
 // lowest levels holds messages of its clients, so of those it looks at Raft's own alone. What comes from
