@@ -112,7 +112,7 @@ func saying(level Level, text string, logged bool) (s said) {
 }
 
 // remark finds what a person has written behind a line, apart from it.
-var remark = regexp.MustCompile(`([^ :]) {2,}(?:\([^()]*\)|(?:#|//|<-+|←) .*)$`)
+var remark = regexp.MustCompile(`([^ :]) {2,}(?:\([^() ][^()]*\)|(?:#|//|<-+|←) .*)$`)
 
 // classify finds the rule that the text fits, and says whether there is one. What a server logs at the two
 // lowest levels holds messages of its clients, so of those it looks at Raft's own alone. What comes from

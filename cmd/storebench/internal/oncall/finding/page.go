@@ -119,7 +119,7 @@ func firstStep(steps page.Lines) int {
 var accountKey = regexp.MustCompile(`\b(A[A-Z2-7]{7})[A-Z2-7]{48}\b`)
 
 // cut shortens the row that says a finding until an answer fits, as the first step matters more: first keys of accounts, then
-// the middle of the quoted line, and that of the sentence last.
+// the quoted line, and the middle of the sentence last.
 func (f *Finding) cut(row *page.Line, say func(*Finding) string, fits func() bool) {
 	short := *f
 	for !fits() {
@@ -129,10 +129,10 @@ func (f *Finding) cut(row *page.Line, say func(*Finding) string, fits func() boo
 			short.What, short.Told = accountKey.ReplaceAllString(short.What, "$1…"), accountKey.ReplaceAllString(short.Told, "$1…")
 		case told > 3*rowWidth/2:
 			short.Told = Shorten(short.Told, told-rowWidth/4)
-		case what > 3*rowWidth:
-			short.What = Shorten(short.What, what-rowWidth/4)
 		case told > 0:
 			short.Told = page.If(told > rowWidth, "%s", Shorten(short.Told, rowWidth))
+		case what > 3*rowWidth:
+			short.What = Shorten(short.What, what-rowWidth/4)
 		default:
 			return
 		}

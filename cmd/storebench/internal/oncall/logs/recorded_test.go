@@ -119,6 +119,9 @@ func TestRecorded(t *testing.T) {
 			if n := len(plain.Page().Lines.Text()); n > 8 {
 				t.Errorf("the diagnosis has %d lines", n)
 			}
+			if answer := strings.Join(plain.Page().Lines.Text(), "\n"); plain.Verdict != results.Pass && !strings.Contains(answer, "\nnow ") {
+				t.Errorf("the diagnosis has no step:\n%s", answer)
+			}
 			if len(plain.Nodes) != len(logs) || plain.Nodes[0].Name != "nats-0" {
 				t.Errorf("the nodes are %+v", plain.Nodes)
 			}
