@@ -9,9 +9,20 @@
 # proxy, and the names end with it.
 #
 #   CASES='flush-.*' VERSION=2.12.4 scripts/record-logs.sh [DIR]
+#
+# With --everyday it records the troubles that need no slow volume, and healthy servers with
+# everyday noise, and grades what storebench logs answers. That needs no root, and about five
+# minutes. Logs that DIR has already are only graded again.
+#
+#   VERSION=2.10.29 scripts/record-logs.sh --everyday DIR
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+test=TestRecord
+if [ "${1:-}" = --everyday ]; then
+	test=TestEveryday
+	set -- "${2:?name a directory for the logs}"
+fi
 readonly dir=$(realpath -m "${1:-cmd/storebench/internal/oncall/logs/testdata/recorded}")
 server=
 if [ -n "${VERSION:-}" ]; then
@@ -21,5 +32,5 @@ if [ -n "${VERSION:-}" ]; then
 	GOBIN=$work go install "github.com/nats-io/nats-server/v2@v$VERSION"
 	server=$work/nats-server
 fi
-STOREBENCH_REQUIRE=fuse,loop go test ./cmd/storebench/internal/logrecord -run "^TestRecord\$/^(${CASES:-.*})\$" -count 1 -v -timeout 2h \
+STOREBENCH_REQUIRE=fuse,loop go test ./cmd/storebench/internal/logrecord -run "^$test\$/^(${CASES:-.*})\$" -count 1 -parallel 12 -v -timeout 2h \
 	-record "$dir" -record-server "$server" -record-suffix "${VERSION:+-$VERSION}"
