@@ -92,6 +92,10 @@ var (
 	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
 		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
 		"give it its old name again, and rename no other server: groups wait for the old names, and lose their majority"))
+	OlderCopy = plain("older-copy", results.Warn, "replicas that stopped together started with different messages, so some lag, or are an older copy",
+		"copy the store of %s now: it alone may have the others; then compare the replicas: `nats stream info STREAM`", "where most replicas are the older ones, what they lack is lost: publish it again from that copy")
+	WithoutJetStream = plain("without-jetstream", results.Warn, "%s started without JetStream, and had it before: its replicas are missing",
+		"was that meant? Restart no other server until you know: `nats server report jetstream`", "put the jetstream block back into its nats.conf, with the same store_dir, and restart it")
 	MixedDomains = elsewhere(plain("mixed-domains", results.Warn, "servers of one cluster have different JetStream domains",
 		"compare jetstream.domain in their configurations: a request to a domain is answered only by servers that have it",
 		"give all of them the same one, and restart those that change, one at a time"))

@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -84,7 +85,24 @@ func (a aside) stays(end time.Time) bool {
 	again := a.Count >= manyChecks && len(a.Subjects) <= 1 && a.Last.Sub(a.First) <= time.Duration(a.Count)*scrapeEvery
 	again = again && (a.Marked(finding.Repeats) || a.Marked(finding.Lasts) && a.Last.Sub(a.First) >= longLeaderless)
 	return end.Sub(a.Last) <= scrapeEvery &&
-		(a.Marked(finding.Stays) || a.Marked(finding.Link) && betweenOf(a.Example) < clientsFrom || again)
+		(a.Marked(finding.Stays) || a.Marked(finding.Link) && betweenOf(a.Example) < clientsFrom && !a.visit() || again)
+}
+
+// flaps says whether lines are of a connection that this server dials, and loses again and again until the logs end.
+func (a aside) flaps(nodes []*node, end time.Time) bool {
+	if !a.Marked(finding.Ends) || betweenOf(a.Example) >= clientsFrom || cameIn.MatchString(a.Example) {
+		return false
+	}
+	own := cutOffs(chosen(nodes, func(n *node) bool { return slices.Contains(a.Nodes, n.key) && !n.stopped() }))
+	return flapped(own) >= writeDeadline && end.Sub(own.last) <= writeDeadline
+}
+
+// cameIn finds a line of a connection from a port that the system chose: the other side dialled.
+var cameIn = regexp.MustCompile(`^\S+:(?:3[3-9]\d{3}|32[89]\d\d|[4-6]\d{4}) - `)
+
+// visit says whether lines are of somebody who came for a moment, as a port scanner does. A server dials again and again.
+func (a aside) visit() bool {
+	return a.Last.Sub(a.First) < writeDeadline && cameIn.MatchString(a.Example)
 }
 
 // asidesOf are those of some logs in that order, but for what a start told before it found its meta leader, or at that moment.
@@ -105,19 +123,23 @@ func asidesOf(nodes []*node) (list []aside) {
 	return list
 }
 
-// joinedLate says whether lines came no more than once a start, on servers that got a route, while another one knew a meta
-// leader. nats-server 2.10 names no leader that it learns of by a catch-up.
+// joinedLate says whether lines came only before their server knew a meta leader, or once a start on servers that got a route,
+// while another one knew it. nats-server 2.10 names no leader that it learns of by a catch-up.
 func joinedLate(nodes []*node, k Kind) bool {
-	var starts int64
 	for _, n := range nodes {
-		if n.noLeader() || !n.routed {
+		waited := func(own Kind) bool {
+			return own.Count > int64(len(n.starts())) && (!n.ledAfter(own.Last) || own.Last.Sub(own.First) >= longLeaderless)
+		}
+		if n.noLeader() || !n.routed || slices.ContainsFunc(rowsOf([]*node{n}, sign(k.Kind)), waited) {
 			return false
 		}
-		starts += int64(len(n.starts()))
 	}
-	return k.Count <= starts && slices.ContainsFunc(nodes, func(n *node) bool {
-		return len(n.leaders) > 0 && n.leaders[len(n.leaders)-1].leads(time.Time{}) && n.last.After(k.Last)
-	})
+	return slices.ContainsFunc(nodes, func(n *node) bool { return n.ledAfter(time.Time{}) && n.last.After(k.Last) })
+}
+
+// ledAfter says whether the last that a server tells of the meta group is a leader, after a time.
+func (n *node) ledAfter(at time.Time) bool {
+	return len(n.leaders) > 0 && n.leaders[len(n.leaders)-1].leads(at)
 }
 
 // finding is what the lines tell, and whether it is over.
@@ -136,8 +158,10 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	if on < clientsFrom && a.Marked(finding.AnyEnd) {
 		f.Now, f.After = []string{between[on].now}, nil
 	}
-	if back := rowsOf(nodes, cutOff); back != nil && !back[0].Last.Before(a.Last) && a.Marked(finding.Ends) && on < clientsFrom {
-		f.What = regained(tally{count: back[0].Count, first: back[0].First, last: back[0].Last, took: back[0].Took, subjects: back[0].Subjects}, nodes)
+	if back := cutOffs(nodes); back.count > 0 && a.Marked(finding.Ends) && on < clientsFrom {
+		if !back.last.Before(a.Last) || a.flaps(nodes, a.Last) {
+			f.What = regained(back, nodes)
+		}
 	}
 	if a.over {
 		f.What, f.Now, f.After = "another server was not reached for a while, and is connected since", []string{"nothing, if it was starting or restarting"}, nil
@@ -145,7 +169,7 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	if a.Marked(finding.OfStart) && rowsOf(nodes, anotherLife) != nil && !a.stays(a.Last) {
 		f.What = "at its starts the server waited for the others of its cluster, as it always does"
 	}
-	unled := func(n *node) bool { return len(n.leaders) == 0 || !n.leaders[len(n.leaders)-1].leads(a.Last) }
+	unled := func(n *node) bool { return !n.ledAfter(a.Last) }
 	if a.Name == "no-leader-yet" && !slices.ContainsFunc(nodes, unled) {
 		anew := rowsOf(nodes, serverlog.Bootstrapping) != nil
 		f.What = "the server " + page.If(anew, "began without Raft files, ") + "knew no leader of the meta group for a while, and has one now"
@@ -201,10 +225,15 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 			continue
 		}
 		explains := unwell && ofRoute(a.Example) && end.Sub(a.Last) <= scrapeEvery
-		if a.Marked(finding.Advice) || a.over || f.Status != results.Fail && !matters && !a.stays(end) && !explains && missed == nil {
+		if a.Marked(finding.Advice) || a.over || f.Status != results.Fail && !matters && !a.stays(end) && !a.flaps(nodes, end) && !explains && missed == nil {
 			f.Status = results.Pass
 		}
-		found = append(found, f)
+		same := func(o *finding.Finding) bool {
+			return o.What == f.What && o.Status == f.Status && slices.Equal(o.Nodes, f.Nodes)
+		}
+		if !a.flaps(nodes, end) || !slices.ContainsFunc(found, same) { // its connections end for several reasons
+			found = append(found, f)
+		}
 	}
 	return found
 }

@@ -117,7 +117,7 @@ func (l *Lines) Diagnose() *Diagnosis {
 	}
 	d.hungFirst(l)
 	d.Kinds = kinds(nodes, isTrouble)
-	d.NotStorage = asides(nodes, d.To, slices.ContainsFunc(d.Findings, func(f *finding.Finding) bool { return f.Is(finding.ServerAway) }))
+	d.NotStorage = asides(nodes, d.To, slices.ContainsFunc(d.Findings, isAway))
 	d.onlyOld()
 	if found := d.ranked(); len(found) > 0 && !found[0].Is(finding.Outside) && l.quoted == l.lines-l.foreign && l.others.kind != nil {
 		found[0].What += "; these lines are " + l.others.kind.What + ", and not the server's log"
@@ -217,7 +217,7 @@ func (in *incident) findings() []*finding.Finding {
 		add(noStreams(in))
 	}
 	for _, find := range []func(*incident) *finding.Finding{
-		emptyVolume, renamed, notApplying, slowStorage, suspected, unhealthy, starvation, restarts, applyQueue, ingest.find, lostServer, slowWithoutStorage, metaLayer, catchups, uncleanStop,
+		emptyVolume, olderCopy, withoutJetStream, renamed, notApplying, slowStorage, suspected, unhealthy, starvation, restarts, applyQueue, ingest.find, lostServer, slowWithoutStorage, metaLayer, catchups, uncleanStop,
 	} {
 		add(find(in))
 	}

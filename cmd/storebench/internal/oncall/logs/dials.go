@@ -61,10 +61,14 @@ const hourly = 3600
 
 // repeated says whether attempts are logged one by one. Those for a pool of routes come together, and count as one.
 func (a attempts) repeated() bool {
-	var n int
+	return a.last.Sub(a.since) > time.Second/2 || a.last.After(a.since) && a.number()%hourly > 1
+}
+
+// number is that of the last attempt; 0 where its line has none.
+func (a attempts) number() (n int) {
 	_, rest, _ := strings.Cut(a.line, "(attempt ")
-	_, err := fmt.Sscanf(rest, "%d", &n)
-	return a.last.Sub(a.since) > time.Second/2 || a.last.After(a.since) && err == nil && n%hourly > 1
+	_, _ = fmt.Sscanf(rest, "%d", &n)
+	return n
 }
 
 // targetOf is whom a line of a failed attempt names; its kind is empty where the line is none.
@@ -166,7 +170,7 @@ func (r *reach) movedOn(from target) bool {
 // given up after one attempt, so its attempts have to go on, unless it broke just before.
 func (n *node) misses(to target, end time.Time) bool {
 	a, made := n.reach.failed[to], n.reach.made[to.peer()]
-	if n.stopped() || made.After(a.last) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
+	if n.stopped() || made.After(a.last) && !n.neverReached(to) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
 		return false
 	}
 	if to.kind != "rid" { // it was lost, or a log that would show the connection goes on without one
@@ -174,7 +178,34 @@ func (n *node) misses(to target, end time.Time) bool {
 	}
 	goesOn := a.repeated() && end.Sub(a.last) <= retryWithin
 	broke := func(l link) bool { return !l.at.After(a.since) && a.since.Sub(l.at) <= spareRoute }
-	return (goesOn || !a.repeated() && a.whole && slices.ContainsFunc(n.losses, broke)) && !n.reach.movedOn(to)
+	return (goesOn || !a.repeated() && a.whole && slices.ContainsFunc(n.losses, broke)) && !n.reach.movedOn(to) || n.neverReached(to)
+}
+
+// neverReached says whether a route of the configuration has failed since the server's start. Such a one is dialled at the start, for
+// the pool and for the system account, and then each second until a connection is logged: to its address, or to one that is new.
+func (n *node) neverReached(to target) bool {
+	a := n.reach.failed[to]
+	atStart := func(m mark) bool { // one that others tell of is dialled later, and once; a closed port is known at once
+		return m.kind == serverlog.Ready && a.since.Sub(m.at).Abs() <= writeDeadline && (a.since.Sub(m.at) < time.Second/2 || !strings.Contains(a.line, "connect: "))
+	}
+	first := a.number() == 1 && !a.repeated() && a.last.After(a.first) && slices.ContainsFunc(n.marks, atStart)
+	later := a.number() > 0 && a.number()%hourly == 0 && a.last.Sub(a.since) < retryWithin
+	if to.kind != "rid" || !first && !later || n.reach.reload.After(a.last) || len(n.links) >= maxMarks {
+		return false
+	}
+	known := map[string]bool{}
+	for _, l := range n.links {
+		if l.ends || !l.isRoute() || cameIn.MatchString(l.line) && !strings.HasPrefix(l.line, to.address+" ") || l.at.Before(a.since.Add(-writeDeadline)) {
+			continue
+		}
+		address, _, _ := strings.Cut(l.line, " - ")
+		_, failed := n.reach.failed[target{"rid", address}]
+		known[address] = known[address] || failed || l.at.Sub(a.last) < time.Second/2
+		if l.at.After(a.last) && (address == to.address || !known[address]) {
+			return false
+		}
+	}
+	return true
 }
 
 // missing is a target that servers had not reached when their logs ended.
@@ -182,6 +213,7 @@ type missing struct {
 	attempts
 	name  string
 	nodes []string
+	never bool // none of them has reached it since its start
 }
 
 // unreached are the targets of a kind that servers miss.
@@ -199,10 +231,14 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 			}
 			m := all[to.address]
 			if m == nil {
-				m = &missing{attempts: a, name: page.If(names[to.address] != "", "%s at ", names[to.address]) + to.address}
+				m = &missing{attempts: a, name: page.If(names[to.address] != "", "%s at ", names[to.address]) + to.address, never: true}
 				all[to.address] = m
 			}
-			m.nodes = append(m.nodes, n.key)
+			never := n.neverReached(to)
+			if m.never && !never { // who has lost it knows more
+				m.attempts = a
+			}
+			m.nodes, m.never = append(m.nodes, n.key), m.never && never
 		}
 	}
 	for _, address := range slices.Sorted(maps.Keys(all)) {
@@ -215,16 +251,16 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 // server that refuses shows neither.
 var refusedDial = regexp.MustCompile(`\): dial tcp \S+ .*refused|no such host`)
 
-// serverAway finds servers of the cluster that had been there, and whose process is gone when the logs end.
+// serverAway finds servers of the cluster whose process is gone when the logs end, or that were never reached.
 func serverAway(nodes []*node) *finding.Finding {
 	f := finding.ServerAway.On("")
 	var names []string
-	whole := true // the logs have the first attempt
+	whole, never := true, true // whole: the logs have the first attempt
 	for _, m := range unreached(chosen(nodes, func(n *node) bool { return !n.alone() }), "rid") {
-		if refusedDial.MatchString(m.line) && !strings.HasSuffix(m.name, ":0") {
+		if (m.never || refusedDial.MatchString(m.line)) && !strings.HasSuffix(m.name, ":0") {
 			names, f.Nodes = append(names, m.name), append(f.Nodes, m.nodes...)
 			f.Since, f.Until, f.Line = earliest(f.Since, m.since), latest(f.Until, m.last), brief(m.line)
-			whole = whole && m.whole && m.repeated()
+			whole, never = whole && m.whole && m.repeated(), never && m.never
 		}
 	}
 	if names == nil {
@@ -238,26 +274,60 @@ func serverAway(nodes []*node) *finding.Finding {
 	if len(names) > 1 {
 		who = "the servers " + (&incident{}).few(names) + " are"
 	}
-	return f.Says("%s down, and not back when the logs end%s", who, page.If(whole, ", %s later", page.Duration(f.Until.Sub(f.Since))))
+	f.Says("%s down, and not back when the logs end%s", who, page.If(whole, ", %s later", page.Duration(f.Until.Sub(f.Since))))
+	if never {
+		f.Says("%s in the routes, and never reached since the start", who)
+		if r := finding.Table().Reasons.Find(f.Line); r != nil {
+			f.What += ", as " + r.Why
+		}
+		f.Certainty, f.Against = finding.Likely, []string{"a wrong address that another server tells of at the moment of this start looks the same"}
+		f.Now, f.After = []string{"is it missing? Then restart no other server; if it is not meant to run, take it out of the routes: `nats server list`"}, nil
+	}
+	f.What += alsoGone(nodes, f)
+	return f
 }
 
-// lostServer finds such servers where they explain lost routes or a lost quorum; else it looks at the network.
-func lostServer(in *incident) *finding.Finding {
-	if in.count(serverlog.DuplicateName) > 0 && in.count(routeSlow) == 0 {
-		return nil // such servers close their routes all the time
+// alsoGone names the other servers that were killed, or whose routes were lost, while those of a finding were away.
+func alsoGone(nodes []*node, away *finding.Finding) string {
+	var killed, lost []string
+	for _, n := range nodes {
+		if slices.ContainsFunc(n.starts(), func(s start) bool { return s.unclean && s.at.After(away.Since) }) {
+			killed = append(killed, n.key)
+		}
+		for _, l := range n.losses {
+			address, _, _ := strings.Cut(l.line, " - ")
+			name := cmp.Or(n.reach.names[address], strings.TrimPrefix(l.of, ends["rid"]+" "))
+			if m := remote.FindStringSubmatch(l.line); m != nil {
+				name = m[1]
+			}
+			told := strings.Contains(away.What, " "+name+" at ") || strings.Contains(away.What, " "+name+":")
+			if !told && (l.at.After(away.Since) || away.Since.Sub(l.at) <= backAfter && strings.Contains(l.line, staleRoute)) { // which a closed port does not explain
+				lost = append(lost, name)
+			}
+		}
 	}
-	f, lost, stalled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum)
+	lost = without(unique(lost), killed)
+	return page.If(killed != nil, "; %s was killed meanwhile, and started again", page.Names(killed)) + page.If(lost != nil, "; routes to %s are lost, too", (&incident{}).few(lost))
+}
+
+// lostServer finds such servers where they explain lost routes, or a lost quorum or meta leader; else it looks at the network.
+func lostServer(in *incident) *finding.Finding {
+	f, lost, stalled, unled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
+	refuses := func(a aside) bool {
+		return betweenOf(a.Example) == 0 && a.Marked(finding.Cause) && a.Marked(finding.Stays) && a.First.Sub(lost.first) <= spareRoute && lost.last.Sub(a.Last) <= spareRoute
+	}
+	if in.count(routeSlow) == 0 && (in.count(serverlog.DuplicateName) > 0 || lost.count > 0 && closedAtOnce(lost) && slices.ContainsFunc(asidesOf(in.nodes()), refuses)) {
+		return nil // servers that refuse each other close their routes all the time
+	}
 	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
-	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled)) {
+	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
 		return network(in)
 	}
-	if stalled.count > 0 && !in.ledAgain(stalled) {
+	noLeader := unled.count > 0 && slices.ContainsFunc(in.servers, func(v *view) bool { return v.noLeader() && v.signs[leaderless] != nil })
+	if noLeader || stalled.count > 0 && !in.ledAgain(stalled) {
 		f.Status = results.Fail
 	}
-	if slices.Contains(lost.subjects, staleRoute) { // which a closed port does not explain
-		others := chosen(in.sum(routePeer).subjects, func(name string) bool { return !strings.Contains(f.What, name+" at ") })
-		f.What += page.If(others != nil, "; routes to %s are lost, too", page.Names(others))
-	}
+	f.What += page.If(noLeader && stalled.count == 0, "; the meta group has no leader")
 	return f
 }
 

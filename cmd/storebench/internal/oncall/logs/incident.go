@@ -268,7 +268,9 @@ func (in *incident) groups(names []string) (list []string) {
 			of := page.If(len(names) == 1, "%s", in.nameOf(name))
 			name = map[byte]string{'S': "a stream's group ", 'C': "a consumer's group "}[name[0]] + name + page.If(of != "", " (probably %s)", of)
 		}
-		list = append(list, name)
+		if !slices.Contains(list, name) && !slices.ContainsFunc(names, func(full string) bool { return strings.Count(full, " > ") == 1 && strings.HasSuffix(full, " > "+name) }) {
+			list = append(list, name) // once, though lines name it with and without its account, or by several files
+		}
 	}
 	return list
 }

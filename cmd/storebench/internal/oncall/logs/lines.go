@@ -89,6 +89,7 @@ var lineRefusals = []refusal{
 	{finding.ConsumersLost, []sign{serverlog.ConsumerLost}},
 	{finding.UnreadableMessages, []sign{serverlog.MessageNotRead}},
 	{finding.ConsumersNotWritten, []sign{serverlog.ConsumerNotWritten}},
+	{finding.RemovedFromCluster, []sign{serverlog.RemovedFromMeta}}, // before what its groups do about it
 	{finding.QuorumForced, []sign{serverlog.QuorumForced}},
 	{finding.QueueFull, []sign{serverlog.QueueFull}},
 	{finding.APISilent, []sign{serverlog.APISilent}},
@@ -98,7 +99,6 @@ var lineRefusals = []refusal{
 	{finding.Offline, []sign{serverlog.Unsupported}},
 	{finding.StreamsLost, []sign{notRecovered}},
 	{finding.Killed, []sign{serverlog.UnitFailed}}, // behind what the server says itself
-	{finding.RemovedFromCluster, []sign{serverlog.RemovedFromMeta}},
 	{finding.DuplicateName, []sign{serverlog.DuplicateName}},
 	{finding.OtherServer, []sign{streaming}},
 }
@@ -353,10 +353,22 @@ func unread(in *incident) *finding.Finding {
 	return f
 }
 
+// sourceRetry is a little more than the longest time between two attempts of a mirror or a source (retryMaximum in nats-server's stream.go).
+const sourceRetry = 150 * time.Second
+
+// originCame says whether mirrors and sources missed their streams only for some minutes, as when they are made first. No line tells
+// the end of that: their servers run on without another attempt that fails.
+func (in *incident) originCame() bool {
+	return !slices.ContainsFunc(in.servers, func(v *view) bool {
+		t := v.signs[serverlog.SourceFailed]
+		return t != nil && (!strings.Contains(t.example, "stream not found") || t.last.Sub(t.first) > restartsWithin || v.ranUntil(t.last).Sub(t.last) < sourceRetry)
+	})
+}
+
 // least is the first of the lesser findings that there is. A replica that is made anew is told by what it could not apply.
 func (in *incident) least() *finding.Finding {
 	for _, r := range lesser {
-		if f := in.named(r.about, r.signs...); f != nil {
+		if f := in.named(r.about, r.signs...); f != nil && (r.about != finding.SourceFailed || !in.originCame()) {
 			f.Certainty = finding.Certain
 			if t := in.sum(serverlog.ApplyFailed); t.count > 0 && r.about == finding.ReplicaReset {
 				f.Line = t.example

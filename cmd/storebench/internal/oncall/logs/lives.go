@@ -221,6 +221,64 @@ func noStreams(in *incident) *finding.Finding {
 	return nil
 }
 
+// withoutJetStream finds a member of a JetStream cluster whose last start had no JetStream. No line warns of that.
+func withoutJetStream(in *incident) *finding.Finding {
+	for _, v := range in.servers {
+		lives := v.starts()
+		if n := len(lives); n > 1 && len(v.names) == 1 && slices.Contains(v.starting, lives[n-1]) {
+			before, last := lives[n-2], lives[n-1]
+			if before.stores && (before.recovered || before.empty) && last.ready && !last.stores && !last.recovered && !last.empty && !v.ledAfter(last.at) {
+				f := finding.WithoutJetStream.On(v.key)
+				f.Nodes, f.Since, f.Certainty = []string{v.key}, last.at, finding.Likely
+				return f
+			}
+		}
+	}
+	return nil
+}
+
+// restore keeps the newest that is told of a stream's messages at a start.
+func (n *node) restore(stream string, s sample) {
+	if before, known := n.restored[stream]; s.at.After(before.at) && (known || len(n.restored) < maxMarks) {
+		n.restored[stream] = s
+	}
+}
+
+// inFlight is how many messages replicas may differ by that stop together, besides a tenth of all.
+const inFlight = 100
+
+// olderCopy finds replicas that stopped together, and came back with different numbers of messages. No line warns of that.
+// One that starts later may have fewer, as they grow old meanwhile.
+func olderCopy(in *incident) *finding.Finding {
+	stopped := func(v *view, before time.Time) (at time.Time) {
+		for _, m := range chosen(v.marks, func(m mark) bool { return m.kind == serverlog.ShuttingDown && m.at.Before(before) }) {
+			at = m.at
+		}
+		return at
+	}
+	started := chosen(in.servers, func(v *view) bool {
+		all := v.starts()
+		return v.cluster != "" && len(v.starting) > 0 && v.starting[len(v.starting)-1] == all[len(all)-1] && all[len(all)-1].orderly
+	})
+	for _, v := range started {
+		for _, stream := range slices.Sorted(maps.Keys(v.restored)) {
+			most := v.restored[stream]
+			f := finding.OlderCopy.On(v.key)
+			for _, o := range started {
+				s, has := o.restored[stream]
+				if has && o.cluster == v.cluster && most.n-s.n > inFlight+most.n/10 && s.at.Sub(most.at) <= spareRoute && stopped(o, s.at).Sub(stopped(v, most.at)).Abs() <= stopsWithin {
+					f.Nodes, f.For = append(f.Nodes, o.key), append(f.For, measure.Grouped(s.n)+" on "+o.key)
+				}
+			}
+			if f.Nodes != nil {
+				f.Since, f.Certainty = most.at, finding.Possible
+				return f.Says("%s: %s had %s messages on %s, and %s", f.What, stream, measure.Grouped(most.n), v.key, page.Names(f.For))
+			}
+		}
+	}
+	return nil
+}
+
 // renamed finds a server that was stopped, and found its Raft files again under another name. Raft knows a server by its
 // name alone. Where a log has more names, or more lives, it may be that of several servers.
 func renamed(in *incident) *finding.Finding {

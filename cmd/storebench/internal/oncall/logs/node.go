@@ -44,6 +44,8 @@ type node struct {
 	refused     [8]string            // the last connections whose login was
 	known       defect.Log
 	reach       reach
+	resets      []serverlog.Event // of routes: only all lines together tell which of them were in use
+	restored    map[string]sample // streams, with their messages at the last start
 }
 
 // cellKey is a sign in a step of time; lines without a time stand at the zero one.
@@ -88,7 +90,8 @@ const (
 func newNode(key string) *node {
 	return &node{
 		key: key, names: map[string]time.Time{}, cells: map[cellKey]*tally{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
-		reach: reach{failed: map[target]attempts{}, made: map[target]time.Time{}, names: map[string]string{}},
+		restored: map[string]sample{},
+		reach:    reach{failed: map[target]attempts{}, made: map[target]time.Time{}, names: map[string]string{}},
 	}
 }
 
@@ -204,6 +207,8 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		if !n.led[e.Subject].IsZero() || len(n.led) < maxMarks {
 			n.led[e.Subject] = latest(n.led[e.Subject], e.At)
 		}
+	case serverlog.StreamRestored:
+		n.restore(e.Subject, sample{at: e.At, n: e.Count})
 	case serverlog.HealthBehind:
 		n.standing(e, l)
 		n.countReplica(e, l)
@@ -212,17 +217,26 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		n.count(e.Kind, e, l)
 	}
 	for _, s := range r.signs {
-		n.count(s, e, l)
-		if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
-			who, _ := end(e.Text)
-			n.losses = append(n.losses, link{at: e.At, of: who})
+		if s == routeLost && closedAtOnce(newTally(e)) && !e.At.IsZero() && len(n.resets) < maxMarks {
+			n.resets = append(n.resets, serverlog.Event{Kind: e.Kind, Level: e.Level, At: e.At, Subject: brief(e.Subject), Text: brief(e.Text)})
+		} else {
+			n.signed(s, e, func(s sign, e serverlog.Event) { n.count(s, e, l) })
 		}
-		if s != routeLost {
-			continue
-		}
-		if of, ok := peerOf(e); ok {
-			n.count(routePeer, of, l)
-		}
+	}
+}
+
+// signed counts a line as a sign, and keeps what it tells of a route that is lost or not read.
+func (n *node) signed(s sign, e serverlog.Event, count func(sign, serverlog.Event)) {
+	count(s, e)
+	if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
+		who, _ := end(e.Text)
+		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
+	}
+	if s != routeLost {
+		return
+	}
+	if of, ok := peerOf(e); ok {
+		count(routePeer, of)
 	}
 }
 
@@ -349,12 +363,15 @@ func (n *node) merge(o *node) {
 	}
 	n.marks = append(n.marks, o.marks...)
 	n.leaders = append(n.leaders, o.leaders...)
-	n.losses = append(n.losses, o.losses...)
+	n.losses, n.resets = append(n.losses, o.losses...), append(n.resets, o.resets...)
 	n.endings = append(n.endings, o.endings...)
 	n.links = append(n.links, o.links...)
 	n.dials = append(n.dials, o.dials...)
 	for name, at := range o.led {
 		n.led[name] = latest(n.led[name], at)
+	}
+	for name, s := range o.restored {
+		n.restore(name, s)
 	}
 	n.known.Merge(&o.known)
 	n.reach.merge(o.reach)
@@ -385,9 +402,10 @@ func (l *Lines) servers() []*node {
 			slices.SortStableFunc(list, func(a, b mark) int { return a.at.Compare(b.at) })
 		}
 		slices.SortStableFunc(n.endings, func(a, b ending) int { return a.at.Compare(b.at) })
-		slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
 		n.leaderless(l.step)
 		n.reconnects(l.step)
+		n.countResets(l.step)
+		slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
 		for _, list := range n.pending {
 			slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
 		}

@@ -57,6 +57,8 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 			return 2
 		case f.Is(finding.Network) && f.Certainty == finding.Possible && slices.ContainsFunc(d.NotStorage, refusesRoute):
 			return 2
+		case f.Is(finding.UncleanStop, finding.EndedSilently) && f.Status < results.Fail && slices.ContainsFunc(d.NotStorage, isAway): // which is not over
+			return 2
 		case slices.Contains(d.NotStorage, f):
 			return 1
 		}
@@ -65,6 +67,8 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 	slices.SortStableFunc(found, func(a, b *finding.Finding) int { return rank(a) - rank(b) })
 	return found
 }
+
+func isAway(f *finding.Finding) bool { return f.Is(finding.ServerAway) }
 
 // refusesRoute says whether a finding is of a route that is refused for a cause that stays, which makes lines of lost ones, too.
 func refusesRoute(f *finding.Finding) bool {

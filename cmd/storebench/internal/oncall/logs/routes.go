@@ -96,6 +96,34 @@ func closedAtOnce(lost tally) bool {
 	return without(lost.subjects, []string{"Read Error", "Write Error"}) == nil
 }
 
+// routeHandshake is the time that nats-server gives a connection to log in (AUTH_TIMEOUT in its const.go).
+const routeHandshake = 2 * time.Second
+
+// countResets counts the routes that were reset as lost, but for those that had just been made, in a log that nobody chose for them: spare
+// ones, as both servers dialled, or a port scanner's. A server that cannot keep a route tries again at once, and is told when that goes on.
+func (n *node) countResets(step time.Duration) {
+	made := map[string][]time.Time{} // each life of a server uses the same numbers
+	for _, l := range n.links {
+		if connection, _, is := strings.Cut(l.line, " - Route connection created"); is {
+			made[connection] = append(made[connection], l.at)
+		}
+	}
+	slices.SortStableFunc(n.resets, func(a, b serverlog.Event) int { return a.At.Compare(b.At) })
+	var since, last time.Time // of a row of such
+	for _, e := range n.resets {
+		connection, _, _ := strings.Cut(e.Text, " - Router ")
+		if slices.ContainsFunc(made[connection], func(at time.Time) bool { return e.At.Sub(at).Abs() <= routeHandshake }) {
+			if e.At.Sub(last) > spareRoute {
+				since = e.At
+			}
+			if last = e.At; last.Sub(since) < writeDeadline && (len(n.marks) > 0 || n.lines > shortLog) {
+				continue
+			}
+		}
+		n.signed(routeLost, e, func(s sign, e serverlog.Event) { addTo(n.cells, cellKey{e.At.Truncate(step), s}, newTally(e)) })
+	}
+}
+
 // stopsWithin is how far apart two logs tell of a stop and of the routes that it closes.
 const stopsWithin = time.Second
 

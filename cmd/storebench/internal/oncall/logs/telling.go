@@ -154,13 +154,31 @@ func (n *node) reconnects(step time.Duration) {
 // regained says which servers were cut off, for how long, and that it is over.
 // A connection is logged as soon as TCP has it, also to a process that stands still: one that is cut off all the time is not back.
 func regained(t tally, nodes []*node) string {
-	if lasted := t.last.Sub(t.first); t.count >= manyChecks && lasted > t.took && lasted < time.Duration(t.count)*writeDeadline {
-		return page.Names(t.subjects) + ": cut off from this server again and again for " + page.Duration(lasted) + ", each time soon after it had connected"
+	silent := slices.ContainsFunc(nodes, (*node).unanswered)
+	if lasted := flapped(t); lasted > 0 {
+		return page.Names(t.subjects) + ": cut off from this server again and again for " + page.Duration(lasted) + ", each time soon after it had connected" +
+			page.If(silent, "; it does not answer, as when its process stands still")
 	}
-	if t.took <= spareRoute && slices.ContainsFunc(nodes, (*node).unanswered) { // where it took longer, dials failed, and then did not
+	if t.took <= spareRoute && silent { // where it took longer, dials failed, and then did not
 		return page.Names(t.subjects) + ": did not answer, and may still not: a new connection is also made to a process that stands still"
 	}
 	return page.If(t.count > 0, "%s: cut off from this server for %s%s, and connected again", page.Names(t.subjects), page.If(t.count > 1, "up to "), page.Duration(t.took))
+}
+
+// flapped is for how long connections were cut off as soon as they were back; 0 where they were not.
+func flapped(t tally) time.Duration {
+	if lasted := t.last.Sub(t.first); t.count >= manyChecks && lasted > t.took && lasted < time.Duration(t.count)*writeDeadline {
+		return lasted
+	}
+	return 0
+}
+
+// cutOffs are the connections between servers that ended, and were made again.
+func cutOffs(nodes []*node) (t tally) {
+	for _, k := range rowsOf(nodes, cutOff) {
+		t = tally{count: k.Count, first: k.First, last: k.Last, took: k.Took, subjects: k.Subjects}
+	}
+	return t
 }
 
 // staleWithin is when a route is closed at the latest that does not answer: pings go every 30 s, and two may be missed

@@ -61,10 +61,11 @@ func (in *incident) whose(s sign) string {
 // few names the first streams, consumers or groups of a list, and counts the others.
 func (in *incident) few(names []string) string {
 	const most = 2
+	names = in.groups(names)
 	if more := len(names) - most; more > 1 {
 		names = append(names[:most:most], strconv.Itoa(more)+" more")
 	}
-	return page.Names(in.groups(names))
+	return page.Names(names)
 }
 
 // meanwhile adds to the first finding what is graver for those who use a stream, and not told by it.
