@@ -225,21 +225,6 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	}
 }
 
-// signed counts a line as a sign, and keeps what it tells of a route that is lost or not read.
-func (n *node) signed(s sign, e serverlog.Event, count func(sign, serverlog.Event)) {
-	count(s, e)
-	if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
-		who, _ := end(e.Text)
-		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
-	}
-	if s != routeLost {
-		return
-	}
-	if of, ok := peerOf(e); ok {
-		count(routePeer, of)
-	}
-}
-
 // quietKinds are those of every server's start, and of everyday noise, which tell nothing by their number.
 var quietKinds = map[serverlog.Kind]bool{
 	serverlog.Version: true, serverlog.ServerName: true, serverlog.ClusterName: true, serverlog.StoreDirectory: true,

@@ -57,7 +57,7 @@ func (d *Diagnosis) ranked() []*finding.Finding {
 			return 2
 		case f.Is(finding.Network) && f.Certainty == finding.Possible && slices.ContainsFunc(d.NotStorage, refusesRoute):
 			return 2
-		case f.Is(finding.UncleanStop, finding.EndedSilently) && f.Status < results.Fail && slices.ContainsFunc(d.NotStorage, isAway): // which is not over
+		case f.Is(finding.UncleanStop, finding.EndedSilently, finding.NoMetaLeader) && f.Status < results.Fail && slices.ContainsFunc(d.NotStorage, isAway): // which lasts, and may be why
 			return 2
 		case slices.Contains(d.NotStorage, f):
 			return 1

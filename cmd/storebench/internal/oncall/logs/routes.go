@@ -96,6 +96,21 @@ func closedAtOnce(lost tally) bool {
 	return without(lost.subjects, []string{"Read Error", "Write Error"}) == nil
 }
 
+// signed counts a line as a sign, and keeps what it tells of a route that is lost or not read.
+func (n *node) signed(s sign, e serverlog.Event, count func(sign, serverlog.Event)) {
+	count(s, e)
+	if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
+		who, _ := end(e.Text)
+		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
+	}
+	if s != routeLost {
+		return
+	}
+	if of, ok := peerOf(e); ok {
+		count(routePeer, of)
+	}
+}
+
 // routeHandshake is the time that nats-server gives a connection to log in (AUTH_TIMEOUT in its const.go).
 const routeHandshake = 2 * time.Second
 

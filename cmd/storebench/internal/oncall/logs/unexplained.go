@@ -98,7 +98,7 @@ func (in *incident) before(t tally) (why, now string) {
 	switch away, left := in.lately(unreachable), in.lately(routeLeft); {
 	case away.count > 0 && !in.routedBetween(away.last, t.last):
 		return ", while another server cannot be reached: " + away.example, "does that server run, and is its name known to DNS? `nats server list`"
-	case near(left):
+	case near(left) && left.last.Sub(in.lately(serverlog.Ready).last).Abs() > spareRoute: // every start closes spare ones
 		return ", after another server closed its route: " + quote(left.example, 0), "did that server stop, and is it back? Its own log says it: `nats server list`"
 	case near(in.lately(serverlog.Ready)) && t.last.Sub(t.first) < longUnhealthy:
 		return ", just after a start", "does it pass within minutes, as it should? Restart no other server until then: `nats stream report`"

@@ -67,6 +67,8 @@ func TestWholeLogs(t *testing.T) {
 		{"and nothing is logged since", []log{{n0, pool(sec, refused, 1)}}, "WARNING", "never reached", ""},
 		{"an hour later", []log{{one(0, later), pool(time.Hour, refused, 3600)}}, "WARNING", "never reached", ""},
 		{"without a meta leader", []log{{n0, pool(sec, refused, 1), one(20, "[INF] JetStream cluster no metadata leader"), one(50, later)}}, "FAILING", "the meta group has no leader", ""},
+		{"which is the last line", []log{{n0, pool(sec, refused, 1), one(20, "[INF] JetStream cluster no metadata leader")}}, "", "never reached since the start, as", "without a leader"},
+		{"a spare route explains nothing", []log{{n0, one(2, "[INF] 10.0.0.2:6222 - rid:7 - Router connection closed: Client Closed"), one(9, "[WRN] JetStream stream 'SHOP > CARTS' is not current: group node unhealthy")}}, "UNKNOWN", "just after a start", ""},
 		{"it comes", []log{{n0, pool(sec, refused, 1), one(5, "[INF] 10.0.0.3:6222 - rid:9"+made), one(9, later)}}, "CLEAR", "", ""},
 		{"its name is not known", []log{{n0, pool(sec, noName, 1), one(9, later)}}, "WARNING", "n2.shop is in the routes", ""},
 		{"and then it is", []log{{n0, pool(sec, noName, 1), one(5, "[INF] 10.0.0.3:6222 - rid:9"+made), one(9, later)}}, "CLEAR", "", ""},
