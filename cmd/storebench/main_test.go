@@ -78,6 +78,9 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": cmdExits, "empty": cmdEmpty, "contains": cmdContains, "hold": cmdHold,
 			"abandon": cmdAbandon, "tmpfs": cmdTmpfs, "interrupt": cmdInterrupt,
+			"write": func(ts *testscript.TestScript, _ bool, args []string) { // FILE TEXT, without the end of a line
+				ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(args[1]), 0o600))
+			},
 		},
 	})
 }

@@ -114,7 +114,7 @@ func missing(s storedir.Stream, had, has known, busy bool) What {
 	switch {
 	case had.unclear, has.Messages >= had.Messages:
 		return ""
-	case had.files && s.Log.State.Missing:
+	case had.files && s.Log.State.Lost > 0:
 		return Messages
 	case busy, had.files && s.Log.State.Outdated != "":
 		if keepsAll(s) {

@@ -63,7 +63,7 @@ func TestLosses(t *testing.T) {
 		{"acknowledged by every consumer", func(s *storedir.Stream) { s.Config.Retention = "interest" }, []Start{start(Next, 900, same)}, false, nil},
 		{"killed, and a limit dropped some since", func(s *storedir.Stream) { s.Log.State.Outdated, s.Config.MaxMsgs = "behind", 900 }, []Start{start(Next, 900, same)}, false, nil},
 		{"killed, and nothing drops any", func(s *storedir.Stream) { s.Log.State.Outdated = "behind" }, []Start{start(Next, 900, same)}, false, []Loss{{orders, Next, Fewer, 1000, 900}}},
-		{"killed, and its last block is gone", func(s *storedir.Stream) { s.Log.State.Missing, s.Config.MaxMsgs = true, 1000 }, []Start{start(Next, 900, same)}, false, []Loss{{orders, Next, Messages, 1000, 900}}},
+		{"killed, and its last block is gone", func(s *storedir.Stream) { s.Log.State.Lost, s.Config.MaxMsgs = 1, 1000 }, []Start{start(Next, 900, same)}, false, []Loss{{orders, Next, Messages, 1000, 900}}},
 		{"consumers of a live queue go on", func(s *storedir.Stream) { s.Config.Retention = "workqueue" }, []Start{whole, start(Crashed, 900, same)}, true, nil},
 		{"the files tell nothing", func(s *storedir.Stream) { s.Log.State, s.Config = nil, nil }, []Start{start(Next, 900, same), start(Crashed, 500, same)}, false, []Loss{{orders, Crashed, Messages, 900, 500}}},
 	}

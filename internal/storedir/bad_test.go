@@ -3,6 +3,7 @@ package storedir
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"io"
 	"os"
@@ -25,6 +26,22 @@ func plant(t *testing.T, dir string, files map[string]string) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		if filepath.Base(path) == "meta.inf" {
+			plantSum(t, filepath.Dir(path), text)
+		}
+	}
+}
+
+// plantSum writes the meta.sum of a stream.
+func plantSum(t testing.TB, dir, meta string) {
+	t.Helper()
+	hash, err := newHash(filepath.Base(dir))
+	if err == nil {
+		hash.Write([]byte(meta))
+		err = os.WriteFile(filepath.Join(dir, "meta.sum"), []byte(hex.EncodeToString(hash.Sum(nil))), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -125,7 +142,7 @@ func TestLinks(t *testing.T) {
 			t.Errorf("%s is told as %q", item.Path, item.Why)
 		}
 	}
-	if len(store.Streams) != 1 || store.Bytes != 6 || store.Streams[0].Log.Blocks != 1 {
+	if len(store.Streams) != 1 || store.Bytes != 6+2*hashLength || store.Streams[0].Log.Blocks != 1 {
 		t.Errorf("a link was followed: %+v", store)
 	}
 }
@@ -139,7 +156,7 @@ func TestNewer(t *testing.T) {
 	}
 	hash.Write(body)
 	data := hash.Sum(body)
-	if s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false); !errors.Is(err, errNewer) || !s.Intact || s.Version != 5 {
+	if s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false, func(held) bool { return false }); !errors.Is(err, errNewer) || !s.Intact || s.Version != 5 {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
@@ -182,12 +199,12 @@ func versions(version byte) []byte {
 func TestVersions(t *testing.T) {
 	for version := byte(1); version <= stateMaxVersion; version++ {
 		data := versions(version)
-		s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false)
+		s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false, func(held) bool { return false })
 		if err != nil || s.Msgs != 2 || s.First != 1 || s.Last != 3 || s.Deleted != 1 || s.Subjects != 1 || s.Blocks != 1 || s.lastBlock != 1 || string(s.checksum[:]) != "checksum" {
 			t.Errorf("version %d: %+v, %v", version, s, err)
 		}
 		for cut := range data {
-			if s, err := readState(bytes.NewReader(data[:cut]), int64(cut), "S", false); err == nil || s.Known {
+			if s, err := readState(bytes.NewReader(data[:cut]), int64(cut), "S", false, func(held) bool { return false }); err == nil || s.Known {
 				t.Errorf("version %d cut to %d bytes is taken", version, cut)
 			}
 		}
@@ -199,7 +216,7 @@ func FuzzState(f *testing.F) {
 		f.Add(versions(version))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false)
+		s, err := readState(bytes.NewReader(data), int64(len(data)), "S", false, func(held) bool { return false })
 		if s.Known && (err != nil || !s.Intact) {
 			t.Errorf("%+v, %v", s, err)
 		}
@@ -207,7 +224,7 @@ func FuzzState(f *testing.F) {
 		hash, _ := newHash("S")
 		hash.Write(data)
 		whole := hash.Sum(bytes.Clone(data))
-		if s, err := readState(bytes.NewReader(whole), int64(len(whole)), "S", false); err == nil && (s.Subjects > uint64(len(whole)) || s.Blocks > uint64(len(whole))) {
+		if s, err := readState(bytes.NewReader(whole), int64(len(whole)), "S", false, func(held) bool { return false }); err == nil && (s.Subjects > uint64(len(whole)) || s.Blocks > uint64(len(whole))) {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -343,6 +360,41 @@ func TestLostBlocks(t *testing.T) {
 	for _, s := range store.Streams {
 		if old := s.Name == "OLD"; (s.Log.Empty == 1) != old || s.KeyRewritten != old {
 			t.Errorf("%s: %d empty blocks, key written anew: %v", s.Name, s.Log.Empty, s.KeyRewritten)
+		}
+	}
+}
+
+// TestHalfAReplica: a stream of a cluster is not whole without Raft's state, nor that without the stream.
+func TestHalfAReplica(t *testing.T) {
+	dir := t.TempDir()
+	plant(t, dir, map[string]string{"A/streams/S/meta.inf": `{"num_replicas":3}`})
+	requireItem(t, "unread", read(t, dir, Options{}).Unread, "_js_")
+
+	groups := []Group{{Account: "SYS", Name: "S-R3F-a", Kind: "stream", Log: Log{Blocks: 1}}, {Name: "S-R3M-b", Kind: "stream"}, {Name: "S-R3F-old", Kind: "stream", Asset: "A > OLD", Log: Log{Blocks: 1}}}
+	w := &walk{store: &Store{Groups: groups}, known: assignments{assets: map[string]string{"S-R3F-a": "A > S", "S-R3M-b": "A > MEMORY"}}}
+	w.assign()
+	if requireItem(t, "unread", w.store.Unread, "SYS/_js_/S-R3F-a"); w.store.Unread.Count != 1 {
+		t.Errorf("%+v", w.store.Unread)
+	}
+}
+
+// TestGoneByThemselves: a block that a server may remove without a write is not missed.
+func TestGoneByThemselves(t *testing.T) {
+	now := time.Now()
+	for name, test := range map[string]struct {
+		block held
+		log   Log
+		of    store
+		must  bool
+	}{
+		"young":            {held{msgs: 9, first: now}, Log{}, store{config: &Config{MaxAge: time.Hour}}, true},
+		"over max_age":     {held{msgs: 9, first: now.Add(-2 * time.Hour)}, Log{}, store{config: &Config{MaxAge: time.Hour}}, false},
+		"one message":      {held{msgs: 1}, Log{}, store{config: &Config{}}, false},
+		"TTLs":             {held{msgs: 9}, Log{Expiries: &Index{}}, store{config: &Config{}}, false},
+		"limits are newer": {held{msgs: 9}, Log{}, store{config: &Config{}, configured: now.Add(time.Minute)}, false},
+	} {
+		if got := test.of.keeps(test.block, &test.log, now); got != test.must {
+			t.Errorf("%s: %v", name, got)
 		}
 	}
 }

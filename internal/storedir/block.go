@@ -54,6 +54,9 @@ func (l *Log) add(b block, maxMessage int64) {
 	l.Blocks++
 	l.BlockBytes += b.size
 	l.Largest = max(l.Largest, b.size)
+	if l.Blocks == 1 || b.index < l.FirstBlock {
+		l.FirstBlock = b.index
+	}
 	if b.index >= l.LastBlock {
 		l.LastBlock, l.LastBlockBytes, l.LastWrite = b.index, b.size, b.write
 	}

@@ -24,16 +24,18 @@ type Counted struct {
 	Subjects *uint64 `json:"subjects,omitempty"`
 }
 
+// Current says whether the state file is known to tell of the log as it lies there.
+func (l Log) Current() bool { return l.State != nil && l.State.Known && l.State.Outdated == "" }
+
 // Holds is what a start would load of the log as it lies there, as far as it was read:
 // what the state file says if a start takes it, else what was counted, else what the
 // state file said when it was written. It is nil when nothing is known.
 func (l Log) Holds() *Counted {
 	s := l.State
-	known := s != nil && s.Known
-	if l.Counted != nil && !(known && s.Outdated == "") {
+	if l.Counted != nil && !l.Current() {
 		return l.Counted
 	}
-	if !known {
+	if s == nil || !s.Known {
 		return nil
 	}
 	return &Counted{s.Msgs, s.MsgBytes, s.First, s.Last, s.Deleted, &s.Subjects}

@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -42,8 +41,8 @@ type Damage struct {
 	// After is the sequence of the last good record before it, 0 when it is the first.
 	After uint64 `json:"after_seq"`
 	Why   string `json:"why"`
-	// Last says that it is the last block of its log, where a write that is under way, or
-	// that a kill cut short, looks the same.
+	// Last says that it is in the last block of its log, and no state file vouches for it: a write that is
+	// under way, or that a kill cut short, looks the same.
 	Last bool `json:"last_block"`
 }
 
@@ -79,7 +78,7 @@ func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 		}
 		found, in, ok := w.check(d, b, of.name)
 		if found != nil {
-			w.damaged(*found, b.index == l.LastBlock)
+			w.damaged(*found, b.index == l.LastBlock && !(l.Current() && found.Offset < b.size))
 		}
 		if in.first == likeCompressed {
 			l.LikeCompressed++
@@ -94,6 +93,9 @@ func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 	return count
 }
 
+// compressed is how such a block begins.
+const compressed = "cmp\x01"
+
 // likeCompressed is the length of a record whose first bytes are those of a compressed block, "cmp" and 0.
 const likeCompressed = 'c' | 'm'<<8 | 'p'<<16
 
@@ -107,7 +109,7 @@ func (d *Deep) leave(b block) {
 // read, or is gone.
 func (w *walk) check(d folder, b block, name string) (found *Damage, in contents, ok bool) {
 	deep := w.store.Deep
-	file := strconv.FormatUint(b.index, 10) + ".blk"
+	file := blockName(b.index)
 	var records int64
 	for range 2 {
 		in, records = contents{}, 0
@@ -202,7 +204,7 @@ func unpacked(in *bufio.Reader, size int64) (*bufio.Reader, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err // which the next read would not give again
 	}
-	if !bytes.HasPrefix(head, []byte("cmp\x01")) {
+	if !bytes.HasPrefix(head, []byte(compressed)) {
 		return in, nil
 	}
 	_, n := binary.Uvarint(head[4:])

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"time"
 )
 
 // folder is an open directory of the store. It is known by descriptor, so that no link
@@ -99,11 +100,50 @@ func (w *walk) within(d folder, name string, do func(folder)) {
 
 // read opens a regular file for reading and has it parsed. A file that is gone is no
 // error; any other is noted.
-func (w *walk) read(d folder, name string, parse func(in opened, size int64) error) {
-	err := w.tryRead(d, name, parse)
-	if err != nil {
-		w.unread(d.below(name), err)
+func (w *walk) read(d folder, name string, parse func(in opened, size int64) error) error {
+	return w.settled(d.below(name), func() error { return w.tryRead(d, name, parse) })
+}
+
+// A live server truncates some files and writes them anew in place, and writes those that belong together
+// one after the other.
+const (
+	tries     = 3
+	tryAfter  = 50 * time.Millisecond
+	mostWrong = 10 // files that stay wrong, after which that is not a server's doing, and nobody waits
+)
+
+// settled looks again at what is wrong, and notes what stays so.
+func (w *walk) settled(path string, look func() error) error {
+	err := look()
+	for try := 1; try < tries && isDamage(err) && w.wrong < mostWrong; try++ {
+		time.Sleep(tryAfter)
+		err = look()
 	}
+	if isDamage(err) {
+		w.wrong++
+	}
+	w.unread(path, err)
+	return err
+}
+
+func isDamage(err error) bool {
+	return errors.Is(err, errHash) || errors.Is(err, errShort) || errors.Is(err, errDamaged) || errors.Is(err, errMissing)
+}
+
+// lacks says whether there is no such name.
+func (d folder) lacks(name string) bool {
+	_, err := d.root.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// needs notes a file that is missing beside another one, which is of no use without it.
+func (w *walk) needs(d folder, name, beside string) {
+	_ = w.settled(d.below(name), func() error {
+		if d.lacks(name) && !d.lacks(beside) {
+			return errMissing
+		}
+		return nil
+	})
 }
 
 // maxFile is more than a file of a store has. The largest are state files, which nats-server
@@ -150,7 +190,7 @@ func (w *walk) tryRead(d folder, name string, parse func(in opened, size int64) 
 
 // bytes reads a small file whole; one over limit is not read.
 func (w *walk) bytes(d folder, name string, limit int64, parse func([]byte) error) {
-	w.read(d, name, func(in opened, size int64) error {
+	_ = w.read(d, name, func(in opened, size int64) error {
 		if size > limit {
 			return errTooLarge
 		}
@@ -164,12 +204,12 @@ func (w *walk) bytes(d folder, name string, limit int64, parse func([]byte) erro
 
 // unread notes what could not be read; what has vanished was not there.
 func (w *walk) unread(path string, err error) {
-	if errors.Is(err, fs.ErrNotExist) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	var at *fs.PathError
 	if errors.As(err, &at) {
 		err = at.Err
 	}
-	w.store.Unread.add(path, err.Error(), 0)
+	w.store.Unread.note(Item{path, err.Error(), isDamage(err)})
 }

@@ -113,7 +113,7 @@ func (w *walk) snapshots(d folder, g *Group) {
 		return
 	}
 	s := Snapshot{}
-	w.read(d, newest, func(in opened, size int64) (err error) {
+	_ = w.read(d, newest, func(in opened, size int64) (err error) {
 		s, err = readSnapshot(in, size, g.Name)
 		return err
 	})

@@ -1,6 +1,7 @@
 package storedir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func (h *History) Stream(s Stream) (*StreamHistory, error) {
 	if err != nil || len(one.blocks) == 0 {
 		return nil, err
 	}
-	if state := s.Log.State; state != nil && state.Known && state.Outdated == "" && state.Msgs > 0 {
+	if state := s.Log.State; s.Log.Current() && state.Msgs > 0 {
 		one.First, one.Last = Message{Seq: state.First, At: state.FirstTime}, Message{Seq: state.Last, At: state.LastTime}
 		return one, nil
 	}
@@ -148,12 +149,7 @@ func (s *StreamHistory) Next(seq uint64) (Message, error) {
 
 // from is the place of the first message from a sequence on.
 func from(held []Message, seq uint64) int {
-	i, _ := slices.BinarySearchFunc(held, seq, func(m Message, seq uint64) int {
-		if m.Seq < seq {
-			return -1
-		}
-		return 1
-	})
+	i, _ := slices.BinarySearchFunc(held, seq, func(m Message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
 	return i
 }
 
@@ -215,7 +211,7 @@ func (s *StreamHistory) block(i int) (held []Message, err error) {
 // scan reads the messages of a block until one is enough, or a record is wrong, as where the server
 // writes at this moment. A block that is gone has none.
 func (s *StreamHistory) scan(i int, take func(Message) (more bool)) error {
-	file, last := strconv.FormatUint(s.blocks[i], 10)+".blk", uint64(0)
+	file, last := blockName(s.blocks[i]), uint64(0)
 	err := s.within(func(d folder) error {
 		return s.of.w.tryRead(d, file, func(in opened, size int64) error {
 			notAhead(in.File)

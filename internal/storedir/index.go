@@ -3,7 +3,6 @@ package storedir
 import (
 	"bufio"
 	"encoding/binary"
-	"errors"
 	"io"
 	"io/fs"
 	"time"
@@ -35,47 +34,15 @@ const (
 
 const indexHead = 17 // version, number of entries, last sequence + 1
 
-// index reads one. A server up to 2.11.10 and 2.12.0 writes it in place, so one that is
-// wrong is read again.
-func (w *walk) index(d folder, name string, kind indexKind) *Index {
-	var x *Index
-	err := again(func() error {
-		return w.tryRead(d, name, func(in opened, size int64) error {
-			info, err := in.Stat()
-			if err != nil {
-				return err
-			}
-			x, err = readIndex(in, size, kind)
-			if x != nil {
-				x.Written = info.ModTime()
-			}
-			return err
-		})
+// index reads one; it is nil where that cannot be done.
+func (w *walk) index(d folder, name string, kind indexKind, written time.Time) (x *Index) {
+	_ = w.read(d, name, func(in opened, size int64) (err error) {
+		if x, err = readIndex(in, size, kind); x != nil {
+			x.Written = written
+		}
+		return err
 	})
-	if err == nil {
-		return x
-	}
-	w.unread(d.below(name), err)
-	return nil
-}
-
-// A live server truncates some files and writes them anew in place, so one that is wrong
-// is read again.
-const (
-	stateTries = 3
-	stateWait  = 50 * time.Millisecond
-)
-
-func again(read func() error) (err error) {
-	for try := range stateTries {
-		if try > 0 {
-			time.Sleep(stateWait)
-		}
-		if err = read(); !errors.Is(err, errHash) && !errors.Is(err, errShort) && !errors.Is(err, errDamaged) {
-			return err
-		}
-	}
-	return err
+	return x
 }
 
 // readIndex reads an index of size bytes in one pass. It is nil with an error.
@@ -132,10 +99,10 @@ func (w *walk) indexes(d folder, l *Log, entry string, info fs.FileInfo) {
 	l.SideBytes += info.Size()
 	switch entry {
 	case "thw.db":
-		l.Expiries = w.index(d, entry, expiries)
+		l.Expiries = w.index(d, entry, expiries, info.ModTime())
 	case "sched.db":
-		l.Schedules = w.index(d, entry, schedules)
+		l.Schedules = w.index(d, entry, schedules, info.ModTime())
 	case "sources.db":
-		l.Sources = w.index(d, entry, sources)
+		l.Sources = w.index(d, entry, sources, info.ModTime())
 	}
 }

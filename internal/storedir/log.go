@@ -1,7 +1,6 @@
 package storedir
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"strconv"
@@ -13,8 +12,9 @@ import (
 type store struct {
 	name       string
 	encrypted  bool
-	maxMessage int64   // bytes
-	config     *Config // nil when it has no limits
+	maxMessage int64     // bytes
+	config     *Config   // nil when it has no limits
+	configured time.Time // when that was written
 	// open decrypts what lies beside the blocks; nil without the key.
 	open func(sealed []byte) ([]byte, error)
 }
@@ -30,6 +30,9 @@ func (w *walk) log(d folder, l *Log, of store) {
 		case err == nil && ext == "blk" && !info.IsDir():
 			b := block{index, info.Size(), info.ModTime()}
 			l.add(b, of.maxMessage)
+			if of.encrypted && b.size > 0 {
+				w.needs(d, base+".key", entry)
+			}
 			if w.store.Deep != nil {
 				blocks = append(blocks, b)
 			}
@@ -46,18 +49,16 @@ func (w *walk) log(d folder, l *Log, of store) {
 	})
 	l.finish()
 	encrypted := of.encrypted || keys
-	var count *counter
+	if state {
+		w.state(d, l, of, encrypted)
+	}
 	switch {
 	case w.store.Deep != nil && encrypted:
 		w.store.Deep.Encrypted += int64(len(blocks))
 	case w.store.Deep != nil:
-		count = w.readBlocks(d, l, blocks, of)
-	}
-	if state {
-		w.state(d, l, of, encrypted)
-	}
-	if count != nil {
-		l.Counted = count.result(l.State)
+		if count := w.readBlocks(d, l, blocks, of); count != nil {
+			l.Counted = count.result(l.State)
+		}
 	}
 }
 
@@ -77,58 +78,89 @@ func blockLeftover(name string) string {
 
 func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
 	var s State
-	err := again(func() error {
-		return w.tryRead(d, "index.db", func(in opened, size int64) (err error) {
-			s, err = readState(in, size, of.name, encrypted)
-			if err == nil && encrypted && of.open != nil {
-				err = s.decrypt(in, of.open)
-			}
-			return err
-		})
+	var written time.Time
+	lost := func(b held) bool { return of.keeps(b, l, written) && w.lacksBytes(d, b, of, encrypted) }
+	err := w.read(d, "index.db", func(in opened, size int64) error {
+		info, err := in.Stat()
+		if err == nil {
+			written = info.ModTime()
+			s, err = readState(in, size, of.name, encrypted, lost)
+		}
+		if err == nil && encrypted && of.open != nil {
+			err = s.decrypt(in, of.open, lost)
+		}
+		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) {
+	switch s.Written = written; {
+	case errors.Is(err, fs.ErrNotExist):
 		return
-	}
-	if info, err := d.root.Lstat("index.db"); err == nil {
-		s.Written = info.ModTime()
-	}
-	if err != nil {
-		w.unread(d.below("index.db"), err)
+	case err != nil:
 		s.Outdated = err.Error()
-	} else {
+	default:
 		w.outdated(d, l, &s, encrypted)
 	}
 	l.State = &s
 }
 
-// outdated finds whether a start would take the state file (recoverFullState).
+// keeps says whether a server can have removed the messages of a stream's block only with a write to its last
+// one. It needs none for those that expire, that new limits drop, and for the last message of a block.
+func (of store) keeps(b held, l *Log, written time.Time) bool {
+	c := of.config
+	return c != nil && b.msgs > 1 && of.configured.Sub(written) < copiedWithin && l.Expiries == nil && l.Schedules == nil &&
+		(c.MaxAge == 0 || time.Since(b.first) < c.MaxAge)
+}
+
+// lacksBytes says whether a block is missing, or too short for its messages and not compressed.
+func (w *walk) lacksBytes(d folder, b held, of store, encrypted bool) bool {
+	w.progress()
+	info, err := d.root.Lstat(blockName(b.index))
+	if err != nil || encrypted || of.config.Compression != "none" || uint64(info.Size()) >= b.bytes {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	var head [len(compressed)]byte // the stream may have had compression
+	err = w.tryRead(d, blockName(b.index), func(in opened, _ int64) error {
+		_, err := in.ReadAt(head[:], 0)
+		return err
+	})
+	return err == nil && string(head[:]) != compressed // empty ones are counted as such
+}
+
+// outdated finds whether a start would take the state file (recoverFullState). Where the log was written to
+// since, deletes and limits may have taken any block but the last one.
 func (w *walk) outdated(d folder, l *Log, s *State, encrypted bool) {
 	if late := l.LastWrite.Sub(s.Written); encrypted && late > time.Second { // no checksum can be read
-		s.Outdated, s.Guessed = "the last block was written after it", true
+		s.Outdated, s.Guessed, s.Lost = "the last block was written after it", true, 0
 	}
 	if !s.Known {
 		return
 	}
-	name := strconv.FormatUint(s.lastBlock, 10) + ".blk"
-	var last [8]byte
-	err := w.tryRead(d, name, func(in opened, size int64) error {
-		if size < int64(len(last)) {
-			return nil
+	name := blockName(s.lastBlock)
+	var end [hashLength]byte
+	var size int64
+	err := w.tryRead(d, name, func(in opened, n int64) (err error) {
+		if size = n; size >= hashLength {
+			_, err = in.ReadAt(end[:], size-hashLength)
 		}
-		_, err := in.ReadAt(last[:], size-int64(len(last)))
 		return err
 	})
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && l.Blocks == 0 && s.Msgs == 0:
-	case errors.Is(err, fs.ErrNotExist) && l.LastBlock > s.lastBlock: // limits drop old blocks
-		s.Outdated, s.Guessed = "there are blocks after the last one it knows", false
-	case errors.Is(err, fs.ErrNotExist):
-		s.Outdated, s.Missing, s.Guessed = "block "+name+", the last one it knows, is missing", true, false
+	is := func(why string, lost int64) { s.Outdated, s.Lost, s.Guessed = why, lost, false }
+	switch gone := errors.Is(err, fs.ErrNotExist); {
+	case gone && l.Blocks == 0 && s.Msgs == 0:
+	case l.LastBlock > s.lastBlock, !d.lacks(blockName(s.lastBlock + 1)): // that one is younger than the listing
+		is("there are blocks after the last one it knows", 0)
+	case gone:
+		is("block "+name+", the last one it knows, is missing", max(1, s.Lost))
 	case err != nil:
 		w.unread(d.below(name), err)
-	case l.LastBlock > s.lastBlock:
-		s.Outdated, s.Guessed = "there are blocks after the last one it knows", false
-	case !encrypted && !bytes.Equal(last[:], s.checksum[:]):
-		s.Outdated = "the last block has records that it does not know"
+	case encrypted && uint64(size) >= s.last.bytes:
+	case end == s.checksum && s.Lost > 0:
+		is("blocks that it knows are missing or cut short", s.Lost)
+	case end == s.checksum:
+	case uint64(size) < s.last.bytes, size > 0 && end == [hashLength]byte{}:
+		is("block "+name+", the last one it knows, is cut short or ends in zeros", 1)
+	default:
+		is("the last block has records that it does not know", 0)
 	}
 }
+
+func blockName(index uint64) string { return strconv.FormatUint(index, 10) + ".blk" }

@@ -20,6 +20,7 @@ func many(tb testing.TB, n int) (dir string) {
 	if err := os.WriteFile(filepath.Join(dir, "A", "streams", "S", "meta.inf"), []byte("{}"), 0o600); err != nil {
 		tb.Fatal(err)
 	}
+	plantSum(tb, filepath.Dir(msgs), "{}")
 	for i := range n {
 		if err := os.WriteFile(filepath.Join(msgs, fmt.Sprintf("%d.blk", i+1)), []byte("0123456789"), 0o600); err != nil {
 			tb.Fatal(err)

@@ -35,6 +35,7 @@ func TestMounts(t *testing.T) {
 	mount(t, "tmpfs", msgs, "tmpfs", 0)
 	plant(t, msgs, map[string]string{"7.blk": "of tmpfs"})
 	mount(t, other, stream, "", unix.MS_BIND)
+	plantSum(t, stream, "{}")
 
 	store := read(t, dir, Options{})
 	if store.Unread.Count != 0 || store.Mounts.Count != 2 {

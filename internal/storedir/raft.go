@@ -1,8 +1,6 @@
 package storedir
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/binary"
 	"io"
 	"time"
@@ -44,29 +42,15 @@ func readSnapshot(in io.Reader, size int64, group string) (s Snapshot, err error
 	if size < snapshotMinLength {
 		return s, errShort
 	}
-	hash, err := newHash(group)
-	if err != nil {
-		return s, err
-	}
-	body := bufio.NewReader(io.TeeReader(io.LimitReader(in, size-hashLength), hash))
-	s.head(body, size-hashLength)
-	if _, err := io.Copy(io.Discard, body); err != nil {
-		return s, err
-	}
-	var want [hashLength]byte
-	if _, err := io.ReadFull(in, want[:]); err != nil {
-		return Snapshot{Bytes: size}, errShort
-	}
-	if !bytes.Equal(hash.Sum(nil), want[:]) {
-		return Snapshot{Bytes: size}, errHash
+	if err := checked(in, size, group, s.head); err != nil {
+		return Snapshot{Bytes: size}, err
 	}
 	s.Intact = true
 	return s, nil
 }
 
 // head reads what comes first, and a stream's state behind it.
-func (s *Snapshot) head(in *bufio.Reader, left int64) {
-	f := &fields{in: in, left: left}
+func (s *Snapshot) head(f *fields) {
 	var head [snapshotHead]byte
 	f.read(head[:])
 	s.Term = binary.LittleEndian.Uint64(head[:])

@@ -23,8 +23,8 @@ type State struct {
 	Version int  `json:"version,omitempty"`
 	// Outdated says why a start would not use it, and read every block; empty when it would.
 	Outdated string `json:"outdated,omitempty"`
-	// Missing says that the last block that it knows is gone, and with it what stood there.
-	Missing bool `json:"block_missing,omitempty"`
+	// Lost is how many blocks that it knows are gone or cut short, and with them what stood there.
+	Lost int64 `json:"lost_blocks,omitempty"`
 	// Guessed says that Outdated rests on times of files alone, as with an encrypted log.
 	Guessed bool `json:"guessed,omitempty"`
 	// Known says that the fields below are.
@@ -41,6 +41,7 @@ type State struct {
 	Blocks  uint64 `json:"blocks"`
 
 	lastBlock uint64  // the last block when it was written
+	last      held    // what it held
 	checksum  [8]byte // of that block's last record
 }
 
@@ -50,6 +51,7 @@ var (
 	errHash    = errors.New("checksum does not match")
 	errNewer   = errors.New("of a newer format than nats-server 2.15 writes")
 	errShort   = errors.New("too short")
+	errMissing = errors.New("missing")
 )
 
 const (
@@ -66,39 +68,55 @@ func newHash(name string) (*highwayhash.Digest64, error) {
 	return highwayhash.NewDigest64(key[:])
 }
 
+// checked hands read all of a file of size bytes but its end, which is the hash of the rest, keyed with name.
+func checked(in io.Reader, size int64, name string, read func(*fields)) error {
+	hash, err := newHash(name)
+	if err != nil {
+		return err
+	}
+	body := bufio.NewReaderSize(io.TeeReader(io.LimitReader(in, size-hashLength), hash), int(min(size, 64<<10)))
+	read(&fields{in: body, left: size - hashLength})
+	if _, err := io.Copy(io.Discard, body); err != nil {
+		return err
+	}
+	var want [hashLength]byte
+	if _, err := io.ReadFull(in, want[:]); err != nil {
+		return errShort
+	}
+	if !bytes.Equal(hash.Sum(nil), want[:]) {
+		return errHash
+	}
+	return nil
+}
+
+// held is what a state file says of a block.
+type held struct {
+	index, msgs, bytes uint64 // of the messages that are not deleted
+	first              time.Time
+}
+
 // readState reads a state file of size bytes in one pass and bounded memory: a file with
 // a million subjects is as large as all of them. name is the store's: the stream's or the
-// Raft group's. The error says what is wrong with the file; s is what is known of it
-// all the same.
-func readState(in io.Reader, size int64, name string, encrypted bool) (s State, err error) {
+// Raft group's. lost says of each block whether it is. The error says what is wrong with the
+// file; s is what is known of it all the same.
+func readState(in io.Reader, size int64, name string, encrypted bool, lost func(held) bool) (s State, err error) {
 	s.Bytes = size
 	if size < stateMinLength {
 		return s, errShort
 	}
-	hash, err := newHash(name)
-	if err != nil {
-		return s, err
-	}
-	body := bufio.NewReaderSize(io.TeeReader(io.LimitReader(in, size-hashLength), hash), 64<<10)
 	var malformed error
-	if !encrypted {
-		malformed = s.parse(&fields{in: body, left: size - hashLength})
+	err = checked(in, size, name, func(f *fields) {
+		if !encrypted {
+			malformed = s.parse(f, lost)
+		}
+	})
+	if err != nil {
+		return State{Bytes: size}, err
 	}
-	if _, err := io.Copy(io.Discard, body); err != nil {
-		return s, err
-	}
-	var want [hashLength]byte
-	if _, err := io.ReadFull(in, want[:]); err != nil {
-		return State{Bytes: size}, errShort
-	}
-	if !bytes.Equal(hash.Sum(nil), want[:]) {
-		return State{Bytes: size}, errHash
-	}
-	s.Intact = true
 	if malformed != nil {
 		return State{Bytes: size, Intact: true, Version: s.Version}, malformed
 	}
-	s.Known = !encrypted
+	s.Intact, s.Known = true, !encrypted
 	return s, nil
 }
 
@@ -106,7 +124,7 @@ func readState(in io.Reader, size int64, name string, encrypted bool) (s State, 
 const mostSealed = 256 << 20
 
 // decrypt completes the state of an encrypted file. One that is too large stays as it is.
-func (s *State) decrypt(in io.ReaderAt, open func([]byte) ([]byte, error)) error {
+func (s *State) decrypt(in io.ReaderAt, open func([]byte) ([]byte, error), lost func(held) bool) error {
 	if s.Bytes > mostSealed {
 		return nil
 	}
@@ -116,14 +134,14 @@ func (s *State) decrypt(in io.ReaderAt, open func([]byte) ([]byte, error)) error
 	}
 	plain, err := open(sealed)
 	if err == nil {
-		err = s.parse(&fields{in: bufio.NewReader(bytes.NewReader(plain)), left: int64(len(plain))})
+		err = s.parse(&fields{in: bufio.NewReader(bytes.NewReader(plain)), left: int64(len(plain))}, lost)
 	}
 	s.Known = err == nil
 	return err
 }
 
 // parse reads what lies before the hash (recoverFullState in filestore.go).
-func (s *State) parse(in *fields) error {
+func (s *State) parse(in *fields, lost func(held) bool) error {
 	magic, version := in.byte(), in.byte()
 	switch {
 	case in.err != nil || magic != stateMagic || version == 0:
@@ -145,9 +163,12 @@ func (s *State) parse(in *fields) error {
 	}
 	s.Blocks = in.count()
 	for range s.Blocks {
-		in.block(version)
+		b := in.block(version, s.FirstTime)
 		if in.err != nil {
 			return in.err
+		}
+		if s.last = b; lost(b) {
+			s.Lost++
 		}
 	}
 	s.lastBlock = in.uvarint()
@@ -256,16 +277,15 @@ func (f *fields) subject(version byte) {
 	}
 }
 
-// block skips one block with its delete set.
-func (f *fields) block(version byte) {
-	for range 2 { // index, bytes
-		f.uvarint()
-	}
-	for range 2 { // first, last
-		f.uvarint()
-		f.varint()
-	}
+// block reads one block, whose times count from base, and skips its delete set.
+func (f *fields) block(version byte, base time.Time) held {
+	b := held{index: f.uvarint(), bytes: f.uvarint()}
+	first := f.uvarint()
+	b.first = base.Add(time.Duration(f.varint()))
+	last := f.uvarint()
+	f.varint() // its time
 	deleted := f.uvarint()
+	b.msgs = max(last+1, first+deleted) - first - deleted
 	if version >= 2 {
 		f.uvarint() // messages with a TTL
 	}
@@ -275,6 +295,7 @@ func (f *fields) block(version byte) {
 	if deleted > 0 {
 		f.deleteSet()
 	}
+	return b
 }
 
 // deleteSet skips the sequences deleted in a block (avl.Decode).

@@ -47,13 +47,19 @@ type List struct {
 type Item struct {
 	Path string `json:"path"`
 	Why  string `json:"why"`
+	// Damaged says of what was not read that it is wrong or missing, for a server too.
+	Damaged bool `json:"damaged,omitempty"`
 }
 
 func (l *List) add(path, why string, bytes int64) {
-	l.Count++
 	l.Bytes += bytes
+	l.note(Item{Path: path, Why: why})
+}
+
+func (l *List) note(item Item) {
+	l.Count++
 	if len(l.Items) < mostItems {
-		l.Items = append(l.Items, Item{path, why})
+		l.Items = append(l.Items, item)
 	}
 }
 
@@ -98,6 +104,8 @@ type Config struct {
 	MaxMsgSize  int64  `json:"max_msg_size"`
 	// Discard is "old" when messages over max_bytes or max_msgs drop the first ones.
 	Discard string `json:"discard"`
+	// Rollup says that a message may replace others, as in buckets of keys and of objects.
+	Rollup bool `json:"allow_rollup_hdrs,omitempty"`
 
 	MaxAge time.Duration `json:"max_age"` // ns; 0 for no limit
 }
@@ -121,6 +129,7 @@ type Log struct {
 	LikeCompressed int64 `json:"blocks_like_compressed,omitempty"`
 	// EncryptedBlocks have a key file beside them.
 	EncryptedBlocks int64     `json:"encrypted_blocks"`
+	FirstBlock      uint64    `json:"first_block"`
 	LastBlock       uint64    `json:"last_block"`
 	LastWrite       time.Time `json:"last_write,omitzero"`
 	LastBlockBytes  int64     `json:"last_block_bytes"`

@@ -3,8 +3,11 @@ package storedir
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -38,6 +41,7 @@ type walk struct {
 	paced int64 // bytes of blocks read
 	watch watch
 	kept  int // streams, consumers and Raft groups
+	wrong int // files that were so when they were read again
 }
 
 // mostKept bounds what is kept of a store, each of which takes up to 1 KB. A server with 10,000
@@ -166,17 +170,15 @@ func (w *walk) streams(d folder, account string) {
 func (w *walk) stream(d folder, account, name string) {
 	seen := w.seen()
 	s := Stream{Account: account, Name: name}
-	var key, meta, messages bool
+	var key bool
 	var keyWritten, metaWritten time.Time
 	w.each(d, func(entry string, info fs.FileInfo) {
 		switch entry {
 		case "meta.inf":
-			meta, metaWritten = true, info.ModTime()
+			metaWritten = info.ModTime()
 		case "meta.key":
 			key, s.Cipher, keyWritten = true, cipherOf(info.Size()), info.ModTime()
-		case "msgs":
-			messages = true
-		case "meta.sum", "obs":
+		case "meta.sum", "msgs", "obs":
 		case "sources.db":
 			w.indexes(d, &s.Log, entry, info)
 		case "batches":
@@ -185,7 +187,7 @@ func (w *walk) stream(d folder, account, name string) {
 			w.leftover(d, entry, info, streamLeftover(entry))
 		}
 	})
-	s.KeyRewritten = key && meta && keyWritten.Sub(metaWritten) > copiedWithin
+	s.KeyRewritten = key && !metaWritten.IsZero() && keyWritten.Sub(metaWritten) > copiedWithin
 	var open func([]byte) ([]byte, error)
 	if key && w.opts.Decrypt != nil {
 		w.bytes(d, "meta.key", maxMeta, func(key []byte) error {
@@ -193,29 +195,55 @@ func (w *walk) stream(d folder, account, name string) {
 			return nil
 		})
 	}
-	if meta {
-		w.bytes(d, "meta.inf", maxMeta, func(data []byte) (err error) {
-			if open != nil {
-				data, err = open(data)
-			}
-			if err == nil {
-				s.Config, err = parseConfig(data, key)
-			}
-			return err
-		})
-	} else {
+	w.meta(d, "msgs", func(data []byte) (err error) {
+		plain := data
+		if open != nil {
+			plain, err = open(data)
+		}
+		if err == nil {
+			s.Config, err = parseConfig(plain, key)
+		}
+		return cmp.Or(w.summed(d, name, data), err)
+	})
+	if metaWritten.IsZero() {
 		w.store.Leftovers.add(d.path, "a stream's directory without meta.inf: nats-server does not load it", 0)
 	}
 	var maxMessage int64 = maxRecord
 	if s.Config != nil {
 		s.Log.BlockSize, maxMessage = s.Config.blockSize(key), s.Config.messageSize()
 	}
-	if messages {
-		w.within(d, "msgs", func(d folder) { w.log(d, &s.Log, store{name, key, maxMessage, s.Config, open}) })
-	}
-	w.within(d, "obs", func(d folder) { w.consumers(d, &s) })
+	w.within(d, "obs", func(d folder) { w.consumers(d, &s) }) // first: so they know no message that the log does not
+	w.within(d, "msgs", func(d folder) { w.log(d, &s.Log, store{name, key, maxMessage, s.Config, metaWritten, open}) })
 	s.Files, s.Bytes = seen()
 	w.store.Streams = append(w.store.Streams, s)
+}
+
+// meta reads a meta.inf. A start loads neither a stream nor a consumer without it and its meta.sum (EnableJetStream in
+// jetstream.go); data is what would be lost.
+func (w *walk) meta(d folder, data string, parse func([]byte) error) {
+	w.needs(d, "meta.inf", data)
+	w.needs(d, "meta.sum", data)
+	w.bytes(d, "meta.inf", maxMeta, parse)
+}
+
+// summed says whether meta.sum, if it can be read, is the hash of a meta.inf.
+func (w *walk) summed(d folder, key string, meta []byte) error {
+	hash, err := newHash(key)
+	if err != nil {
+		return err
+	}
+	_, _ = hash.Write(meta) // a hash takes all
+	err = w.tryRead(d, "meta.sum", func(in opened, _ int64) error {
+		sum, err := io.ReadAll(io.LimitReader(in, 2*hashLength+1))
+		if err == nil && string(sum) != hex.EncodeToString(hash.Sum(nil)) {
+			return fmt.Errorf("%w meta.sum", errHash)
+		}
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 const (
@@ -262,13 +290,14 @@ func parseConfig(data []byte, encrypted bool) (*Config, error) {
 		MaxMsgsPer  int64  `json:"max_msgs_per_subject"`
 		MaxMsgSize  int64  `json:"max_msg_size"`
 		Discard     string `json:"discard"`
+		Rollup      bool   `json:"allow_rollup_hdrs"`
 
 		MaxAge time.Duration `json:"max_age"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil && encrypted {
 		return nil, nil
 	} else if err != nil {
-		return nil, fmt.Errorf("%w: not the JSON of a stream", errDamaged)
+		return nil, fmt.Errorf("%w: not the JSON of a stream, or encrypted and without meta.key", errDamaged)
 	}
 	c := Config(in)
 	c.Compression = cmp.Or(c.Compression, "none")
@@ -282,13 +311,13 @@ func (w *walk) consumers(d folder, s *Stream) {
 			return
 		}
 		if w.keeps(d, name) {
-			w.within(d, name, func(d folder) { s.Consumers = append(s.Consumers, w.consumer(d, name)) })
+			w.within(d, name, func(d folder) { s.Consumers = append(s.Consumers, w.consumer(d, s.Name, name)) })
 		}
 	})
 	slices.SortFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-func (w *walk) consumer(d folder, name string) Consumer {
+func (w *walk) consumer(d folder, stream, name string) Consumer {
 	c := Consumer{Name: name}
 	encrypted := false
 	w.each(d, func(entry string, info fs.FileInfo) {
@@ -302,9 +331,20 @@ func (w *walk) consumer(d folder, name string) Consumer {
 			w.leftover(d, entry, info, streamLeftover(entry))
 		}
 	})
-	if c.StateBytes > 0 && !encrypted {
+	w.meta(d, "o.dat", func(data []byte) error {
+		switch {
+		case encrypted:
+			return w.summed(d, stream+"/"+name, data)
+		case !json.Valid(data): // a start does not look at the hash
+			return fmt.Errorf("%w: not the JSON of a consumer", errDamaged)
+		}
+		return nil
+	})
+	if !encrypted || c.StateBytes == 0 {
 		w.bytes(d, "o.dat", maxConsumerState, func(data []byte) (err error) {
-			c.State, err = parseConsumer(data)
+			if !encrypted || len(data) == 0 {
+				c.State, err = parseConsumer(data)
+			}
 			return err
 		})
 	}
@@ -314,7 +354,7 @@ func (w *walk) consumer(d folder, name string) Consumer {
 // assign completes streams and groups with what the meta snapshot knows, gives every
 // stream its Raft group, and drops the groups that were not asked for.
 func (w *walk) assign() {
-	of := map[string]string{}
+	of, clustered := map[string]string{}, slices.ContainsFunc(w.store.Groups, Group.Meta)
 	for i := range w.store.Groups {
 		g := &w.store.Groups[i]
 		if g.Asset == "" {
@@ -329,8 +369,17 @@ func (w *walk) assign() {
 		s := &w.store.Streams[i]
 		name := asset(s.Account, s.Name)
 		s.Group = of[name]
+		delete(of, name)
+		if !clustered && s.Config != nil && s.Config.Replicas > 1 {
+			w.unread("_js_", fmt.Errorf("%w: the cluster's Raft state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
+		}
 		if s.Config == nil && s.Cipher != Plain {
 			s.Config = w.known.configs[name]
+		}
+	}
+	for _, g := range w.store.Groups { // one in the meta snapshot is neither new nor left over; one in memory has no blocks
+		if of[g.Asset] == g.Name && g.Log.Blocks > 0 && w.known.assets[g.Name] != "" && w.kept <= mostKept {
+			w.unread(path.Join(g.Account, "_js_", g.Name), fmt.Errorf("%w: the directory of its stream %s", errMissing, g.Asset))
 		}
 	}
 	slices.SortFunc(w.store.Streams, func(a, b Stream) int {

@@ -21,12 +21,24 @@ var (
 
 // Of a store directory.
 var (
-	DamagedBlock = change("block-damaged", results.Warn, "the checksum of each record, read twice; in a log's last block it is a warning, since an unfinished write looks the same",
+	DamagedBlock = change("block-damaged", results.Warn, "the checksum of each record, read twice; in a last block that is newer than its state file it is a warning, since an unfinished write looks the same",
 		"when nats-server reads the block, it drops everything from the first damaged record on", "rebuildStateFromBufLocked and msgFromBufEx in filestore.go",
 		"if the stream has replicas, check that they are current, and let this node copy the stream again; if not, restore a backup; look for I/O errors (`dmesg`)")
 	MessagesGone = change("messages-gone", results.Fail, "none",
 		"a start takes what is left; some versions go on counting the lost messages until somebody reads them", "recoverFullState and recoverMsgBlock in filestore.go; seen with 2.10.25, 2.12.4 and 2.15.3",
 		"before this server restarts, copy the store (`cp -a`), and see with `nats stream info` whether other replicas are current: then let this server copy the stream again; if not, restore a backup")
+	BlockGap = change("block-gap", results.Warn, "none",
+		"a start takes what is left, and says nothing", "newMsgBlockForWrite in filestore.go numbers blocks one by one",
+		"find out whether somebody deleted messages or purged a subject; if not, copy the store (`cp -a`), and compare the replicas: storebench doctor")
+	DamagedMeta = change("meta-damaged", results.Fail, "none; read three times",
+		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, and cannot read what has lost its key", "EnableJetStream in jetstream.go",
+		"copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; let it copy the stream from a current replica, or put the file back from a backup")
+	DamagedFile = change("file-damaged", results.Warn, "none; read three times",
+		"a consumer without its state delivers its messages again; Raft's state must come from other servers; an index is made anew", "decodeConsumerState in filestore.go; initRaftNode in raft.go",
+		"before this server restarts, write down `nats consumer info`, and check that the other replicas are current; look for I/O errors (`dmesg`)")
+	NotRead = change("not-read", results.Inconclusive, "none",
+		"a damage there would not be seen", "the table of what was not read",
+		"run it as the user of nats-server, and on a store without links; after an input/output error: `dmesg`")
 	KeyRewritten = change("key-rewritten", results.Fail, "meta.key over 1 s newer than meta.inf",
 		"nats-server before 2.11.12 and 2.12.4 writes another key at a stop that follows a kill; the next start cannot open the stream, and no jetstream.key helps", "nats-server pull request 7678",
 		"do not restart this server yet: put meta.key back from a backup, or see that another replica is current")

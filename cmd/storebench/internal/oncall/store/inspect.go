@@ -5,6 +5,7 @@ package store
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -82,7 +83,11 @@ const (
 
 // storeRules are asked one after another; a rule that does not fit returns nil.
 var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
-	streams(finding.MessagesGone, "whose messages are partly gone: blocks are missing or empty", goneMessages),
+	streams(finding.MessagesGone, "whose messages are partly gone: blocks are missing, empty or cut short", goneMessages), endedEarly,
+	streams(finding.BlockGap, "with a gap between blocks: messages are lost, unless a client deleted them", blockGap),
+	unread(finding.DamagedMeta, "damaged or missing: the next start loses a stream, a consumer or a block"),
+	unread(finding.DamagedFile, "damaged or missing: a consumer's state, Raft's, or an index"),
+	unread(finding.NotRead, "could not be read: what stands there is not known"),
 	streams(finding.KeyRewritten, "whose key was written anew after its configuration", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
 		return map[bool]int64{true: 1}[s.KeyRewritten], "meta.key is newer than meta.inf"
 	}),
@@ -160,13 +165,13 @@ func fullVolume(_ *storedir.Store, on Volume) *finding.Finding {
 // goneMessages finds streams that lack a block, and says how many of their messages can be read where that is known.
 func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	st, n := s.Log.State, s.Log.Empty
-	if st != nil && st.Missing {
-		n++
+	if st != nil {
+		n = max(n, st.Lost)
 	}
 	if n == 0 {
 		return 0, ""
 	}
-	text := measure.Counted(n, "block") + " missing or empty"
+	text := measure.Counted(n, "block") + " missing, empty or cut short"
 	switch {
 	case st == nil || !st.Known:
 	case s.Log.Counted != nil:
@@ -175,6 +180,73 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 		text += fmt.Sprintf("; it had %s (--deep counts what is left)", measure.Counted(int64(st.Msgs), "message"))
 	}
 	return n, text
+}
+
+// blockGap finds streams that lack blocks between others, where no limit removes those and no state file tells of deletes.
+func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
+	c, l := s.Config, s.Log
+	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Blocks == 0 || l.Current() ||
+		l.State != nil && l.State.Intact && (!l.State.Known || l.State.Deleted > 0 || l.State.Lost > 0) {
+		return 0, ""
+	}
+	n := int64(l.LastBlock-l.FirstBlock+1) - l.Blocks
+	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock)
+}
+
+// endedEarly finds streams that end before a message that their Raft snapshot or a consumer knows. Consumers of a
+// stream with replicas may have it from another one.
+func endedEarly(store *storedir.Store, on Volume) *finding.Finding {
+	agreed := map[string]uint64{}
+	for _, g := range store.Groups {
+		if s := g.Snapshot; s != nil && s.Stream != nil && s.Written.Before(store.ReadAt) {
+			agreed[g.Name] = s.Stream.Last
+		}
+	}
+	return streams(finding.MessagesGone, "whose last messages are gone", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
+		last, sure := lastSequence(s)
+		if n, _ := goneMessages(store, s); n > 0 || !sure {
+			return 0, ""
+		}
+		known, by := agreed[s.Group], "its Raft snapshot has"
+		for _, c := range s.Consumers { // one that has delivered nothing may wait for a later sequence
+			if st := c.State; st != nil && st.DeliveredConsumer > 0 && st.DeliveredStream > known && s.Config != nil && s.Config.Replicas <= 1 {
+				known, by = st.DeliveredStream, "its consumer "+c.Name+" has delivered"
+			}
+		}
+		return int64(max(known, last) - last), fmt.Sprintf("it ends at sequence %s, and %s %s", measure.Grouped(int64(last)), by, measure.Grouped(int64(known)))
+	})(store, on)
+}
+
+// lastSequence is where a stream ends. Blocks tell that only where the last message stays in them: not where
+// acknowledgements remove it.
+func lastSequence(s storedir.Stream) (last uint64, sure bool) {
+	l := s.Log
+	if l.Current() || l.Counted != nil && l.Counted.Msgs > 0 && s.Config != nil && s.Config.Retention == "limits" {
+		return l.Holds().Last, true
+	}
+	return 0, l.Blocks == 0 && l.State == nil
+}
+
+// Files of a store by their paths: those that a start cannot do without, and those of which other rules tell.
+var (
+	vitalFile  = regexp.MustCompile(`^[^/]+/streams/.*(/meta\.\w+|\.key)$`)
+	judgedFile = regexp.MustCompile(`^[^/]+/(streams/.*/index\.db|_js_/.*/snap\.[\d.]+)$`)
+)
+
+// unread is the rule that finds the files which were not read and mean this.
+func unread(about *finding.About, what string) func(*storedir.Store, Volume) *finding.Finding {
+	return func(store *storedir.Store, _ Volume) *finding.Finding {
+		where := items(slices.DeleteFunc(slices.Clone(store.Unread.Items), func(i storedir.Item) bool {
+			switch {
+			case !i.Damaged:
+				return about != finding.NotRead
+			case vitalFile.MatchString(i.Path):
+				return about != finding.DamagedMeta
+			}
+			return about != finding.DamagedFile || judgedFile.MatchString(i.Path)
+		}))
+		return about.In(where, "%s %s", measure.Counted(len(where), "file"), what)
+	}
 }
 
 func damagedState(_ *storedir.Store, s storedir.Stream) (int64, string) {
@@ -284,16 +356,16 @@ func shrinkingLimit(store *storedir.Store, on Volume) *finding.Finding {
 
 func leftovers(store *storedir.Store, _ Volume) *finding.Finding {
 	l := store.Leftovers
-	return finding.Leftovers.In(items(l), "%s of %s", measure.Counted(l.Count, "leftover"), page.Size(l.Bytes))
+	return finding.Leftovers.In(items(l.Items), "%s of %s", measure.Counted(l.Count, "leftover"), page.Size(l.Bytes))
 }
 
 func foreignMounts(store *storedir.Store, _ Volume) *finding.Finding {
-	return finding.Mounts.In(items(store.Mounts), "%s of another file system inside the store", measure.Counted(store.Mounts.Count, "mount"))
+	return finding.Mounts.In(items(store.Mounts.Items), "%s of another file system inside the store", measure.Counted(store.Mounts.Count, "mount"))
 }
 
 // items are those of a list in words.
-func items(list storedir.List) (where []string) {
-	for _, item := range list.Items {
+func items(list []storedir.Item) (where []string) {
+	for _, item := range list {
 		where = append(where, item.Path+": "+item.Why)
 	}
 	return where

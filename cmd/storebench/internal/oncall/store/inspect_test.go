@@ -22,7 +22,7 @@ func storeOf(change func(*storedir.Store, *storedir.Stream)) *storedir.Store {
 	now := time.Date(2026, 11, 27, 12, 0, 0, 0, time.UTC)
 	store := &storedir.Store{Dir: "jetstream", ReadAt: now, Bytes: 1 << 30, Files: 10}
 	s := storedir.Stream{Account: "A", Name: "S", Config: &storedir.Config{Replicas: 3, Retention: "limits", Compression: "none"}}
-	s.Log = storedir.Log{Blocks: 10, BlockBytes: 80 << 20, BlockSize: 8 << 20, LastBlock: 10, LastBlockBytes: 1 << 20, LastWrite: now}
+	s.Log = storedir.Log{Blocks: 10, BlockBytes: 80 << 20, BlockSize: 8 << 20, FirstBlock: 1, LastBlock: 10, LastBlockBytes: 1 << 20, LastWrite: now}
 	s.Log.State = &storedir.State{Bytes: 1000, Written: now, Intact: true, Known: true, Msgs: 5}
 	change(store, &s)
 	store.Streams = append(store.Streams, s)
@@ -59,8 +59,23 @@ func TestStoreRules(t *testing.T) {
 			s.Log.State.Written, s.Log.State.Outdated = s.Log.LastWrite.Add(-2*time.Minute), "behind"
 		}, nil, results.Pass},
 		{"damaged", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State = &storedir.State{Outdated: "checksum"} }, []string{"state-damaged"}, results.Warn},
-		{"the last block is gone", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State.Missing = true }, []string{"messages-gone"}, results.Fail},
+		{"the last block is gone", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State.Lost = 1 }, []string{"messages-gone"}, results.Fail},
 		{"an empty block between others", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.Empty = 1 }, []string{"messages-gone"}, results.Fail},
+		{"behind its Raft snapshot", plenty, func(store *storedir.Store, s *storedir.Stream) {
+			s.Group, store.Groups = "G", []storedir.Group{{Name: "G", Snapshot: &storedir.Snapshot{Intact: true, Stream: &storedir.SnapshotState{Last: 9}}}}
+		}, []string{"messages-gone"}, results.Fail},
+		{"a work queue whose blocks have lost what was acknowledged", plenty, func(_ *storedir.Store, s *storedir.Stream) {
+			s.Config.Retention, s.Config.Replicas, s.Log.State, s.Log.Counted = "workqueue", 1, nil, &storedir.Counted{Msgs: 1, Last: 8, Subjects: new(uint64)}
+			s.Consumers = []storedir.Consumer{{State: &storedir.ConsumerState{DeliveredConsumer: 9, DeliveredStream: 9}}}
+		}, nil, results.Pass},
+		{"a file that may not be read", plenty, func(s *storedir.Store, _ *storedir.Stream) {
+			s.Unread = storedir.List{Count: 1, Items: []storedir.Item{{Path: "A/streams/S/meta.inf", Why: "permission denied"}}}
+		}, []string{"not-read"}, results.Inconclusive},
+		{"a gap, and no state file", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State, s.Log.Blocks = nil, 9 }, []string{"block-gap"}, results.Warn},
+		{"a gap, and deletes", plenty, func(_ *storedir.Store, s *storedir.Stream) {
+			s.Log.State.Outdated, s.Log.State.Deleted, s.Log.Blocks = "behind", 500, 9
+		}, nil, results.Pass},
+		{"a gap in a bucket", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State, s.Log.Blocks, s.Config.Rollup = nil, 9, true }, nil, results.Pass},
 		{"a key that was written anew", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.KeyRewritten = true }, []string{"key-rewritten"}, results.Fail},
 		{"a block that looks compressed", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.LikeCompressed = 1 }, []string{"block-like-compressed"}, results.Fail},
 		{"tiny blocks", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.Blocks, s.Log.BlockSize = 5000, 32_000 }, []string{"small-blocks"}, results.Warn},

@@ -1,0 +1,121 @@
+package store
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"storebench/internal/storedir"
+	"storebench/results"
+)
+
+// served runs a server on a directory, and stops it after some work.
+func served(t *testing.T, dir, key string, work func(nats.JetStreamContext) error) {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{DontListen: true, JetStream: true, StoreDir: dir, JetStreamKey: key, NoSigs: true, NoLog: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	defer func() { s.Shutdown(); s.WaitForShutdown() }()
+	if !s.ReadyForConnections(time.Minute) {
+		t.Fatal("the server does not start")
+	}
+	nc, err := nats.Connect("", nats.InProcessServer(s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	js, err := nc.JetStream(nats.MaxWait(time.Minute))
+	if err == nil {
+		err = work(js)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// threeBlocks makes the stream S, a consumer C that has read it, and one that waits for a later message.
+func threeBlocks(js nats.JetStreamContext) error {
+	_, err := js.AddStream(&nats.StreamConfig{Name: "S", MaxBytes: 120_000})
+	for i := 0; i < 80 && err == nil; i++ {
+		_, err = js.Publish("S", []byte(strings.Repeat("x", 969))) // records of 1,000 bytes
+	}
+	_, later := js.AddConsumer("S", &nats.ConsumerConfig{Durable: "LATER", DeliverPolicy: nats.DeliverByStartSequencePolicy, OptStartSeq: 5000})
+	sub, made := js.PullSubscribe("S", "C")
+	if err = errors.Join(err, later, made); err == nil {
+		_, err = sub.Fetch(80)
+	}
+	return err
+}
+
+// TestHarmedStores: what is done to the files of a real store is found, and is never good news.
+func TestHarmedStores(t *testing.T) {
+	made := map[bool]string{false: t.TempDir(), true: t.TempDir()}
+	served(t, made[false], "", threeBlocks)
+	served(t, made[true], "the key of a test", threeBlocks)
+	cut := func(size int64) func(string) error { return func(path string) error { return os.Truncate(path, size) } }
+	change := func(to func([]byte) []byte) func(string) error {
+		return func(path string) error {
+			data, err := os.ReadFile(path)
+			return errors.Join(err, os.WriteFile(path, to(data), 0o600))
+		}
+	}
+	turn := change(func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
+	nothing := func(string) error { return nil }
+	for _, test := range []struct {
+		name, file      string
+		harm            func(string) error
+		encrypted, deep bool
+		want            string
+		status          results.Status
+	}{
+		{name: "healthy", harm: nothing, deep: true, status: results.Pass},
+		{name: "healthy, encrypted", harm: nothing, encrypted: true, status: results.Pass},
+		{name: "the first block is gone", file: "msgs/1.blk", harm: os.Remove, want: "messages-gone", status: results.Fail},
+		{name: "a middle block is gone", file: "msgs/2.blk", harm: os.Remove, want: "messages-gone", status: results.Fail},
+		{name: "a middle block is cut", file: "msgs/2.blk", harm: cut(5000), want: "messages-gone", status: results.Fail},
+		{name: "the last block is cut", file: "msgs/3.blk", harm: cut(5000), want: "messages-gone", status: results.Fail},
+		{name: "the last block is zeros", file: "msgs/3.blk", harm: change(func(b []byte) []byte { clear(b); return b }), want: "messages-gone", status: results.Fail},
+		{name: "the last block is damaged within", file: "msgs/3.blk", harm: turn, deep: true, want: "block-damaged", status: results.Fail},
+		{name: "all blocks are gone, and a consumer tells", file: "msgs", harm: os.RemoveAll, want: "messages-gone", status: results.Fail},
+		{name: "a middle block is gone after a kill", file: "msgs", harm: func(dir string) error {
+			return errors.Join(os.Remove(filepath.Join(dir, "2.blk")), os.Remove(filepath.Join(dir, "index.db")))
+		}, want: "block-gap", status: results.Warn},
+		{name: "meta.inf is cut", file: "meta.inf", harm: cut(20), want: "meta-damaged", status: results.Fail},
+		{name: "meta.inf was edited", file: "meta.inf", harm: change(func(b []byte) []byte { return append(b, '\n') }), want: "meta-damaged", status: results.Fail},
+		{name: "meta.inf is gone", file: "meta.inf", harm: os.Remove, want: "meta-damaged", status: results.Fail},
+		{name: "meta.sum is gone", file: "meta.sum", harm: os.Remove, want: "meta-damaged", status: results.Fail},
+		{name: "a consumer's meta.inf is cut", file: "obs/C/meta.inf", harm: cut(20), want: "meta-damaged", status: results.Fail},
+		{name: "the same, encrypted", file: "obs/C/meta.inf", harm: cut(20), encrypted: true, want: "meta-damaged", status: results.Fail},
+		{name: "a block's key is gone", file: "msgs/2.key", harm: os.Remove, encrypted: true, want: "meta-damaged", status: results.Fail},
+		{name: "a consumer's state is empty", file: "obs/C/o.dat", harm: cut(0), want: "file-damaged", status: results.Warn},
+		{name: "the state file is damaged", file: "msgs/index.db", harm: turn, want: "state-damaged", status: results.Warn},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			stream := filepath.Join(dir, "$G", "streams", "S")
+			long := time.Now().Add(-time.Minute) // a copy keeps no times
+			err := errors.Join(os.CopyFS(dir, os.DirFS(filepath.Join(made[test.encrypted], "jetstream"))), os.Chtimes(filepath.Join(stream, "meta.inf"), long, long))
+			_ = os.Chtimes(filepath.Join(stream, "meta.key"), long, long) // if there is one
+			if err = errors.Join(err, test.harm(filepath.Join(stream, test.file))); err != nil {
+				t.Fatal(err)
+			}
+			store, err := storedir.Read(t.Context(), dir, storedir.Options{Deep: test.deep})
+			if err != nil {
+				t.Fatal(err)
+			}
+			i := Inspect(store, Volume{})
+			if i.Status != test.status || test.want != "" && i.Findings[0].Name != test.want {
+				t.Errorf("want %s, %s:\n%s", test.want, test.status, strings.Join(i.Page().Lines.Text(), "\n"))
+			}
+		})
+	}
+}
