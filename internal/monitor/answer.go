@@ -24,17 +24,9 @@ type Varz struct {
 	Memory      int64   `json:"mem"`                  // resident, in bytes
 	MemoryLimit *int64  `json:"gomemlimit,omitempty"` // GOMEMLIMIT in bytes; 2.10.28, 2.11.2; nil also where there is none
 	CPU         float64 `json:"cpu"`                  // percent of one processor
-	Cores       int     `json:"cores"`
 	Processors  int     `json:"gomaxprocs"`
 
-	InBytes        int64  `json:"in_bytes"` // of messages that came over connections, since the start
-	Connections    int    `json:"connections"`
-	SlowConsumers  int64  `json:"slow_consumers"`            // since the start
-	StalledClients *int64 `json:"stalled_clients,omitempty"` // since the start; 2.12.0
-	SlowByKind     *struct {
-		Clients int64 `json:"clients"`
-		Routes  int64 `json:"routes"`
-	} `json:"slow_consumer_stats,omitempty"`
+	InBytes int64 `json:"in_bytes"` // of messages that came over connections, since the start
 
 	JetStream struct {
 		Config *JetStreamConfig `json:"config,omitempty"` // nil where JetStream is off
@@ -47,22 +39,18 @@ type Varz struct {
 
 // JetStreamConfig is the part of a server's configuration that it tells.
 type JetStreamConfig struct {
-	MaxStore     int64         `json:"max_storage"` // bytes
+	MaxMemory    int64         `json:"max_memory,omitempty"` // bytes
+	MaxStore     int64         `json:"max_storage"`          // bytes
 	StoreDir     string        `json:"store_dir,omitempty"`
 	SyncInterval time.Duration `json:"sync_interval,omitempty"`
 	SyncAlways   bool          `json:"sync_always,omitempty"`
 }
 
-// JetStreamStats are bytes stored and what was asked of the API since the start.
+// JetStreamStats are bytes stored, and Raft groups.
 type JetStreamStats struct {
-	Store         uint64 `json:"storage"`
-	ReservedStore uint64 `json:"reserved_storage"` // what streams' max_bytes promise
-	Assets        int    `json:"ha_assets"`        // Raft groups
-	API           struct {
-		Total    uint64 `json:"total"`
-		Errors   uint64 `json:"errors"`
-		Inflight uint64 `json:"inflight,omitempty"`
-	} `json:"api"`
+	Memory uint64 `json:"memory,omitempty"`
+	Store  uint64 `json:"storage"`
+	Assets int    `json:"ha_assets"`
 }
 
 // DiskWait is how long operations on files waited for an I/O slot, since the start.
@@ -70,7 +58,6 @@ type DiskWait struct {
 	Waiters int64         `json:"waiters"` // at this moment
 	Waits   uint64        `json:"waits"`
 	Time    time.Duration `json:"wait_time"`
-	Longest time.Duration `json:"max_wait_time"`
 }
 
 // Meta is the meta group. Its leader alone tells of replicas.
@@ -81,11 +68,6 @@ type Meta struct {
 	Pending  int       `json:"pending"` // Raft messages not processed
 	// Requests are those that wait to change something; 2.14.0.
 	Requests *int `json:"pending_requests,omitempty"`
-	Snapshot *struct {
-		Entries uint64        `json:"pending_entries"`
-		Last    time.Time     `json:"last_time,omitzero"`
-		Took    time.Duration `json:"last_duration,omitempty"` // encoding alone, no disk
-	} `json:"snapshot,omitempty"` // 2.11.11, 2.12.2
 }
 
 // Replica is another server of a Raft group as its leader sees it.
@@ -123,8 +105,12 @@ type Account struct {
 	Name string `json:"name"`
 	ID   string `json:"id"` // by which raftz knows it
 	// Store is what the server counts for the account's limit, in bytes: files of all replicas, on all servers.
-	Store   uint64   `json:"storage,omitempty"`
-	Streams []Stream `json:"stream_detail,omitempty"`
+	Store  uint64 `json:"storage,omitempty"`
+	Memory uint64 `json:"memory,omitempty"`
+	// MaxStore and MaxMemory are its limits: the largest number where it has none, 0 where it has them by tiers.
+	MaxStore  uint64   `json:"reserved_storage,omitempty"`
+	MaxMemory uint64   `json:"reserved_memory,omitempty"`
+	Streams   []Stream `json:"stream_detail,omitempty"`
 }
 
 // Stream is a stream's copy on a server.
@@ -136,15 +122,31 @@ type Stream struct {
 	State     StreamState   `json:"state"`
 	Consumers []Consumer    `json:"consumer_detail,omitempty"`
 	Group     string        `json:"stream_raft_group,omitempty"`
+	// Mirror and Sources are what it copies; its leader alone tells.
+	Mirror  *Origin  `json:"mirror,omitempty"`
+	Sources []Origin `json:"sources,omitempty"`
 }
 
-// StreamConfig is the part of a stream's configuration that says what it costs.
+// Origin is a stream that another one copies. The words of an error are not kept: they may hold subjects.
+type Origin struct {
+	Name     string        `json:"name"`
+	External *struct{}     `json:"external,omitempty"` // it is of another account or domain
+	Active   time.Duration `json:"active"`             // since it was heard of; below 0 for never
+	Error    *struct {
+		Code int `json:"err_code"`
+	} `json:"error,omitempty"`
+}
+
+// StreamConfig is the part of a stream's configuration that says what it costs and keeps.
 type StreamConfig struct {
-	Replicas    int    `json:"num_replicas"`
-	Storage     string `json:"storage"`
-	MaxBytes    int64  `json:"max_bytes"`
-	Retention   string `json:"retention,omitempty"`
-	Compression string `json:"compression,omitempty"`
+	Replicas    int           `json:"num_replicas"`
+	Storage     string        `json:"storage"`
+	MaxBytes    int64         `json:"max_bytes"`
+	MaxMsgs     int64         `json:"max_msgs,omitempty"`
+	MaxAge      time.Duration `json:"max_age,omitempty"`
+	Discard     string        `json:"discard,omitempty"`
+	Retention   string        `json:"retention,omitempty"`
+	Compression string        `json:"compression,omitempty"`
 }
 
 // StreamState is what a server holds of a stream.
@@ -161,10 +163,12 @@ type StreamState struct {
 
 // Consumer is a consumer's copy on a server.
 type Consumer struct {
-	Name       string   `json:"name"`
-	Cluster    *Cluster `json:"cluster,omitempty"`
-	AckPending int      `json:"num_ack_pending"`
-	Pending    uint64   `json:"num_pending"`
+	Name      string   `json:"name"`
+	Cluster   *Cluster `json:"cluster,omitempty"`
+	Delivered struct {
+		Count uint64 `json:"consumer_seq"`
+		Last  uint64 `json:"stream_seq"`
+	} `json:"delivered,omitzero"`
 }
 
 // Group is a Raft group as one server sees it (nats-server's RaftzGroup).
@@ -178,16 +182,9 @@ type Group struct {
 	Applied    uint64 `json:"applied"`   // the last one that it has carried out
 	CatchingUp bool   `json:"catching_up,omitempty"`
 	Paused     bool   `json:"paused,omitempty"`
-	Overrun    bool   `json:"overrun,omitempty"`   // 2.14
 	Proposals  uint64 `json:"ipq_proposal_len"`    // messages that wait to be put into its log, of a leader
-	ToApply    uint64 `json:"ipq_apply_len"`       // committed entries that wait to be carried out
 	WriteError any    `json:"wal_error,omitempty"` // its presence counts: most errors are printed as {}
-	Peers      map[string]struct {
-		Name     string `json:"name"`
-		Index    uint64 `json:"last_replicated_index,omitempty"` // known by the leader
-		LastSeen string `json:"last_seen,omitempty"`             // a duration, of the leader
-	} `json:"peers"`
-	WAL struct {
+	WAL        struct {
 		Bytes uint64 `json:"bytes"`
 	} `json:"wal"`
 }
@@ -225,8 +222,7 @@ func (h *Health) Reasons() (why []string) {
 
 // Queue is a queue inside a server.
 type Queue struct {
-	Pending    int `json:"pending"`
-	InProgress int `json:"in_progress,omitempty"`
+	Pending int `json:"pending"`
 }
 
 // Routez is what a server says of its routes. It takes no lock that a slow disk holds, and
@@ -250,15 +246,4 @@ type Route struct {
 	Pending  int64  `json:"pending_size"`  // bytes that wait to be sent
 	InBytes  int64  `json:"in_bytes"`
 	OutBytes int64  `json:"out_bytes"`
-	Idle     string `json:"idle"`
-}
-
-// Conn is a client's connection. Its user, address and subjects are not kept.
-type Conn struct {
-	ID      uint64 `json:"cid"`
-	Name    string `json:"name,omitempty"`
-	Account string `json:"account,omitempty"`
-	Pending int64  `json:"pending_bytes"` // that wait to be sent
-	Stalls  int64  `json:"stalls,omitempty"`
-	Sent    int64  `json:"in_msgs"` // by the client
 }

@@ -23,7 +23,6 @@ type Look struct {
 	Health  *Health          `json:"healthz,omitempty"`
 	Queues  map[string]Queue `json:"ipqueuesz,omitempty"`
 	Routes  *Routez          `json:"routez,omitempty"`
-	Conns   []Conn           `json:"connz,omitempty"`
 	Stacks  *Stacks          `json:"stacksz,omitempty"`
 }
 
@@ -49,7 +48,7 @@ func Take(ctx context.Context, s *Server, wait time.Duration) *Look {
 	t := &taking{server: s, look: l, wait: wait}
 	t.ask(ctx, "routez", into(s.Routez, &l.Routes))
 	t.ask(ctx, "ipqueuesz", into(s.Ipqueuesz, &l.Queues))
-	t.ask(ctx, "connz", into(s.Connz, &l.Conns))
+	t.ask(ctx, "connz", func(ctx context.Context) (func(), error) { return func() {}, s.Connz(ctx) })
 	t.ask(ctx, "varz", into(s.Varz, &l.Varz))
 	t.ask(ctx, "jsz", into(s.Jsz, &l.Jsz))
 	t.ask(ctx, "raftz", t.groups(""))

@@ -164,18 +164,9 @@ func (s *Server) Routez(ctx context.Context) (*Routez, error) {
 	return v, s.get(ctx, question{endpoint: "routez"}, v)
 }
 
-// mostConns is how many connections Connz tells of.
-const mostConns = 20
-
-// Connz are the clients with the most bytes that wait to be sent to them.
-func (s *Server) Connz(ctx context.Context) ([]Conn, error) {
-	var v struct {
-		Conns []Conn `json:"connections"`
-	}
-	err := s.get(ctx, question{
-		"connz", url.Values{"sort": {"pending"}, "limit": {fmt.Sprint(mostConns)}}, map[string]any{"sort": "pending", "limit": mostConns},
-	}, &v)
-	return v.Conns, err
+// Connz asks for one client. It counts how long that takes; nothing is kept of the answer.
+func (s *Server) Connz(ctx context.Context) error {
+	return s.get(ctx, question{"connz", url.Values{"limit": {"1"}}, map[string]any{"limit": 1}}, &struct{}{})
 }
 
 // Stacksz is what every goroutine of the server does. It takes no lock, and so answers when

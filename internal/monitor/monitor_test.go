@@ -97,7 +97,7 @@ func TestLook(t *testing.T) {
 	}
 	for _, one := range []*Server{byHTTP, all[0]} {
 		l := Take(t.Context(), one, 10*time.Second)
-		if l.Varz == nil || l.Jsz == nil || l.Health == nil || l.Conns == nil {
+		if l.Varz == nil || l.Jsz == nil || l.Health == nil || l.Timing("connz").Error != "" {
 			t.Fatalf("%+v", l)
 		}
 		if v := l.Varz; v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.DiskWait == nil || v.MemoryLimit != nil || v.Memory <= 0 {

@@ -185,6 +185,12 @@ func (r redactor) look(l *monitor.Look) {
 			for j := range a.Streams {
 				s := &a.Streams[j]
 				s.Name = r.hide("stream", s.Name)
+				if s.Mirror != nil {
+					s.Mirror.Name = r.hide("stream", s.Mirror.Name)
+				}
+				for k := range s.Sources {
+					s.Sources[k].Name = r.hide("stream", s.Sources[k].Name)
+				}
 				for k := range s.Consumers {
 					s.Consumers[k].Name = r.hide("consumer", s.Consumers[k].Name)
 				}
@@ -195,9 +201,6 @@ func (r redactor) look(l *monitor.Look) {
 		t := &l.Timings[i]
 		t.Endpoint, t.Behind = r.endpoint(t.Endpoint), r.endpoint(t.Behind)
 		t.Error = ""
-	}
-	for i := range l.Conns {
-		l.Conns[i].Name, l.Conns[i].Account = "", r.hide("account", l.Conns[i].Account)
 	}
 	if h := l.Health; h != nil {
 		h.Error = r.reason(h.Error)

@@ -139,7 +139,7 @@ func (c *Checkup) addOthers(others []*other) {
 	for _, o := range others {
 		f, ofLogs := &o.Finding, o.from != ofStore && o.from != ofMachine
 		known := slices.ContainsFunc(c.Findings, func(k *finding.Finding) bool { return k.Name == f.Name && k.Status == f.Status })
-		if o.told || !ofLogs && (f.Status != results.Fail && !f.Is(soon...) || known) {
+		if o.told || !ofLogs && (f.Status != results.Fail && !f.Is(soon...) && !f.Is(finding.NotRead) || known) {
 			continue
 		}
 		if ofLogs && len(c.Seen.Servers) > 0 && !f.Is(finding.StreamDeleted) { // streams stay deleted

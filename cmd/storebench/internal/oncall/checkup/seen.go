@@ -124,7 +124,7 @@ func (c *Checkup) besides() (lines page.Lines) {
 		}
 	}
 	if e := c.Seen.Facts; e != nil {
-		add("this machine", e.Findings, "facts", e.Volume.Path)
+		add("this machine", e.Findings, "info", e.Volume.Path)
 	}
 	if i := c.Seen.Store; i != nil {
 		add("the store", i.Findings, "inspect", i.Store.Dir)

@@ -108,6 +108,14 @@ var (
 			"leave the files in STORE_DIR as they are, and copy them before you repair anything; what is damaged? `storebench inspect STORE_DIR --deep`",
 		},
 		After: []string{"a backup of the streams that have one replica: `nats stream backup STREAM DIRECTORY`"}})
+	ReplicasDiffer = know(About{Name: "replicas-differ", Status: results.Fail, What: "replicas on %s lack messages that others have: what clients read depends on who leads",
+		Now: []string{
+			"remove no replica and restart nothing yet: the one with more may be the only copy, also where it is outvoted",
+			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
+		},
+		After: []string{"once the leader is a replica that has all, have the others copy it again, one at a time"}})
+	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers are ahead of them, and skip new ones",
+		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start")
 	StreamDeleted = plain("stream-deleted", results.Fail, "the server deletes streams that the meta leader does not know",
 		"did somebody delete it on purpose while this server was away? Then this is how it should be. If not, stop all servers now, before they delete more, and copy their stores",
 		"find out why the cluster does not know it: was a standalone server made a cluster, or did a meta leader start with an empty or damaged state?")
@@ -140,9 +148,17 @@ var (
 		},
 		Pod:   []string{stateOfPod, logOfPod},
 		After: []string{"storebench logs on its log says what came before"}})
-	ServerGone = know(About{Name: "server-gone", Status: results.Warn, Elsewhere: true, What: "the cluster has lost %o, as %s sees it",
+	ServerGone = know(About{Name: "server-gone", Status: results.Warn, Elsewhere: true, What: "the cluster has lost %o, as seen from %s",
 		Now:   []string{"look at %o: does its process run, and what are the last lines of its log?", "restart no other one until it is back: streams would lose their majority"},
 		After: []string{"storebench logs on its log says why it went"}})
+	NotReady = plain("not-ready", results.Inconclusive, "%s takes no clients: it starts, or it stops (lame duck mode)",
+		"look again in a minute, and stop no other server meanwhile; what does it do? `storebench logs FILE`", "a start that takes minutes reads every block: `storebench inspect STORE_DIR`")
+	NoMajority = plain("no-majority", results.Fail, "streams on %s take no messages: most of their replicas are gone",
+		"bring the other servers back with their volumes, and remove no peer: they may have messages that this one lacks", "storebench logs on their logs says why they went")
+	Degraded = elsewhere(plain("stream-degraded", results.Warn, "streams on %s have no leader, or fewer replicas than they are to have",
+		"look again in a minute, and stop no server meanwhile; was a server removed? `nats stream report`", "as many servers as a stream has replicas, each with room for it"))
+	NotCopying = elsewhere(plain("not-copying", results.Warn, "mirrors or sources on %s do not copy their origins",
+		"does the origin exist, and is its leaf node or gateway connected? `nats stream info STREAM`", "keep the mirror until you know that the origin has its messages: it may be the only copy"))
 	NotLookedAt = know(About{Name: "not-looked-at", Status: results.Inconclusive, Reason: "it was asked for, and what else was looked at does not tell how it is",
 		Now: []string{"run storebench doctor again once that is mended, or without it"}})
 )

@@ -43,7 +43,7 @@ var reasons = []reason{
 		alike: []*finding.About{finding.WriteFailed, finding.IOError, finding.ReadOnly, finding.StaleHandle, finding.Corruption},
 	},
 	{
-		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost)}, excuses: []evidence{outOfSpace}, byLogs: true,
+		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost), turnedOff}, excuses: []evidence{outOfSpace}, byLogs: true,
 		alike: []*finding.About{finding.Corruption, finding.EncryptionKey, finding.Permission, finding.StoreRemoved, finding.EmptyVolume, finding.IOError, finding.ReadOnly, finding.StaleHandle},
 	},
 	{
@@ -76,13 +76,20 @@ var reasons = []reason{
 		about: finding.StreamLoad, proofs: []evidence{overloadedStream}, excuses: []evidence{atDisk, forSlots, locksHeld, fullDevice}, beside: []evidence{shortOfCPU},
 	},
 	{about: finding.NoAnswer, proofs: []evidence{silent}, beside: []evidence{behindOthers}},
+	{about: finding.NotReady, certain: true, proofs: []evidence{says(finding.NotReady)}},
 	{about: finding.ServerGone, proofs: []evidence{goneServers}, others: namesOfLost},
+	{about: finding.NoMajority, certain: true, proofs: []evidence{ofStreams(noMajority)}, beside: []evidence{goneServers}},
 	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, deafRoutes, slowRoutes}, beside: []evidence{behindOthers}, alike: []*finding.About{finding.Network}},
 	{about: finding.MetaLayer, effect: true, proofs: []evidence{leaderlessMeta}, alike: []*finding.About{finding.MetaLayer}},
 	{about: finding.Miscounted, proofs: []evidence{miscounted}},
 	{about: finding.CatchUp, effect: true, proofs: []evidence{catchingUp}, alike: []*finding.About{finding.CatchUp, finding.ApplyQueue, finding.Ingest}},
 	{about: finding.Behind, effect: true, proofs: []evidence{behindOthers}},
 	{about: finding.Unknown, effect: true, proofs: []evidence{noAnswer}},
+	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded)}},
+	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
+	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofStreams(consumerAhead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
+	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},
+	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses)}, alike: []*finding.About{finding.AccountLimit}},
 }
 
 // Cause is a finding of servers, with what others may say of the same.

@@ -109,7 +109,7 @@ func clusterWith(node string, f *finding.Finding, clusters []*Cluster) []*server
 // once are those that were asked, each once.
 func once(watched []Watched) (all []*server) {
 	for _, w := range watched {
-		s := &server{Watched: w, name: w.Name()}
+		s := &server{Watched: w, name: w.Name(), streams: streamsOf(w)}
 		if v := s.varz(); v != nil && slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name && o.varz() != nil && o.varz().ID == v.ID }) {
 			continue
 		}

@@ -34,6 +34,8 @@ func (s *server) proves(text string) *finding.About {
 		return finding.StreamsLost
 	case refusedWrite.MatchString(text):
 		return finding.WriteFailed
+	case strings.HasPrefix(text, "failed to be ready for connections"):
+		return finding.NotReady
 	}
 	return nil
 }
@@ -48,17 +50,13 @@ func exactly(f *finding.Finding, said []string) {
 	}
 }
 
-// mostReasons is how many of /healthz are told; the document has all.
+// mostReasons is how many of /healthz, or streams, are told; the document has all.
 const mostReasons = 20
 
 // says: it is not healthy for reasons that show this cause.
 func says(cause *finding.About) evidence {
 	return func(s *server) string {
-		all := slices.DeleteFunc(s.After.Health.Reasons(), func(text string) bool { return s.proves(text) != cause })
-		if more := len(all) - mostReasons; more > 0 {
-			all = append(all[:mostReasons], fmt.Sprintf("and %d more (/healthz?details=true)", more))
-		}
-		return strings.Join(all, "; ")
+		return some(slices.DeleteFunc(s.After.Health.Reasons(), func(text string) bool { return s.proves(text) != cause }), "/healthz?details=true")
 	}
 }
 

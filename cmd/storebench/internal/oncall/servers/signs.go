@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ type server struct {
 	name    string
 	cluster *Cluster
 	others  []*server // of its cluster
-	sick    bool      // a cause was found there already
+	streams map[string]stream
+	sick    bool // a cause was found there already
 }
 
 // well says whether another server is not known to be sick; one that is not asked may be.
@@ -271,19 +273,34 @@ func behindOthers(s *server) string {
 		page.If(b.silent >= longSilent, ", not heard of for %s", page.Duration(b.silent))
 }
 
-// outOfSpace: JetStream is off.
+// off says whether JetStream is off on a server that others count on.
+func (s *server) off() bool {
+	return s.After.Jsz != nil && s.After.Jsz.Disabled && s.seenAs(after).groups > 0
+}
+
+// outOfSpace: JetStream went off. /healthz says so unless the server stops, or is not to have it.
 func outOfSpace(s *server) string {
-	j := s.After.Jsz
-	return page.If(j != nil && j.Disabled && s.seenAs(after).groups > 0, "JetStream is disabled on it, as after a write that found no space, and other servers count on its replicas")
+	h := s.After.Health
+	return page.If(s.off() && (h == nil || slices.ContainsFunc(h.Reasons(), lostStream.MatchString)), "JetStream is disabled on it, as after a write that found no space, and other servers count on its replicas")
+}
+
+// turnedOff: it is healthy without JetStream.
+func turnedOff(s *server) string {
+	return page.If(s.off() && s.After.Health != nil && s.After.Health.Reasons() == nil, "JetStream is not enabled in its configuration, and other servers count on its replicas")
 }
 
 // limitReached: JetStream works, and may store no more.
 func limitReached(s *server) string {
 	j := s.After.Jsz
-	if j == nil || j.Disabled || j.Config.MaxStore <= 0 || float64(j.Store) < fullStore*float64(j.Config.MaxStore) {
+	if j == nil || j.Disabled {
 		return ""
 	}
-	return fmt.Sprintf("%s of its max_file_store of %s are used", page.Size(int64(j.Store)), page.Size(j.Config.MaxStore))
+	return cmp.Or(usedUp(j.Store, j.Config.MaxStore, fullStore, "max_file_store"), usedUp(j.Memory, j.Config.MaxMemory, atLimit, "max_memory_store"))
+}
+
+// usedUp tells of a limit of which a share is used.
+func usedUp(used uint64, limit int64, share float64, name string) string {
+	return page.If(limit > 0 && float64(used) >= share*float64(limit), "%s of its %s of %s are used", page.Size(int64(used)), name, page.Size(limit))
 }
 
 // What an account is counted above its streams before it is a sign: servers tell each other of it with a delay.

@@ -121,7 +121,7 @@ func littleRoom(s *server) string {
 
 // Signs of what is between servers.
 
-// lostServers are those that were not asked, or did not answer, and of which the meta group hears nothing.
+// lostServers are those that were not asked, or did not answer, and of which the meta group or a stream hears nothing.
 func lostServers(s *server) (gone []monitor.Replica) {
 	j := s.After.Jsz
 	if j == nil || j.Meta == nil {
@@ -137,15 +137,22 @@ func lostServers(s *server) (gone []monitor.Replica) {
 		return nil
 	}
 	for _, r := range j.Meta.Replicas {
-		if r.Name == s.name { // without a leader the group lists the server itself
-			continue
-		}
-		away := j.Meta.Leader == "" && s.After.Routes != nil && !s.After.Routes.To(r.Name)
-		if (r.Offline || r.Active >= longGone || away) && !slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name }) {
+		away := s.After.Routes != nil && !s.After.Routes.To(r.Name)
+		if r.Offline || away && j.Meta.Leader == "" || j.Meta.Leader == s.name && (r.Active >= longGone || away && r.Active >= longSilent) {
 			gone = append(gone, r)
 		}
 	}
-	return gone
+	for _, c := range s.streams {
+		for _, r := range s.unrouted(c) {
+			if !slices.ContainsFunc(gone, func(known monitor.Replica) bool { return known.Name == r.Name }) {
+				gone = append(gone, monitor.Replica{Name: r.Name})
+			}
+		}
+	}
+	slices.SortFunc(gone, func(a, b monitor.Replica) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.DeleteFunc(gone, func(r monitor.Replica) bool { // without a leader the group lists the server itself
+		return r.Name == s.name || slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name })
+	})
 }
 
 // goneServers: a server of the cluster is not heard of.

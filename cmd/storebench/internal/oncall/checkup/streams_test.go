@@ -1,0 +1,165 @@
+package checkup
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/cmd/storebench/internal/oncall/servers"
+	"storebench/internal/monitor"
+	"storebench/results"
+)
+
+// answers changes what a server says in a look, 0 or 1, and of its stream S.
+type answers func(server string, look uint64, l *monitor.Look, s *monitor.Stream)
+
+// threeServers are n0, which leads everything, n1 and n2, with a stream of 100 messages; the first ones are asked.
+func threeServers(asked int, change answers) *Seen {
+	seen, names := &Seen{At: time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)}, []string{"n0", "n1", "n2"}
+	for _, name := range names[:asked] {
+		var looks [2]*monitor.Look
+		for i := range looks {
+			at := seen.At.Add(time.Duration(i) * 5 * time.Second)
+			l := &monitor.Look{
+				At: at, Timings: []monitor.Timing{{Endpoint: "varz"}}, Varz: &monitor.Varz{ID: name, Name: name}, Health: &monitor.Health{Status: "ok"},
+				Routes: &monitor.Routez{}, Jsz: &monitor.Jsz{Now: at, Meta: &monitor.Meta{Leader: "n0", Size: 3}},
+			}
+			l.Varz.Cluster.Name = "C"
+			s := monitor.Stream{Name: "S", Cluster: &monitor.Cluster{Leader: "n0"}, Config: &monitor.StreamConfig{Replicas: 3}, State: monitor.StreamState{Messages: 100, First: 1, Last: 100}}
+			for _, other := range names {
+				if other != name {
+					l.Routes.Routes = append(l.Routes.Routes, monitor.Route{Remote: other})
+					s.Cluster.Replicas = append(s.Cluster.Replicas, monitor.Replica{Name: other, Current: true})
+				}
+			}
+			l.Jsz.Accounts = []monitor.Account{{Name: "A", Streams: []monitor.Stream{s}}}
+			change(name, uint64(i), l, &l.Jsz.Accounts[0].Streams[0])
+			looks[i] = l
+		}
+		seen.Servers = append(seen.Servers, servers.Watched{Watched: monitor.Watched{Before: looks[0], After: looks[1]}})
+	}
+	return seen
+}
+
+// says has a server, or all, tell this of the stream in both looks.
+func says(who, text string) answers {
+	return func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
+		if who == "" || who == server {
+			if err := json.Unmarshal([]byte(text), s); err != nil {
+				panic(err)
+			}
+		}
+	}
+}
+
+// TestStreams: what /healthz does not know of streams is found, and what only looks like it is not.
+func TestStreams(t *testing.T) {
+	lost := func(n int, leader string) answers { // the last servers
+		return func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Routes.Routes, s.Cluster.Leader = l.Routes.Routes[:2-n], leader
+			for i := range n {
+				s.Cluster.Replicas[1-i].Current = false
+			}
+		}
+	}
+	busy := func(lacks uint64) answers { // each answers at another moment
+		return func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			s.State.Last += 50*look + uint64('2'-server[1])
+			if s.State.Messages = s.State.Last; server == "n2" {
+				s.State.Messages -= lacks
+			}
+		}
+	}
+	expired := func(age time.Duration) answers {
+		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			if s.Config.MaxAge, s.State.FirstTime = time.Hour, l.At.Add(-age); server == "n2" {
+				s.State.First, s.State.Messages = 11, 90
+			}
+		}
+	}
+	off := func(health monitor.Health) answers {
+		return func(server string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			if server == "n2" {
+				l.Jsz, l.Health = &monitor.Jsz{Disabled: true}, &health
+			}
+		}
+	}
+	catchingUp := func(group string) answers {
+		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			if server == "n2" {
+				s.Group, s.State.Messages, l.Groups = "G", 60, map[string]monitor.Group{"G": {}, group: {CatchingUp: true}}
+			}
+		}
+	}
+	mirror := func(last uint64) answers {
+		return func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			a := &l.Jsz.Accounts[0]
+			a.Streams = append(a.Streams, monitor.Stream{Name: "M", Mirror: &monitor.Origin{Name: "S"}, State: monitor.StreamState{Last: last}})
+		}
+	}
+	const fail, warn, pass = results.Fail, results.Warn, results.Pass
+	for _, test := range []struct {
+		name   string
+		asked  int
+		change answers
+		want   string
+		status results.Status
+	}{
+		{"healthy", 3, says("", "{}"), "", pass},
+		{"one of three is asked", 1, says("", "{}"), "", pass},
+		{"a replica lacks messages", 3, says("n2", `{"state":{"messages":60}}`), "replicas-differ [n2]", fail},
+		{"a replica has more than the majority", 3, says("n2", `{"state":{"messages":150,"last_seq":150}}`), "replicas-differ [n0 n1]", fail},
+		{"it catches up", 3, catchingUp("G"), "catch-up [n2]", warn},
+		{"another group catches up", 3, catchingUp("C"), "replicas-differ [n2]", fail},
+		{"busy", 3, busy(0), "", pass},
+		{"busy, and a replica lacks messages", 3, busy(40), "replicas-differ [n2]", fail},
+		{"messages expire a moment earlier on one", 3, expired(time.Hour), "", pass},
+		{"they are gone long before", 3, expired(time.Minute), "replicas-differ [n2]", fail},
+		{"answers of an archive", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			busy(0)(server, 0, l, s)
+			l.Jsz.Now = time.Time{}
+		}, "", pass},
+		{"a consumer is ahead", 3, says("", `{"consumer_detail":[{"delivered":{"consumer_seq":120,"stream_seq":120}}]}`), "consumer-ahead [n0]", fail},
+		{"a consumer waits for a later message", 3, says("", `{"consumer_detail":[{"delivered":{"stream_seq":4999}}]}`), "", pass},
+		{"a server went a moment ago", 2, lost(1, "n0"), "server-gone [n0 n1]", warn},
+		{"two went", 1, lost(2, ""), "no-majority [n0]", fail},
+		{"no leader", 3, says("", `{"cluster":{"leader":""}}`), "stream-degraded [n0 n1 n2]", warn},
+		{"fewer replicas than it is to have", 3, says("", `{"config":{"num_replicas":5}}`), "stream-degraded [n0]", warn},
+		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
+		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},
+		{"a mirror follows", 1, mirror(90), "", pass},
+		{"a mirror is ahead", 1, mirror(110), "not-copying [n0]", warn},
+		{"a stream refuses", 3, says("", `{"config":{"max_msgs":100,"discard":"new"}}`), "account-limit [n0]", warn},
+		{"a stream drops old messages", 3, says("", `{"config":{"max_msgs":100,"discard":"old"}}`), "", pass},
+		{"an account is full", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Accounts[0].Store, l.Jsz.Accounts[0].MaxStore = 999, 1000
+		}, "account-limit [n0]", warn},
+		{"an account has no limit", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Accounts[0].Store, l.Jsz.Accounts[0].MaxStore = 999, 1<<64-1
+		}, "", pass},
+		{"max_memory_store", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Memory, l.Jsz.Config.MaxMemory = 1000, 1000
+		}, "limit-reached [n0]", fail},
+		{"JetStream went off", 3, off(monitor.Health{Error: "JetStream not enabled (10076)"}), "out-of-space [n2]", fail},
+		{"JetStream is not configured", 3, off(monitor.Health{Status: "ok"}), "streams-lost [n2]", fail},
+		{"lame duck mode", 3, off(monitor.Health{Error: "failed to be ready for connections after 1ms: server"}), "not-ready [n2]", results.Inconclusive},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := Check(threeServers(test.asked, test.change))
+			var got []string
+			for _, f := range c.Findings {
+				got = append(got, fmt.Sprint(f.Name, " ", f.Nodes))
+			}
+			if c.Verdict != test.status || !strings.Contains(strings.Join(got, ", "), test.want) {
+				t.Errorf("%s, %v; want %s, %s", c.Verdict, got, test.status, test.want)
+			}
+			var bundle bytes.Buffer
+			if err := WriteBundle(&bundle, c, true); err != nil || strings.Contains(bundle.String(), "SECRET") {
+				t.Errorf("a redacted bundle has a name: %v", err)
+			}
+		})
+	}
+}

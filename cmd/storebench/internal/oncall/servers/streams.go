@@ -1,0 +1,209 @@
+package servers
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/measure"
+	"storebench/internal/monitor"
+	"storebench/results/page"
+)
+
+// Signs of streams, of which /healthz says nothing.
+
+const (
+	settled   = 2 * time.Second // between two answers, for what is the same in both to stand still
+	clocksOff = time.Minute     // by so much a message may expire earlier on one server
+	atLimit   = 0.99            // of a limit in bytes: the next message may not fit
+	notFound  = 10059           // JSStreamNotFoundErr
+)
+
+// stream is a server's copy of one in the second look, and what it was in the first.
+type stream struct {
+	*monitor.Stream
+	was     *monitor.Stream
+	account string
+}
+
+// streamsOf are those that a server had in both looks, by ACCOUNT > STREAM.
+func streamsOf(w Watched) map[string]stream {
+	all := map[string]stream{}
+	for _, j := range []*monitor.Jsz{w.Before.Jsz, w.After.Jsz} {
+		if j == nil {
+			return nil
+		}
+		earlier := all
+		all = map[string]stream{}
+		for _, a := range j.Accounts {
+			for i := range a.Streams {
+				name := a.Name + " > " + a.Streams[i].Name
+				if was := earlier[name].Stream; was != nil || j == w.Before.Jsz {
+					all[name] = stream{&a.Streams[i], cmp.Or(was, &a.Streams[i]), a.Name}
+				}
+			}
+		}
+	}
+	return all
+}
+
+// ofStreams is the evidence of all streams of a server that show a sign.
+func ofStreams(sign func(s *server, name string, c stream) string) evidence {
+	return func(s *server) string {
+		var found []string
+		for name, c := range s.streams {
+			if text := sign(s, name, c); text != "" {
+				found = append(found, name+" "+text)
+			}
+		}
+		slices.Sort(found)
+		return some(found, "nats stream report")
+	}
+}
+
+// some are the first of many texts, and where all are.
+func some(all []string, where string) string {
+	if more := len(all) - mostReasons; more > 0 {
+		all = append(all[:mostReasons], fmt.Sprintf("and %d more (%s)", more, where))
+	}
+	return strings.Join(all, "; ")
+}
+
+// leads says whether a copy was its stream's leader in both looks, or the only one.
+func (s *server) leads(c stream) bool {
+	return c.Cluster == nil || c.was.Cluster == nil || c.Cluster.Leader == s.name && c.was.Cluster.Leader == s.name
+}
+
+// apart says whether its two answers are of different times, which those of an archive are not.
+func (s *server) apart() bool { return s.After.Jsz.Now.Sub(s.Before.Jsz.Now) >= settled }
+
+// removed is how many messages of all that there were a copy does not hold.
+func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
+
+// fewerMessages: another copy has messages that this one has not. Answers are not of one moment, so a figure counts
+// that stood still on both: the last sequence, or how many are removed.
+func fewerMessages(s *server, name string, c stream) string {
+	for _, o := range s.others {
+		other, has := o.streams[name]
+		if !has || !s.apart() || !o.apart() {
+			continue
+		}
+		mine, theirs := c.State, other.State
+		expires := c.Config != nil && c.Config.MaxAge > 0 && s.After.Jsz.Now.Sub(theirs.FirstTime) > c.Config.MaxAge-clocksOff
+		if mine.Last < theirs.Last && mine.Last == c.was.State.Last && theirs.Last == other.was.State.Last ||
+			removed(c.Stream) > removed(other.Stream) && removed(c.Stream) == removed(c.was) && removed(other.Stream) == removed(other.was) &&
+				!(expires && mine.First > theirs.First) && mine.Messages < theirs.Messages {
+			return page.If(!s.lagging(c), "has %s up to sequence %s, and on %s %s up to %s", measure.Counted(int64(mine.Messages), "message"),
+				measure.Grouped(int64(mine.Last)), o.name, measure.Grouped(int64(theirs.Messages)), measure.Grouped(int64(theirs.Last)))
+		}
+	}
+	return ""
+}
+
+// lagging says whether a copy may still get what it lacks: its Raft group catches up, or any where that one did not tell.
+func (s *server) lagging(c stream) bool {
+	g, told := s.After.Groups[c.Group]
+	return g.CatchingUp || g.Paused || !told && catchingUp(s) != ""
+}
+
+// consumerAhead: a consumer had delivered a message that its stream does not have yet in the second look. One that has
+// delivered nothing may wait for a later sequence.
+func consumerAhead(s *server, _ string, c stream) string {
+	for _, o := range c.was.Consumers {
+		if d := o.Delivered; d.Count > 0 && d.Last > c.State.Last && s.leads(c) && s.apart() && c.Created.Equal(c.was.Created) {
+			return page.If(!s.lagging(c), "ends at sequence %s, and its consumer %s has delivered %s", measure.Grouped(int64(c.State.Last)), o.Name, measure.Grouped(int64(d.Last)))
+		}
+	}
+	return ""
+}
+
+// unrouted are the servers with other copies of a stream to which there is no route.
+func (s *server) unrouted(c stream) (gone []monitor.Replica) {
+	if c.Cluster == nil || s.After.Routes == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Cluster.Replicas), func(r monitor.Replica) bool {
+		return r.Name == s.name || r.Current && r.Active < longSilent || s.After.Routes.To(r.Name)
+	})
+}
+
+func leaderless(c stream) bool {
+	return c.Cluster != nil && c.was.Cluster != nil && c.Cluster.Leader == "" && c.was.Cluster.Leader == ""
+}
+
+// noMajority: too few of its replicas are left to elect a leader.
+func noMajority(s *server, _ string, c stream) string {
+	gone := len(s.unrouted(c))
+	if !leaderless(c) || c.Config == nil || gone == 0 || c.Config.Replicas-gone > c.Config.Replicas/2 {
+		return ""
+	}
+	return fmt.Sprintf("has no leader, and %d of its %d replicas cannot be reached", gone, c.Config.Replicas)
+}
+
+// degraded: it has no leader, or fewer replicas than it is to have.
+func degraded(s *server, _ string, c stream) string {
+	if c.Cluster == nil || c.was.Cluster == nil || c.Config == nil {
+		return ""
+	}
+	has := 1 + max(len(c.Cluster.Replicas), len(c.was.Cluster.Replicas))
+	return cmp.Or(page.If(leaderless(c), "has no leader"), page.If(s.leads(c) && has < c.Config.Replicas, "has %d of %d replicas", has, c.Config.Replicas))
+}
+
+func origins(s *monitor.Stream) []monitor.Origin {
+	if s.Mirror != nil {
+		return []monitor.Origin{*s.Mirror}
+	}
+	return s.Sources
+}
+
+// notCopying: a mirror or a source hears nothing of its origin, which speaks every second, or has more than that.
+func notCopying(s *server, _ string, c stream) string {
+	failed := func(o monitor.Origin) bool { return o.Error != nil || o.Active < 0 }
+	for _, o := range origins(c.Stream) {
+		twice := failed(o) && slices.ContainsFunc(origins(c.was), func(was monitor.Origin) bool { return was.Name == o.Name && failed(was) })
+		switch {
+		case twice && o.Error != nil:
+			return fmt.Sprintf("cannot copy %s: %serror %d", o.Name, page.If(o.Error.Code == notFound, "there is no such stream, "), o.Error.Code)
+		case twice, o.Active >= longGone:
+			return "has heard nothing of " + o.Name + page.If(o.Active > 0, " for %s", page.Duration(o.Active))
+		}
+	}
+	if c.Mirror == nil || c.Mirror.External != nil {
+		return ""
+	}
+	for _, o := range append([]*server{s}, s.others...) {
+		has := max(c.was.State.Last, c.was.State.Messages) // 2.10 sets the last sequence back, and keeps the messages
+		if origin, is := o.streams[c.account+" > "+c.Mirror.Name]; is && o.leads(origin) && o.apart() && origin.State.Last < has {
+			return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), origin.Name, measure.Grouped(int64(origin.State.Last)))
+		}
+	}
+	return ""
+}
+
+// refuses: it is at a limit, and keeps its old messages.
+func refuses(s *server, _ string, c stream) string {
+	l := c.Config
+	if l == nil || l.Discard != "new" || !s.leads(c) {
+		return ""
+	}
+	full := func(st monitor.StreamState) bool {
+		return l.MaxMsgs > 0 && st.Messages >= uint64(l.MaxMsgs) || l.MaxBytes > 0 && float64(st.Bytes) >= atLimit*float64(l.MaxBytes)
+	}
+	return page.If(full(c.State) && full(c.was.State), "is full with %s of %s, and refuses new ones (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
+}
+
+// accountFull: an account may store no more.
+func accountFull(s *server) string {
+	if s.After.Jsz == nil {
+		return ""
+	}
+	var found []string
+	for _, a := range s.After.Jsz.Accounts {
+		if text := cmp.Or(usedUp(a.Store, int64(a.MaxStore), atLimit, "max_file"), usedUp(a.Memory, int64(a.MaxMemory), atLimit, "max_mem")); text != "" {
+			found = append(found, "the account "+a.Name+": "+text)
+		}
+	}
+	return some(found, "nats server report jetstream")
+}
