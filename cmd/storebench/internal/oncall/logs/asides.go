@@ -93,7 +93,7 @@ func (a aside) flaps(nodes []*node, end time.Time) bool {
 	if !a.Marked(finding.Ends) || betweenOf(a.Example) >= clientsFrom || cameIn.MatchString(a.Example) {
 		return false
 	}
-	own := cutOffs(chosen(nodes, func(n *node) bool { return slices.Contains(a.Nodes, n.key) && !n.stopped() }))
+	own := total(chosen(nodes, func(n *node) bool { return slices.Contains(a.Nodes, n.key) && !n.stopped() }), cutOff)
 	return flapped(own) >= writeDeadline && end.Sub(own.last) <= writeDeadline
 }
 
@@ -107,10 +107,7 @@ func (a aside) visit() bool {
 
 // asidesOf are those of some logs in that order, but for what a start told before it found its meta leader, or at that moment.
 func asidesOf(nodes []*node) (list []aside) {
-	var led time.Time
-	for _, k := range rowsOf(nodes, serverlog.MetaLeaderSelf, serverlog.MetaLeaderOther) {
-		led = latest(led, k.Last)
-	}
+	led := total(nodes, serverlog.MetaLeaderSelf, serverlog.MetaLeaderOther).last
 	for _, k := range kinds(nodes, func(s sign) bool { return meant(s) != nil && !meant(s).Own() }) {
 		a := aside{k, meant(sign(k.Kind)), reachedSince(nodes, targetOf(k.Example).kind)}
 		passed := !led.IsZero() && led.Add(time.Second).After(k.Last) && k.Last.Sub(k.First) < longLeaderless
@@ -127,10 +124,9 @@ func asidesOf(nodes []*node) (list []aside) {
 // while another one knew it. nats-server 2.10 names no leader that it learns of by a catch-up.
 func joinedLate(nodes []*node, k Kind) bool {
 	for _, n := range nodes {
-		waited := func(own Kind) bool {
-			return own.Count > int64(len(n.starts())) && (!n.ledAfter(own.Last) || own.Last.Sub(own.First) >= longLeaderless)
-		}
-		if n.noLeader() || !n.routed || slices.ContainsFunc(rowsOf([]*node{n}, sign(k.Kind)), waited) {
+		own := total([]*node{n}, sign(k.Kind))
+		waited := own.count > int64(len(n.starts())) && (!n.ledAfter(own.last) || own.last.Sub(own.first) >= longLeaderless)
+		if n.noLeader() || !n.routed || waited {
 			return false
 		}
 	}
@@ -158,25 +154,23 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	if on < clientsFrom && a.Marked(finding.AnyEnd) {
 		f.Now, f.After = []string{between[on].now}, nil
 	}
-	if back := cutOffs(nodes); back.count > 0 && a.Marked(finding.Ends) && on < clientsFrom {
-		if !back.last.Before(a.Last) || a.flaps(nodes, a.Last) {
-			f.What = regained(back, nodes)
-		}
+	if back := total(nodes, cutOff); back.count > 0 && a.Marked(finding.Ends) && on < clientsFrom && (!back.last.Before(a.Last) || a.flaps(nodes, a.Last)) {
+		f.What = regained(back, nodes)
 	}
 	if a.over {
 		f.What, f.Now, f.After = "another server was not reached for a while, and is connected since", []string{"nothing, if it was starting or restarting"}, nil
 	}
-	if a.Marked(finding.OfStart) && rowsOf(nodes, anotherLife) != nil && !a.stays(a.Last) {
+	if a.Marked(finding.OfStart) && total(nodes, anotherLife).count > 0 && !a.stays(a.Last) {
 		f.What = "at its starts the server waited for the others of its cluster, as it always does"
 	}
 	unled := func(n *node) bool { return !n.ledAfter(a.Last) }
 	if a.Name == "no-leader-yet" && !slices.ContainsFunc(nodes, unled) {
-		anew := rowsOf(nodes, serverlog.Bootstrapping) != nil
+		anew := total(nodes, serverlog.Bootstrapping).count > 0
 		f.What = "the server " + page.If(anew, "began without Raft files, ") + "knew no leader of the meta group for a while, and has one now"
 		f.Now, f.After = []string{"nothing" + page.If(anew, ", if its store was meant to be empty")}, nil
 	}
-	if back := rowsOf(nodes, serverlog.SlowConsumerRecovered); back != nil && !back[0].Last.Before(a.Last) && a.Name == "slow-clients" {
-		f.What = "a client did not take its messages for up to " + page.Duration(back[0].Took) + ", and then did"
+	if back := total(nodes, serverlog.SlowConsumerRecovered); back.count > 0 && !back.last.Before(a.Last) && a.Name == "slow-clients" {
+		f.What = "a client did not take its messages for up to " + page.Duration(back.took) + ", and then did"
 	}
 	return f
 }
@@ -248,11 +242,10 @@ const spareRoute = 5 * time.Second
 // than a restart takes, and since when; else 0. Any new route counts as its return, as it may have another address by then.
 func away(nodes []*node) (longest time.Duration, from time.Time) {
 	for _, n := range nodes {
-		left, tried := rowsOf([]*node{n}, routeLeft), rowsOf([]*node{n}, unreachable)
-		if left == nil || tried == nil || left[0].Last.IsZero() || tried[0].Last.Before(left[0].Last) || len(n.links) >= maxMarks {
+		since, tried := total([]*node{n}, routeLeft).last, total([]*node{n}, unreachable).last
+		if since.IsZero() || tried.Before(since) || len(n.links) >= maxMarks {
 			continue
 		}
-		since := left[0].Last
 		back := func(l link) bool {
 			return !l.ends && l.isRoute() && since.Sub(l.at) < spareRoute
 		}

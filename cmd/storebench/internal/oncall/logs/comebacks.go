@@ -51,13 +51,13 @@ func emptyVolume(in *incident) *finding.Finding {
 // noStreams finds a server without a cluster that had streams at one start, and none at the next. No line warns of that.
 func noStreams(in *incident) *finding.Finding {
 	for _, v := range in.servers {
-		had, lives := rowsOf([]*node{v.node}, serverlog.StreamRestored), v.starts()
-		i := slices.IndexFunc(lives, func(s start) bool { return had != nil && s.ready && s.at.After(had[0].Last) })
+		had, lives := total([]*node{v.node}, serverlog.StreamRestored), v.starts()
+		i := slices.IndexFunc(lives, func(s start) bool { return had.count > 0 && s.ready && s.at.After(had.last) })
 		if i < 0 || len(v.names) > 1 || !lives[i].stores || lives[i].recovered || lives[i].empty || !slices.Contains(v.starting, lives[i]) {
 			continue
 		}
-		f := finding.EmptyVolume.On("").Says("%s started with no stream, and had %s before: its store is lost, or they were deleted", v.key, in.few(had[0].Subjects))
-		f.Nodes, f.Since, f.Status, f.Certainty, f.For = []string{v.key}, lives[i].at, results.Warn, finding.Possible, []string{had[0].Example}
+		f := finding.EmptyVolume.On("").Says("%s started with no stream, and had %s before: its store is lost, or they were deleted", v.key, in.few(had.subjects))
+		f.Nodes, f.Since, f.Status, f.Certainty, f.For = []string{v.key}, lives[i].at, results.Warn, finding.Possible, []string{had.example}
 		f.Now, f.After = []string{"did somebody delete them? If not, create none anew, and see what is mounted at store_dir: `findmnt -T STORE_DIR`"}, nil
 		v.cleaned(f)
 		return f

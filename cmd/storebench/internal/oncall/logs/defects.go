@@ -59,7 +59,7 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 
 // wasKilled says whether a start of the server followed no stop.
 func (n *node) wasKilled() bool {
-	return slices.ContainsFunc(n.starts(), func(s start) bool { return s.unclean }) || rowsOf([]*node{n}, serverlog.StateOutdated) != nil
+	return slices.ContainsFunc(n.starts(), func(s start) bool { return s.unclean }) || total([]*node{n}, serverlog.StateOutdated).count > 0
 }
 
 func unique(list []string) []string {

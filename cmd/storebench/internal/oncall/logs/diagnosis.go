@@ -304,6 +304,18 @@ func rowsOf(nodes []*node, of ...sign) []Kind {
 	return kinds(nodes, func(s sign) bool { return slices.Contains(of, s) })
 }
 
+// total is what all lines with one of some signs tell, at any time.
+func total(nodes []*node, of ...sign) (all tally) {
+	for _, n := range nodes {
+		for key, t := range n.cells {
+			if slices.Contains(of, key.sign) {
+				all.add(*t)
+			}
+		}
+	}
+	return all
+}
+
 // maxSteps is how many columns a strip has at most.
 const maxSteps = 40
 

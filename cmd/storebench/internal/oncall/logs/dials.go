@@ -195,10 +195,10 @@ func (n *node) neverReached(to target) bool {
 	}
 	known := map[string]bool{}
 	for _, l := range n.links {
-		if l.ends || !l.isRoute() || cameIn.MatchString(l.line) && !strings.HasPrefix(l.line, to.address+" ") || l.at.Before(a.since.Add(-writeDeadline)) {
+		address := l.address()
+		if l.ends || !l.isRoute() || cameIn.MatchString(l.line) && address != to.address || l.at.Before(a.since.Add(-writeDeadline)) {
 			continue
 		}
-		address, _, _ := strings.Cut(l.line, " - ")
 		_, failed := n.reach.failed[target{"rid", address}]
 		known[address] = known[address] || failed || l.at.Sub(a.last) < time.Second/2
 		if l.at.After(a.last) && (address == to.address || !known[address]) {
@@ -295,8 +295,7 @@ func alsoGone(nodes []*node, away *finding.Finding) string {
 			killed = append(killed, n.key)
 		}
 		for _, l := range n.losses {
-			address, _, _ := strings.Cut(l.line, " - ")
-			name := cmp.Or(n.reach.names[address], strings.TrimPrefix(l.of, ends["rid"]+" "))
+			name := cmp.Or(n.reach.names[l.address()], strings.TrimPrefix(l.of, ends["rid"]+" "))
 			if m := remote.FindStringSubmatch(l.line); m != nil {
 				name = m[1]
 			}
@@ -353,7 +352,7 @@ func reachedSince(nodes []*node, kind string) bool {
 				continue
 			}
 			named := func(l link) bool {
-				return !l.ends && l.at.After(a.last) && (strings.HasPrefix(l.line, to.address+" - ") || strings.Contains(l.line, `to "`+to.address+`"`))
+				return !l.ends && l.at.After(a.last) && (l.address() == to.address || strings.Contains(l.line, `to "`+to.address+`"`))
 			}
 			if seen = true; !slices.ContainsFunc(n.links, named) {
 				return false

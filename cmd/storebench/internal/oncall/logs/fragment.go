@@ -99,35 +99,30 @@ func repeated(nodes []*node) (list []aside) {
 
 // fragment says what lines begin or end with; nil where that needs no word.
 func (n *node) fragment() *finding.Finding {
-	row := func(of ...sign) *Kind {
-		if rows := rowsOf([]*node{n}, of...); rows != nil {
-			return &rows[0]
-		}
-		return nil
-	}
-	if stack := row(serverlog.Stack); stack != nil && stack.Subjects != nil {
+	own := []*node{n}
+	if stack := total(own, serverlog.Stack); stack.subjects != nil {
 		f := finding.StackAlone.On(n.key)
 		if i := slices.IndexFunc(n.crashes.all, func(c crashed) bool { return c.in != "" }); i >= 0 {
 			f.What += ", in " + n.crashes.all[i].in
 		}
-		f.Since, f.For = stack.First, []string{measure.Counted(stack.Count, "line") + ", such as: " + stack.Example}
+		f.Since, f.For = stack.first, []string{measure.Counted(stack.count, "line") + ", such as: " + stack.example}
 		return f
 	}
 	if at, is := n.inStart(); is {
 		f := finding.StillStarting.On(n.key)
 		f.Since = at
-		f.What += restoring([]*node{n}) + n.limits()
+		f.What += restoring(own) + n.limits()
 		return f
 	}
-	if k := row(serverlog.ElectionBegun); k != nil && !k.More && k.Count >= manyElections*int64(len(k.Subjects)) {
-		f := (&incident{}).naming(finding.Elections.On(n.key), k.Subjects)
-		f.Since, f.Until, f.Line = k.First, k.Last, k.Example
+	if t := total(own, serverlog.ElectionBegun); t.count > 0 && !t.more && t.count >= manyElections*int64(len(t.subjects)) {
+		f := (&incident{}).naming(finding.Elections.On(n.key), t.subjects)
+		f.Since, f.Until, f.Line = t.first, t.last, t.example
 		return f
 	}
 	ended := slices.ContainsFunc(n.marks, func(m mark) bool { return asked[m.kind] || m.kind == serverlog.Starting })
-	if off := row(serverlog.JetStreamStopping, serverlog.JetStreamStopped); off != nil && !ended {
+	if off := total(own, serverlog.JetStreamStopping, serverlog.JetStreamStopped); off.count > 0 && !ended {
 		f := finding.JetStreamEnded.On(n.key)
-		f.Since = off.First
+		f.Since = off.first
 		return f
 	}
 	if n.noLeader() {

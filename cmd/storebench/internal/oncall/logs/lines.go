@@ -214,7 +214,7 @@ const (
 var appliedIndex = regexp.MustCompile(`applied (\d+)$`)
 
 // standing takes a line of a group that is behind, and counts one that has applied nothing for long.
-func (n *node) standing(e serverlog.Event, l *Lines) {
+func (n *node) standing(e serverlog.Event, step time.Duration) {
 	m := appliedIndex.FindStringSubmatch(e.Text)
 	if m == nil || e.At.IsZero() {
 		return
@@ -225,7 +225,7 @@ func (n *node) standing(e serverlog.Event, l *Lines) {
 	case known && before.n == index:
 		if took := e.At.Sub(before.at); took >= worthAWord-time.Second {
 			e.Took = took
-			n.count(standsStill, e, l)
+			n.count(standsStill, e, step)
 		}
 	case known || len(n.applied) < maxGroups:
 		n.applied[e.Subject] = sample{at: e.At, n: index}
@@ -274,7 +274,7 @@ func restoring(nodes []*node) string {
 		of[sign(k.Kind)] = k.Subjects
 	}
 	open := without(of[serverlog.RestoreStarting], of[serverlog.StreamRestored])
-	return page.If(open != nil && rowsOf(nodes, serverlog.Ready) == nil, "; it still restores %s", (&incident{}).few(open))
+	return page.If(open != nil && total(nodes, serverlog.Ready).count == 0, "; it still restores %s", (&incident{}).few(open))
 }
 
 // longStarts finds streams whose blocks a start had to read for minutes.

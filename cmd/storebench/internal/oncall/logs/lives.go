@@ -113,8 +113,7 @@ func (n *node) leaderless(step time.Duration) {
 	var since time.Time
 	until := func(at time.Time) {
 		if d := at.Sub(since); !since.IsZero() && d > handOver {
-			e := serverlog.Event{Kind: leaderless, At: at, Took: d, Text: "JetStream cluster no metadata leader, for " + page.Duration(d)}
-			addTo(n.cells, cellKey{at.Truncate(step), leaderless}, newTally(e))
+			n.count(leaderless, serverlog.Event{At: at, Took: d, Text: "JetStream cluster no metadata leader, for " + page.Duration(d)}, step)
 		}
 		since = time.Time{}
 	}

@@ -99,7 +99,10 @@ func (s *Source) Add(e serverlog.Event) {
 		l.skipped++
 		return
 	}
+	before := len(n.cells)
 	n.take(e, l)
+	l.cells += len(n.cells) - before
+	l.crowded()
 }
 
 // nodeOf is the node of a line: the one that the collector names, else the file's.

@@ -168,7 +168,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		r = readingOf(e)
 	}
 	if r.meant != "" {
-		n.count(r.meant, e, l)
+		n.count(r.meant, e, l.step)
 	}
 	if r.own {
 		return
@@ -177,7 +177,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		if m := behindGroup.FindStringSubmatch(e.Text); m != nil {
 			if empty := ofEmptyLog.FindStringSubmatch(e.Text); empty != nil {
 				e.Subject = cmp.Or(empty[1], "this server")
-				n.count(emptyLog, e, l)
+				n.count(emptyLog, e, l.step)
 			}
 			e.Kind, e.Subject = groupBehind, m[1]
 		}
@@ -192,7 +192,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	n.reach.take(e)
 	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
 		if n.processes[e.Process] = true; len(n.processes) > 1 {
-			n.count(anotherLife, e, l)
+			n.count(anotherLife, e, l.step)
 		}
 	}
 	switch e.Kind {
@@ -202,7 +202,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		}
 	case serverlog.AppendsPending:
 		n.sample(e)
-		n.countReplica(e, l)
+		n.countReplica(e, l.step)
 	case serverlog.StreamLeader, serverlog.ConsumerLeader:
 		if !n.led[e.Subject].IsZero() || len(n.led) < maxMarks {
 			n.led[e.Subject] = latest(n.led[e.Subject], e.At)
@@ -210,17 +210,17 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	case serverlog.StreamRestored:
 		n.restore(e.Subject, sample{at: e.At, n: e.Count})
 	case serverlog.HealthBehind:
-		n.standing(e, l)
-		n.countReplica(e, l)
+		n.standing(e, l.step)
+		n.countReplica(e, l.step)
 	}
 	if e.Kind != serverlog.Other && !quietKinds[e.Kind] && !notRead(e) {
-		n.count(e.Kind, e, l)
+		n.count(e.Kind, e, l.step)
 	}
 	for _, s := range r.signs {
 		if s == routeLost && closedAtOnce(newTally(e)) && !e.At.IsZero() && len(n.resets) < maxMarks {
 			n.resets = append(n.resets, serverlog.Event{Kind: e.Kind, Level: e.Level, At: e.At, Subject: brief(e.Subject), Text: brief(e.Text)})
 		} else {
-			n.signed(s, e, func(s sign, e serverlog.Event) { n.count(s, e, l) })
+			n.signed(s, e, l.step)
 		}
 	}
 }
@@ -285,15 +285,9 @@ var moduleVersion = regexp.MustCompile(`/nats-server/v2@v(\d+\.\d+\.\d+)/`)
 // storePath finds the store's directory in the error of a file.
 var storePath = regexp.MustCompile(`(?:/[^"':\s]*|[A-Z]:\\[^"':]*)[/\\]jetstream\b`)
 
-func (n *node) count(s sign, e serverlog.Event, l *Lines) {
-	key := cellKey{sign: s}
-	if !e.At.IsZero() {
-		key.at = e.At.Truncate(l.step)
-	}
-	before := len(n.cells)
-	addTo(n.cells, key, newTally(e))
-	l.cells += len(n.cells) - before
-	l.crowded()
+// count adds a line to the cell of a sign.
+func (n *node) count(s sign, e serverlog.Event, step time.Duration) {
+	addTo(n.cells, cellKey{e.At.Truncate(step), s}, newTally(e))
 }
 
 // widen puts cells of the same step together.

@@ -97,8 +97,8 @@ func closedAtOnce(lost tally) bool {
 }
 
 // signed counts a line as a sign, and keeps what it tells of a route that is lost or not read.
-func (n *node) signed(s sign, e serverlog.Event, count func(sign, serverlog.Event)) {
-	count(s, e)
+func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
+	n.count(s, e, step)
 	if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
 		who, _ := end(e.Text)
 		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
@@ -107,7 +107,7 @@ func (n *node) signed(s sign, e serverlog.Event, count func(sign, serverlog.Even
 		return
 	}
 	if of, ok := peerOf(e); ok {
-		count(routePeer, of)
+		n.count(routePeer, of, step)
 	}
 }
 
@@ -135,7 +135,7 @@ func (n *node) countResets(step time.Duration) {
 				continue
 			}
 		}
-		n.signed(routeLost, e, func(s sign, e serverlog.Event) { addTo(n.cells, cellKey{e.At.Truncate(step), s}, newTally(e)) })
+		n.signed(routeLost, e, step)
 	}
 }
 

@@ -95,6 +95,12 @@ type link struct {
 
 func (l link) isRoute() bool { return strings.HasPrefix(l.of, ends["rid"]) }
 
+// address is that of the other end, with its port.
+func (l link) address() string {
+	address, _, _ := strings.Cut(l.line, " - ")
+	return address
+}
+
 // takeLink keeps a line of a connection between servers that begins, or that ends and was not to.
 func (n *node) takeLink(e serverlog.Event) {
 	if e.Level != serverlog.Info || e.At.IsZero() || strings.Contains(e.Text, " - cid:") || !strings.Contains(e.Text, "onnection ") || len(n.links) >= maxMarks {
@@ -146,7 +152,7 @@ func (n *node) reconnects(step time.Duration) {
 			cut[l.of] = l.at
 		case !l.ends && known:
 			delete(cut, l.of)
-			addTo(n.cells, cellKey{l.at.Truncate(step), cutOff}, newTally(serverlog.Event{Kind: cutOff, At: l.at, Took: l.at.Sub(since), Subject: l.of, Text: l.line}))
+			n.count(cutOff, serverlog.Event{At: l.at, Took: l.at.Sub(since), Subject: l.of, Text: l.line}, step)
 		}
 	}
 }
@@ -173,14 +179,6 @@ func flapped(t tally) time.Duration {
 	return 0
 }
 
-// cutOffs are the connections between servers that ended, and were made again.
-func cutOffs(nodes []*node) (t tally) {
-	for _, k := range rowsOf(nodes, cutOff) {
-		t = tally{count: k.Count, first: k.First, last: k.Last, took: k.Took, subjects: k.Subjects}
-	}
-	return t
-}
-
 // staleWithin is when a route is closed at the latest that does not answer: pings go every 30 s, and two may be missed
 // (defaultRouteMaxPingInterval in nats-server's route.go).
 const staleWithin = 90 * time.Second
@@ -191,8 +189,7 @@ func (n *node) unanswered() bool {
 	for i, l := range slices.Backward(n.links) {
 		if l.ends && l.isRoute() {
 			dials := func(o link) bool {
-				address, _, _ := strings.Cut(o.line, " - ")
-				return o.of == l.of && !slices.ContainsFunc(n.links[:i+1], func(old link) bool { return strings.HasPrefix(old.line, address+" - ") })
+				return o.of == l.of && !slices.ContainsFunc(n.links[:i+1], func(old link) bool { return old.address() == o.address() })
 			}
 			silent := strings.Contains(l.line, staleRoute) || strings.Contains(l.line, "Slow Consumer")
 			return silent && n.last.Sub(l.at) < staleWithin && !slices.ContainsFunc(n.links[i:], dials)

@@ -43,10 +43,10 @@ var gravest = []grave{
 }
 
 // countReplica counts a line of Raft by the server that it names: people paste those of several servers together.
-func (n *node) countReplica(e serverlog.Event, l *Lines) {
+func (n *node) countReplica(e serverlog.Event, step time.Duration) {
 	if rest, is := strings.CutPrefix(e.Text, "RAFT ["); is && n.lines <= shortLog {
 		e.Subject, _, _ = strings.Cut(rest, " ")
-		n.count(e.Kind+byServer, e, l)
+		n.count(e.Kind+byServer, e, step)
 	}
 }
 
