@@ -100,9 +100,12 @@ func (a aside) flaps(nodes []*node, end time.Time) bool {
 // cameIn finds a line of a connection from a port that the system chose: the other side dialled.
 var cameIn = regexp.MustCompile(`^\S+:(?:3[3-9]\d{3}|32[89]\d\d|[4-6]\d{4}) - `)
 
-// visit says whether lines are of somebody who came for a moment, as a port scanner does. A server dials again and again.
+// meansIt finds what no port scanner brings: a login, a certificate, a message.
+var meansIt = regexp.MustCompile(`authentication error - [\w ]+ "[^"]|x509|payload`)
+
+// visit says whether lines are of a stranger who came for a moment, as a port scanner does. A server dials again and again.
 func (a aside) visit() bool {
-	return a.Last.Sub(a.First) < writeDeadline && cameIn.MatchString(a.Example)
+	return !a.First.IsZero() && a.Last.Sub(a.First) < writeDeadline && cameIn.MatchString(a.Example) && !meansIt.MatchString(a.Example)
 }
 
 // asidesOf are those of some logs in that order, but for what a start told before it found its meta leader, or at that moment.
@@ -176,8 +179,8 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 }
 
 // asides are what lines tell that are no trouble of storage. They take good news away where they were chosen for it, where
-// a server has found no other one, or where one of them stays or fails. toldAway says that a finding already tells of servers that are down.
-func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Finding) {
+// a server has found no other one, or where one of them stays or fails. What a finding has told is left out.
+func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*finding.Finding) {
 	all := asidesOf(nodes)
 	lonely := rowsOf(chosen(nodes, (*node).alone), unreachable)
 	matters := lonely != nil || isExcerpt(nodes, all)
@@ -196,7 +199,7 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 	}
 	gone, left := away(nodes)
 	unwell := slices.ContainsFunc(all, func(a aside) bool { return a.stays(end) })
-	down := serverAway(nodes)
+	down, toldAway := serverAway(nodes), slices.ContainsFunc(told, isAway)
 	for _, a := range all {
 		f, dialled := a.finding(nodes), targetOf(a.Example).kind
 		if dialled == "rid" && (down != nil || lonely != nil && lonely[0].Count == a.Count) { // which tell the same lines
@@ -225,7 +228,8 @@ func asides(nodes []*node, end time.Time, toldAway bool) (found []*finding.Findi
 		same := func(o *finding.Finding) bool {
 			return o.What == f.What && o.Status == f.Status && slices.Equal(o.Nodes, f.Nodes)
 		}
-		if !a.flaps(nodes, end) || !slices.ContainsFunc(found, same) { // its connections end for several reasons
+		again := a.flaps(nodes, end) && slices.ContainsFunc(found, same) // its connections end for several reasons
+		if !again && !slices.ContainsFunc(told, func(o *finding.Finding) bool { return o.Name == f.Name && o.Line == f.Line && refusesRoute(o) }) {
 			found = append(found, f)
 		}
 	}

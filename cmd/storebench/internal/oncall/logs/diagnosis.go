@@ -117,7 +117,7 @@ func (l *Lines) Diagnose() *Diagnosis {
 	}
 	d.hungFirst(l)
 	d.Kinds = kinds(nodes, isTrouble)
-	d.NotStorage = asides(nodes, d.To, slices.ContainsFunc(d.Findings, isAway))
+	d.NotStorage = asides(nodes, d.To, d.Findings)
 	d.onlyOld()
 	if found := d.ranked(); len(found) > 0 && !found[0].Is(finding.Outside) && l.quoted == l.lines-l.foreign && l.others.kind != nil {
 		found[0].What += "; these lines are " + l.others.kind.What + ", and not the server's log"

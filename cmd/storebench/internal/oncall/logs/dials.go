@@ -183,6 +183,8 @@ func (n *node) misses(to target, end time.Time) bool {
 
 // neverReached says whether a route of the configuration has failed since the server's start. Such a one is dialled at the start, for
 // the pool and for the system account, and then each second until a connection is logged: to its address, or to one that is new.
+// Without a line it ends where the name turns out to be the server's own (errNoIPAvail in nats-server's route.go), as when DNS
+// does not know a new pod yet, or has its old address.
 func (n *node) neverReached(to target) bool {
 	a := n.reach.failed[to]
 	atStart := func(m mark) bool { // one that others tell of is dialled later, and once; a closed port is known at once
@@ -190,10 +192,12 @@ func (n *node) neverReached(to target) bool {
 	}
 	first := a.number() == 1 && !a.repeated() && a.last.After(a.first) && slices.ContainsFunc(n.marks, atStart)
 	later := a.number() > 0 && a.number()%hourly == 0 && a.last.Sub(a.since) < retryWithin
-	if to.kind != "rid" || !first && !later || n.reach.reload.After(a.last) || len(n.links) >= maxMarks {
+	host, _, _ := strings.Cut(to.address, ".")
+	over := n.reach.reload.After(a.last) || n.last.Sub(a.last) > hourly*retryWithin || strings.Contains(a.line, `for host "`) && strings.HasSuffix(n.key, host)
+	if to.kind != "rid" || !first && !later || over || len(n.links) >= maxMarks {
 		return false
 	}
-	known := map[string]bool{}
+	known := map[string]bool{} // addresses that it has reached: true of those that are not new
 	for _, l := range n.links {
 		address := l.address()
 		if l.ends || !l.isRoute() || cameIn.MatchString(l.line) && address != to.address || l.at.Before(a.since.Add(-writeDeadline)) {
@@ -205,8 +209,11 @@ func (n *node) neverReached(to target) bool {
 			return false
 		}
 	}
-	return true
+	return later || refusedDial.MatchString(a.line) || len(known) < fewestPeers // else the silent address may be its own old one
 }
+
+// fewestPeers is how many others a server has in the smallest cluster that can lose one.
+const fewestPeers = 2
 
 // missing is a target that servers had not reached when their logs ended.
 type missing struct {
@@ -312,22 +319,40 @@ func alsoGone(nodes []*node, away *finding.Finding) string {
 // lostServer finds such servers where they explain lost routes, or a lost quorum or meta leader; else it looks at the network.
 func lostServer(in *incident) *finding.Finding {
 	f, lost, stalled, unled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
-	refuses := func(a aside) bool {
-		return betweenOf(a.Example) == 0 && a.Marked(finding.Cause) && a.Marked(finding.Stays) && a.First.Sub(lost.first) <= spareRoute && lost.last.Sub(a.Last) <= spareRoute
-	}
-	if in.count(routeSlow) == 0 && (in.count(serverlog.DuplicateName) > 0 || lost.count > 0 && closedAtOnce(lost) && slices.ContainsFunc(asidesOf(in.nodes()), refuses)) {
-		return nil // servers that refuse each other close their routes all the time
+	stuck := stalled.count > 0 && !in.ledAgain(stalled)
+	if refusal := in.refusal(lost); in.count(routeSlow) == 0 && (refusal != nil || in.count(serverlog.DuplicateName) > 0) {
+		if refusal == nil || !stuck {
+			return nil // servers that refuse each other close their routes all the time
+		}
+		refusal.Status = results.Fail
+		return refusal
 	}
 	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
 	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
 		return network(in)
 	}
 	noLeader := unled.count > 0 && slices.ContainsFunc(in.servers, func(v *view) bool { return v.noLeader() && v.signs[leaderless] != nil })
-	if noLeader || stalled.count > 0 && !in.ledAgain(stalled) {
+	if noLeader || stuck {
 		f.Status = results.Fail
 	}
 	f.What += page.If(noLeader && stalled.count == 0, "; the meta group has no leader")
 	return f
+}
+
+// refusal is the cause for which routes were refused all the time that they were lost; nil where there is none.
+func (in *incident) refusal(lost tally) *finding.Finding {
+	if lost.count == 0 || !closedAtOnce(lost) {
+		return nil
+	}
+	for _, m := range chosen(finding.Meanings(), lasting) {
+		s := signOf(m, "rid:0")
+		if t := in.sum(s); t.count > 0 && t.first.Sub(lost.first) <= spareRoute && lost.last.Sub(t.last) <= spareRoute {
+			f := in.told(&m.About, s)
+			in.say(f, m, t.count, nil)
+			return f
+		}
+	}
+	return nil
 }
 
 // refusedAfter is a line that shows a closed port behind routes that broke at once, where routes were made since; else it is empty.
@@ -341,6 +366,17 @@ func (in *incident) refusedAfter(lost tally) (line string) {
 		}
 	}
 	return line
+}
+
+// failedBehind says whether a row of attempts to reach the other end of a route began when that was lost.
+func (r *reach) failedBehind(lost serverlog.Event) bool {
+	who, _ := end(lost.Text)
+	for to, a := range r.failed {
+		if strings.HasPrefix(ends[to.kind]+" "+to.address, who+":") && !a.since.Before(lost.At) && a.since.Sub(lost.At) <= routeHandshake {
+			return true
+		}
+	}
+	return false
 }
 
 // reachedSince says whether each target of a kind that was dialled in vain got a connection later.

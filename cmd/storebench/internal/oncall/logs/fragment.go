@@ -25,7 +25,10 @@ func (d *Diagnosis) findFragment(nodes []*node) {
 	}
 	for _, n := range nodes {
 		if f := n.fragment(); f != nil {
-			f.Nodes = []string{n.key}
+			if f.Nodes = []string{n.key}; f.Is(finding.NoMetaLeader) && serverAway(nodes) != nil { // which says why
+				f.Status, d.Findings = results.Warn, append(d.Findings, f)
+				return
+			}
 			d.Status, d.Findings = max(results.Inconclusive, f.Status), append([]*finding.Finding{f}, d.Findings...)
 			return
 		}

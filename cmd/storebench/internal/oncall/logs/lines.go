@@ -31,6 +31,7 @@ const (
 	groupBehind   sign = "debug: a group is behind"        // what only debuggers are told of replicas
 	emptyLog      sign = "debug: a group's log is empty"   // of groupBehind those of a replica that has nothing
 	notRecovered  sign = "healthcheck-failed: not loaded"  // of HealthcheckFailed those of streams that a start could not load
+	noOrigin      sign = "source-failed: no such stream"   // of SourceFailed those whose other stream is not there
 	hubLeft       sign = "hub closed the connection"
 	loginWaited   sign = "login-waited" // of ReadLoopSlow those of a connection whose login was refused
 )
@@ -63,6 +64,9 @@ func signsOfLine(e serverlog.Event) (signs []sign) {
 	}
 	if e.Kind == serverlog.Other && strings.Contains(e.Text, "Leafnode connection closed: Client Closed") && ofHub.MatchString(e.Text) {
 		signs = append(signs, hubLeft)
+	}
+	if e.Kind == serverlog.SourceFailed && strings.Contains(e.Text, "stream not found") {
+		signs = append(signs, noOrigin)
 	}
 	if e.Kind == serverlog.StreamRestored && e.Took >= longRestore {
 		signs = append(signs, slowRestore)
@@ -359,9 +363,9 @@ const sourceRetry = 150 * time.Second
 // originCame says whether mirrors and sources missed their streams only for some minutes, as when they are made first. No line tells
 // the end of that: their servers run on without another attempt that fails.
 func (in *incident) originCame() bool {
-	return !slices.ContainsFunc(in.servers, func(v *view) bool {
-		t := v.signs[serverlog.SourceFailed]
-		return t != nil && (!strings.Contains(t.example, "stream not found") || t.last.Sub(t.first) > restartsWithin || v.ranUntil(t.last).Sub(t.last) < sourceRetry)
+	return in.count(noOrigin) == in.count(serverlog.SourceFailed) && !slices.ContainsFunc(in.servers, func(v *view) bool {
+		t := v.signs[noOrigin]
+		return t != nil && (t.last.Sub(t.first) > restartsWithin || v.ranUntil(t.last).Sub(t.last) < sourceRetry)
 	})
 }
 

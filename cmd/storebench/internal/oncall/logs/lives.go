@@ -95,10 +95,10 @@ func (n *node) closedStore(from, to time.Time) bool {
 // asked are the lines of a stop that somebody asked for.
 var asked = map[serverlog.Kind]bool{serverlog.Signal: true, serverlog.LameDuck: true, serverlog.ShuttingDown: true, serverlog.Exiting: true}
 
-// stopped says whether the last that is known of a server's life is such a stop. A signal alone does not show it.
+// stopped says whether the last that is known of a server's life is such a stop. A signal shows it only where the log ends with it.
 func (n *node) stopped() bool {
 	last := len(n.marks) - 1
-	return last >= 0 && asked[n.marks[last].kind] && n.marks[last].kind != serverlog.Signal
+	return last >= 0 && asked[n.marks[last].kind] && (n.marks[last].kind != serverlog.Signal || n.marks[last].at.Equal(n.last))
 }
 
 // handOver is how long a meta group that works may be without a leader: one that steps

@@ -72,10 +72,11 @@ func isAway(f *finding.Finding) bool { return f.Is(finding.ServerAway) }
 
 // refusesRoute says whether a finding is of a route that is refused for a cause that stays, which makes lines of lost ones, too.
 func refusesRoute(f *finding.Finding) bool {
-	return f.Status != results.Pass && betweenOf(f.Line) == 0 && slices.ContainsFunc(finding.Meanings(), func(m *finding.Meaning) bool {
-		return m.Name == f.Name && m.Marked(finding.Cause) && m.Marked(finding.Stays)
-	})
+	return f.Status != results.Pass && betweenOf(f.Line) == 0 && slices.ContainsFunc(finding.Meanings(), func(m *finding.Meaning) bool { return m.Name == f.Name && lasting(m) })
 }
+
+// lasting says whether a meaning is a cause that stays.
+func lasting(m *finding.Meaning) bool { return m.Marked(finding.Cause) && m.Marked(finding.Stays) }
 
 // heldLong says whether a finding is of a wait that outlasts the deadlines of connections, and so explains their trouble.
 func heldLong(f *finding.Finding) bool { return serverlog.Parse("[WRN] "+f.Line).Took >= writeDeadline }

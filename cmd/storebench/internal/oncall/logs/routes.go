@@ -115,7 +115,8 @@ func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
 const routeHandshake = 2 * time.Second
 
 // countResets counts the routes that were reset as lost, but for those that had just been made, in a log that nobody chose for them: spare
-// ones, as both servers dialled, or a port scanner's. A server that cannot keep a route tries again at once, and is told when that goes on.
+// ones, as both servers dialled, or a port scanner's. A server that cannot keep a route tries again at once, and is told when that goes on;
+// one that died is dialled in vain.
 func (n *node) countResets(step time.Duration) {
 	made := map[string][]time.Time{} // each life of a server uses the same numbers
 	for _, l := range n.links {
@@ -127,7 +128,7 @@ func (n *node) countResets(step time.Duration) {
 	var since, last time.Time // of a row of such
 	for _, e := range n.resets {
 		connection, _, _ := strings.Cut(e.Text, " - Router ")
-		if slices.ContainsFunc(made[connection], func(at time.Time) bool { return e.At.Sub(at).Abs() <= routeHandshake }) {
+		if slices.ContainsFunc(made[connection], func(at time.Time) bool { return e.At.Sub(at).Abs() <= routeHandshake }) && !n.reach.failedBehind(e) {
 			if e.At.Sub(last) > spareRoute {
 				since = e.At
 			}

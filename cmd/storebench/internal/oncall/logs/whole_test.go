@@ -12,6 +12,7 @@ func TestWholeLogs(t *testing.T) {
 	const (
 		refused = "[ERR] Error trying to connect to route (attempt %d): dial tcp 10.0.0.3:6222: connect: connection refused"
 		noName  = `[ERR] Error trying to connect to route (attempt %d): lookup for host "n2.shop": lookup n2.shop: no such host`
+		silent  = "[ERR] Error trying to connect to route (attempt %d): dial tcp 10.0.0.3:6222: i/o timeout"
 		made    = " - Route connection created"
 		reset   = " - Router connection closed: Read Error"
 		later   = "[INF] JetStream cluster new stream leader for 'SHOP > CARTS'"
@@ -67,11 +68,16 @@ func TestWholeLogs(t *testing.T) {
 		{"and nothing is logged since", []log{{n0, pool(sec, refused, 1)}}, "WARNING", "never reached", ""},
 		{"an hour later", []log{{one(0, later), pool(time.Hour, refused, 3600)}}, "WARNING", "never reached", ""},
 		{"without a meta leader", []log{{n0, pool(sec, refused, 1), one(20, "[INF] JetStream cluster no metadata leader"), one(50, later)}}, "FAILING", "the meta group has no leader", ""},
-		{"which is the last line", []log{{n0, pool(sec, refused, 1), one(20, "[INF] JetStream cluster no metadata leader")}}, "", "never reached since the start, as", "without a leader"},
+		{"which is the last line", []log{{n0, pool(sec, refused, 1), one(20, "[INF] JetStream cluster no metadata leader")}}, "WARNING", "never reached since the start, as", "without a leader"},
 		{"a spare route explains nothing", []log{{n0, one(2, "[INF] 10.0.0.2:6222 - rid:7 - Router connection closed: Client Closed"), one(9, "[WRN] JetStream stream 'SHOP > CARTS' is not current: group node unhealthy")}}, "UNKNOWN", "just after a start", ""},
 		{"it comes", []log{{n0, pool(sec, refused, 1), one(5, "[INF] 10.0.0.3:6222 - rid:9"+made), one(9, later)}}, "CLEAR", "", ""},
 		{"its name is not known", []log{{n0, pool(sec, noName, 1), one(9, later)}}, "WARNING", "n2.shop is in the routes", ""},
 		{"and then it is", []log{{n0, pool(sec, noName, 1), one(5, "[INF] 10.0.0.3:6222 - rid:9"+made), one(9, later)}}, "CLEAR", "", ""},
+		{"its own name, which it does not dial once it is known", []log{{up(0, "shop-n2"), pool(sec, noName, 1), one(9, later)}}, "CLEAR", "", ""},
+		{"its own old address", []log{{n0, one(1, "[INF] 10.0.0.4:6222 - rid:9"+made), pool(2*sec, silent, 1), one(9, later)}}, "CLEAR", "", ""},
+		{"which it would not dial for an hour", []log{{n0, one(1, "[INF] 10.0.0.4:6222 - rid:9"+made), pool(time.Hour, silent, 3600)}}, "WARNING", "never reached", ""},
+		{"a machine that is off", []log{{n0, pool(2*sec, silent, 1), one(9, later)}}, "WARNING", "never reached", ""},
+		{"no attempt for days", []log{{n0, pool(sec, refused, 1), one(3*86400, later)}}, "CLEAR", "", ""},
 		{"an address that others told of", []log{{n0, pool(4*sec, refused, 1), one(5, "[INF] 10.0.0.7:51000 - rid:9"+made), one(9, later)}}, "CLEAR", "", ""},
 
 		{"one is down, and another silent", []log{{n0, down(30), one(80, "[INF] 10.0.0.2:6222 - rid:8 - Router connection closed: Stale Connection")}}, "WARNING", "10.0.0.2", ""},
@@ -81,9 +87,15 @@ func TestWholeLogs(t *testing.T) {
 		{"a scanner on the port of routes", []log{{n0, scan(5)}}, "CLEAR", "", ""},
 		{"routes that never hold", []log{{n0, scan(20)}}, "WARNING", "again and again", ""},
 		{"such lines alone", []log{{scan(5)}}, "WARNING", "", ""},
-		{"as the servers refuse each other", []log{{n0, scan(40), each(60, 40, "[ERR] 10.0.0.3:6222 - rid:# - Route Error 'Authorization Violation'"), one(99, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")}}, "", "refuses the login", "cut off"},
+		{"as the servers refuse each other", []log{{n0, scan(40), each(60, 40, "[ERR] 10.0.0.3:6222 - rid:# - Route Error 'Authorization Violation'"), one(99, "[WRN] JetStream cluster stream 'SHOP > CARTS' has NO quorum, stalled")}}, "FAILING", "refuses the login", "cut off"},
 		{"a scanner on the port of leaf nodes", []log{{n0, knocks(5)}}, "CLEAR", "a login is refused", ""},
 		{"a leaf node that goes on", []log{{n0, knocks(20)}}, "WARNING", "a login is refused", ""},
+		{"or may, as its lines have no time", []log{{{"[7] [INF] Server is ready"}, slices.Repeat([]string{"[7] [ERR] 10.9.9.9:51000 - lid:7 - authentication error"}, 20)}}, "WARNING", "a login is refused", ""},
+		{"a scanner's user is empty", []log{{n0, each(60, 5, `[ERR] 10.9.9.9:51# - rid:# - authentication error - User ""`)}}, "CLEAR", "", ""},
+		{"a scanner names no user", []log{{n0, each(60, 5, `[ERR] 10.9.9.9:51# - lid:# - authentication error - User "edge"`)}}, "WARNING", "a login is refused", ""},
+		{"shows no certificate", []log{{n0, each(60, 5, "[ERR] 10.9.9.9:51# - lid:# - TLS leafnode handshake error: x509: certificate has expired or is not yet valid")}}, "WARNING", "expired", ""},
+		{"and sends no message", []log{{n0, one(60, "[ERR] 10.9.9.9:51000 - rid:9 - maximum payload exceeded: 2000000 vs 1048576")}}, "WARNING", "max_payload", ""},
+		{"a peer that dies as soon as it has a route", []log{{n0, each(60, 1, "[INF] 10.0.0.3:51# - rid:#"+made, "[INF] 10.0.0.3:51# - rid:#"+reset), down(20), one(81, "[INF] 10.0.0.3:6222 - rid:200"+made)}}, "WARNING", "process was gone", ""},
 		{"a hub that stands still", []log{{n0, flaps}}, "WARNING", "again and again", ""},
 		{"and goes on", []log{{n0, flaps, one(80, "[INF] 10.0.0.8:7422 - lid:200 - Leafnode connection created for account: SHOP"), one(300, later)}}, "CLEAR", "", ""},
 		{"the first waits for the others", []log{{n0, one(2, waits), one(4, waits), one(6, waits), one(8, leads), one(30, later)}, {up(20, "n1"), one(22, waits)}}, "CLEAR", "", ""},
@@ -96,6 +108,8 @@ func TestWholeLogs(t *testing.T) {
 
 		{"a mirror before its origin", []log{{n0, one(10, missing), one(20, missing), one(200, later)}}, "CLEAR", "", ""},
 		{"or without it", []log{{n0, one(10, missing), one(130, missing), one(200, later)}}, "WARNING", "mirror", ""},
+		{"or refused by it", []log{{n0, one(10, missing), one(20, "[WRN] JetStream error response for create mirror consumer: maximum consumers limit reached (10026)"), one(200, later)}}, "WARNING", "mirror", ""},
+		{"a signal is the last line", []log{{one(0, `[INF] Trapped "terminated" signal`)}}, "CLEAR", "was asked to stop", ""},
 		{"another key", []log{{up(0, "n0", "[INF]   Encryption:      ChaCha20-Poly1305"), stop, up(70, "n0", noKey)}}, "FAILING", "the key does not open it", "After a kill"},
 		{"a server is removed", []log{{n0, one(9, "[WRN] RAFT [yrzKKRBu - S-R3F-wODEvq0X] Evicted peers [cnrtt3eg], cluster size is now 2")},
 			{up(0, "n1"), one(9, "[ERR] JetStream being DISABLED, our server was removed from the cluster")}}, "FAILING n1: the server was removed", "", ""},
