@@ -101,7 +101,7 @@ func (a aside) flaps(nodes []*node, end time.Time) bool {
 var cameIn = regexp.MustCompile(`^\S+:(?:3[3-9]\d{3}|32[89]\d\d|[4-6]\d{4}) - `)
 
 // meansIt finds what no port scanner brings: a login, a certificate, a message.
-var meansIt = regexp.MustCompile(`authentication error - [\w ]+ "[^"]|x509|payload`)
+var meansIt = regexp.MustCompile(`authentication error - [\w ]+ "[^"]|x509| in cert|payload`)
 
 // visit says whether lines are of a stranger who came for a moment, as a port scanner does. A server dials again and again.
 func (a aside) visit() bool {

@@ -132,9 +132,9 @@ func renamed(in *incident) *finding.Finding {
 		if len(v.names) != 2 || len(lives) != 2 || !lives[1].orderly || !lives[1].recovered || !slices.Contains(v.starting, lives[1]) {
 			continue
 		}
-		names := slices.SortedFunc(maps.Keys(v.names), func(a, b string) int { return v.names[a].Compare(v.names[b]) })
+		names := slices.SortedFunc(maps.Keys(v.names), func(a, b string) int { return cmp.Or(v.names[a].Compare(v.names[b]), cmp.Compare(a, b)) })
 		f.Nodes, f.Since = append(f.Nodes, v.key), earliest(f.Since, lives[1].at)
-		f.For = append(f.For, names[0]+" came back as "+names[1])
+		f.For = append(f.For, names[0]+" came back as "+names[1]+page.If(lives[1].at.IsZero(), " or the other way round"))
 	}
 	if f.Nodes == nil {
 		return nil

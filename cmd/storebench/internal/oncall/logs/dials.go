@@ -320,12 +320,16 @@ func alsoGone(nodes []*node, away *finding.Finding) string {
 func lostServer(in *incident) *finding.Finding {
 	f, lost, stalled, unled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
 	stuck := stalled.count > 0 && !in.ledAgain(stalled)
-	if refusal := in.refusal(lost); in.count(routeSlow) == 0 && (refusal != nil || in.count(serverlog.DuplicateName) > 0) {
-		if refusal == nil || !stuck {
-			return nil // servers that refuse each other close their routes all the time
+	if in.count(routeSlow) == 0 { // servers that refuse each other close their routes all the time
+		if in.count(serverlog.DuplicateName) > 0 {
+			return nil
 		}
-		refusal.Status = results.Fail
-		return refusal
+		if refusal := in.refusal(lost); refusal != nil {
+			if stuck {
+				refusal.Status = results.Fail
+			}
+			return refusal
+		}
 	}
 	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
 	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
@@ -348,6 +352,7 @@ func (in *incident) refusal(lost tally) *finding.Finding {
 		s := signOf(m, "rid:0")
 		if t := in.sum(s); t.count > 0 && t.first.Sub(lost.first) <= spareRoute && lost.last.Sub(t.last) <= spareRoute {
 			f := in.told(&m.About, s)
+			f.Certainty = finding.Certain
 			in.say(f, m, t.count, nil)
 			return f
 		}
