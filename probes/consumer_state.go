@@ -35,6 +35,9 @@ func (p *ConsumerState) busy() consumerParams {
 // that: until then none waits.
 const queueing = 400 * time.Millisecond
 
+// pendingBytes is about what a message that is not acknowledged takes in a state.
+const pendingBytes = 10
+
 // fewStates a second make a queue on no volume that keeps any other limit, and a short round has too few of them to judge.
 const fewStates = 10
 
@@ -86,7 +89,7 @@ func (p *ConsumerState) Info() Info {
 		Capped:    p.Busy > 0,
 		Busy:      busy.Consumers,
 		Memory:    busy.statesMemory() + p.keysMemory(),
-		Small:     true,
+		Small:     int64(busy.Consumers)*int64(p.Pending)*pendingBytes <= syncEvery,
 		Watchable: p.Sync != "always",
 		Extra:     5*grace + closeWait + p.keptTime() + busy.statesTime() + 3*queueing,
 		// On ext4 each state is a write of the disk.
