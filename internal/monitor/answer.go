@@ -145,6 +145,7 @@ type StreamConfig struct {
 	MaxMsgs     int64         `json:"max_msgs,omitempty"`
 	MaxAge      time.Duration `json:"max_age,omitempty"`
 	Discard     string        `json:"discard,omitempty"`
+	Sealed      bool          `json:"sealed,omitempty"`
 	Retention   string        `json:"retention,omitempty"`
 	Compression string        `json:"compression,omitempty"`
 }

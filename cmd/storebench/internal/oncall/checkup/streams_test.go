@@ -94,10 +94,10 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
-	mirror := func(last uint64) answers {
+	mirror := func(messages, last uint64) answers {
 		return func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			a := &l.Jsz.Accounts[0]
-			a.Streams = append(a.Streams, monitor.Stream{Name: "M", Mirror: &monitor.Origin{Name: "S"}, State: monitor.StreamState{Last: last}})
+			a.Streams = append(a.Streams, monitor.Stream{Name: "M", Mirror: &monitor.Origin{Name: "S"}, State: monitor.StreamState{Messages: messages, Last: last}})
 		}
 	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
@@ -130,8 +130,22 @@ func TestStreams(t *testing.T) {
 		{"fewer replicas than it is to have", 3, says("", `{"config":{"num_replicas":5}}`), "stream-degraded [n0]", warn},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
 		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},
-		{"a mirror follows", 1, mirror(90), "", pass},
-		{"a mirror is ahead", 1, mirror(110), "not-copying [n0]", warn},
+		{"a mirror follows", 1, mirror(90, 90), "", pass},
+		{"a mirror is ahead", 1, mirror(110, 110), "not-copying [n0]", warn},
+		{"a mirror waits for a later message", 1, mirror(0, 4999), "", pass},
+		{"the leader alone knows where an empty mirror begins", 3, func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
+			if s.State = (monitor.StreamState{}); server == "n0" {
+				s.State.First, s.State.Last = 5000, 4999
+			}
+		}, "", pass},
+		{"a stream moves to another cluster", 3, func(_ string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
+			s.Cluster.Replicas = append(s.Cluster.Replicas, monitor.Replica{Name: "m0"}, monitor.Replica{Name: "m1"}, monitor.Replica{Name: "m2"})
+		}, "", pass},
+		{"a stream is new in each look", 3, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) { s.Created, s.Cluster.Leader = l.At, "" }, "", pass},
+		{"a sealed stream is full", 3, says("", `{"config":{"max_msgs":100,"discard":"new","sealed":true}}`), "", pass},
+		{"a stream has all of max_memory_store", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Memory, l.Jsz.Config.MaxMemory = 999, 1000
+		}, "", pass},
 		{"a stream refuses", 3, says("", `{"config":{"max_msgs":100,"discard":"new"}}`), "account-limit [n0]", warn},
 		{"a stream drops old messages", 3, says("", `{"config":{"max_msgs":100,"discard":"old"}}`), "", pass},
 		{"an account is full", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {

@@ -158,7 +158,7 @@ var (
 	Degraded = elsewhere(plain("stream-degraded", results.Warn, "streams on %s have no leader, or fewer replicas than they are to have",
 		"look again in a minute, and stop no server meanwhile; was a server removed? `nats stream report`", "as many servers as a stream has replicas, each with room for it"))
 	NotCopying = elsewhere(plain("not-copying", results.Warn, "mirrors or sources on %s do not copy their origins",
-		"does the origin exist, and is its leaf node or gateway connected? `nats stream info STREAM`", "keep the mirror until you know that the origin has its messages: it may be the only copy"))
+		"after a restart, look again in a minute; does the origin exist, and is its leaf node or gateway connected? `nats stream info STREAM`", "keep the mirror until you know that the origin has its messages: it may be the only copy"))
 	NotLookedAt = know(About{Name: "not-looked-at", Status: results.Inconclusive, Reason: "it was asked for, and what else was looked at does not tell how it is",
 		Now: []string{"run storebench doctor again once that is mended, or without it"}})
 )

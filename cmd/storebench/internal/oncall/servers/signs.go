@@ -295,7 +295,8 @@ func limitReached(s *server) string {
 	if j == nil || j.Disabled {
 		return ""
 	}
-	return cmp.Or(usedUp(j.Store, j.Config.MaxStore, fullStore, "max_file_store"), usedUp(j.Memory, j.Config.MaxMemory, atLimit, "max_memory_store"))
+	// Memory is refused only above the limit, and a stream whose max_bytes is all of it stays just below.
+	return cmp.Or(usedUp(j.Store, j.Config.MaxStore, fullStore, "max_file_store"), usedUp(j.Memory, j.Config.MaxMemory, 1, "max_memory_store"))
 }
 
 // usedUp tells of a limit of which a share is used.

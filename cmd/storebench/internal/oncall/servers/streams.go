@@ -28,7 +28,7 @@ type stream struct {
 	account string
 }
 
-// streamsOf are those that a server had in both looks, by ACCOUNT > STREAM.
+// streamsOf are those that a server had in both looks, by ACCOUNT > STREAM; not those that were made anew.
 func streamsOf(w Watched) map[string]stream {
 	all := map[string]stream{}
 	for _, j := range []*monitor.Jsz{w.Before.Jsz, w.After.Jsz} {
@@ -40,7 +40,7 @@ func streamsOf(w Watched) map[string]stream {
 		for _, a := range j.Accounts {
 			for i := range a.Streams {
 				name := a.Name + " > " + a.Streams[i].Name
-				if was := earlier[name].Stream; was != nil || j == w.Before.Jsz {
+				if was := earlier[name].Stream; was != nil && was.Created.Equal(a.Streams[i].Created) || j == w.Before.Jsz {
 					all[name] = stream{&a.Streams[i], cmp.Or(was, &a.Streams[i]), a.Name}
 				}
 			}
@@ -87,7 +87,7 @@ func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages 
 func fewerMessages(s *server, name string, c stream) string {
 	for _, o := range s.others {
 		other, has := o.streams[name]
-		if !has || !s.apart() || !o.apart() {
+		if !has || other.State.Messages == 0 || !s.apart() || !o.apart() { // of an empty mirror the leader alone knows the sequence
 			continue
 		}
 		mine, theirs := c.State, other.State
@@ -112,16 +112,17 @@ func (s *server) lagging(c stream) bool {
 // delivered nothing may wait for a later sequence.
 func consumerAhead(s *server, _ string, c stream) string {
 	for _, o := range c.was.Consumers {
-		if d := o.Delivered; d.Count > 0 && d.Last > c.State.Last && s.leads(c) && s.apart() && c.Created.Equal(c.was.Created) {
+		if d := o.Delivered; d.Count > 0 && d.Last > c.State.Last && s.leads(c) && s.apart() {
 			return page.If(!s.lagging(c), "ends at sequence %s, and its consumer %s has delivered %s", measure.Grouped(int64(c.State.Last)), o.Name, measure.Grouped(int64(d.Last)))
 		}
 	}
 	return ""
 }
 
-// unrouted are the servers with other copies of a stream to which there is no route.
+// unrouted are the servers with other copies of a stream to which there is no route. One with more copies than it
+// is to have moves, maybe to another cluster.
 func (s *server) unrouted(c stream) (gone []monitor.Replica) {
-	if c.Cluster == nil || s.After.Routes == nil {
+	if c.Cluster == nil || s.After.Routes == nil || c.Config != nil && len(c.Cluster.Replicas) > c.Config.Replicas {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Cluster.Replicas), func(r monitor.Replica) bool {
@@ -170,7 +171,7 @@ func notCopying(s *server, _ string, c stream) string {
 			return "has heard nothing of " + o.Name + page.If(o.Active > 0, " for %s", page.Duration(o.Active))
 		}
 	}
-	if c.Mirror == nil || c.Mirror.External != nil {
+	if c.Mirror == nil || c.Mirror.External != nil || c.State.Messages == 0 { // an empty one may wait for a later sequence
 		return ""
 	}
 	for _, o := range append([]*server{s}, s.others...) {
@@ -185,7 +186,7 @@ func notCopying(s *server, _ string, c stream) string {
 // refuses: it is at a limit, and keeps its old messages.
 func refuses(s *server, _ string, c stream) string {
 	l := c.Config
-	if l == nil || l.Discard != "new" || !s.leads(c) {
+	if l == nil || l.Discard != "new" || l.Sealed || !s.leads(c) {
 		return ""
 	}
 	full := func(st monitor.StreamState) bool {
