@@ -376,6 +376,12 @@ func TestHalfAReplica(t *testing.T) {
 	if requireItem(t, "unread", w.store.Unread, "SYS/_js_/S-R3F-a"); w.store.Unread.Count != 1 {
 		t.Errorf("%+v", w.store.Unread)
 	}
+
+	w.store = &Store{Groups: groups, Streams: []Stream{{Name: "T", Config: &Config{Replicas: 3}}}}
+	w.unread("A/streams/S", os.ErrPermission)
+	if w.assign(); w.store.Unread.Count != 1 {
+		t.Errorf("what could not be read is missed: %+v", w.store.Unread)
+	}
 }
 
 // TestGoneByThemselves: a block that a server may remove without a write is not missed.
@@ -395,6 +401,40 @@ func TestGoneByThemselves(t *testing.T) {
 	} {
 		if got := test.of.keeps(test.block, &test.log, now); got != test.must {
 			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+// TestLostOrAbsent: a block of a state file is lost only where the server cannot have removed it.
+func TestLostOrAbsent(t *testing.T) {
+	for name, test := range map[string]struct {
+		config       Config
+		last         string // what 2.blk holds; it is gone if empty
+		lost, absent int64
+	}{
+		"one replica":              {Config{}, "....checksum", 1, 0},
+		"three":                    {Config{Replicas: 3}, "....checksum", 0, 1},
+		"written later":            {Config{Persist: "async"}, "....checksum", 0, 1},
+		"a lower limit":            {Config{MaxMsgs: 5}, "....checksum", 0, 1},
+		"three, and the last one":  {Config{Replicas: 3}, "", 1, 0},
+		"all expired":              {Config{MaxAge: time.Hour}, "", 0, 0},
+		"expired, and begun again": {Config{MaxAge: time.Hour}, "...", 0, 0},
+	} {
+		dir, s := t.TempDir(), State{Known: true, Msgs: 9, lastBlock: 2, last: held{bytes: 12}, checksum: [8]byte([]byte("checksum"))}
+		if test.config.MaxAge == 0 {
+			s.Lost = 1
+		}
+		if test.last != "" {
+			plant(t, dir, map[string]string{"2.blk": test.last})
+		}
+		root, err := os.OpenRoot(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := folder{root: root}
+		(&walk{ctx: t.Context(), store: &Store{}}).outdated(d, &Log{Blocks: 1}, &s, store{config: &test.config}, false)
+		if d.close(); s.Lost != test.lost || s.Absent != test.absent || s.Outdated == "" {
+			t.Errorf("%s: %+v", name, s)
 		}
 	}
 }

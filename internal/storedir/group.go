@@ -2,6 +2,7 @@ package storedir
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"strconv"
@@ -113,10 +114,13 @@ func (w *walk) snapshots(d folder, g *Group) {
 		return
 	}
 	s := Snapshot{}
-	_ = w.read(d, newest, func(in opened, size int64) (err error) {
+	err := w.read(d, newest, func(in opened, size int64) (err error) {
 		s, err = readSnapshot(in, size, g.Name)
 		return err
 	})
+	if errors.Is(err, fs.ErrPermission) {
+		return
+	}
 	if g.Meta() && s.Intact {
 		w.readAssignments(d, newest)
 	}

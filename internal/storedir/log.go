@@ -31,7 +31,7 @@ func (w *walk) log(d folder, l *Log, of store) {
 			b := block{index, info.Size(), info.ModTime()}
 			l.add(b, of.maxMessage)
 			if of.encrypted && b.size > 0 {
-				w.needs(d, base+".key", entry)
+				_ = w.settled(d.below(base+".key"), func() error { return w.blockKey(d, base, of.name) })
 			}
 			if w.store.Deep != nil {
 				blocks = append(blocks, b)
@@ -76,6 +76,27 @@ func blockLeftover(name string) string {
 	return streamLeftover(name)
 }
 
+// leastKey is the size of the smallest key of a block (minBlkKeySize in filestore.go).
+const leastKey = 64
+
+// blockKey says whether a block has its key. One from before the store had a key needs none: it stays in
+// clear until the server reads it.
+func (w *walk) blockKey(d folder, number, stream string) error {
+	switch key, err := d.root.Lstat(number + ".key"); {
+	case err == nil && key.Mode().IsRegular() && key.Size() < leastKey:
+		return errShort
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	return w.tryRead(d, number+".blk", func(in opened, size int64) error {
+		found, err := checkBlock(in, size, stream+"-"+number, func(record) bool { return false })
+		if found != nil {
+			return errMissing
+		}
+		return err
+	})
+}
+
 func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
 	var s State
 	var written time.Time
@@ -92,12 +113,12 @@ func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
 		return err
 	})
 	switch s.Written = written; {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
 		return
 	case err != nil:
 		s.Outdated = err.Error()
 	default:
-		w.outdated(d, l, &s, encrypted)
+		w.outdated(d, l, &s, of, encrypted)
 	}
 	l.State = &s
 }
@@ -105,9 +126,19 @@ func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
 // keeps says whether a server can have removed the messages of a stream's block only with a write to its last
 // one. It needs none for those that expire, that new limits drop, and for the last message of a block.
 func (of store) keeps(b held, l *Log, written time.Time) bool {
+	return of.config != nil && b.msgs > 1 && of.configured.Sub(written) < copiedWithin && !of.expires(b, l)
+}
+
+// expires says whether the time of a block may be over. A start that finds all so begins again with 1.blk.
+func (of store) expires(b held, l *Log) bool {
 	c := of.config
-	return c != nil && b.msgs > 1 && of.configured.Sub(written) < copiedWithin && l.Expiries == nil && l.Schedules == nil &&
-		(c.MaxAge == 0 || time.Since(b.first) < c.MaxAge)
+	return l.Expiries != nil || l.Schedules != nil || c != nil && c.MaxAge > 0 && time.Since(b.first) >= c.MaxAge
+}
+
+// hides says whether a server may have removed blocks and left no trace in the last one: with replicas or
+// persist_mode async its tombstones wait in memory (2.12), and limits that a state is over are newer than it.
+func (c *Config) hides(s *State) bool {
+	return c != nil && (c.Replicas > 1 || c.Persist == "async" || c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.MsgBytes > uint64(c.MaxBytes))
 }
 
 // lacksBytes says whether a block is missing, or too short for its messages and not compressed.
@@ -127,7 +158,7 @@ func (w *walk) lacksBytes(d folder, b held, of store, encrypted bool) bool {
 
 // outdated finds whether a start would take the state file (recoverFullState). Where the log was written to
 // since, deletes and limits may have taken any block but the last one.
-func (w *walk) outdated(d folder, l *Log, s *State, encrypted bool) {
+func (w *walk) outdated(d folder, l *Log, s *State, of store, encrypted bool) {
 	if late := l.LastWrite.Sub(s.Written); encrypted && late > time.Second { // no checksum can be read
 		s.Outdated, s.Guessed, s.Lost = "the last block was written after it", true, 0
 	}
@@ -143,21 +174,28 @@ func (w *walk) outdated(d folder, l *Log, s *State, encrypted bool) {
 		}
 		return err
 	})
+	var last int64
+	if !of.expires(s.last, l) {
+		last = 1
+	}
 	is := func(why string, lost int64) { s.Outdated, s.Lost, s.Guessed = why, lost, false }
 	switch gone := errors.Is(err, fs.ErrNotExist); {
 	case gone && l.Blocks == 0 && s.Msgs == 0:
 	case l.LastBlock > s.lastBlock, !d.lacks(blockName(s.lastBlock + 1)): // that one is younger than the listing
 		is("there are blocks after the last one it knows", 0)
 	case gone:
-		is("block "+name+", the last one it knows, is missing", max(1, s.Lost))
+		is("block "+name+", the last one it knows, is missing", max(last, s.Lost))
 	case err != nil:
 		w.unread(d.below(name), err)
-	case encrypted && uint64(size) >= s.last.bytes:
-	case end == s.checksum && s.Lost > 0:
-		is("blocks that it knows are missing or cut short", s.Lost)
-	case end == s.checksum:
+	case end == s.checksum, encrypted && uint64(size) >= s.last.bytes:
+		if s.Lost > 0 {
+			is("blocks that it knows are missing or cut short", s.Lost)
+		}
+		if of.config.hides(s) {
+			s.Lost, s.Absent = 0, s.Lost
+		}
 	case uint64(size) < s.last.bytes, size > 0 && end == [hashLength]byte{}:
-		is("block "+name+", the last one it knows, is cut short or ends in zeros", 1)
+		is("block "+name+", the last one it knows, is cut short or ends in zeros", last)
 	default:
 		is("the last block has records that it does not know", 0)
 	}

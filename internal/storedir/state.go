@@ -25,6 +25,8 @@ type State struct {
 	Outdated string `json:"outdated,omitempty"`
 	// Lost is how many blocks that it knows are gone or cut short, and with them what stood there.
 	Lost int64 `json:"lost_blocks,omitempty"`
+	// Absent are such blocks that the server may have removed itself.
+	Absent int64 `json:"absent_blocks,omitempty"`
 	// Guessed says that Outdated rests on times of files alone, as with an encrypted log.
 	Guessed bool `json:"guessed,omitempty"`
 	// Known says that the fields below are.

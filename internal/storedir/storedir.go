@@ -10,7 +10,10 @@
 // raft.go, store.go).
 package storedir
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Store is what a store directory held when it was read.
 type Store struct {
@@ -31,6 +34,11 @@ type Store struct {
 	Unread List `json:"unread"`
 	// Deep is nil unless the blocks were read.
 	Deep *Deep `json:"deep,omitempty"`
+}
+
+// Whole says that all could be read, damaged or not: only then what was not seen is not there.
+func (s *Store) Whole() bool {
+	return s.Unread.Count == int64(len(s.Unread.Items)) && !slices.ContainsFunc(s.Unread.Items, func(i Item) bool { return !i.Damaged })
 }
 
 // mostItems bounds a list: a store may hold a million leftovers.
@@ -106,6 +114,8 @@ type Config struct {
 	Discard string `json:"discard"`
 	// Rollup says that a message may replace others, as in buckets of keys and of objects.
 	Rollup bool `json:"allow_rollup_hdrs,omitempty"`
+	// Persist is "async" where a stream without replicas is written later.
+	Persist string `json:"persist_mode,omitempty"`
 
 	MaxAge time.Duration `json:"max_age"` // ns; 0 for no limit
 }

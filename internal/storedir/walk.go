@@ -291,6 +291,7 @@ func parseConfig(data []byte, encrypted bool) (*Config, error) {
 		MaxMsgSize  int64  `json:"max_msg_size"`
 		Discard     string `json:"discard"`
 		Rollup      bool   `json:"allow_rollup_hdrs"`
+		Persist     string `json:"persist_mode"`
 
 		MaxAge time.Duration `json:"max_age"`
 	}
@@ -354,7 +355,7 @@ func (w *walk) consumer(d folder, stream, name string) Consumer {
 // assign completes streams and groups with what the meta snapshot knows, gives every
 // stream its Raft group, and drops the groups that were not asked for.
 func (w *walk) assign() {
-	of, clustered := map[string]string{}, slices.ContainsFunc(w.store.Groups, Group.Meta)
+	of, clustered, whole := map[string]string{}, slices.ContainsFunc(w.store.Groups, Group.Meta), w.store.Whole()
 	for i := range w.store.Groups {
 		g := &w.store.Groups[i]
 		if g.Asset == "" {
@@ -370,7 +371,7 @@ func (w *walk) assign() {
 		name := asset(s.Account, s.Name)
 		s.Group = of[name]
 		delete(of, name)
-		if !clustered && s.Config != nil && s.Config.Replicas > 1 {
+		if whole && !clustered && s.Config != nil && s.Config.Replicas > 1 {
 			w.unread("_js_", fmt.Errorf("%w: the cluster's Raft state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
 		}
 		if s.Config == nil && s.Cipher != Plain {
@@ -378,7 +379,7 @@ func (w *walk) assign() {
 		}
 	}
 	for _, g := range w.store.Groups { // one in the meta snapshot is neither new nor left over; one in memory has no blocks
-		if of[g.Asset] == g.Name && g.Log.Blocks > 0 && w.known.assets[g.Name] != "" && w.kept <= mostKept {
+		if of[g.Asset] == g.Name && g.Log.Blocks > 0 && w.known.assets[g.Name] != "" && whole {
 			w.unread(path.Join(g.Account, "_js_", g.Name), fmt.Errorf("%w: the directory of its stream %s", errMissing, g.Asset))
 		}
 	}

@@ -29,7 +29,7 @@ var (
 		"before this server restarts, copy the store (`cp -a`), and see with `nats stream info` whether other replicas are current: then let this server copy the stream again; if not, restore a backup")
 	BlockGap = change("block-gap", results.Warn, "none",
 		"a start takes what is left, and says nothing", "newMsgBlockForWrite in filestore.go numbers blocks one by one",
-		"find out whether somebody deleted messages or purged a subject; if not, copy the store (`cp -a`), and compare the replicas: storebench doctor")
+		"remove nothing: it is normal for minutes after deletes, purges and acknowledgements, and in a catch-up; else copy the store (`cp -a`), and compare the replicas: storebench doctor")
 	DamagedMeta = change("meta-damaged", results.Fail, "none; read three times",
 		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, and cannot read what has lost its key", "EnableJetStream in jetstream.go",
 		"copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; let it copy the stream from a current replica, or put the file back from a backup")

@@ -95,6 +95,14 @@ func TestHarmedStores(t *testing.T) {
 		{name: "a consumer's meta.inf is cut", file: "obs/C/meta.inf", harm: cut(20), want: "meta-damaged", status: results.Fail},
 		{name: "the same, encrypted", file: "obs/C/meta.inf", harm: cut(20), encrypted: true, want: "meta-damaged", status: results.Fail},
 		{name: "a block's key is gone", file: "msgs/2.key", harm: os.Remove, encrypted: true, want: "meta-damaged", status: results.Fail},
+		{name: "a block's key is empty", file: "msgs/2.key", harm: cut(0), encrypted: true, want: "meta-damaged", status: results.Fail},
+		{name: "a block is from before the key", file: "msgs/2.blk", encrypted: true, harm: func(path string) error {
+			data, err := os.ReadFile(filepath.Join(made[false], "jetstream/$G/streams/S/msgs/2.blk"))
+			return errors.Join(err, os.WriteFile(path, data, 0o600), os.Remove(strings.TrimSuffix(path, "blk")+"key"))
+		}, status: results.Pass},
+		{name: "the blocks are behind a link", file: "msgs", harm: func(dir string) error {
+			return errors.Join(os.RemoveAll(dir), os.Symlink("elsewhere", dir))
+		}, want: "not-read", status: results.Inconclusive},
 		{name: "a consumer's state is empty", file: "obs/C/o.dat", harm: cut(0), want: "file-damaged", status: results.Warn},
 		{name: "the state file is damaged", file: "msgs/index.db", harm: turn, want: "state-damaged", status: results.Warn},
 	} {
@@ -117,5 +125,22 @@ func TestHarmedStores(t *testing.T) {
 				t.Errorf("want %s, %s:\n%s", test.want, test.status, strings.Join(i.Page().Lines.Text(), "\n"))
 			}
 		})
+	}
+}
+
+// TestNoProofOfLoss: a replica that may only be behind, or have deleted, is a warning.
+func TestNoProofOfLoss(t *testing.T) {
+	for name, state := range map[string]storedir.State{
+		"behind its snapshot": {Intact: true, Known: true, Last: 80},
+		"a block is absent":   {Intact: true, Known: true, Last: 3000, Outdated: "blocks are missing", Absent: 1},
+	} {
+		i := Inspect(&storedir.Store{
+			ReadAt:  time.Now(),
+			Streams: []storedir.Stream{{Name: "S", Group: "G", Log: storedir.Log{State: &state}}},
+			Groups:  []storedir.Group{{Name: "G", Snapshot: &storedir.Snapshot{Intact: true, Stream: &storedir.SnapshotState{Last: 3000}}}},
+		}, Volume{})
+		if i.Status != results.Warn || i.Findings[0].Name != "block-gap" {
+			t.Errorf("%s:\n%s", name, strings.Join(i.Page().Lines.Text(), "\n"))
+		}
 	}
 }

@@ -83,8 +83,9 @@ const (
 
 // storeRules are asked one after another; a rule that does not fit returns nil.
 var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
-	streams(finding.MessagesGone, "whose messages are partly gone: blocks are missing, empty or cut short", goneMessages), endedEarly,
-	streams(finding.BlockGap, "with a gap between blocks: messages are lost, unless a client deleted them", blockGap),
+	streams(finding.MessagesGone, "whose messages are partly gone: blocks are missing, empty or cut short", goneMessages),
+	streams(finding.MessagesGone, "whose last messages are gone", beforeConsumer), beforeSnapshot,
+	streams(finding.BlockGap, "with missing blocks: messages are lost, unless clients deleted or acknowledged them", blockGap),
 	unread(finding.DamagedMeta, "damaged or missing: the next start loses a stream, a consumer or a block"),
 	unread(finding.DamagedFile, "damaged or missing: a consumer's state, Raft's, or an index"),
 	unread(finding.NotRead, "could not be read: what stands there is not known"),
@@ -182,9 +183,13 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	return n, text
 }
 
-// blockGap finds streams that lack blocks between others, where no limit removes those and no state file tells of deletes.
+// blockGap finds streams that lack blocks between others, where no limit removes those and no state file tells of deletes,
+// and those whose state file cannot prove a loss.
 func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	c, l := s.Config, s.Log
+	if l.State != nil && l.State.Absent > 0 {
+		return l.State.Absent, measure.Counted(l.State.Absent, "block") + " of its state file missing or cut short"
+	}
 	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Blocks == 0 || l.Current() ||
 		l.State != nil && l.State.Intact && (!l.State.Known || l.State.Deleted > 0 || l.State.Lost > 0) {
 		return 0, ""
@@ -193,38 +198,49 @@ func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock)
 }
 
-// endedEarly finds streams that end before a message that their Raft snapshot or a consumer knows. Consumers of a
-// stream with replicas may have it from another one.
-func endedEarly(store *storedir.Store, on Volume) *finding.Finding {
+// beforeConsumer finds streams that end before a message that a consumer knows. Consumers of a stream with replicas
+// may have it from another one.
+func beforeConsumer(store *storedir.Store, s storedir.Stream) (int64, string) {
+	for _, c := range s.Consumers { // one that has delivered nothing may wait for a later sequence
+		if st := c.State; st != nil && st.DeliveredConsumer > 0 && s.Config != nil && s.Config.Replicas <= 1 {
+			if n, text := endsBefore(store, s, st.DeliveredStream); n > 0 {
+				return n, text + ", which its consumer " + c.Name + " has delivered"
+			}
+		}
+	}
+	return 0, ""
+}
+
+// beforeSnapshot finds replicas that end before their Raft snapshots, as those do that catch up.
+func beforeSnapshot(store *storedir.Store, on Volume) *finding.Finding {
 	agreed := map[string]uint64{}
 	for _, g := range store.Groups {
 		if s := g.Snapshot; s != nil && s.Stream != nil && s.Written.Before(store.ReadAt) {
 			agreed[g.Name] = s.Stream.Last
 		}
 	}
-	return streams(finding.MessagesGone, "whose last messages are gone", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
-		last, sure := lastSequence(s)
-		if n, _ := goneMessages(store, s); n > 0 || !sure {
-			return 0, ""
-		}
-		known, by := agreed[s.Group], "its Raft snapshot has"
-		for _, c := range s.Consumers { // one that has delivered nothing may wait for a later sequence
-			if st := c.State; st != nil && st.DeliveredConsumer > 0 && st.DeliveredStream > known && s.Config != nil && s.Config.Replicas <= 1 {
-				known, by = st.DeliveredStream, "its consumer "+c.Name+" has delivered"
-			}
-		}
-		return int64(max(known, last) - last), fmt.Sprintf("it ends at sequence %s, and %s %s", measure.Grouped(int64(last)), by, measure.Grouped(int64(known)))
+	return streams(finding.BlockGap, "behind Raft's snapshot: messages are lost here, unless this replica was catching up", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
+		return endsBefore(store, s, agreed[s.Group])
 	})(store, on)
+}
+
+// endsBefore says how many messages up to a sequence a stream lacks, if its state file does not tell of that.
+func endsBefore(store *storedir.Store, s storedir.Stream, seq uint64) (int64, string) {
+	last, sure := lastSequence(store, s)
+	if n, _ := goneMessages(store, s); n > 0 || !sure || last >= seq {
+		return 0, ""
+	}
+	return int64(seq - last), fmt.Sprintf("it ends at sequence %s, before %s", measure.Grouped(int64(last)), measure.Grouped(int64(seq)))
 }
 
 // lastSequence is where a stream ends. Blocks tell that only where the last message stays in them: not where
 // acknowledgements remove it.
-func lastSequence(s storedir.Stream) (last uint64, sure bool) {
+func lastSequence(store *storedir.Store, s storedir.Stream) (last uint64, sure bool) {
 	l := s.Log
 	if l.Current() || l.Counted != nil && l.Counted.Msgs > 0 && s.Config != nil && s.Config.Retention == "limits" {
 		return l.Holds().Last, true
 	}
-	return 0, l.Blocks == 0 && l.State == nil
+	return 0, l.Blocks == 0 && l.State == nil && store.Whole()
 }
 
 // Files of a store by their paths: those that a start cannot do without, and those of which other rules tell.

@@ -61,9 +61,9 @@ func TestStoreRules(t *testing.T) {
 		{"damaged", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State = &storedir.State{Outdated: "checksum"} }, []string{"state-damaged"}, results.Warn},
 		{"the last block is gone", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State.Lost = 1 }, []string{"messages-gone"}, results.Fail},
 		{"an empty block between others", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.Empty = 1 }, []string{"messages-gone"}, results.Fail},
-		{"behind its Raft snapshot", plenty, func(store *storedir.Store, s *storedir.Stream) {
+		{"behind its Raft snapshot, as in a catch-up", plenty, func(store *storedir.Store, s *storedir.Stream) {
 			s.Group, store.Groups = "G", []storedir.Group{{Name: "G", Snapshot: &storedir.Snapshot{Intact: true, Stream: &storedir.SnapshotState{Last: 9}}}}
-		}, []string{"messages-gone"}, results.Fail},
+		}, []string{"block-gap"}, results.Warn},
 		{"a work queue whose blocks have lost what was acknowledged", plenty, func(_ *storedir.Store, s *storedir.Stream) {
 			s.Config.Retention, s.Config.Replicas, s.Log.State, s.Log.Counted = "workqueue", 1, nil, &storedir.Counted{Msgs: 1, Last: 8, Subjects: new(uint64)}
 			s.Consumers = []storedir.Consumer{{State: &storedir.ConsumerState{DeliveredConsumer: 9, DeliveredStream: 9}}}
