@@ -363,6 +363,7 @@ func FuzzConfigTree(f *testing.F) {
 	for _, seed := range []string{
 		"a: 1k, b: [1.5, {c: yes}, [x]] # end\nd {e = $a}", `{"a": {"b": "c\n"}, "d": 10GiB}`, "a: 2026-01-02T03:04:05Z; b 'x'\nc: (\ntext\n)\n",
 		"a { b: c }\na { d: $a }", "a: -5\nb: $2a$11$x", "a: [$b]\nb: off", "a {\n b:\n}", "a: ./b", "}", "a: 99999999999999999999", "a: 9\u07c0",
+		"a: 10GBiB", "a: [1kii, 2kibb]",
 	} {
 		f.Add(seed)
 	}

@@ -188,6 +188,9 @@ func (f *fileReader) item(it confItem) error {
 	case itemVariable:
 		return f.set(it, f.variable(it))
 	default:
+		if it.typ == itemInteger && unknownUnit.MatchString(it.val) {
+			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", positionOf(f.path, it.line, it.pos))
+		}
 		value, ok := scalar(it)
 		if !ok {
 			return fmt.Errorf("%s: a number or date here is out of its range; put it in quotes if it is text", positionOf(f.path, it.line, it.pos))
@@ -359,6 +362,9 @@ func scalar(it confItem) (value any, ok bool) {
 
 // suffixes multiply a whole number; with a b or an i they are powers of 1024.
 const suffixes = "kmgtpe"
+
+// unknownUnit finds what nats-server's lexer takes for a suffix, and its parser does not: any b's and i's but b, i and ib.
+var unknownUnit = regexp.MustCompile(`(?i)(?:b[bi]|ii)`)
 
 // integer reads a whole number with its suffix. One that is too large wraps around, as for
 // nats-server.
