@@ -104,6 +104,9 @@ func (c *Checkup) answer() (page.Lines, []page.Part) {
 		names = append(names, w.Name())
 	}
 	text := "healthy: " + cmp.Or(page.Names(names), "nothing is wrong with what was looked at")
+	if servers.Uncompared(c.Seen.Servers) {
+		text += "; not all replicas were compared (name every server, with an --interval over 2s)"
+	}
 	if c.Seen.Flushes == nil {
 		text += "; no disk was tested (storebench doctor --store DIR --probe 5s, beside a server)"
 	}

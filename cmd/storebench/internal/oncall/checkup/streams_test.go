@@ -177,3 +177,25 @@ func TestStreams(t *testing.T) {
 		})
 	}
 }
+
+// TestUncompared: good news says so where a replica could differ unseen.
+func TestUncompared(t *testing.T) {
+	hasty := func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+		l.Jsz.Now = l.Jsz.Now.Add(-time.Duration(look) * 4 * time.Second)
+	}
+	for name, test := range map[string]struct {
+		seen *Seen
+		told bool
+	}{
+		"all were asked":       {threeServers(3, says("", "{}")), false},
+		"one was not":          {threeServers(2, says("", "{}")), true},
+		"within a second":      {threeServers(3, hasty), true},
+		"there is one replica": {threeServers(1, says("", `{"config":{"num_replicas":1}}`)), false},
+	} {
+		c := Check(test.seen)
+		lines, _ := c.answer()
+		if c.Verdict != results.Pass || strings.Contains(lines[0].Value, "not all replicas were compared") != test.told {
+			t.Errorf("%s: %v", name, lines)
+		}
+	}
+}

@@ -77,7 +77,29 @@ func (s *server) leads(c stream) bool {
 }
 
 // apart says whether its two answers are of different times, which those of an archive are not.
-func (s *server) apart() bool { return s.After.Jsz.Now.Sub(s.Before.Jsz.Now) >= settled }
+func (w Watched) apart() bool { return w.After.Jsz.Now.Sub(w.Before.Jsz.Now) >= settled }
+
+// Uncompared says whether a stream of these servers has a replica that was not compared with the others: its server
+// was not asked, or not at two times.
+func Uncompared(all []Watched) bool {
+	wanted, compared := map[string]int{}, map[string]int{}
+	for _, w := range all {
+		for name, c := range streamsOf(w) {
+			if c.Config != nil && c.Config.Replicas > 1 {
+				wanted[name] = c.Config.Replicas
+			}
+			if w.apart() {
+				compared[name]++
+			}
+		}
+	}
+	for name, replicas := range wanted {
+		if compared[name] < replicas {
+			return true
+		}
+	}
+	return false
+}
 
 // removed is how many messages of all that there were a copy does not hold.
 func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }

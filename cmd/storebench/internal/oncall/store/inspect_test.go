@@ -236,3 +236,13 @@ func TestNamesAreHarmless(t *testing.T) {
 		t.Error("junit is taken")
 	}
 }
+
+// TestEncryptedClear: good news of a store says what its encryption hides.
+func TestEncryptedClear(t *testing.T) {
+	for cipher, told := range map[storedir.Cipher]bool{storedir.Plain: false, storedir.AES: true} {
+		i := Inspect(storeOf(func(_ *storedir.Store, s *storedir.Stream) { s.Cipher = cipher }), Volume{})
+		if lines, _ := i.answer(); i.Status != results.Pass || strings.Contains(lines[0].Value, "a lost block would not be seen") != told {
+			t.Errorf("cipher %q: %v", cipher, lines)
+		}
+	}
+}

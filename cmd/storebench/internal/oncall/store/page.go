@@ -35,7 +35,8 @@ func (i *Inspection) answer() (page.Lines, []page.Part) {
 	if len(i.Findings) > 0 {
 		return finding.Answer(i.Status, i.Findings)
 	}
-	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out" +
+	encrypted := slices.ContainsFunc(i.Store.Streams, func(s storedir.Stream) bool { return s.Cipher != storedir.Plain })
+	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out" + page.If(encrypted, "; of its encrypted streams a lost block would not be seen") +
 		page.If(i.Store.Deep == nil, "; its blocks were not read (--deep)") + page.If(i.Rehearsal == nil, "; no restart was tried (--rehearse)")}}, nil
 }
 
