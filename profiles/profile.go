@@ -101,7 +101,7 @@ type Step struct {
 	Warmup Duration `yaml:"warmup,omitempty" json:"warmup,omitempty"`
 	// Rounds is the profile's when 0.
 	Rounds int `yaml:"rounds,omitempty" json:"rounds,omitempty"`
-	// Beside steps have no rounds of their own: they run beside those of all others, and need
+	// Beside steps have no planned rounds: they run beside those of all others, and need
 	// no duration. Only a canary can.
 	Beside bool `yaml:"beside,omitempty" json:"beside,omitempty"`
 	// Informative steps are measured and shown and change neither the status

@@ -31,6 +31,9 @@ func between(run *Run, f Finding, m measure.Measurement, step Step, sure measure
 			continue
 		}
 		watch.Rounds = settled(watch.Rounds, f.Limit.Bound)
+		if tooFew(f.Limit, m.Rounds, watch.Rounds) {
+			f.watcher = beside.Title()
+		}
 		watched := *f.Limit
 		watched.Level = profiles.LevelWarn
 		other := judgeOne(run, &watched, watch, beside, sure)
@@ -40,7 +43,11 @@ func between(run *Run, f Finding, m measure.Measurement, step Step, sure measure
 		whole := watched
 		whole.Stat.Quantile = 1 - (1-watched.Stat.Quantile)/watchedShare(watch.Rounds)
 		certain := whole.Stat.Quantile > 0 && other.again(&whole, watch.Rounds, measure.Early).Status == Fail
-		if other.Undecided = other.Undecided || !certain; other.Undecided && f.Status == Warn {
+		other.Undecided, other.byWatch = other.Undecided || !certain, true
+		if other.Undecided {
+			f.watcher, other.watcher = beside.Title(), beside.Title()
+		}
+		if other.Undecided && f.Status == Warn {
 			continue
 		}
 		other.Limit, other.Name, other.Title, other.Step = f.Limit, f.Name, f.Title, f.Step
@@ -48,6 +55,14 @@ func between(run *Run, f Finding, m measure.Measurement, step Step, sure measure
 		return other
 	}
 	return f
+}
+
+// tooFew says whether the canary has made too few writes for a quantile, although one of them or of a step's own flushes was
+// beyond the limit. That may be a spell which comes again.
+func tooFew(limit *profiles.Limit, own, watched []measure.Round) bool {
+	writes := measure.MergedRounds(watched)
+	slow := !limit.Holds(max(writes.Max(), measure.MergedRounds(own).Max()))
+	return slow && writes.Count() < int64(measure.EffectiveNeeded(limit.Stat.Quantile))
 }
 
 // excused says whether what is left of the canary's writes keeps a limit, once those are set aside that the machine

@@ -23,8 +23,11 @@ func Judge(run *Run) Verdict { return judgeBy(slices.Concat(ruled(run), found(ru
 func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 	undecided := map[string]bool{}
 	for _, f := range findings(run, sure) {
-		if f.Undecided {
+		if f.Undecided && !f.byWatch {
 			undecided[f.Step] = true
+		}
+		if f.watcher != "" {
+			undecided[f.watcher] = true
 		}
 	}
 	if matrix := evaluate(run, sure); matrix != nil {

@@ -84,6 +84,9 @@ type Finding struct {
 	Reasons []string `json:"reasons"`
 	// Meaning is what it means for NATS.
 	Meaning string `json:"meaning,omitempty"`
+
+	byWatch bool   // the status is that of the canary's writes, of which further rounds of Step change nothing
+	watcher string // the title of the canary, where it is to look for longer
 }
 
 // Reason is all reasons in one line.

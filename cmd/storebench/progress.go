@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"storebench/cmd/storebench/internal/engine"
+	"storebench/internal/measure"
 	"storebench/results/page"
 	"storebench/results/render/html"
 )
@@ -105,7 +106,7 @@ func (v *progressView) line(p engine.Progress) {
 	case p.Tried != "" && !v.quiet:
 		fmt.Fprintf(v.out, "%v left  %s: %s\n", p.Left, p.Step, p.Tried)
 	case p.Done && p.Round == p.Rounds && !p.Plan && !v.quiet:
-		fmt.Fprintf(v.out, "%3.0f %%  %s: %d rounds done\n", 100*p.Overall, p.Step, p.Rounds)
+		fmt.Fprintf(v.out, "%3.0f %%  %s: %s done\n", 100*p.Overall, p.Step, measure.Counted(p.Rounds, "round"))
 	}
 }
 

@@ -1,6 +1,12 @@
 package engine
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
+
+// canaryAlone is how long a round of the canary alone lasts. It gets such rounds only while its writes leave a limit undecided.
+const canaryAlone = time.Second
 
 // watching is the step whose canary runs beside the rounds of all others; nil where none does.
 func (p *plan) watching() *plannedStep {
@@ -12,9 +18,9 @@ func (p *plan) watching() *plannedStep {
 	return nil
 }
 
-// canary are the parameters of the canary beside a round; nil for none.
-func (p *plan) canary() map[string]string {
-	if s := p.watching(); s != nil {
+// canary are the parameters of the canary beside a round of a step; nil for none.
+func (p *plan) canary(beside *plannedStep) map[string]string {
+	if s := p.watching(); s != nil && s != beside {
 		return s.Parameters
 	}
 	return nil

@@ -84,7 +84,7 @@ func (e *engine) endEarly() {
 		return
 	}
 	for _, s := range e.plan.steps {
-		if s.done == 0 && !s.stopped {
+		if s.done == 0 && !s.stopped && !s.Beside {
 			return
 		}
 	}

@@ -41,3 +41,20 @@ func TestUndecidedStepsGetTheTime(t *testing.T) {
 	}
 	programtest.Empty(t, dir)
 }
+
+// The canary gets rounds of its own for a limit that its writes leave undecided.
+func TestCanaryGetsTheTime(t *testing.T) {
+	t.Parallel()
+	dir, doc := programtest.Target(t), t.TempDir()+"/run.json"
+	programtest.Run(t, "check", dir, "--profile", "quick", "--only", "canary,raw-sync-sequential",
+		"--limit", "canary.write p99.99 < 5s", "--budget", "7s", "-o", "json="+doc)
+	run := programtest.Document(t, doc)
+	canary := run.Step("canary")
+	if !canary.Extended && ((programtest.Answer{Run: run}).Loud() || run.Step("raw-sync-sequential").Extended) {
+		t.Skip("no time was left for it")
+	}
+	if !canary.Extended || run.Watched() < canary.Duration.Seconds() {
+		t.Errorf("further rounds: %v, and %.1f s were watched", canary.Extended, run.Watched())
+	}
+	programtest.Empty(t, dir)
+}

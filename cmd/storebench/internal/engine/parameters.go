@@ -223,12 +223,16 @@ func newStep(o Options, s askedStep, scale float64, values map[string]string, na
 	slots, _ := strconv.Atoi(parameters[slotsParameter]) // 0 where it has none
 	writers, _ := strconv.Atoi(parameters[publishersParameter])
 	info := probe.Info()
-	return &plannedStep{probe: probe, stopped: s.Beside, Step: results.Step{
+	duration := scaled(s.Duration, scale)
+	if s.Beside {
+		duration = canaryAlone
+	}
+	return &plannedStep{probe: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Asked: probes.Asked(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Slots: slots,
 		Writers: writers, Shared: parameters["flushes"] == "shared", Busy: info.Busy,
 		Informative: s.Informative, Beside: s.Beside, Note: slotsNote(s.Step, o.CPUs),
-		Rounds: roundsOf(o, s.Step), Duration: scaled(s.Duration, scale), Warmup: scaled(s.Warmup, min(scale, 1)),
+		Rounds: roundsOf(o, s.Step), Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil
 }
 

@@ -46,7 +46,7 @@ type plannedStep struct {
 	longest time.Duration // of its rounds so far, with their preparation
 	left    string        // the directory of the last round, where it was cut
 	suspect bool          // its rounds so far break a limit, and are too few to be sure
-	stopped bool          // no further round: it was cut, met an error, has no time left, or never has rounds of its own
+	stopped bool          // no further round: it was cut, met an error, or has no time left
 }
 
 // newPlan expands a profile's steps into variants and checks every name and

@@ -110,16 +110,16 @@ func TestPlanBeside(t *testing.T) {
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Beside: true})
 	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms"}}})
-	if s := p.step(t, "watch"); s.Rounds != 0 || !s.stopped || p.canary()["every"] != "10ms" {
-		t.Errorf("%d rounds, stopped %v, canary %v; want none, stopped, and every 10ms", s.Rounds, s.stopped, p.canary())
+	if s := p.step(t, "watch"); s.Rounds != 0 || p.canary(s) != nil || p.canary(nil)["every"] != "10ms" {
+		t.Errorf("%d rounds, beside itself %v, canary %v; want none, none, and every 10ms", s.Rounds, p.canary(s), p.canary(nil))
 	}
 	if with := p.step(t, "floor").Duration; with != without {
 		t.Errorf("the others measure for %v, without a canary for %v", with, without)
 	}
-	if p := planned(t, Options{Profile: profile, Skip: []string{"canary"}}); p.canary() != nil {
+	if p := planned(t, Options{Profile: profile, Skip: []string{"canary"}}); p.canary(nil) != nil {
 		t.Error("a canary that was left out runs")
 	}
-	if p := planned(t, Options{Profile: profile, BesideLiveData: true}); p.canary() != nil {
+	if p := planned(t, Options{Profile: profile, BesideLiveData: true}); p.canary(nil) != nil {
 		t.Error("a second canary runs beside live data")
 	}
 	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms,20ms"}}}} {

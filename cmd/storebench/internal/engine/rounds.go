@@ -144,7 +144,7 @@ func (e *engine) shuffled(steps []*plannedStep) []*plannedStep {
 // were run: where one is judged, they stay.
 func (e *engine) focus() {
 	undecided := e.undecided(measure.Early)
-	wanted := func(s *plannedStep) bool { return undecided[s.Title()] && !s.stopped }
+	wanted := func(s *plannedStep) bool { return undecided[s.Title()] && !s.stopped && !s.Beside }
 	if !slices.ContainsFunc(e.plan.steps, wanted) {
 		return
 	}
@@ -180,6 +180,9 @@ func (e *engine) extend(ctx context.Context) {
 		}
 		still := e.undecided(measure.Early)
 		maps.DeleteFunc(undecided, func(title string, _ bool) bool { return !still[title] })
+		if canary := e.plan.watching(); canary != nil && still[canary.Title()] { // what the further rounds met may ask for it
+			undecided[canary.Title()] = true
+		}
 	}
 }
 
@@ -187,9 +190,13 @@ func (e *engine) extend(ctx context.Context) {
 const mostInSet = 5
 
 // furtherSet has each undecided step as often as its round fits into the longest of theirs. With one round
-// each, a Raft group would leave a step of a second little of the budget.
+// each, a Raft group would leave a step of a second little of the budget. The canary gets what the others leave: its writes can take
+// a pass away, and theirs have to earn it first.
 func (e *engine) furtherSet(undecided map[string]bool) (set []*plannedStep) {
 	steps := slices.DeleteFunc(slices.Clone(e.plan.steps), func(s *plannedStep) bool { return !undecided[s.Title()] || s.stopped })
+	if len(steps) > 1 {
+		steps = slices.DeleteFunc(steps, func(s *plannedStep) bool { return s.Beside })
+	}
 	var longest time.Duration
 	for _, s := range steps {
 		longest = max(longest, s.longest)
@@ -251,7 +258,7 @@ func (e *engine) work(ctx context.Context, s *plannedStep) error {
 	p, err := start(s.Name, task{Round: &roundTask{
 		Scratch: e.main().scratch, Raft: e.raftTask(s), Name: name, Left: s.left, Slice: e.sliceOf(), Probe: s.Probe, Set: s.Parameters,
 		Duration: s.Duration, Warmup: s.Warmup, Devices: results.Devices(e.run.Volumes(s.Step)), Seed: e.rand.Uint64(),
-		Servers: e.serversOf(s), Canary: e.plan.canary(),
+		Servers: e.serversOf(s), Canary: e.plan.canary(s),
 	}})
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 // Undecided steps share the rest of the budget by time, and not by rounds.
 func TestFurtherSet(t *testing.T) {
 	e, undecided := &engine{plan: &plan{}}, map[string]bool{}
-	for name, longest := range map[string]time.Duration{"group": 7 * time.Second, "sync": 2 * time.Second, "flush": time.Second, "decided": time.Minute, "cut": time.Minute} {
-		s := &plannedStep{Step: results.Step{Name: name}, longest: longest, stopped: name == "cut"}
+	for name, longest := range map[string]time.Duration{"group": 7 * time.Second, "sync": 2 * time.Second, "flush": time.Second, "decided": time.Minute, "cut": time.Minute, "canary": 0} {
+		s := &plannedStep{Step: results.Step{Name: name, Beside: name == "canary"}, longest: longest, stopped: name == "cut"}
 		e.plan.steps, undecided[s.Title()] = append(e.plan.steps, s), name != "decided"
 	}
 	got := map[string]int{}

@@ -51,6 +51,7 @@ func (x *simulation) until(t float64) { time.Sleep(time.Duration(math.Ceil((t - 
 // simulated are the rounds by the names of their probes. Whoever adds a probe or a metric adds it here, and
 // what is true of it to truths.
 var simulated = map[string]func(*simulation, *plannedStep) round{
+	"canary":         (*simulation).canaryAlone,
 	"raw-sync":       (*simulation).rawSync,
 	"dir-sync":       (*simulation).dirSync,
 	"block-write":    (*simulation).blockWrite,
@@ -78,7 +79,10 @@ func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
 	canary := x.watch(func(r measure.Round) { told <- r })
 	x.canary = canary
 	x.until(x.now() + preparations[s.Probe])
-	resume := canary.Pause(s.probe.Info())
+	resume := func() {}
+	if !s.Beside {
+		resume = canary.Pause(s.probe.Info())
+	}
 	before := x.did()
 	ended := make(chan round, 1)
 	go func() { ended <- simulated[s.Probe](x, s) }()
@@ -206,6 +210,13 @@ func (s *plannedStep) number(parameter string) float64 {
 		panic(err) // the plan checked it
 	}
 	return float64(size)
+}
+
+// canaryAlone leaves the volume to the round's canary.
+func (x *simulation) canaryAlone(s *plannedStep) round {
+	began := x.now()
+	time.Sleep(s.Duration)
+	return round{start: began, elapsed: x.now() - began}
 }
 
 func (x *simulation) rawSync(s *plannedStep) round {

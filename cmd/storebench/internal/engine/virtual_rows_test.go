@@ -137,6 +137,34 @@ func TestVirtualShortStallAnywhere(t *testing.T) {
 	}
 }
 
+// TestVirtualCanaryLooksLonger: the canary gets rounds of its own where a slow flush was seen, and the step that has met its
+// limit gets none. One short stall then passes, and many warn.
+func TestVirtualCanaryLooksLonger(t *testing.T) {
+	quick := virtualProfileOf("quick")
+	for _, row := range []struct {
+		name   string
+		every  float64 // seconds from one stall to the next; 0 for none
+		longer bool
+		want   results.Status
+	}{{"no stall", 0, false, results.Pass}, {"one stall", 1000, true, results.Pass}, {"a stall every 1.3 s", 1.3, true, results.Warn}} {
+		t.Run(row.name, func(t *testing.T) {
+			v, m := healthy()
+			calm, _ := virtualRun(t, quick, 1, v, m)
+			if row.every > 0 { // while the second sync is prepared, where the canary alone looks
+				second := calm.Step("block-sync").Measurements[0].Rounds[1].Start.Sub(calm.Started).Seconds()
+				v.Stalls = virtual.Spells{First: second - 0.16, Every: row.every, Lasts: 0.06}
+			}
+			run, _ := virtualRun(t, quick, 1, v, m)
+			if status, longer := results.Judge(run).Status, run.Step("canary").Extended; status != row.want || longer != row.longer {
+				t.Errorf("the verdict is %v, the canary looked longer: %v; want %v, %v", status, longer, row.want, row.longer)
+			}
+			if row.want == results.Pass && run.Step("raw-sync").Extended {
+				t.Error("raw-sync got further rounds")
+			}
+		})
+	}
+}
+
 func virtualProfileOf(name string) virtualProfile {
 	return virtualProfiles[slices.IndexFunc(virtualProfiles, func(p virtualProfile) bool { return p.name == name })]
 }
