@@ -2,56 +2,182 @@ package logrecord
 
 import (
 	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"storebench/cmd/storebench/internal/oncall/checkup"
 	"storebench/cmd/storebench/internal/oncall/logs"
+	"storebench/cmd/storebench/internal/oncall/servers"
+	"storebench/cmd/storebench/internal/oncall/store"
+	"storebench/internal/monitor"
 	"storebench/internal/natscluster/natstest"
 	"storebench/internal/serverlog"
+	"storebench/internal/storedir"
+	"storebench/results"
+	"storebench/results/page"
 )
 
-// everyday is a case that needs no slow volume, with the right answer. That was written before the case was run.
+// everyday is a case that needs no slow volume, with the right answers. They were written before the case was run.
 type everyday struct {
-	name string
-	// word is the first one, what and who are in the first sentence: regular expressions.
-	word, what, who string
-	run             func(*site)
+	name  string
+	right rights
+	run   func(*site)
 }
 
-// TestEveryday records each case of which there are no logs yet, and grades what storebench logs answers.
+// The commands that are asked: of all logs, of all servers that run, and of each store.
+const ofLogs, doctor, inspect, deep = "logs", "doctor", "inspect", "inspect-deep"
+
+// rights are the right answers by command. One that has none is not graded; deep has that of inspect, if it has no other.
+type rights map[string]right
+
+// right is an answer as regular expressions.
+type right struct {
+	word   string // the first one
+	what   string // in the first sentence
+	who    string // there too; doctor and inspect may name it in the evidence of that sentence
+	unseen string // what CLEAR must say, where the command has no evidence
+}
+
+func is(word, what, who string) right { return right{word: word, what: what, who: who} }
+
+func (r right) or(unseen string) right { r.unseen = unseen; return r }
+
+// TestEveryday records each case of which nothing is kept yet, and grades the answers.
 func TestEveryday(t *testing.T) {
 	if *into == "" {
 		t.Skip("it takes minutes: scripts/record-logs.sh runs it")
 	}
-	for _, c := range everydays {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			dir := filepath.Join(*into, c.name+*suffix)
-			if _, err := os.Stat(dir); err != nil {
-				program := *server
-				if program == "" {
-					program = natstest.Program(t)
+	var counting sync.Mutex
+	counts := map[string]int{}
+	t.Cleanup(func() {
+		for _, row := range slices.Sorted(maps.Keys(counts)) {
+			t.Logf("%s: %d", row, counts[row])
+		}
+	})
+	for table, cases := range map[string][]everyday{"everyday": everydays, "losses": losses, "later": laterLosses} {
+		for _, c := range cases {
+			t.Run(c.name, func(t *testing.T) {
+				t.Parallel()
+				dir := filepath.Join(*into, c.name+*suffix)
+				if _, err := os.Stat(dir); err != nil {
+					c.record(t, dir)
 				}
-				s := newSite(t, program)
-				c.run(s)
-				s.pass(3).keep(dir)
-			}
-			grade, answer := c.grade(t, dir)
-			t.Logf("%s: %s\n%s", filepath.Base(dir), grade, answer)
-			if why := beyond[c.name]; why != "" && grade != "right" {
-				t.Skip(why)
-			} else if grade != "right" {
-				t.Errorf("want %s, %s, %s", c.word, c.what, c.who)
-			}
-		})
+				for _, command := range []string{ofLogs, doctor, inspect, deep} {
+					want, asked := c.right[command]
+					if !asked && command == deep {
+						want, asked = c.right[inspect]
+					}
+					if !asked {
+						continue
+					}
+					said := answerOf(t, command, dir)
+					grade := want.grade(command, said)
+					counting.Lock()
+					counts[fmt.Sprintf("%s, %s, %s, %s", command, table, map[bool]string{true: "healthy", false: "trouble"}[want.word == healthy], grade)]++
+					counting.Unlock()
+					t.Logf("%s, %s: %s\n%s", filepath.Base(dir), command, grade, strings.Join(said.Lines.Text(), "\n"))
+					if why := beyond[command+" "+c.name]; why != "" && grade != "right" {
+						t.Log(why)
+					} else if grade != "right" && grade != saysUnseen {
+						t.Errorf("%s: want %s, %s, %s", command, want.word, want.what, want.who)
+					}
+				}
+			})
+		}
 	}
 }
 
-// grade is right, half right, silent or misleading; of healthy servers right or a false alarm.
-func (c everyday) grade(t *testing.T, dir string) (grade, answer string) {
+// record runs a case. Stores are inspected where it says so, else at its end; healthy ones also after a stop.
+func (c everyday) record(t *testing.T, dir string) {
+	program := *server
+	if program == "" {
+		program = natstest.Program(t)
+	}
+	s := newSite(t, program)
+	c.run(s)
+	s.pass(3)
+	if _, asked := c.right[doctor]; asked {
+		s.ask()
+	}
+	if _, inspected := s.said[inspect]; !inspected {
+		s.inspect()
+	}
+	logs := s.logs()
+	if c.right[inspect].word == healthy {
+		s.stop(s.up()...).inspect()
+	}
+	s.keep(dir, logs)
+}
+
+// said is an answer, with the evidence of its first finding.
+type said struct {
+	Status results.Status
+	Lines  page.Lines
+	Why    page.Lines
+}
+
+func saidOn(p page.Page, status results.Status) said {
+	a := said{Status: status, Lines: p.Lines}
+	if i := slices.IndexFunc(p.Parts, func(p page.Part) bool { return strings.HasPrefix(p.Title, "Why") }); i >= 0 {
+		a.Why = p.Parts[i].Lines
+	}
+	return a
+}
+
+// ask asks the servers that run, as doctor does from another machine. Of the others it is not told.
+func (s *site) ask() {
+	var asked []*monitor.Server
+	for _, i := range s.up() {
+		at, err := monitor.At("http://" + s.host(i) + ":8222")
+		s.must(err)
+		asked = append(asked, at)
+	}
+	s.seen = &checkup.Seen{At: time.Now()}
+	for _, w := range monitor.Watch(s.Context(), asked, 5*time.Second, 5*time.Second) {
+		s.seen.Servers = append(s.seen.Servers, servers.Watched{Watched: w})
+	}
+	s.seen.Servers = slices.DeleteFunc(s.seen.Servers, func(w servers.Watched) bool { return !w.Answered() })
+	c := checkup.Check(s.seen)
+	s.said[doctor] = saidOn(c.Page(), c.Verdict)
+}
+
+// inspect reads every store as it is now. The worst answer so far counts.
+func (s *site) inspect() *site {
+	dirs, _ := filepath.Glob(s.work + "/nats-?/jetstream")
+	for _, dir := range dirs {
+		for _, command := range []string{inspect, deep} {
+			found, err := storedir.Read(s.Context(), dir, storedir.Options{Deep: command == deep})
+			s.must(err)
+			i := store.Inspect(found, store.Volume{})
+			if before, has := s.said[command]; !has || i.Status > before.Status {
+				s.said[command] = saidOn(i.Page(), i.Status)
+			}
+		}
+	}
+	return s
+}
+
+// answerOf is what was kept of a command's answer. Logs are diagnosed anew.
+func answerOf(t *testing.T, command, dir string) (a said) {
+	if command != ofLogs {
+		text, err := os.ReadFile(filepath.Join(dir, command+".json"))
+		if err == nil {
+			err = json.Unmarshal(text, &a)
+		}
+		if err != nil {
+			t.Fatalf("%v: remove the directory to record it anew", err)
+		}
+		return a
+	}
 	paths, _ := filepath.Glob(filepath.Join(dir, "*.log"))
 	var l logs.Lines
 	for _, path := range paths {
@@ -63,18 +189,31 @@ func (c everyday) grade(t *testing.T, dir string) (grade, answer string) {
 			t.Fatal(err)
 		}
 	}
-	lines := l.Diagnose().Page().Lines
-	word, first, answer := lines[0].Name, lines[0].Value, strings.Join(lines.Text(), "\n")
+	return said{Lines: l.Diagnose().Page().Lines}
+}
+
+const saysUnseen = "CLEAR, and says what it cannot see"
+
+// grade is right, half right, silent, misleading or CLEAR; of healthy servers right or a false alarm.
+func (r right) grade(command string, a said) string {
+	words := func(lines page.Lines) string {
+		return strings.Join(strings.Fields(strings.Join(lines.Text(), " ")), " ")
+	}
+	word, first, whole := a.Lines[0].Name, a.Lines[0].Value, words(a.Lines)+" "+words(a.Why)
 	has := func(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
 	switch {
-	case has(c.word, word) && has(c.what, first) && has(c.who, first):
-		return "right", answer
-	case c.word == healthy:
-		return "false alarm", answer
-	case word != healthy && has(c.what, strings.Join(strings.Fields(answer), " ")):
-		return "half right", answer
+	case has(r.word, word) && has(r.what, first) && (has(r.who, first) || command != ofLogs && has(r.who, whole)):
+		return "right"
+	case r.word == healthy:
+		return "false alarm, " + word
+	case word == healthy && r.unseen != "" && has(r.unseen, first):
+		return saysUnseen
+	case word == healthy:
+		return healthy
+	case has(r.what, whole):
+		return "half right"
 	case word == "UNKNOWN":
-		return "silent", answer
+		return "silent"
 	}
-	return "misleading", answer
+	return "misleading"
 }

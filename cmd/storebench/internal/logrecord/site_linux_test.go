@@ -1,6 +1,7 @@
 package logrecord
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -16,6 +17,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"storebench/cmd/storebench/internal/oncall/checkup"
 )
 
 // site is the servers of one case. Unlike those of natscluster they are any number, each with a file of configuration
@@ -27,6 +30,8 @@ type site struct {
 	net     string // the first three numbers of the addresses
 	configs map[int]string
 	running map[int]*exec.Cmd
+	said    map[string]said // by command
+	seen    *checkup.Seen   // by doctor
 }
 
 var sites atomic.Int32
@@ -36,9 +41,9 @@ func newSite(t *testing.T, program string) *site {
 	if err != nil {
 		t.Skipf("no memory for the servers: %v", err)
 	}
-	s := &site{t, program, work, fmt.Sprintf("127.%d.%d.", 1+os.Getpid()%250, sites.Add(1)), map[int]string{}, map[int]*exec.Cmd{}}
+	s := &site{t, program, work, fmt.Sprintf("127.%d.%d.", 1+os.Getpid()%250, sites.Add(1)), map[int]string{}, map[int]*exec.Cmd{}, map[string]said{}, nil}
 	t.Cleanup(func() {
-		s.kill(slices.Collect(maps.Keys(s.running))...)
+		s.kill(s.up()...)
 		os.RemoveAll(work)
 	})
 	return s
@@ -73,6 +78,9 @@ func (s *site) must(err error) {
 		s.Fatal(err)
 	}
 }
+
+// up are the servers that run.
+func (s *site) up() []int { return slices.Sorted(maps.Keys(s.running)) }
 
 func (s *site) host(i int) string { return fmt.Sprint(s.net, 10+i) }
 
@@ -180,7 +188,7 @@ func (s *site) dial(i int, login string) *nats.Conn {
 
 // request asks the first server that runs, once.
 func (s *site) request(login, subject, body string) error {
-	nc := s.dial(slices.Min(slices.Collect(maps.Keys(s.running))), login)
+	nc := s.dial(s.up()[0], login)
 	if nc == nil {
 		return nats.ErrNoServers
 	}
@@ -200,7 +208,7 @@ func (s *site) request(login, subject, body string) error {
 func (s *site) api(subject, body string) *site {
 	s.Helper()
 	login := "shop:right"
-	if strings.HasPrefix(subject, "SERVER.") || strings.HasPrefix(subject, "META.") {
+	if strings.HasPrefix(subject, "SERVER.") || strings.HasPrefix(subject, "META.") || strings.HasPrefix(subject, "ACCOUNT.") {
 		login = "sys:right"
 	}
 	var err error
@@ -221,7 +229,7 @@ func (s *site) stream(verb, name string, replicas int, more ...string) *site {
 
 // publish sends so many messages to ORDERS, of a size in KiB. What is refused is the case's own business.
 func (s *site) publish(n, size int) *site {
-	if nc := s.dial(slices.Min(slices.Collect(maps.Keys(s.running))), "shop:right"); nc != nil {
+	if nc := s.dial(s.up()[0], "shop:right"); nc != nil {
 		defer nc.Close()
 		for range n {
 			_, _ = nc.Request("ORDERS", make([]byte, size<<10), 200*time.Millisecond)
@@ -291,14 +299,29 @@ func (s *site) scan(port string) *site {
 	return s
 }
 
-// keep writes the logs as they are now, with directories that tell nothing of the machine.
-func (s *site) keep(dir string) {
-	logs := map[int]string{}
+// logs are those of all servers as they are now, with directories that tell nothing of the machine.
+func (s *site) logs() map[string][]byte {
+	files := map[string][]byte{}
 	for i := range s.configs {
-		logs[i] = strings.NewReplacer(s.path(i, ".conf"), config, s.path(i, ""), storeDir, s.work, storeDir, s.net, "127.0.0.").Replace(s.log(i))
+		files[fmt.Sprintf("nats-%d.log", i)] = []byte(strings.NewReplacer(s.path(i, ".conf"), config, s.path(i, ""), storeDir, s.work, storeDir, s.net, "127.0.0.").Replace(s.log(i)))
+	}
+	return files
+}
+
+// keep writes files, and beside them the answers and doctor's bundle.
+func (s *site) keep(dir string, files map[string][]byte) {
+	for command, a := range s.said {
+		text, err := json.Marshal(a)
+		s.must(err)
+		files[command+".json"] = text
+	}
+	if s.seen != nil {
+		var bundle bytes.Buffer
+		s.must(checkup.WriteBundle(&bundle, checkup.Check(s.seen), false))
+		files["bundle.tar"] = bundle.Bytes()
 	}
 	s.must(os.MkdirAll(dir, 0o755))
-	for i, log := range logs {
-		s.must(os.WriteFile(filepath.Join(dir, fmt.Sprintf("nats-%d.log", i)), []byte(log), 0o644))
+	for name, text := range files {
+		s.must(os.WriteFile(filepath.Join(dir, name), text, 0o644))
 	}
 }
