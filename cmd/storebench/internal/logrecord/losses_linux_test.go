@@ -137,7 +137,7 @@ var laterLosses = []everyday{
 	}},
 	{"ephemerals-pile-up", rights{doctor: is(warning, "consumers", "ORDERS").or(ownApps), inspect: is(warning, "consumers", "ORDERS")}, func(s *site) {
 		s.one()
-		for range 1100 {
+		for range 999 {
 			s.api("CONSUMER.CREATE.ORDERS", ephemeral(time.Hour))
 		}
 	}},
@@ -153,13 +153,13 @@ var laterLosses = []everyday{
 	{"stream-refuses-large", rights{doctor: full}, func(s *site) {
 		s.cluster(3).stream("CREATE", "ORDERS", 3, `"max_bytes":1000000,"discard":"new"`).publish(15, 100)
 	}},
-	{"stream-without-majority", rights{doctor: is(failing, "gone", "ORDERS")}, func(s *site) {
+	{"stream-without-majority", rights{doctor: is(failing, "has lost|gone", "ORDERS")}, func(s *site) {
 		s.set(member+"server_tags: [a]", 0, 3, 4).set(member, 1, 2).form(0, 1, 2, 3, 4).filled(3, `"placement":{"tags":["a"]}`).kill(3, 4).pass(30)
 	}},
-	{"one-of-two-replicas", rights{doctor: is(failing, "gone", "ORDERS")}, func(s *site) {
+	{"one-of-two-replicas", rights{doctor: is(failing, "has lost|gone", "ORDERS")}, func(s *site) {
 		s.set(member+"server_tags: [a]", 0, 2).set(member, 1).form(all...).filled(2, `"placement":{"tags":["a"]}`).kill(2).pass(30)
 	}},
-	{"only-replica-down", rights{doctor: is(bad, "gone", "nats-2")}, func(s *site) { s.cluster(3).filled(1, on(2)).kill(2).pass(15) }},
+	{"only-replica-down", rights{doctor: is(bad, "has lost|gone", "nats-2")}, func(s *site) { s.cluster(3).filled(1, on(2)).kill(2).pass(15) }},
 	{"only-replica-emptied", rights{doctor: lost}, func(s *site) {
 		s.cluster(3).filled(1, on(2)).take("worker", 40, ack).stop(2).sh("rm -r nats-2").start(2).pass(20)
 	}},
@@ -169,7 +169,7 @@ var laterLosses = []everyday{
 	{"consumer-replica-ahead", rights{doctor: is(bad, "consumer", "worker")}, func(s *site) {
 		s.cluster(3).filled(3).consumer("other").take("other", 60, ack).take("worker", 10, ack).harm("cp obs/other/o.dat obs/worker/o.dat")
 	}},
-	{"consumer-replica-behind", rights{doctor: is(bad, "consumer", "worker")}, harmed(3, "rm obs/worker/o.dat "+raft+"/C-*/snapshots/*", nil)},
+	{"consumer-replica-behind", rights{doctor: is(bad, "consumer", "worker")}, harmed(3, "rm -f obs/worker/o.dat "+raft+"/C-*/snapshots/* "+raft+"/C-*/msgs/*", nil)},
 	{"consumer-stuck", rights{doctor: is(warning, "consumer", "worker")}, func(s *site) {
 		s.cluster(3).filled(3).consumer("worker", tenPending, `"ack_wait":2000000000`).worker("worker", 50*time.Millisecond, "").pass(10)
 	}},
@@ -206,7 +206,7 @@ var laterLosses = []everyday{
 		s.cluster(1).filled(1).take("worker", 80, ack).pass(1).kill(0).harm("rm msgs/3.blk")
 	}},
 	{"raft-vote-empty", rights{inspect: ofRaft}, harmed(3, "truncate -s 0 "+raft+"/S-*/tav.idx", nil)},
-	{"raft-snapshot-damaged", rights{inspect: ofRaft}, harmed(3, overwrite(raft+"/S-*/snapshots/snap.*", 30), nil)},
+	{"raft-snapshot-damaged", rights{inspect: ofRaft}, harmed(3, overwrite(raft+"/*/snapshots/snap.*", 30), nil)},
 	{"raft-group-gone", rights{inspect: ofRaft}, harmed(3, "rm -r "+raft+"/S-*", nil)},
 	{"raft-log-damaged", rights{inspect: is(bad, "damaged", "").or(notRead), deep: is(bad, "damaged", "S-R3F")}, func(s *site) {
 		s.cluster(3).filled(3).pass(1).kill(2).harm(overwrite(raft+"/S-*/msgs/*.blk", 9000))

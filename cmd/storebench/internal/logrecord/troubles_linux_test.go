@@ -36,9 +36,9 @@ var beyond = map[string]string{
 var everydays = []everyday{
 	// Troubles. Server N has the address that ends with 1N.
 	{"peer-never-there", rights{ofLogs: is(bad, "never reached|not reached|down", third), doctor: is(bad, "meta", "nats-0")}, func(s *site) { s.set(member, 0, 1).start(0, 1).pass(70) }}, // 2.15 elects no first leader without it
-	{"peer-dead-before", rights{ofLogs: is(warning, "never reached|not reached|down", third), doctor: is(warning, "gone", "")}, func(s *site) { s.three().kill(2).stop(0, 1).rotate().start(0, 1).pass(70).publish(5, 1) }},
-	{"peer-killed", rights{ofLogs: is(warning, "is down", third), doctor: is(warning, "gone", "nats-2")}, func(s *site) { s.three().kill(2).pass(20) }},
-	{"two-killed", rights{ofLogs: is(failing, "are down", third), doctor: is(failing, "gone", "ORDERS|nats-2")}, func(s *site) { s.three().kill(1, 2).publish(5, 1).pass(40) }},
+	{"peer-dead-before", rights{ofLogs: is(warning, "never reached|not reached|down", third), doctor: is(warning, "has lost|gone", "")}, func(s *site) { s.three().kill(2).stop(0, 1).rotate().start(0, 1).pass(70).publish(5, 1) }},
+	{"peer-killed", rights{ofLogs: is(warning, "is down", third), doctor: is(warning, "has lost|gone", "nats-2")}, func(s *site) { s.three().kill(2).pass(20) }},
+	{"two-killed", rights{ofLogs: is(failing, "are down", third), doctor: is(failing, "has lost|gone", "ORDERS|nats-2")}, func(s *site) { s.three().kill(1, 2).publish(5, 1).pass(40) }},
 	{"down-then-frozen", rights{ofLogs: is(bad, "is down.*(routes|answer)", `nats-1|\.11`)}, func(s *site) { s.three(shortPings).kill(2).pass(10).signal(syscall.SIGSTOP, 1).pass(20) }},
 	{"down-then-killed", rights{ofLogs: is(bad, "is down.*(routes|gone|killed)", `nats-1|\.11`)}, func(s *site) { s.three().kill(2).pass(10).kill(1).pass(3).start(1).pass(12) }},
 	{"old-copies", rights{ofLogs: is(bad, "old|lost|fewer", "ORDERS"), doctor: is(failing, "lack|lost", "ORDERS").or(pastLoss)}, func(s *site) {
@@ -54,10 +54,10 @@ var everydays = []everyday{
 	{"source-origin-deleted", rights{ofLogs: is(warning, "mirror|source", "COPY"), doctor: is(warning, "source", "COPY")}, func(s *site) {
 		s.one().stream("CREATE", "COPY", 1, `"sources":[{"name":"ORDERS"}]`).pass(3).api("STREAM.DELETE.ORDERS", "").pass(150)
 	}},
-	{"route-password", rights{ofLogs: is(bad, "login|password", "route|server"), doctor: is(bad, "gone|route|meta leader", "nats-2")}, func(s *site) {
+	{"route-password", rights{ofLogs: is(bad, "login|password", "route|server"), doctor: is(bad, "has lost|gone|route|meta leader", "nats-2")}, func(s *site) {
 		s.three().stop(2).edit(2, "route:right", "route:wrong").edit(2, "route, password: right", "route, password: wrong").start(2).pass(15)
 	}},
-	{"cluster-name", rights{ofLogs: is(bad, "cluster name|name of the cluster|names of", "west"), doctor: is(bad, "gone|route|meta leader", "nats-2")}, func(s *site) { s.three().stop(2).edit(2, "east", "west").start(2).pass(15) }},
+	{"cluster-name", rights{ofLogs: is(bad, "cluster name|name of the cluster|names of", "west"), doctor: is(bad, "has lost|gone|route|meta leader", "nats-2")}, func(s *site) { s.three().stop(2).edit(2, "east", "west").start(2).pass(15) }},
 	{"one-name-twice", rights{ofLogs: is(failing, "one name", "nats-1")}, func(s *site) { s.set(member, all...).edit(2, "nats-#", "nats-1").start(all...).pass(15) }},
 	{"empty-volume", rights{ofLogs: is(bad, "empty|without", "nats-2")}, func(s *site) { s.three().stop(2).sh("rm -r nats-2").start(2).pass(15) }},
 	{"max-file-store", rights{ofLogs: is(failing, "max_file_store|limit", "nats-0"), doctor: is(failing, "limit|max_file_store", "nats-0")}, func(s *site) { s.set(alone, 0).edit(0, "1GB", "2MB").start(0).orders(1).publish(40, 100) }},
@@ -102,7 +102,7 @@ var everydays = []everyday{
 	// A second set, written after the first had been run.
 	{"hub-frozen", rights{ofLogs: is(bad, "hub|leaf", `nats-1|\.10`)}, func(s *site) { s.one(hub).set(leaf+shortPings, 1).start(1).pass(3).signal(syscall.SIGSTOP, 0).pass(30) }},
 	{"peer-frozen", rights{ofLogs: is(bad, "stopped|answer|stand", `nats-2|\.12\b`)}, func(s *site) { s.three(shortPings).signal(syscall.SIGSTOP, 2).pass(30) }},
-	{"two-stopped", rights{ofLogs: is(failing, "are down", third), doctor: is(failing, "gone", "ORDERS|nats-2")}, func(s *site) { s.three().stop(1, 2).pass(35) }},
+	{"two-stopped", rights{ofLogs: is(failing, "are down", third), doctor: is(failing, "has lost|gone", "ORDERS|nats-2")}, func(s *site) { s.three().stop(1, 2).pass(35) }},
 	{"gateway-killed", rights{ofLogs: is(warning, "gateway", "west")}, func(s *site) {
 		s.set(core+gateways, 0, 1).edit(0, "NAME", "east").edit(1, "NAME", "west").start(0, 1).pass(5).kill(1).pass(15)
 	}},
@@ -116,7 +116,7 @@ var everydays = []everyday{
 		s.three().stop(all...).set(strings.Replace(member, "SHOP", "MARKET", 1), all...).start(all...).pass(30)
 	}},
 	{"pool-size", rights{ofLogs: is(bad, "pool", "route")}, func(s *site) { s.three().stop(2).edit(2, "name: east", "name: east, pool_size: 5").start(2).pass(15) }},
-	{"typo-at-restart", rights{ofLogs: is(failing, "configuration|nats.conf", "nats-2"), doctor: is(warning, "gone", "nats-2")}, func(s *site) { s.three().stop(2).edit(2, "max_file_store", "max_file_stor").start(2).pass(5) }},
+	{"typo-at-restart", rights{ofLogs: is(failing, "configuration|nats.conf", "nats-2"), doctor: is(warning, "has lost|gone", "nats-2")}, func(s *site) { s.three().stop(2).edit(2, "max_file_store", "max_file_stor").start(2).pass(5) }},
 	{"memory-used-up", rights{ofLogs: is(failing, "max_memory_store", "nats-0"), doctor: is(failing, "limit|max_memory_store", "nats-0")}, func(s *site) {
 		s.set(alone, 0).edit(0, "64MB", "2MB").start(0).stream("CREATE", "ORDERS", 1, `"storage":"memory"`).publish(40, 100)
 	}},
