@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -124,6 +125,9 @@ func TestCluster(t *testing.T) {
 				}
 				if requireGroups(t, store, terms[i], cipher != server.NoCipher) {
 					named++
+					if cipher == server.NoCipher {
+						requireMissedGroup(t, store)
+					}
 				}
 			}
 			if named == 0 {
@@ -197,4 +201,16 @@ func requireGroups(t *testing.T, store *Store, terms map[string]uint64, encrypte
 		t.Errorf("the consumer's group is %+v", c)
 	}
 	return true
+}
+
+// requireMissedGroup removes the Raft group of a stream, which is then missed.
+func requireMissedGroup(t *testing.T, store *Store) {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(store.Dir, store.Groups[0].Account, "_js_", store.Streams[0].Group)); err != nil {
+		t.Fatal(err)
+	}
+	after, err := Read(t.Context(), store.Dir, Options{})
+	if err != nil || after.Unread.Count != 1 || !after.Unread.Items[0].Damaged {
+		t.Errorf("without its group: %+v, %v", after.Unread, err)
+	}
 }

@@ -39,6 +39,8 @@ func (w *walk) group(d folder, account, name string) Group {
 		case "meta.key":
 			encrypted = true
 		case "meta.inf", "meta.sum", "tav.idx", "peers.idx", "commit.idx", "snapshots", "msgs", "obs":
+		case "__msgs__": // the log before a snapshot: a stop does not wait for its removal, and a start finishes it
+			w.within(d, entry, w.countAll)
 		default:
 			w.leftover(d, entry, info, streamLeftover(entry))
 		}

@@ -1,6 +1,7 @@
 package storedir
 
 import (
+	"encoding/binary"
 	"errors"
 	"io/fs"
 	"strconv"
@@ -100,7 +101,7 @@ func (w *walk) blockKey(d folder, number, stream string) error {
 func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
 	var s State
 	var written time.Time
-	lost := func(b held) bool { return of.keeps(b, l, written) && w.lacksBytes(d, b, of, encrypted) }
+	lost := func(b held) bool { return of.keeps(b, l, written) && w.lacksBytes(d, b, l, of, encrypted) }
 	err := w.read(d, "index.db", func(in opened, size int64) error {
 		info, err := in.Stat()
 		if err == nil {
@@ -141,19 +142,39 @@ func (c *Config) hides(s *State) bool {
 	return c != nil && (c.Replicas > 1 || c.Persist == "async" || c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.MsgBytes > uint64(c.MaxBytes))
 }
 
-// lacksBytes says whether a block is missing, or too short for its messages and not compressed.
-func (w *walk) lacksBytes(d folder, b held, of store, encrypted bool) bool {
+// So many blocks of a compressed stream are looked into, each with a read for a chunk: that is 1 MiB of messages.
+const newestCompressed, mostChunks = 64, 64
+
+// lacksBytes says whether a block is missing or cut short. A size tells that only of one that is not compressed.
+func (w *walk) lacksBytes(d folder, b held, l *Log, of store, encrypted bool) (cut bool) {
 	w.progress()
 	info, err := d.root.Lstat(blockName(b.index))
-	if err != nil || encrypted || of.config.Compression != "none" || uint64(info.Size()) >= b.bytes {
+	plain := of.config.Compression == "none" // and it may have had compression
+	if err != nil || encrypted || plain && uint64(info.Size()) >= b.bytes || !plain && b.index+newestCompressed <= l.LastBlock {
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	var head [len(compressed)]byte // the stream may have had compression
-	err = w.tryRead(d, blockName(b.index), func(in opened, _ int64) error {
-		_, err := in.ReadAt(head[:], 0)
-		return err
+	err = w.tryRead(d, blockName(b.index), func(in opened, size int64) error {
+		notAhead(in.File)
+		var head [len(compressed) + maxVarint]byte
+		if _, err := in.ReadAt(head[:min(size, int64(len(head)))], 0); err != nil || string(head[:len(compressed)]) != compressed {
+			cut = size > 0 && uint64(size) < b.bytes // empty ones are counted as such
+			return err
+		}
+		_, n := binary.Uvarint(head[len(compressed):])
+		at := int64(len(compressed) + max(n, 0))
+		for range mostChunks { // of S2: a byte for its kind, three for its length
+			if at+hashLength >= size {
+				cut = at+hashLength > size
+				break
+			}
+			if _, err := in.ReadAt(head[:4], at); err != nil {
+				return err
+			}
+			at += 4 + int64(binary.LittleEndian.Uint32(head[:])>>8)
+		}
+		return nil
 	})
-	return err == nil && string(head[:]) != compressed // empty ones are counted as such
+	return err == nil && cut
 }
 
 // outdated finds whether a start would take the state file (recoverFullState). Where the log was written to

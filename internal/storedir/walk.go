@@ -40,8 +40,9 @@ type walk struct {
 	known assignments
 	paced int64 // bytes of blocks read
 	watch watch
-	kept  int // streams, consumers and Raft groups
-	wrong int // files that were so when they were read again
+	kept  int  // streams, consumers and Raft groups
+	alone bool // the store has no meta group
+	wrong int  // files that were so when they were read again
 }
 
 // mostKept bounds what is kept of a store, each of which takes up to 1 KB. A server with 10,000
@@ -68,6 +69,8 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 	if opts.Deep {
 		w.store.Deep = &Deep{}
 	}
+	metas, _ := fs.Glob(root.FS(), "*/_js_/"+metaGroup) // the pattern is right
+	w.alone = metas == nil
 	top := folder{root: root}
 	defer top.close()
 	w.each(top, func(name string, info fs.FileInfo) {
@@ -312,30 +315,36 @@ func (w *walk) consumers(d folder, s *Stream) {
 			return
 		}
 		if w.keeps(d, name) {
-			w.within(d, name, func(d folder) { s.Consumers = append(s.Consumers, w.consumer(d, s.Name, name)) })
+			w.within(d, name, func(d folder) { s.Consumers = append(s.Consumers, w.consumer(d, s, name)) })
 		}
 	})
 	slices.SortFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-func (w *walk) consumer(d folder, stream, name string) Consumer {
+func (w *walk) consumer(d folder, of *Stream, name string) Consumer {
 	c := Consumer{Name: name}
-	encrypted := false
+	var encrypted, made bool
 	w.each(d, func(entry string, info fs.FileInfo) {
 		switch entry {
+		case "meta.inf":
+			made = w.store.ReadAt.Sub(info.ModTime()) > copiedWithin
 		case "o.dat":
 			c.StateBytes = info.Size()
 		case "meta.key":
 			encrypted = true
-		case "meta.inf", "meta.sum":
+		case "meta.sum":
 		default:
 			w.leftover(d, entry, info, streamLeftover(entry))
 		}
 	})
+	// Without replicas it is written when the consumer is made (selectStartingSeqNo in consumer.go, 2.10 to 2.15).
+	if made && (w.alone || of.Config != nil && of.Config.Replicas == 1) {
+		w.needs(d, "o.dat", "meta.inf")
+	}
 	w.meta(d, "o.dat", func(data []byte) error {
 		switch {
 		case encrypted:
-			return w.summed(d, stream+"/"+name, data)
+			return w.summed(d, of.Name+"/"+name, data)
 		case !json.Valid(data): // a start does not look at the hash
 			return fmt.Errorf("%w: not the JSON of a consumer", errDamaged)
 		}
@@ -355,7 +364,7 @@ func (w *walk) consumer(d folder, stream, name string) Consumer {
 // assign completes streams and groups with what the meta snapshot knows, gives every
 // stream its Raft group, and drops the groups that were not asked for.
 func (w *walk) assign() {
-	of, clustered, whole := map[string]string{}, slices.ContainsFunc(w.store.Groups, Group.Meta), w.store.Whole()
+	of, whole := map[string]string{}, w.store.Whole()
 	for i := range w.store.Groups {
 		g := &w.store.Groups[i]
 		if g.Asset == "" {
@@ -371,8 +380,9 @@ func (w *walk) assign() {
 		name := asset(s.Account, s.Name)
 		s.Group = of[name]
 		delete(of, name)
-		if whole && !clustered && s.Config != nil && s.Config.Replicas > 1 {
-			w.unread("_js_", fmt.Errorf("%w: the cluster's Raft state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
+		// One in the meta snapshot is not new.
+		if whole && s.Config != nil && s.Config.Replicas > 1 && (w.alone || s.Group == "" && s.Cipher == Plain && w.known.configs[name] != nil) {
+			w.unread("_js_", fmt.Errorf("%w: Raft's state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
 		}
 		if s.Config == nil && s.Cipher != Plain {
 			s.Config = w.known.configs[name]

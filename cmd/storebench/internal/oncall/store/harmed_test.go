@@ -41,11 +41,14 @@ func served(t *testing.T, dir, key string, work func(nats.JetStreamContext) erro
 	}
 }
 
-// threeBlocks makes the stream S, a consumer C that has read it, and one that waits for a later message.
+// threeBlocks makes the stream S, a consumer C that has read it, and one that waits for a later message. Z is S, compressed.
 func threeBlocks(js nats.JetStreamContext) error {
 	_, err := js.AddStream(&nats.StreamConfig{Name: "S", MaxBytes: 120_000})
-	for i := 0; i < 80 && err == nil; i++ {
-		_, err = js.Publish("S", []byte(strings.Repeat("x", 969))) // records of 1,000 bytes
+	if err == nil {
+		_, err = js.AddStream(&nats.StreamConfig{Name: "Z", MaxBytes: 120_000, Compression: nats.S2Compression})
+	}
+	for i := 0; i < 160 && err == nil; i++ {
+		_, err = js.Publish([]string{"Z", "S"}[i/80], []byte(strings.Repeat("x", 969))) // records of 1,000 bytes
 	}
 	_, later := js.AddConsumer("S", &nats.ConsumerConfig{Durable: "LATER", DeliverPolicy: nats.DeliverByStartSequencePolicy, OptStartSeq: 5000})
 	sub, made := js.PullSubscribe("S", "C")
@@ -68,6 +71,9 @@ func TestHarmedStores(t *testing.T) {
 		}
 	}
 	turn := change(func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
+	forget := func(path string) error {
+		return errors.Join(os.Remove(path), os.Chtimes(filepath.Join(path, "../meta.inf"), time.Time{}, time.Now().Add(-time.Minute)))
+	}
 	nothing := func(string) error { return nil }
 	for _, test := range []struct {
 		name, file      string
@@ -104,6 +110,15 @@ func TestHarmedStores(t *testing.T) {
 			return errors.Join(os.RemoveAll(dir), os.Symlink("elsewhere", dir))
 		}, want: "not-read", status: results.Inconclusive},
 		{name: "a consumer's state is empty", file: "obs/C/o.dat", harm: cut(0), want: "file-damaged", status: results.Warn},
+		{name: "a consumer's state is gone", file: "obs/C/o.dat", harm: forget, want: "file-damaged", status: results.Warn},
+		{name: "the same, encrypted", file: "obs/C/o.dat", harm: forget, encrypted: true, want: "file-damaged", status: results.Warn},
+		{name: "a consumer is being made", file: "obs/C/o.dat", harm: func(path string) error {
+			later := time.Now().Add(time.Hour)
+			return errors.Join(os.Remove(path), os.Chtimes(filepath.Join(path, "../meta.inf"), later, later))
+		}, status: results.Pass},
+		{name: "a compressed block is cut", file: "../Z/msgs/1.blk", harm: change(func(b []byte) []byte { return b[:len(b)-20] }), want: "messages-gone", status: results.Fail},
+		{name: "a compressed block is zeros", file: "../Z/msgs/1.blk", harm: change(func(b []byte) []byte { clear(b); return b }), want: "messages-gone", status: results.Fail},
+		{name: "a stop left Raft's old log", file: "../../_js_/S-R3F-A/__msgs__", harm: func(dir string) error { return os.MkdirAll(dir, 0o700) }, status: results.Pass},
 		{name: "the state file is damaged", file: "msgs/index.db", harm: turn, want: "state-damaged", status: results.Warn},
 	} {
 		t.Run(test.name, func(t *testing.T) {

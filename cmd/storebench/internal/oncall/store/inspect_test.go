@@ -241,7 +241,7 @@ func TestNamesAreHarmless(t *testing.T) {
 func TestEncryptedClear(t *testing.T) {
 	for cipher, told := range map[storedir.Cipher]bool{storedir.Plain: false, storedir.AES: true} {
 		i := Inspect(storeOf(func(_ *storedir.Store, s *storedir.Stream) { s.Cipher = cipher }), Volume{})
-		if lines, _ := i.answer(); i.Status != results.Pass || strings.Contains(lines[0].Value, "a lost block would not be seen") != told {
+		if lines, _ := i.answer(); i.Status != results.Pass || strings.Contains(lines[0].Value, "nor a lost block") != told || !strings.Contains(lines[0].Value, "no trace") {
 			t.Errorf("cipher %q: %v", cipher, lines)
 		}
 	}

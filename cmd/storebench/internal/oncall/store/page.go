@@ -36,7 +36,8 @@ func (i *Inspection) answer() (page.Lines, []page.Part) {
 		return finding.Answer(i.Status, i.Findings)
 	}
 	encrypted := slices.ContainsFunc(i.Store.Streams, func(s storedir.Stream) bool { return s.Cipher != storedir.Plain })
-	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out" + page.If(encrypted, "; of its encrypted streams a lost block would not be seen") +
+	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out; what was removed whole may leave no trace" +
+		page.If(encrypted, ", nor a lost block of its encrypted streams") +
 		page.If(i.Store.Deep == nil, "; its blocks were not read (--deep)") + page.If(i.Rehearsal == nil, "; no restart was tried (--rehearse)")}}, nil
 }
 
