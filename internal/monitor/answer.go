@@ -139,15 +139,16 @@ type Origin struct {
 
 // StreamConfig is the part of a stream's configuration that says what it costs and keeps.
 type StreamConfig struct {
-	Replicas    int           `json:"num_replicas"`
-	Storage     string        `json:"storage"`
-	MaxBytes    int64         `json:"max_bytes"`
-	MaxMsgs     int64         `json:"max_msgs,omitempty"`
-	MaxAge      time.Duration `json:"max_age,omitempty"`
-	Discard     string        `json:"discard,omitempty"`
-	Sealed      bool          `json:"sealed,omitempty"`
-	Retention   string        `json:"retention,omitempty"`
-	Compression string        `json:"compression,omitempty"`
+	Replicas     int           `json:"num_replicas"`
+	Storage      string        `json:"storage"`
+	MaxBytes     int64         `json:"max_bytes"`
+	MaxMsgs      int64         `json:"max_msgs,omitempty"`
+	MaxAge       time.Duration `json:"max_age,omitempty"`
+	MaxConsumers int           `json:"max_consumers,omitempty"`
+	Discard      string        `json:"discard,omitempty"`
+	Sealed       bool          `json:"sealed,omitempty"`
+	Retention    string        `json:"retention,omitempty"`
+	Compression  string        `json:"compression,omitempty"`
 }
 
 // StreamState is what a server holds of a stream.
@@ -164,12 +165,24 @@ type StreamState struct {
 
 // Consumer is a consumer's copy on a server.
 type Consumer struct {
-	Name      string   `json:"name"`
-	Cluster   *Cluster `json:"cluster,omitempty"`
-	Delivered struct {
-		Count uint64 `json:"consumer_seq"`
-		Last  uint64 `json:"stream_seq"`
-	} `json:"delivered,omitzero"`
+	Name    string   `json:"name"`
+	Cluster *Cluster `json:"cluster,omitempty"`
+	Config  struct {
+		MaxPending int           `json:"max_ack_pending,omitempty"`
+		Inactive   time.Duration `json:"inactive_threshold,omitempty"` // after so long it is removed; 0 for never
+	} `json:"config,omitzero"`
+	Delivered Position `json:"delivered,omitzero"`
+	Acked     Position `json:"ack_floor,omitzero"`
+	// Pending messages wait for their acknowledgement, Again of them after more than one delivery; Left for a delivery.
+	Pending int    `json:"num_ack_pending,omitempty"`
+	Again   int    `json:"num_redelivered,omitempty"`
+	Left    uint64 `json:"num_pending,omitempty"`
+}
+
+// Position is how far a consumer is: in deliveries, and in its stream.
+type Position struct {
+	Count uint64 `json:"consumer_seq"`
+	Last  uint64 `json:"stream_seq"`
 }
 
 // Group is a Raft group as one server sees it (nats-server's RaftzGroup).

@@ -104,6 +104,7 @@ func (c *Checkup) answer() (page.Lines, []page.Part) {
 		names = append(names, w.Name())
 	}
 	text := "healthy: " + cmp.Or(page.Names(names), "nothing is wrong with what was looked at")
+	text += page.If(names != nil, "; monitoring may not show an earlier loss, applications that lag, or all limits")
 	if servers.Uncompared(c.Seen.Servers) {
 		text += "; not all replicas were compared (name every server, with an --interval over 2s)"
 	}

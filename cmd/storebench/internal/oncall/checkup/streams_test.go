@@ -100,6 +100,40 @@ func TestStreams(t *testing.T) {
 			a.Streams = append(a.Streams, monitor.Stream{Name: "M", Mirror: &monitor.Origin{Name: "S"}, State: monitor.StreamState{Messages: messages, Last: last}})
 		}
 	}
+	consumer := func(of func(server string, look uint64) monitor.Position) answers {
+		return func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			s.Consumers = []monitor.Consumer{{Name: "SECRET", Cluster: &monitor.Cluster{Leader: "n0"}, Delivered: of(server, look)}}
+		}
+	}
+	lags := func(step uint64) answers { // on n2
+		return consumer(func(server string, look uint64) monitor.Position {
+			at := map[string]uint64{"n0": 50, "n1": 50, "n2": 45}[server] + step*look
+			return monitor.Position{Count: at, Last: at}
+		})
+	}
+	pending := func(again, deliveries int) answers {
+		return says("n0", fmt.Sprintf(`{"consumer_detail":[{"config":{"max_ack_pending":10},"delivered":{"consumer_seq":%d,"stream_seq":10},
+			"num_ack_pending":10,"num_redelivered":%d,"num_pending":90}]}`, deliveries, again))
+	}
+	consumers := func(threshold time.Duration) answers {
+		return func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) { // one on each
+			s.Config.MaxConsumers, s.Consumers = 3, []monitor.Consumer{{Name: server}}
+			s.Consumers[0].Config.Inactive = threshold
+		}
+	}
+	account := func(used uint64, maxBytes int64) answers {
+		return func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Jsz.Accounts[0].Store, l.Jsz.Accounts[0].MaxStore, s.Config.MaxBytes = used, 1000, maxBytes
+		}
+	}
+	unheard := func(since uint64) answers { // n2 has no replica, and n0 leads since a look
+		return func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Accounts, l.Routes.Routes, l.Jsz.Meta.Replicas = nil, l.Routes.Routes[:1], []monitor.Replica{{Name: "n2"}}
+			if look < since {
+				l.Jsz.Meta.Leader = "n1"
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -124,8 +158,26 @@ func TestStreams(t *testing.T) {
 		}, "", pass},
 		{"a consumer is ahead", 3, says("", `{"consumer_detail":[{"delivered":{"consumer_seq":120,"stream_seq":120}}]}`), "consumer-ahead [n0]", fail},
 		{"a consumer waits for a later message", 3, says("", `{"consumer_detail":[{"delivered":{"stream_seq":4999}}]}`), "", pass},
+		{"a consumer's replica is elsewhere", 3, lags(0), "consumers-differ [n2]", warn},
+		{"it follows", 3, lags(20), "", pass},
+		{"a consumer is stuck", 3, pending(10, 30), "consumer-stuck [n0]", warn},
+		{"it tries once more", 3, pending(10, 20), "", pass},
+		{"it has one bad message", 3, pending(1, 30), "", pass},
+		{"ephemeral consumers fill a stream", 3, consumers(1), "account-limit [n0]", warn},
+		{"durable ones do", 3, consumers(0), "", pass},
+		{"the meta leader never heard of a server", 2, unheard(0), "server-gone [n0]", warn},
+		{"it has just been elected", 2, unheard(1), "", pass},
+		{"an account is missing", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Health.Error = `JetStream can not lookup account "SECRET": account missing`
+		}, "streams-lost [n0]", fail},
+		{"a large message does not fit into a stream", 3, says("", `{"config":{"max_bytes":1000,"discard":"new"},"state":{"bytes":920}}`), "account-limit [n0]", warn},
+		{"nor into an account", 1, account(920, -1), "account-limit [n0]", warn},
+		{"a ring takes most of an account", 1, account(920, 920), "", pass},
 		{"a server went a moment ago", 2, lost(1, "n0"), "server-gone [n0 n1]", warn},
 		{"two went", 1, lost(2, ""), "no-majority [n0]", fail},
+		{"two went, and are called current", 1, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Routes.Routes, s.Cluster.Leader = nil, ""
+		}, "no-majority [n0]", fail},
 		{"no leader", 3, says("", `{"cluster":{"leader":""}}`), "stream-degraded [n0 n1 n2]", warn},
 		{"fewer replicas than it is to have", 3, says("", `{"config":{"num_replicas":5}}`), "stream-degraded [n0]", warn},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
@@ -148,9 +200,7 @@ func TestStreams(t *testing.T) {
 		}, "", pass},
 		{"a stream refuses", 3, says("", `{"config":{"max_msgs":100,"discard":"new"}}`), "account-limit [n0]", warn},
 		{"a stream drops old messages", 3, says("", `{"config":{"max_msgs":100,"discard":"old"}}`), "", pass},
-		{"an account is full", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
-			l.Jsz.Accounts[0].Store, l.Jsz.Accounts[0].MaxStore = 999, 1000
-		}, "account-limit [n0]", warn},
+		{"an account is full", 1, account(999, 1000), "account-limit [n0]", warn},
 		{"an account has no limit", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Jsz.Accounts[0].Store, l.Jsz.Accounts[0].MaxStore = 999, 1<<64-1
 		}, "", pass},
@@ -166,6 +216,9 @@ func TestStreams(t *testing.T) {
 			var got []string
 			for _, f := range c.Findings {
 				got = append(got, fmt.Sprint(f.Name, " ", f.Nodes))
+				if steps := strings.Join(f.Now, "; "); strings.Contains(steps, " and :") {
+					t.Errorf("a name is empty: %s", steps)
+				}
 			}
 			if c.Verdict != test.status || !strings.Contains(strings.Join(got, ", "), test.want) {
 				t.Errorf("%s, %v; want %s, %s", c.Verdict, got, test.status, test.want)
@@ -194,7 +247,7 @@ func TestUncompared(t *testing.T) {
 	} {
 		c := Check(test.seen)
 		lines, _ := c.answer()
-		if c.Verdict != results.Pass || strings.Contains(lines[0].Value, "not all replicas were compared") != test.told {
+		if c.Verdict != results.Pass || !strings.Contains(lines[0].Value, "an earlier loss") || strings.Contains(lines[0].Value, "not all replicas were compared") != test.told {
 			t.Errorf("%s: %v", name, lines)
 		}
 	}

@@ -116,6 +116,10 @@ var (
 		After: []string{"once the leader is a replica that has all, have the others copy it again, one at a time"}})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers are ahead of them, and skip new ones",
 		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start")
+	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",
+		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start")
+	ConsumerStuck = elsewhere(plain("consumer-stuck", results.Warn, "consumers on %s deliver the same messages again and again, and no new ones: they are at max_ack_pending",
+		"why does the application not acknowledge them? `nats consumer info STREAM CONSUMER`", "an ack_wait that is longer than its work; max_deliver, if such messages may be given up"))
 	StreamDeleted = plain("stream-deleted", results.Fail, "the server deletes streams that the meta leader does not know",
 		"did somebody delete it on purpose while this server was away? Then this is how it should be. If not, stop all servers now, before they delete more, and copy their stores",
 		"find out why the cluster does not know it: was a standalone server made a cluster, or did a meta leader start with an empty or damaged state?")
@@ -192,7 +196,7 @@ var (
 	MetaLayer = elsewhere(plain("meta-layer", results.Warn, "the meta group has no leader, or lags: streams and consumers cannot be made (%s)",
 		"is a majority of the servers there, and who sends the requests (API Req, API Err)? `nats server report jetstream`",
 		"keep consumers instead of creating them again; cache info requests in the clients; meta_compact (2.11.11, 2.12.2)"))
-	AccountLimit = elsewhere(plain("account-limit", results.Warn, "an account or a stream has reached its limit",
+	AccountLimit = elsewhere(plain("account-limit", results.Warn, "an account or a stream has reached its limit, or nearly",
 		"which limit? `nats account info`", "raise it, or discard old messages"))
 	Miscounted = elsewhere(plain("account-miscounted", results.Warn, "accounts are counted far above what their streams hold, on %s: they reach their limits too early",
 		"which limits are near? `nats account info`", "until a newer nats-server counts right: a higher limit for the account; a server counts its own streams anew when it starts"))

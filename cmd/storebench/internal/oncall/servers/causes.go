@@ -87,9 +87,11 @@ var reasons = []reason{
 	{about: finding.Unknown, effect: true, proofs: []evidence{noAnswer}},
 	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded)}},
 	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
-	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofStreams(consumerAhead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
+	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
+	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: []evidence{behindOthers, catchingUp, locksHeld, atDisk}},
+	{about: finding.ConsumerStuck, certain: true, proofs: []evidence{ofConsumers(stuck)}},
 	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},
-	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses)}, alike: []*finding.About{finding.AccountLimit}},
+	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses), ofStreams(crowded)}, alike: []*finding.About{finding.AccountLimit}},
 }
 
 // Cause is a finding of servers, with what others may say of the same.
@@ -168,10 +170,10 @@ func (r reason) find(servers []*server) *finding.Finding {
 		}
 	}
 	exactly(f, said)
-	slices.Sort(lost)
-	f.What = strings.ReplaceAll(f.What, "%o", page.Names(slices.Compact(lost)))
+	others := page.Names(slices.Compact(slices.Sorted(slices.Values(lost))))
+	f.What = strings.ReplaceAll(f.What, "%o", others)
 	for i, text := range f.Now {
-		f.Now[i] = exact(strings.ReplaceAll(text, "%o", page.Names(slices.Compact(lost))), nodes, servers)
+		f.Now[i] = exact(strings.ReplaceAll(text, "%o", others), nodes, servers)
 	}
 	f.Now = append(f.Now, ofPods(r.about.Pod, nodes, servers)...)
 	return f

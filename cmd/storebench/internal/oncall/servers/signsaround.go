@@ -138,7 +138,8 @@ func lostServers(s *server) (gone []monitor.Replica) {
 	}
 	for _, r := range j.Meta.Replicas {
 		away := s.After.Routes != nil && !s.After.Routes.To(r.Name)
-		if r.Offline || away && j.Meta.Leader == "" || j.Meta.Leader == s.name && (r.Active >= longGone || away && r.Active >= longSilent) {
+		never := r.Active == 0 && !r.Current && s.Before.Jsz != nil && s.Before.Jsz.Meta != nil && s.Before.Jsz.Meta.Leader == s.name // since it leads
+		if r.Offline || away && j.Meta.Leader == "" || j.Meta.Leader == s.name && (r.Active >= longGone || away && (r.Active >= longSilent || never)) {
 			gone = append(gone, r)
 		}
 	}

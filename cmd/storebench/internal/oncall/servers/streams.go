@@ -3,6 +3,7 @@ package servers
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,14 +19,16 @@ const (
 	settled   = 2 * time.Second // between two answers, for what is the same in both to stand still
 	clocksOff = time.Minute     // by so much a message may expire earlier on one server
 	atLimit   = 0.99            // of a limit in bytes: the next message may not fit
+	nearLimit = 0.9             // the same of a large message
 	notFound  = 10059           // JSStreamNotFoundErr
 )
 
 // stream is a server's copy of one in the second look, and what it was in the first.
 type stream struct {
 	*monitor.Stream
-	was     *monitor.Stream
-	account string
+	was       *monitor.Stream
+	account   string
+	consumers map[string]consumer
 }
 
 // streamsOf are those that a server had in both looks, by ACCOUNT > STREAM; not those that were made anew.
@@ -41,7 +44,8 @@ func streamsOf(w Watched) map[string]stream {
 			for i := range a.Streams {
 				name := a.Name + " > " + a.Streams[i].Name
 				if was := earlier[name].Stream; was != nil && was.Created.Equal(a.Streams[i].Created) || j == w.Before.Jsz {
-					all[name] = stream{&a.Streams[i], cmp.Or(was, &a.Streams[i]), a.Name}
+					was = cmp.Or(was, &a.Streams[i])
+					all[name] = stream{&a.Streams[i], was, a.Name, consumersOf(&a.Streams[i], was)}
 				}
 			}
 		}
@@ -130,25 +134,73 @@ func (s *server) lagging(c stream) bool {
 	return g.CatchingUp || g.Paused || !told && catchingUp(s) != ""
 }
 
-// consumerAhead: a consumer had delivered a message that its stream does not have yet in the second look. One that has
-// delivered nothing may wait for a later sequence.
-func consumerAhead(s *server, _ string, c stream) string {
-	for _, o := range c.was.Consumers {
-		if d := o.Delivered; d.Count > 0 && d.Last > c.State.Last && s.leads(c) && s.apart() {
-			return page.If(!s.lagging(c), "ends at sequence %s, and its consumer %s has delivered %s", measure.Grouped(int64(c.State.Last)), o.Name, measure.Grouped(int64(d.Last)))
+// consumer is a server's copy of one in both looks.
+type consumer struct{ now, was *monitor.Consumer }
+
+// consumersOf are those that a copy had in both looks, by name.
+func consumersOf(now, was *monitor.Stream) map[string]consumer {
+	earlier, all := map[string]*monitor.Consumer{}, map[string]consumer{}
+	for i, o := range was.Consumers {
+		earlier[o.Name] = &was.Consumers[i]
+	}
+	for i, o := range now.Consumers {
+		if earlier[o.Name] != nil {
+			all[o.Name] = consumer{&now.Consumers[i], earlier[o.Name]}
+		}
+	}
+	return all
+}
+
+// ofConsumers is the evidence of the first consumer of each stream that shows a sign.
+func ofConsumers(sign func(s *server, name string, c stream, o consumer) string) evidence {
+	return ofStreams(func(s *server, name string, c stream) string {
+		for _, o := range slices.Sorted(maps.Keys(c.consumers)) {
+			if text := sign(s, name, c, c.consumers[o]); text != "" && s.apart() {
+				return "> " + o + " " + text
+			}
+		}
+		return ""
+	})
+}
+
+// ahead: it had delivered a message that its stream does not have yet in the second look. One that has delivered
+// nothing may wait for a later sequence.
+func ahead(s *server, _ string, c stream, o consumer) string {
+	d := o.was.Delivered
+	return page.If(d.Count > 0 && d.Last > c.State.Last && s.leads(c) && !s.lagging(c), "has delivered sequence %d, and its stream ends at %d", d.Last, c.State.Last)
+}
+
+// otherPosition: it and its leader stood still, at different messages.
+func otherPosition(s *server, name string, _ stream, o consumer) string {
+	for _, other := range s.others {
+		l, has := other.streams[name].consumers[o.now.Name]
+		if !has || l.now.Cluster == nil || l.now.Cluster.Leader != other.name || !other.apart() {
+			continue
+		}
+		if mine, its := o.now.Delivered, l.now.Delivered; mine == o.was.Delivered && its == l.was.Delivered && mine.Count != its.Count && mine.Last != its.Last {
+			return fmt.Sprintf("has delivered sequence %d, and its leader on %s %d", mine.Last, other.name, its.Last)
 		}
 	}
 	return ""
 }
 
+// stuck: it may deliver no new message, and has delivered those that hold it up more than twice.
+func stuck(s *server, _ string, _ stream, o consumer) string {
+	n := o.now
+	full := n.Config.MaxPending > 0 && min(n.Pending, n.Again) >= n.Config.MaxPending && n.Left > 0
+	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked
+	return page.If(full && still && n.Delivered.Count > n.Acked.Count+2*uint64(n.Pending) && (n.Cluster == nil || n.Cluster.Leader == s.name),
+		"waits for %s, and %s more are not delivered", measure.Counted(n.Pending, "acknowledgement"), measure.Grouped(int64(n.Left)))
+}
+
 // unrouted are the servers with other copies of a stream to which there is no route. One with more copies than it
-// is to have moves, maybe to another cluster.
+// is to have moves, maybe to another cluster. Without a leader 2.12 calls a replica current that it never heard of.
 func (s *server) unrouted(c stream) (gone []monitor.Replica) {
 	if c.Cluster == nil || s.After.Routes == nil || c.Config != nil && len(c.Cluster.Replicas) > c.Config.Replicas {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Cluster.Replicas), func(r monitor.Replica) bool {
-		return r.Name == s.name || r.Current && r.Active < longSilent || s.After.Routes.To(r.Name)
+		return r.Name == s.name || r.Current && r.Active < longSilent && c.Cluster.Leader != "" || s.After.Routes.To(r.Name)
 	})
 }
 
@@ -212,19 +264,37 @@ func refuses(s *server, _ string, c stream) string {
 		return ""
 	}
 	full := func(st monitor.StreamState) bool {
-		return l.MaxMsgs > 0 && st.Messages >= uint64(l.MaxMsgs) || l.MaxBytes > 0 && float64(st.Bytes) >= atLimit*float64(l.MaxBytes)
+		return l.MaxMsgs > 0 && st.Messages >= uint64(l.MaxMsgs) || l.MaxBytes > 0 && float64(st.Bytes) >= nearLimit*float64(l.MaxBytes)
 	}
-	return page.If(full(c.State) && full(c.was.State), "is full with %s of %s, and refuses new ones (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
+	return page.If(full(c.State) && full(c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
 }
 
-// accountFull: an account may store no more.
+// crowded: consumers that are meant to come and go have filled it. Each server tells of its own.
+func crowded(s *server, name string, c stream) string {
+	if c.Config == nil || c.Config.MaxConsumers <= 1 || !s.leads(c) {
+		return ""
+	}
+	names, ephemeral := map[string]bool{}, false
+	for _, of := range append([]*server{s}, s.others...) {
+		for n, o := range of.streams[name].consumers {
+			names[n], ephemeral = true, ephemeral || o.now.Config.Inactive > 0
+		}
+	}
+	return page.If(ephemeral && len(names) >= c.Config.MaxConsumers, "has %d consumers, ephemeral ones too, and refuses more (max_consumers)", len(names))
+}
+
+// accountFull: an account may store no more, or little. For streams with a max_bytes it has kept room.
 func accountFull(s *server) string {
 	if s.After.Jsz == nil {
 		return ""
 	}
 	var found []string
 	for _, a := range s.After.Jsz.Accounts {
-		if text := cmp.Or(usedUp(a.Store, int64(a.MaxStore), atLimit, "max_file"), usedUp(a.Memory, int64(a.MaxMemory), atLimit, "max_mem")); text != "" {
+		share := atLimit
+		if slices.ContainsFunc(a.Streams, func(c monitor.Stream) bool { return c.Config != nil && c.Config.MaxBytes <= 0 }) {
+			share = nearLimit
+		}
+		if text := cmp.Or(usedUp(a.Store, int64(a.MaxStore), share, "max_file"), usedUp(a.Memory, int64(a.MaxMemory), share, "max_mem")); text != "" {
 			found = append(found, "the account "+a.Name+": "+text)
 		}
 	}
