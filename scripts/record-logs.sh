@@ -11,8 +11,9 @@
 #   CASES='flush-.*' VERSION=2.12.4 scripts/record-logs.sh [DIR]
 #
 # With --everyday it records the troubles that need no slow volume, and healthy servers with
-# everyday noise, and grades what storebench logs answers. That needs no root, and about five
-# minutes. Logs that DIR has already are only graded again.
+# everyday noise, and grades what storebench logs, doctor and inspect answer; the counts stand at
+# the end. That needs no root, and about ten minutes. Cases that DIR has already are not run again:
+# their logs are diagnosed anew, and the other answers are those that were kept.
 #
 #   VERSION=2.10.29 scripts/record-logs.sh --everyday DIR
 set -euo pipefail

@@ -10,10 +10,10 @@ import (
 
 // What CLEAR must say where a command has no evidence.
 const (
-	pastLoss  = "lost before|earlier loss" // doctor sees what servers have now
+	pastLoss  = "earlier loss" // doctor sees what servers have now
 	notRead   = "blocks were not read"
 	sealed    = "encrypted"
-	noTrace   = "without a trace|leaves no trace"
+	noTrace   = "no trace"
 	ownLimits = "limits"
 	ownApps   = "applications"
 )
@@ -27,7 +27,7 @@ var (
 	ofRaft   = is(bad, "Raft", "")
 	lost     = is(bad, "lost|lack", "ORDERS").or(pastLoss)
 	unloaded = is(failing, "streams", "ORDERS")
-	differs  = is(failing, "lack", "ORDERS")
+	differs  = is(failing, "lack", "ORDERS").or(pastLoss) // 2.10 counts what its state file says
 	full     = is(bad, "limit", "ORDERS|SHOP")
 )
 
@@ -98,6 +98,7 @@ var losses = []everyday{
 	{"bucket", allGood, func(s *site) { s.cluster(3).filled(3, likeBucket).put("key.#", 200).roll(syscall.SIGTERM) }},
 	{"compressed", allGood, func(s *site) { s.cluster(3).filled(3, s2).busy() }},
 	{"compressed-deletes", allGood, func(s *site) { s.cluster(1).filled(1, s2).stop(0).start(0).drop(2, 28, false).drop(40, 42, true) }},
+	{"compressed-deletes-no-erase", allGood, func(s *site) { s.cluster(1).filled(1, s2).stop(0).start(0).drop(2, 28, false).drop(40, 42, false) }},
 	{"compression-on-and-off", allGood, func(s *site) {
 		s.cluster(1).filled(1).stream("UPDATE", "ORDERS", 1, tiny, s2).put("ORDERS", 50).stream("UPDATE", "ORDERS", 1, tiny).put("ORDERS", 30)
 	}},
@@ -169,7 +170,6 @@ var laterLosses = []everyday{
 	{"consumer-replica-ahead", rights{doctor: is(bad, "consumer", "worker")}, func(s *site) {
 		s.cluster(3).filled(3).consumer("other").take("other", 60, ack).take("worker", 10, ack).harm("cp obs/other/o.dat obs/worker/o.dat")
 	}},
-	{"consumer-replica-behind", rights{doctor: is(bad, "consumer", "worker")}, harmed(3, "rm -f obs/worker/o.dat "+raft+"/C-*/snapshots/* "+raft+"/C-*/msgs/*", nil)},
 	{"consumer-stuck", rights{doctor: is(warning, "consumer", "worker")}, func(s *site) {
 		s.cluster(3).filled(3).consumer("worker", tenPending, `"ack_wait":2000000000`).worker("worker", 50*time.Millisecond, "").pass(10)
 	}},
@@ -250,6 +250,28 @@ var laterLosses = []everyday{
 	}},
 	{"ring-in-an-account", allGood, func(s *site) {
 		s.cluster(1, "enabled", "{max_file: 2MB}").stream("CREATE", "ORDERS", 1, `"max_bytes":1800000`).publish(40, 100)
+	}},
+	{"consumer-replica-refilled", rights{doctor: good}, harmed(3, "rm -f obs/worker/o.dat "+raft+"/C-*/snapshots/* "+raft+"/C-*/msgs/*", nil)}, // by its leader
+	{"empty-scaled-down", allGood, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3).consumer("worker").consumer("new", `"deliver_policy":"new"`).stream("UPDATE", "ORDERS", 1).pass(10)
+	}},
+	{"compressed-large", allGood, func(s *site) { s.cluster(1).stream("CREATE", "ORDERS", 1, s2).publish(60, 500) }},
+	{"consumers-after-purge", allGood, func(s *site) {
+		s.cluster(3).filled(3).consumer("all", `"ack_policy":"all"`).take("all", 9, "").take("all", 1, ack).take("worker", 5, "").take("worker", 5, "+TERM")
+		s.api("STREAM.PURGE.ORDERS", "").api("CONSUMER.LEADER.STEPDOWN.ORDERS.worker", "").put("ORDERS", 3).worker("worker", 0, ack).pass(3)
+	}},
+	{"given-up-while-away", allGood, func(s *site) {
+		s.cluster(3).filled(3).consumer("worker", `"max_deliver":3`, tenPending).stop(2).take("worker", 30, "-NAK").start(2).pass(10)
+	}},
+	{"streams-come-and-go-meanwhile", rights{inspect: good}, func(s *site) {
+		s.three().client(50*time.Millisecond, func(nc *nats.Conn) {
+			for _, ask := range [][2]string{
+				{"STREAM.CREATE.NEW", `{"name":"NEW","num_replicas":1}`}, {"CONSUMER.CREATE.NEW", `{"stream_name":"NEW","config":{}}`},
+				{"STREAM.UPDATE.NEW", `{"name":"NEW","num_replicas":3}`}, {"STREAM.DELETE.NEW", ""},
+			} {
+				_, _ = nc.Request("$JS.API."+ask[0], []byte(ask[1]), time.Second)
+			}
+		}).pass(3)
 	}},
 	{"killed-and-back", rights{doctor: good, inspect: good}, func(s *site) { s.cluster(3).filled(3).busy().kill(2).inspect().pass(2).start(2).pass(15) }},
 }
