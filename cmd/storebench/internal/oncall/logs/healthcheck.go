@@ -206,7 +206,11 @@ func (v *view) failing() (long []complaint) {
 			end()
 		}
 		if now.from.IsZero() {
-			now = complaint{node: v.key, text: v.told(l.tally)[0].text + ", and other errors", from: l.first}
+			text := strings.TrimPrefix(l.example, `Healthcheck failed: "`) // a line that was cut off names no error
+			if told := v.told(l.tally); told != nil {
+				text = told[0].text
+			}
+			now = complaint{node: v.key, text: text + ", and other errors", from: l.first}
 		}
 		now.to = l.last
 	}

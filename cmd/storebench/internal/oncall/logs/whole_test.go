@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"storebench/results"
 )
 
 // TestWholeLogs: what logs tell, or must not be taken for, that begin with a server's start.
@@ -135,5 +137,17 @@ func TestNamedOnce(t *testing.T) {
 	names := []string{"/js/SHOP/streams/CARTS/msgs/1.blk", "/js/SHOP/streams/CARTS/msgs/2.blk", "CARTS", "ORDERS", "SHOP > CARTS"}
 	if got, want := (&incident{}).few(names), "SHOP > CARTS and ORDERS"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// TestChecksCutOff: lines that end at the edge of a screen still tell for how long every check failed.
+func TestChecksCutOff(t *testing.T) {
+	var lines []string
+	for i := range 100 {
+		lines = append(lines, at(time.Duration(i)*probeEvery, `[WRN] Healthcheck failed: "JetStream is not curr`))
+	}
+	d := diagnose(t, map[string][]string{"n0": lines})
+	if d.Verdict != results.Fail || !strings.Contains(d.Findings[0].What, "n0 has not been healthy for 16m: JetStream is not curr") {
+		t.Errorf("%s", d.Page().Lines.Text())
 	}
 }
