@@ -80,10 +80,7 @@ func (e *Event) ofStack(text string) bool {
 	if !mayBeStack(text) || !stackPattern.MatchString(text) {
 		return false
 	}
-	e.Kind = Stack
-	if m := functionPattern.FindStringSubmatch(text); m != nil {
-		e.Subject = shorten(m[1], maxName)
-	}
+	e.Kind, e.Subject = Stack, shorten(captured(functionPattern, text), maxName)
 	return true
 }
 

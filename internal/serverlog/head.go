@@ -1,6 +1,7 @@
 package serverlog
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -8,19 +9,30 @@ import (
 	"unicode"
 )
 
-// readHead reads what stands before the level: a collector's prefix, the process,
-// the server's time.
+// heading is what stood before the level of a line: a collector's prefix, the process, the server's time in whole seconds.
+type heading struct {
+	source  string
+	at      time.Time
+	process int
+	second  string // the text of all that
+}
+
+// readHead reads what stands before the level. A busy server writes many lines a second, whose heads differ in its fraction alone.
 func (p Parser) readHead(head string) (source string, at time.Time, process int) {
-	head, own := p.cutOwnTime(strings.TrimSuffix(head, " "))
-	head, process = cutProcess(head)
-	source, collected, tagged := p.readPrefix(head)
-	if own.IsZero() {
-		own = collected
+	head = strings.TrimSuffix(head, " ")
+	if h := p.last; h != nil && h.second != "" && strings.HasPrefix(head, h.second) {
+		if nanos, ok := readFraction(head[len(h.second):]); ok {
+			return h.source, h.at.Add(time.Duration(nanos)), h.process
+		}
 	}
-	if process == 0 {
-		process = tagged
+	rest, own := p.cutOwnTime(head)
+	prefix, process := cutProcess(rest)
+	source, collected, tagged := p.readPrefix(prefix)
+	process = cmp.Or(process, tagged)
+	if p.last != nil && !own.IsZero() {
+		*p.last = heading{source, own.Truncate(time.Second), process, head[:len(rest)+len(ownTime)]}
 	}
-	return source, own, process
+	return source, cmp.Or(own, collected), process
 }
 
 // cutOwnTime cuts the time that nats-server writes off the end of a head.
@@ -33,29 +45,15 @@ func (p Parser) cutOwnTime(head string) (rest string, at time.Time) {
 	return head[:day], p.readOwnTime(head[day:])
 }
 
-// readOwnTime reads "2006/01/02 15:04:05.999999"; it is zero where that is no time.
+// ownTime is how nats-server writes a time; a fraction may follow.
+const ownTime = "2006/01/02 15:04:05"
+
+// readOwnTime is zero where the text is no such time.
 func (p Parser) readOwnTime(text string) time.Time {
-	var part [6]int
-	const shape = "2006/01/02 15:04:05"
-	if len(text) < len(shape) {
+	if _, ok := readFraction(text[min(len(text), len(ownTime)):]); !ok || len(text) < len(ownTime) {
 		return time.Time{}
 	}
-	field := 0
-	for i := range len(shape) {
-		switch c := text[i]; {
-		case c >= '0' && c <= '9' && shape[i] >= '0' && shape[i] <= '9':
-			part[field] = part[field]*10 + int(c-'0')
-		case c == shape[i]:
-			field++
-		default:
-			return time.Time{}
-		}
-	}
-	nanos, ok := readFraction(text[len(shape):])
-	at := time.Date(part[0], time.Month(part[1]), part[2], part[3], part[4], part[5], nanos, p.zone())
-	if !ok || at.Day() != part[2] || part[1] > 12 || part[3] > 23 || part[4] > 59 || part[5] > 59 {
-		return time.Time{}
-	}
+	at, _ := time.ParseInLocation(ownTime, text, p.zone())
 	return at.UTC()
 }
 
@@ -80,12 +78,7 @@ func readFraction(text string) (nanos int, ok bool) {
 	return nanos, true
 }
 
-func (p Parser) zone() *time.Location {
-	if p.Location == nil {
-		return time.UTC
-	}
-	return p.Location
-}
+func (p Parser) zone() *time.Location { return cmp.Or(p.Location, time.UTC) }
 
 // cutProcess cuts "[7]" off the end of a head.
 func cutProcess(head string) (rest string, process int) {

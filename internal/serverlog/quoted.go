@@ -1,6 +1,7 @@
 package serverlog
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -50,10 +51,7 @@ func (p Parser) quoted(w wrapped) (e Event, is bool) {
 				if m.kind == Harmless || m.kind == NotStorage || len(m.begin) < wholeBegin && (by == server || m.begin == "") || !loose.match(rest, &e) {
 					continue
 				}
-				if e.Subject == "" {
-					e.Subject = of
-				}
-				e.Subject, e.Text = printable(e.Subject, maxName), shown(line[at:])
+				e.Subject, e.Text = printable(cmp.Or(e.Subject, of), maxName), shown(line[at:])
 				e.refine(by, rest)
 				return e, true
 			}

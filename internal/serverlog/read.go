@@ -20,7 +20,7 @@ func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
 // holds one line of at most MaxLine bytes, and of its parts as many again.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
 	in := bufio.NewReaderSize(r, readSize)
-	p.programs, p.said = programs{}, Memo[said]{}
+	p.programs, p.said, p.last = programs{}, Memo[said]{}, &heading{}
 	var parts partial
 	take, end := p.taking(each)
 	defer end()
@@ -87,23 +87,18 @@ func (p *partial) join(line []byte) []byte {
 		return line
 	}
 	more := line[m[1]:]
+	if p.held == nil {
+		p.held = append(bytes.Clone(line[:m[4]]), "F "...)
+	}
+	p.held = append(p.held, more[:min(len(more), MaxLine-len(p.held))]...)
 	if line[m[4]] == 'P' {
-		more = bytes.TrimRight(more, "\r\n")
-		if p.held == nil {
-			p.held = append(append([]byte{}, line[:m[4]]...), "F "...)
-		}
-		p.held = append(p.held, more[:min(len(more), MaxLine-len(p.held))]...)
+		p.held = bytes.TrimRight(p.held, "\r\n")
 		return nil
 	}
-	if p.held == nil {
-		return line
-	}
-	whole := append(p.held, more[:min(len(more), MaxLine-len(p.held))]...)
-	p.held = nil
-	return whole
+	return p.rest()
 }
 
-// rest is what was held when the log ended.
+// rest gives away what is held.
 func (p *partial) rest() []byte {
 	held := p.held
 	p.held = nil

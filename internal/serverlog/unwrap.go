@@ -1,6 +1,7 @@
 package serverlog
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"regexp"
@@ -34,8 +35,8 @@ const (
 func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 	first = wrapped{line: line}
 	for range maxDepth {
-		inner, rest, ok := p.unwrapOnce(first.line)
-		if !ok {
+		inner, rest := p.unwrapOnce(first.line)
+		if inner.line == "" {
 			break
 		}
 		first = inner.inside(first)
@@ -95,56 +96,38 @@ func secondHead(line string) int {
 
 // inside completes what is known of a line by what its wrapper knows.
 func (w wrapped) inside(outer wrapped) wrapped {
-	if w.source == "" {
-		w.source = outer.source
-	}
-	if w.container == "" {
-		w.container = outer.container
-	}
-	if w.at.IsZero() {
-		w.at = outer.at
-	}
-	if w.level == Unknown {
-		w.level = outer.level
-	}
-	return w
+	return wrapped{w.line, cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level)}
 }
 
-func (p Parser) unwrapOnce(line string) (first wrapped, more []wrapped, ok bool) {
+// unwrapOnce takes off one wrapper. Its line is empty where there is none.
+func (p Parser) unwrapOnce(line string) (first wrapped, more []wrapped) {
 	line = strings.TrimRight(line, "\r\n\t `")
-	if open := strings.Index(line[:min(len(line), maxBefore)], `{"`); open >= 0 && !strings.HasSuffix(line, "}") {
+	open := strings.IndexByte(line[:min(len(line), maxBefore)], '{')
+	if open >= 0 && strings.Contains(line[:min(len(line), maxBefore)], `{"`) && !strings.HasSuffix(line, "}") {
 		line += `"}` // it was cut off within its last text
 	}
-	if strings.HasSuffix(line, "}") {
-		open := strings.IndexByte(line[:min(len(line), maxBefore)], '{')
-		if open < 0 {
-			return wrapped{}, nil, false
+	if !strings.HasSuffix(line, "}") {
+		if fields := logfmt(line); fields != nil {
+			return p.carried(fields)
 		}
-		if _, level, _ := cutLevel(line[:open] + " "); level != Unknown {
-			return wrapped{}, nil, false // what a client sent, quoted
+	} else if open >= 0 {
+		if _, level, _ := cutLevel(line[:open] + " "); level == Unknown { // else it is what a client sent, quoted
+			return p.unwrapJSON(plain(line[:open]), line[open:])
 		}
-		return p.unwrapJSON(plain(line[:open]), line[open:])
 	}
-	if fields := logfmt(line); fields != nil {
-		first, more = p.carried(fields)
-		return first, more, first.line != ""
-	}
-	return wrapped{}, nil, false
+	return wrapped{}, nil
 }
 
-func (p Parser) unwrapJSON(before, text string) (first wrapped, more []wrapped, ok bool) {
+func (p Parser) unwrapJSON(before, text string) (first wrapped, more []wrapped) {
 	var fields map[string]any
-	if strings.Count(text, "{")+strings.Count(text, "[") > maxLists {
-		return wrapped{}, nil, false
-	}
-	if json.Unmarshal([]byte(text), &fields) != nil {
-		return wrapped{}, nil, false
+	if strings.Count(text, "{")+strings.Count(text, "[") > maxLists || json.Unmarshal([]byte(text), &fields) != nil {
+		return wrapped{}, nil
 	}
 	first, more = p.carried(fields)
 	if first.source == "" {
 		first.source, _, _ = p.readPrefix(before)
 	}
-	return first, more, first.line != ""
+	return first, more
 }
 
 // Where collectors put what they carry.
