@@ -127,8 +127,8 @@ func asidesOf(nodes []*node) (list []aside) {
 // while another one knew it. nats-server 2.10 names no leader that it learns of by a catch-up.
 func joinedLate(nodes []*node, k Kind) bool {
 	for _, n := range nodes {
-		own := total([]*node{n}, sign(k.Kind))
-		waited := own.count > int64(len(n.starts())) && (!n.ledAfter(own.last) || own.last.Sub(own.first) >= longLeaderless)
+		own := n.totals[sign(k.Kind)]
+		waited := own.count > int64(len(n.lives)) && (!n.ledAfter(own.last) || own.last.Sub(own.first) >= longLeaderless)
 		if n.noLeader() || !n.routed || waited {
 			return false
 		}
@@ -146,11 +146,11 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	f := a.On("")
 	f.Nodes, f.Since, f.Until, f.Line = a.Nodes, a.First, a.Last, a.Example
 	f.For = []string{measure.Counted(a.Count, "line") + ", such as: " + a.Example}
-	(&incident{}).say(f, a.Meaning, a.Count, a.Subjects)
+	say(f, a.Meaning, a.Count, a.Subjects, few)
 	if len(a.Subjects) > 1 && ofLine.MatchString(a.Subjects[0]+" - ") {
 		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(a.More, "over ") + measure.Counted(len(a.Subjects), "connection") + ")"
 		who := otherEnds(a.Subjects)
-		f.What += page.If(len(who) > 1, " (%s%s)", page.If(a.More, "at least "), (&incident{}).few(who))
+		f.What += page.If(len(who) > 1, " (%s%s)", page.If(a.More, "at least "), few(who))
 	}
 	f.What += page.If(a.Name == "starting", "%s", restoring(nodes))
 	on := betweenOf(a.Example)
@@ -236,29 +236,8 @@ func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*fin
 	return found
 }
 
-// restartsWithin is how long a server may be away that is restarted, or moved to another machine.
-const restartsWithin = 10 * time.Minute
-
 // spareRoute is within what time a route is closed that two servers made too many, as both dialled.
 const spareRoute = 5 * time.Second
-
-// away is for how long logs go on behind a server that closed its routes and was not reached again, where that is longer
-// than a restart takes, and since when; else 0. Any new route counts as its return, as it may have another address by then.
-func away(nodes []*node) (longest time.Duration, from time.Time) {
-	for _, n := range nodes {
-		since, tried := total([]*node{n}, routeLeft).last, total([]*node{n}, unreachable).last
-		if since.IsZero() || tried.Before(since) || len(n.links) >= maxMarks {
-			continue
-		}
-		back := func(l link) bool {
-			return !l.ends && l.isRoute() && since.Sub(l.at) < spareRoute
-		}
-		if gone := n.ranUntil(since).Sub(since); gone > max(restartsWithin, longest) && !slices.ContainsFunc(n.links, back) {
-			longest, from = gone, since
-		}
-	}
-	return longest, from
-}
 
 // ranUntil is how far the log shows the life of a server that ran at some time. Where it was started again, that time is all.
 func (n *node) ranUntil(at time.Time) time.Time {

@@ -20,12 +20,11 @@ import (
 func emptyVolume(in *incident) *finding.Finding {
 	f := finding.EmptyVolume.On("")
 	for _, v := range in.servers {
-		lives := v.starts()
 		for i, s := range v.starting {
 			if !s.empty {
 				continue
 			}
-			before := slices.ContainsFunc(lives, func(o start) bool { return o.at.Before(s.at) && (o.recovered || o.empty) })
+			before := slices.ContainsFunc(v.lives, func(o start) bool { return o.at.Before(s.at) && (o.recovered || o.empty) })
 			others := in.recoveredOn(v.key, s.at)
 			if !before && (len(others) == 0 || i > 0) {
 				continue
@@ -51,7 +50,7 @@ func emptyVolume(in *incident) *finding.Finding {
 // noStreams finds a server without a cluster that had streams at one start, and none at the next. No line warns of that.
 func noStreams(in *incident) *finding.Finding {
 	for _, v := range in.servers {
-		had, lives := total([]*node{v.node}, serverlog.StreamRestored), v.starts()
+		had, lives := v.totals[serverlog.StreamRestored], v.lives
 		i := slices.IndexFunc(lives, func(s start) bool { return had.count > 0 && s.ready && s.at.After(had.last) })
 		if i < 0 || len(v.names) > 1 || !lives[i].stores || lives[i].recovered || lives[i].empty || !slices.Contains(v.starting, lives[i]) {
 			continue
@@ -68,7 +67,7 @@ func noStreams(in *incident) *finding.Finding {
 // withoutJetStream finds a member of a JetStream cluster whose last start had no JetStream. No line warns of that.
 func withoutJetStream(in *incident) *finding.Finding {
 	for _, v := range in.servers {
-		lives := v.starts()
+		lives := v.lives
 		if n := len(lives); n > 1 && len(v.names) == 1 && slices.Contains(v.starting, lives[n-1]) {
 			before, last := lives[n-2], lives[n-1]
 			if before.stores && (before.recovered || before.empty) && last.ready && !last.stores && !last.recovered && !last.empty && !v.ledAfter(last.at) {
@@ -101,8 +100,7 @@ func olderCopy(in *incident) *finding.Finding {
 		return at
 	}
 	started := chosen(in.servers, func(v *view) bool {
-		all := v.starts()
-		return v.cluster != "" && len(v.starting) > 0 && v.starting[len(v.starting)-1] == all[len(all)-1] && all[len(all)-1].orderly
+		return v.cluster != "" && v.lastStart().orderly && slices.Contains(v.starting, v.lastStart())
 	})
 	for _, v := range started {
 		for _, stream := range slices.Sorted(maps.Keys(v.restored)) {
@@ -128,7 +126,7 @@ func olderCopy(in *incident) *finding.Finding {
 func renamed(in *incident) *finding.Finding {
 	f := finding.Renamed.On("")
 	for _, v := range in.servers {
-		lives := v.starts()
+		lives := v.lives
 		if len(v.names) != 2 || len(lives) != 2 || !lives[1].orderly || !lives[1].recovered || !slices.Contains(v.starting, lives[1]) {
 			continue
 		}
@@ -171,7 +169,7 @@ func (in *incident) recoveredOn(but string, when time.Time) []string {
 	recovered := func(s start) bool { return s.recovered && !s.at.After(when.Add(besides)) }
 	began := func(s start) bool { return s.empty && !s.at.After(when.Add(besides)) }
 	return in.those(func(v *view) bool {
-		return v.key != but && slices.ContainsFunc(v.starting, recovered) && !slices.ContainsFunc(v.starts(), began)
+		return v.key != but && slices.ContainsFunc(v.starting, recovered) && !slices.ContainsFunc(v.lives, began)
 	})
 }
 

@@ -146,8 +146,8 @@ func (in *incident) crashes() []*finding.Finding {
 				running = append(running, f)
 			}
 		}
-		if t := v.signs[serverlog.Died]; t != nil {
-			f := v.crash(crashed{why: *t}).Says("the server could not go on, and ended: %s", t.example)
+		if t := v.signs[serverlog.Died]; t.count > 0 {
+			f := v.crash(crashed{why: t}).Says("the server could not go on, and ended: %s", t.example)
 			f.Now, f.After = []string{"mend what the line names, then start it again"}, []string{"if it says nothing that you can mend, look for the text in the issues of nats-server"}
 			running = append(running, f)
 		}
@@ -159,7 +159,7 @@ func (in *incident) crashes() []*finding.Finding {
 // differentCrashes are those of a server, each place once.
 func (v *view) differentCrashes() (list []crashed) {
 	all := v.signs[serverlog.Panic]
-	if all == nil {
+	if all.count == 0 {
 		return nil
 	}
 	for _, c := range v.crashed {
@@ -174,7 +174,7 @@ func (v *view) differentCrashes() (list []crashed) {
 		}
 	}
 	if list == nil { // there were too many to keep
-		return []crashed{{why: *all}}
+		return []crashed{{why: all}}
 	}
 	return list
 }

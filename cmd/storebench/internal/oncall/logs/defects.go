@@ -41,11 +41,7 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 		}
 	}
 	d.Findings = slices.Concat(first, d.Findings, behind)
-	for _, f := range slices.Concat(first, behind) {
-		if f.Storage {
-			d.Status = max(d.Status, f.Status)
-		}
-	}
+	d.Status = max(d.Status, status(first), status(behind))
 	if len(d.Findings) == 0 || possible == nil || d.Findings[0].Is(finding.RecordTooLong) {
 		return // where there is no trouble, or its cause is known, a defect that is only possible is none
 	}
@@ -59,12 +55,7 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 
 // wasKilled says whether a start of the server followed no stop.
 func (n *node) wasKilled() bool {
-	return slices.ContainsFunc(n.starts(), func(s start) bool { return s.unclean }) || total([]*node{n}, serverlog.StateOutdated).count > 0
-}
-
-func unique(list []string) []string {
-	slices.Sort(list)
-	return slices.Compact(list)
+	return slices.ContainsFunc(n.lives, func(s start) bool { return s.unclean }) || n.totals[serverlog.StateOutdated].count > 0
 }
 
 // join adds the same defect on another node.

@@ -91,9 +91,8 @@ func (l *Lines) Diagnose() *Diagnosis {
 		if n.stopped() {
 			d.Stopped = append(d.Stopped, n.key)
 		}
-		starts := n.starts()
-		d.Again = len(nodes) == 1 && starts != nil && starts[len(starts)-1].orderly
-		d.Nodes = append(d.Nodes, Node{n.key, n.version, n.first, n.last, n.lines, len(starts)})
+		d.Again = len(nodes) == 1 && n.lastStart().orderly
+		d.Nodes = append(d.Nodes, Node{n.key, n.version, n.first, n.last, n.lines, len(n.lives)})
 	}
 	if !slices.ContainsFunc(nodes, func(n *node) bool { return n.lines > 0 }) || l.notOurs() {
 		d.Status = results.Inconclusive // what nobody looked at, or understood, is not clear
@@ -115,7 +114,9 @@ func (l *Lines) Diagnose() *Diagnosis {
 		}
 		d.Status, d.Findings = results.Inconclusive, append([]*finding.Finding{test}, d.Findings...)
 	}
-	d.hungFirst(l)
+	if l.hung != nil { // what gives no answer comes before all that logs tell
+		d.Status, d.Findings = results.Fail, slices.Concat(l.hung, d.Findings)
+	}
 	d.Kinds = kinds(nodes, isTrouble)
 	d.NotStorage = asides(nodes, d.To, d.Findings)
 	d.onlyOld()
@@ -142,34 +143,24 @@ func (d *Diagnosis) Same(o *Diagnosis) bool {
 // tell takes the findings of the worst incident, the newest of equals, with the streams that
 // were deleted at any time, and names the others.
 func (d *Diagnosis) tell(all []*incident) {
-	var others []Incident
-	worst := -1
-	var chosen [][]*finding.Finding
-	for _, in := range all {
-		found := in.findings()
-		chosen = append(chosen, found)
-		i := len(chosen) - 1
-		if len(found) == 0 {
-			continue
-		}
-		if worst < 0 || weight(found) >= weight(chosen[worst]) {
+	found, worst := make([][]*finding.Finding, len(all)), -1
+	for i, in := range all {
+		if found[i] = in.findings(); len(found[i]) > 0 && (worst < 0 || weight(found[i]) >= weight(found[worst])) {
 			worst = i
 		}
-		d.Status = max(d.Status, status(found))
+		d.Status = max(d.Status, status(found[i]))
 	}
-	for i := len(all) - 1; i >= 0; i-- {
-		if i != worst && len(chosen[i]) > 0 {
-			others = append(others, Incident{all[i].from, all[i].to, finding.Verdict(results.Pass, chosen[i]), chosen[i][0].What, chosen[i][0].Nodes})
-		}
-	}
-	for i, found := range chosen {
+	for i, list := range found {
 		if i == worst {
-			d.Findings = slices.Concat(found, d.Findings)
-		} else if len(found) > 0 && found[0].Is(finding.StreamDeleted) {
-			d.Findings = append(d.Findings, found[0])
+			d.Findings = slices.Concat(list, d.Findings)
+		} else if len(list) > 0 {
+			d.Others = append(d.Others, Incident{all[i].from, all[i].to, finding.Verdict(results.Pass, list), list[0].What, list[0].Nodes})
+			if list[0].Is(finding.StreamDeleted) {
+				d.Findings = append(d.Findings, list[0])
+			}
 		}
 	}
-	d.Others = others
+	slices.Reverse(d.Others)
 }
 
 // status is what findings say of storage.
@@ -275,26 +266,19 @@ func likelyFirst(found []*finding.Finding) {
 }
 
 // kinds are the rows of the table, in the order in which they came.
-func kinds(nodes []*node, counts func(sign) bool) []Kind {
-	sums, on := map[sign]*tally{}, map[sign][]string{}
+func kinds(nodes []*node, counts func(sign) bool) (rows []Kind) {
+	sums, on := tallies[sign]{}, map[sign][]string{}
 	for _, n := range nodes {
-		seen := map[sign]bool{}
-		for key, t := range n.cells {
-			s := key.sign
-			if !counts(s) || s == serverlog.Starting && len(n.starts()) < 2 {
-				continue
+		for s, t := range n.totals {
+			if counts(s) && (s != serverlog.Starting || len(n.lives) > 1) {
+				sums.add(s, t)
+				on[s] = append(on[s], n.key)
 			}
-			addTo(sums, s, *t)
-			seen[s] = true
-		}
-		for s := range seen {
-			on[s] = append(on[s], n.key)
 		}
 	}
-	var rows []Kind
 	for _, s := range slices.SortedFunc(maps.Keys(sums), func(a, b sign) int { return cmp.Or(sums[a].began.Compare(sums[b].began), cmp.Compare(a, b)) }) {
 		t := sums[s]
-		rows = append(rows, Kind{string(s), t.count, worst(s, *t), t.took, t.first, t.last, on[s], t.subjects, t.more, t.example})
+		rows = append(rows, Kind{string(s), t.count, worst(s, t), t.took, t.first, t.last, on[s], t.subjects, t.more, t.example})
 	}
 	return rows
 }
@@ -307,11 +291,7 @@ func rowsOf(nodes []*node, of ...sign) []Kind {
 // total is what all lines with one of some signs tell, at any time.
 func total(nodes []*node, of ...sign) (all tally) {
 	for _, n := range nodes {
-		for key, t := range n.cells {
-			if slices.Contains(of, key.sign) {
-				all.add(*t)
-			}
-		}
+		all.add(n.totals.sum(of...))
 	}
 	return all
 }

@@ -9,9 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/serverlog"
-	"storebench/results"
 	"storebench/results/page"
 )
 
@@ -22,9 +20,9 @@ import (
 // reach is what a server tells of the others that it dials.
 type reach struct {
 	failed map[target]attempts
-	made   map[target]time.Time // the last connection, by its peer
-	reload time.Time            // the last one, which may have taken a target out of the configuration
-	names  map[string]string    // of servers by their address, which newer ones tell when a route ends
+	made   map[target]link   // the last connection, by its peer; that of a gateway ends when it is registered
+	reload time.Time         // the last one, which may have taken a target out of the configuration
+	names  map[string]string // of servers by their address, which newer ones tell when a route ends
 }
 
 // target is whom a server dials: the kind of connection as nats-server numbers it, and the address or the gateway's name.
@@ -89,38 +87,11 @@ func targetOf(line string) target {
 	return target{}
 }
 
-// remoteAt finds the name and the address of the server at the other end of a route.
-var remoteAt = regexp.MustCompile(` - Remote: ([^\s,]+), Host: (\S+)$`)
-
-// take keeps what a line tells of that.
-func (r *reach) take(e serverlog.Event) {
-	switch {
-	case e.At.IsZero():
-	case e.Kind == serverlog.RouteCreated:
-		r.connect(target{kind: "rid"}, e.At)
-	case e.Kind == serverlog.RouteClosed && len(r.names) < maxGroups && strings.Contains(e.Text, ", Host: "):
-		if m := remoteAt.FindStringSubmatch(e.Text); m != nil {
-			r.names[brief(m[2])] = brief(m[1])
-		}
-	case e.Kind == serverlog.NotStorage:
-		if to := targetOf(e.Text); to.kind != "" {
-			r.add(to, attempts{e.At, e.At, e.At, strings.Contains(e.Text, "(attempt 1)"), e.Text})
-		}
-	case e.Level != serverlog.Info || strings.Contains(e.Text, " - cid:"):
-	case strings.HasPrefix(e.Text, "Reloaded server configuration"):
-		r.reload = latest(r.reload, e.At)
-	case strings.Contains(e.Text, "Leafnode connection created for account"): // one that is accepted names none
-		r.connect(target{kind: "lid"}, e.At)
-	case strings.Contains(e.Text, "utbound gateway connection"):
-		if m := dialled.FindStringSubmatch(e.Text); m != nil {
-			r.connect(target{"gid", brief(m[2])}, e.At)
-		}
-	}
-}
-
-func (r *reach) connect(to target, at time.Time) {
-	if at.After(r.made[to]) && (len(r.made) < maxGroups || !r.made[to].IsZero()) {
-		r.made[to] = at
+// connect keeps the newest line of a connection to a peer.
+func (r *reach) connect(to target, l link) {
+	before, known := r.made[to]
+	if (l.at.After(before.at) || l.at.Equal(before.at) && l.ends) && (known || len(r.made) < maxGroups) {
+		r.made[to] = l
 	}
 }
 
@@ -148,8 +119,8 @@ func (r *reach) merge(o reach) {
 	for to, a := range o.failed {
 		r.add(to, a)
 	}
-	for to, at := range o.made {
-		r.connect(to, at)
+	for to, l := range o.made {
+		r.connect(to, l)
 	}
 	r.reload = latest(r.reload, o.reload)
 	maps.Copy(r.names, o.names)
@@ -169,7 +140,7 @@ func (r *reach) movedOn(from target) bool {
 // misses says whether a server that runs has not reached a target when the logs end. A route that nobody configured is
 // given up after one attempt, so its attempts have to go on, unless it broke just before.
 func (n *node) misses(to target, end time.Time) bool {
-	a, made := n.reach.failed[to], n.reach.made[to.peer()]
+	a, made := n.reach.failed[to], n.reach.made[to.peer()].at
 	if n.stopped() || made.After(a.last) && !n.neverReached(to) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
 		return false
 	}
@@ -187,29 +158,40 @@ func (n *node) misses(to target, end time.Time) bool {
 // does not know a new pod yet, or has its old address.
 func (n *node) neverReached(to target) bool {
 	a := n.reach.failed[to]
-	atStart := func(m mark) bool { // one that others tell of is dialled later, and once; a closed port is known at once
-		return m.kind == serverlog.Ready && a.since.Sub(m.at).Abs() <= writeDeadline && (a.since.Sub(m.at) < time.Second/2 || !strings.Contains(a.line, "connect: "))
-	}
-	first := a.number() == 1 && !a.repeated() && a.last.After(a.first) && slices.ContainsFunc(n.marks, atStart)
-	later := a.number() > 0 && a.number()%hourly == 0 && a.last.Sub(a.since) < retryWithin
 	host, _, _ := strings.Cut(to.address, ".")
-	over := n.reach.reload.After(a.last) || n.last.Sub(a.last) > hourly*retryWithin || strings.Contains(a.line, `for host "`) && strings.HasSuffix(n.key, host)
-	if to.kind != "rid" || !first && !later || over || len(n.links) >= maxMarks {
+	itself := strings.Contains(a.line, `for host "`) && strings.HasSuffix(n.key, host)
+	over := n.reach.reload.After(a.last) || n.last.Sub(a.last) > hourly*retryWithin
+	hours := a.number() > 0 && a.number()%hourly == 0 && a.last.Sub(a.since) < retryWithin
+	if to.kind != "rid" || itself || over || len(n.links) >= maxMarks || !hours && !n.dialledAtStart(a) {
 		return false
 	}
-	known := map[string]bool{} // addresses that it has reached: true of those that are not new
+	peers, reached := n.routedSince(to, a)
+	return !reached && (hours || refusedDial.MatchString(a.line) || peers < fewestPeers) // else the silent address may be its own old one
+}
+
+// dialledAtStart says whether attempts are the first ones of a start. A route that others tell of is dialled later, and once; a closed
+// port is known at once.
+func (n *node) dialledAtStart(a attempts) bool {
+	return a.number() == 1 && !a.repeated() && a.last.After(a.first) && slices.ContainsFunc(n.marks, func(m mark) bool {
+		after := a.since.Sub(m.at)
+		return m.kind == serverlog.Ready && after.Abs() <= writeDeadline && (after < time.Second/2 || !strings.Contains(a.line, "connect: "))
+	})
+}
+
+// routedSince counts the addresses that a server has dialled and reached since attempts began, and says whether their target
+// is among them: by its address, or by one that is new.
+func (n *node) routedSince(to target, a attempts) (peers int, reached bool) {
+	old := map[string]bool{}
 	for _, l := range n.links {
 		address := l.address()
 		if l.ends || !l.isRoute() || cameIn.MatchString(l.line) && address != to.address || l.at.Before(a.since.Add(-writeDeadline)) {
 			continue
 		}
 		_, failed := n.reach.failed[target{"rid", address}]
-		known[address] = known[address] || failed || l.at.Sub(a.last) < time.Second/2
-		if l.at.After(a.last) && (address == to.address || !known[address]) {
-			return false
-		}
+		old[address] = old[address] || failed || l.at.Sub(a.last) < time.Second/2
+		reached = reached || l.at.After(a.last) && (address == to.address || !old[address])
 	}
-	return later || refusedDial.MatchString(a.line) || len(known) < fewestPeers // else the silent address may be its own old one
+	return len(old), reached
 }
 
 // fewestPeers is how many others a server has in the smallest cluster that can lose one.
@@ -257,121 +239,6 @@ func unreached(nodes []*node, kind string) (list []*missing) {
 // refusedDial finds the errors which show that the process is gone, or its pod, and that the network is not cut. A name
 // server that refuses shows neither.
 var refusedDial = regexp.MustCompile(`\): dial tcp \S+ .*refused|no such host`)
-
-// serverAway finds servers of the cluster whose process is gone when the logs end, or that were never reached.
-func serverAway(nodes []*node) *finding.Finding {
-	f := finding.ServerAway.On("")
-	var names []string
-	whole, never := true, true // whole: the logs have the first attempt
-	for _, m := range unreached(chosen(nodes, func(n *node) bool { return !n.alone() }), "rid") {
-		if (m.never || refusedDial.MatchString(m.line)) && !strings.HasSuffix(m.name, ":0") {
-			names, f.Nodes = append(names, m.name), append(f.Nodes, m.nodes...)
-			f.Since, f.Until, f.Line = earliest(f.Since, m.since), latest(f.Until, m.last), brief(m.line)
-			whole, never = whole && m.whole && m.repeated(), never && m.never
-		}
-	}
-	if names == nil {
-		return nil
-	}
-	f.Nodes, f.For, f.Lasts, f.Certainty = unique(f.Nodes), []string{f.Line}, true, finding.Certain
-	if strings.Contains(f.Line, "no such host") {
-		f.Certainty, f.Against = finding.Likely, []string{"a name that was taken out of DNS looks the same"}
-	}
-	who := "the server " + names[0] + " is"
-	if len(names) > 1 {
-		who = "the servers " + (&incident{}).few(names) + " are"
-	}
-	f.Says("%s down, and not back when the logs end%s", who, page.If(whole, ", %s later", page.Duration(f.Until.Sub(f.Since))))
-	if never {
-		f.Says("%s in the routes, and never reached since the start", who)
-		if r := finding.Table().Reasons.Find(f.Line); r != nil {
-			f.What += ", as " + r.Why
-		}
-		f.Certainty, f.Against = finding.Likely, []string{"a wrong address that another server tells of at the moment of this start looks the same"}
-		f.Now, f.After = []string{"is it missing? Then restart no other server; if it is not meant to run, take it out of the routes: `nats server list`"}, nil
-	}
-	f.What += alsoGone(nodes, f)
-	return f
-}
-
-// alsoGone names the other servers that were killed, or whose routes were lost, while those of a finding were away.
-func alsoGone(nodes []*node, away *finding.Finding) string {
-	var killed, lost []string
-	for _, n := range nodes {
-		if slices.ContainsFunc(n.starts(), func(s start) bool { return s.unclean && s.at.After(away.Since) }) {
-			killed = append(killed, n.key)
-		}
-		for _, l := range n.losses {
-			name := cmp.Or(n.reach.names[l.address()], strings.TrimPrefix(l.of, ends["rid"]+" "))
-			if m := remote.FindStringSubmatch(l.line); m != nil {
-				name = m[1]
-			}
-			told := strings.Contains(away.What, " "+name+" at ") || strings.Contains(away.What, " "+name+":")
-			if !told && (l.at.After(away.Since) || away.Since.Sub(l.at) <= backAfter && strings.Contains(l.line, staleRoute)) { // which a closed port does not explain
-				lost = append(lost, name)
-			}
-		}
-	}
-	lost = without(unique(lost), killed)
-	return page.If(killed != nil, "; %s was killed meanwhile, and started again", page.Names(killed)) + page.If(lost != nil, "; routes to %s are lost, too", (&incident{}).few(lost))
-}
-
-// lostServer finds such servers where they explain lost routes, or a lost quorum or meta leader; else it looks at the network.
-func lostServer(in *incident) *finding.Finding {
-	f, lost, stalled, unled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
-	stuck := stalled.count > 0 && !in.ledAgain(stalled)
-	if in.count(routeSlow) == 0 { // servers that refuse each other close their routes all the time
-		if in.count(serverlog.DuplicateName) > 0 {
-			return nil
-		}
-		if refusal := in.refusal(lost); refusal != nil {
-			if stuck {
-				refusal.Status = results.Fail
-			}
-			return refusal
-		}
-	}
-	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
-	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
-		return network(in)
-	}
-	noLeader := unled.count > 0 && slices.ContainsFunc(in.servers, func(v *view) bool { return v.noLeader() && v.signs[leaderless] != nil })
-	if noLeader || stuck {
-		f.Status = results.Fail
-	}
-	f.What += page.If(noLeader && stalled.count == 0, "; the meta group has no leader")
-	return f
-}
-
-// refusal is the cause for which routes were refused all the time that they were lost; nil where there is none.
-func (in *incident) refusal(lost tally) *finding.Finding {
-	if lost.count == 0 || !closedAtOnce(lost) {
-		return nil
-	}
-	for _, m := range chosen(finding.Meanings(), lasting) {
-		s := signOf(m, "rid:0")
-		if t := in.sum(s); t.count > 0 && t.first.Sub(lost.first) <= spareRoute && lost.last.Sub(t.last) <= spareRoute {
-			f := in.told(&m.About, s)
-			f.Certainty = finding.Certain
-			in.say(f, m, t.count, nil)
-			return f
-		}
-	}
-	return nil
-}
-
-// refusedAfter is a line that shows a closed port behind routes that broke at once, where routes were made since; else it is empty.
-func (in *incident) refusedAfter(lost tally) (line string) {
-	for _, v := range in.servers {
-		for to, a := range v.reach.failed {
-			within := a.last.After(lost.last) && a.since.Sub(lost.last) <= backAfter && v.reach.made[to.peer()].After(a.last)
-			if to.kind == "rid" && within && closedAtOnce(lost) && refusedDial.MatchString(a.line) {
-				line = max(line, brief(a.line))
-			}
-		}
-	}
-	return line
-}
 
 // failedBehind says whether a row of attempts to reach the other end of a route began when that was lost.
 func (r *reach) failedBehind(lost serverlog.Event) bool {

@@ -59,9 +59,9 @@ func (d *Diagnosis) behind(nodes []*node) *finding.Finding {
 		return nil
 	}
 	f := finding.GroupBehind.On("")
-	f.What += page.If(k.Subjects != nil, ": %s", (&incident{}).few(k.Subjects))
+	f.What += page.If(k.Subjects != nil, ": %s", few(k.Subjects))
 	for _, empty := range rowsOf(nodes, emptyLog) {
-		f.What += "; the Raft log is empty on " + (&incident{}).few(empty.Subjects) + ": new, or its state is lost"
+		f.What += "; the Raft log is empty on " + few(empty.Subjects) + ": new, or its state is lost"
 		f.After = slices.Insert(f.After, 0, "if the stream is not new, back it up now, as empty replicas may elect each other: `nats stream backup STREAM DIRECTORY`")
 	}
 	f.Nodes, f.Since, f.Until, f.Line = k.Nodes, k.First, k.Last, k.Example
@@ -102,8 +102,7 @@ func repeated(nodes []*node) (list []aside) {
 
 // fragment says what lines begin or end with; nil where that needs no word.
 func (n *node) fragment() *finding.Finding {
-	own := []*node{n}
-	if stack := total(own, serverlog.Stack); stack.subjects != nil {
+	if stack := n.totals[serverlog.Stack]; stack.subjects != nil {
 		f := finding.StackAlone.On(n.key)
 		if i := slices.IndexFunc(n.crashes.all, func(c crashed) bool { return c.in != "" }); i >= 0 {
 			f.What += ", in " + n.crashes.all[i].in
@@ -114,16 +113,17 @@ func (n *node) fragment() *finding.Finding {
 	if at, is := n.inStart(); is {
 		f := finding.StillStarting.On(n.key)
 		f.Since = at
-		f.What += restoring(own) + n.limits()
+		f.What += restoring([]*node{n}) + n.limits()
 		return f
 	}
-	if t := total(own, serverlog.ElectionBegun); t.count > 0 && !t.more && t.count >= manyElections*int64(len(t.subjects)) {
-		f := (&incident{}).naming(finding.Elections.On(n.key), t.subjects)
+	if t := n.totals[serverlog.ElectionBegun]; t.count > 0 && !t.more && t.count >= manyElections*int64(len(t.subjects)) {
+		f := finding.Elections.On(n.key)
+		f.What += page.If(t.subjects != nil, ": %s", page.Names(groups(t.subjects)))
 		f.Since, f.Until, f.Line = t.first, t.last, t.example
 		return f
 	}
 	ended := slices.ContainsFunc(n.marks, func(m mark) bool { return asked[m.kind] || m.kind == serverlog.Starting })
-	if off := total(own, serverlog.JetStreamStopping, serverlog.JetStreamStopped); off.count > 0 && !ended {
+	if off := n.totals.sum(serverlog.JetStreamStopping, serverlog.JetStreamStopped); off.count > 0 && !ended {
 		f := finding.JetStreamEnded.On(n.key)
 		f.Since = off.first
 		return f

@@ -127,14 +127,12 @@ func unhealthy(in *incident) *finding.Finding {
 	f.Status, f.Certainty, f.Now, f.After = results.Fail, finding.Certain, []string{r.now}, []string{r.after}
 	for i, c := range long {
 		f.Since, f.Until = earliest(f.Since, c.from), latest(f.Until, c.to)
-		if !slices.Contains(f.Nodes, c.node) {
-			f.Nodes = append(f.Nodes, c.node)
-		}
+		f.Nodes = append(f.Nodes, c.node)
 		if i < maxSubjects {
 			f.For = append(f.For, fmt.Sprintf("%s, %s to %s: Healthcheck failed: %s", c.node, page.Clock(c.from), page.Clock(c.to), c.text))
 		}
 	}
-	slices.Sort(f.Nodes)
+	f.Nodes = unique(f.Nodes)
 	in.lasts(f)
 	return f
 }

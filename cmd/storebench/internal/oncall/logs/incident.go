@@ -1,7 +1,6 @@
 package logs
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +21,7 @@ type incident struct {
 // view is what the lines of one node tell within an incident.
 type view struct {
 	*node
-	signs    map[sign]*tally
+	signs    tallies[sign]
 	during   []mark
 	endings  []ending
 	starting []start
@@ -58,8 +57,8 @@ func isTrouble(s sign) bool {
 
 // incidents are the times of trouble, in order. What has no time is part of the only
 // one there is, or one of its own.
-func incidents(nodes []*node, step time.Duration) []*incident {
-	var list []*incident // of a cell each, from when what it tells began
+func incidents(nodes []*node, step time.Duration) (list []*incident) {
+	var cells []*incident // of a cell each, from when what it tells began
 	undated := false
 	for _, n := range nodes {
 		for key, t := range n.cells {
@@ -69,21 +68,18 @@ func incidents(nodes []*node, step time.Duration) []*incident {
 			if key.at.IsZero() {
 				undated = true
 			} else {
-				list = append(list, &incident{from: earliest(key.at, t.began.Truncate(step)), to: key.at})
+				cells = append(cells, &incident{from: earliest(key.at, t.began.Truncate(step)), to: key.at})
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b *incident) int { return a.from.Compare(b.from) })
-	n := 0
-	for _, in := range list {
-		if n > 0 && in.from.Sub(list[n-1].to) <= max(quiet, 2*step) {
-			list[n-1].to = latest(list[n-1].to, in.to)
-			continue
+	slices.SortFunc(cells, func(a, b *incident) int { return a.from.Compare(b.from) })
+	for _, in := range cells {
+		if last := len(list) - 1; last >= 0 && in.from.Sub(list[last].to) <= max(quiet, 2*step) {
+			list[last].to = latest(list[last].to, in.to)
+		} else {
+			list = append(list, in)
 		}
-		list[n] = in
-		n++
 	}
-	list = list[:n]
 	if undated && len(list) != 1 {
 		list = append(list, &incident{})
 	}
@@ -103,44 +99,29 @@ func (in *incident) look(nodes []*node, step time.Duration, undated bool) {
 		return !at.Before(in.from) && at.Before(end)
 	}
 	for _, n := range nodes {
-		v := &view{node: n, signs: map[sign]*tally{}}
+		v := &view{node: n, signs: tallies[sign]{}}
 		for key, t := range n.cells {
 			if !within(key.at) {
 				continue
 			}
-			addTo(v.signs, key.sign, *t)
+			v.signs.add(key.sign, t)
 			if (key.sign == serverlog.HealthcheckFailed || wellKinds[key.sign]) && !key.at.IsZero() {
-				v.health = append(v.health, healthLines{key.sign, *t})
+				v.health = append(v.health, healthLines{key.sign, t})
 			}
 		}
 		v.during = chosen(n.marks, func(m mark) bool { return within(m.at) })
 		v.endings = chosen(n.endings, func(e ending) bool { return within(e.at) })
 		v.lost = chosen(n.losses, func(l link) bool { return within(l.at) })
 		v.crashed = chosen(n.crashes.all, func(c crashed) bool { return c.why.count > 0 && within(c.why.first) })
-		v.starting = chosen(n.starts(), func(s start) bool { return within(s.at) })
+		v.starting = chosen(n.lives, func(s start) bool { return within(s.at) })
 		in.servers = append(in.servers, v)
 	}
 }
 
-// chosen are those that fit.
-func chosen[T any](list []T, fits func(T) bool) (some []T) {
-	for _, one := range list {
-		if fits(one) {
-			some = append(some, one)
-		}
-	}
-	return some
-}
-
 // sum is what all lines with one of these signs tell, on all nodes.
-func (in *incident) sum(signs ...sign) tally {
-	var all tally
+func (in *incident) sum(signs ...sign) (all tally) {
 	for _, v := range in.servers {
-		for _, s := range signs {
-			if t := v.signs[s]; t != nil {
-				all.add(*t)
-			}
-		}
+		all.add(v.signs.sum(signs...))
 	}
 	return all
 }
@@ -153,7 +134,7 @@ func (in *incident) lately(s sign) (all tally) {
 	for _, v := range in.servers {
 		for key, t := range v.cells {
 			if key.sign == s && !key.at.Before(in.from.Add(-lead)) && !key.at.After(in.to) {
-				all.add(*t)
+				all.add(t)
 			}
 		}
 	}
@@ -164,10 +145,10 @@ func (in *incident) count(signs ...sign) int64 { return in.sum(signs...).count }
 
 // on are the names of the nodes with one of these signs.
 func (in *incident) on(signs ...sign) []string {
-	return in.those(func(v *view) bool {
-		return slices.ContainsFunc(signs, func(s sign) bool { return v.signs[s] != nil })
-	})
+	return in.those(func(v *view) bool { return slices.ContainsFunc(signs, v.has) })
 }
+
+func (v *view) has(s sign) bool { return v.signs[s].count > 0 }
 
 // nodes are the servers with all their lines, also those of other times.
 func (in *incident) nodes() (nodes []*node) {
@@ -183,17 +164,6 @@ func (in *incident) those(fit func(*view) bool) (names []string) {
 		names = append(names, v.key)
 	}
 	return names
-}
-
-// versions are those of the nodes, each once; an empty one is not known.
-func (in *incident) versions() []string {
-	var list []string
-	for _, v := range in.servers {
-		if !slices.Contains(list, v.version) {
-			list = append(list, v.version)
-		}
-	}
-	return list
 }
 
 // finding is one with the time and the nodes of these signs.
@@ -239,56 +209,8 @@ func (in *incident) told(about *finding.About, signs ...sign) *finding.Finding {
 
 // named is the same with the streams or groups that the lines are about.
 func (in *incident) named(about *finding.About, signs ...sign) *finding.Finding {
-	f := in.told(about, signs...)
-	if f == nil {
-		return nil
+	if f := in.told(about, signs...); f != nil {
+		return in.naming(f, in.sum(signs...).subjects)
 	}
-	return in.naming(f, in.sum(signs...).subjects)
-}
-
-// naming adds to a finding what it is about, as far as the lines name it.
-func (in *incident) naming(f *finding.Finding, names []string) *finding.Finding {
-	f.What += page.If(len(names) > 0, ": %s", page.Names(in.groups(names)))
-	return f
-}
-
-// ofFile finds the account, the stream and the consumer in the path of a file.
-var ofFile = regexp.MustCompile(`([^/\\]+)[/\\]streams[/\\]([^/\\]+)(?:[/\\]obs[/\\]([^/\\]+))?`)
-
-// groups says of Raft groups and files whose they are, as their names tell, and the other lines of that time.
-func (in *incident) groups(names []string) (list []string) {
-	for _, name := range names {
-		switch {
-		case name == "_meta_":
-			name = "the meta group (_meta_)"
-		case ofFile.MatchString(name):
-			m := ofFile.FindStringSubmatch(name)
-			name = m[1] + " > " + m[2] + page.If(m[3] != "", " > %s", m[3])
-		case ofGroup.MatchString(name):
-			of := page.If(len(names) == 1, "%s", in.nameOf(name))
-			name = map[byte]string{'S': "a stream's group ", 'C': "a consumer's group "}[name[0]] + name + page.If(of != "", " (probably %s)", of)
-		}
-		if !slices.Contains(list, name) && !slices.ContainsFunc(names, func(full string) bool { return strings.Count(full, " > ") == 1 && strings.HasSuffix(full, " > "+name) }) {
-			list = append(list, name) // once, though lines name it with and without its account, or by several files
-		}
-	}
-	return list
-}
-
-// nameOf is the only stream, or consumer, that the lines name besides a group of one; empty where there are several.
-func (in *incident) nameOf(group string) (name string) {
-	for _, v := range in.servers {
-		for _, t := range v.signs {
-			for _, s := range t.subjects {
-				if strings.Count(s, " > ") != map[byte]int{'S': 1, 'C': 2}[group[0]] || s == name {
-					continue
-				}
-				if name != "" {
-					return ""
-				}
-				name = s
-			}
-		}
-	}
-	return name
+	return nil
 }

@@ -1,8 +1,6 @@
 package logs
 
 import (
-	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,80 +9,10 @@ import (
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
-	"storebench/internal/natsfs"
 	"storebench/internal/serverlog"
 	"storebench/results"
 	"storebench/results/page"
 )
-
-// Signs of lines that are no warning about storage by themselves.
-const (
-	notUnderstood sign = "not understood"                  // a warning, or worse, that no rule knows
-	tooOld        sign = "before 2.10"                     // what only older servers write, or say of themselves
-	unreachable   sign = "not-storage: no route to server" // of NotStorage those that tell it
-	standsStill   sign = "health-behind: stands still"     // of HealthBehind those of a group that applies nothing
-	slowRestore   sign = "stream-restored: slow"           // of StreamRestored those that took longRestore
-	anotherLife   sign = "another-process"                 // the first line of a process behind another one's
-	streaming     sign = "NATS Streaming"                  // a line of that server
-	recordTooLong sign = "data-damaged: record too long"   // of DataDamaged those of a record that is whole, and over the server's limit
-	notReadBack   sign = "data-damaged: not read back"     // of DataDamaged those of a consumer that gets no message
-	groupBehind   sign = "debug: a group is behind"        // what only debuggers are told of replicas
-	emptyLog      sign = "debug: a group's log is empty"   // of groupBehind those of a replica that has nothing
-	notRecovered  sign = "healthcheck-failed: not loaded"  // of HealthcheckFailed those of streams that a start could not load
-	noOrigin      sign = "source-failed: no such stream"   // of SourceFailed those whose other stream is not there
-	hubLeft       sign = "hub closed the connection"
-	loginWaited   sign = "login-waited" // of ReadLoopSlow those of a connection whose login was refused
-)
-
-// longRestore is after how long a stream that is restored is worth a word: its server is away meanwhile.
-const longRestore = time.Minute
-
-// signsOfLine are those of a line that its kind does not tell.
-func signsOfLine(e serverlog.Event) (signs []sign) {
-	if e.Kind == serverlog.Other && e.Level >= serverlog.Warning && !headAlone.MatchString(e.Text) {
-		signs = append(signs, notUnderstood)
-	}
-	if e.Kind == serverlog.Version && natsfs.TooOld(e.Subject) || e.Until != "" && natsfs.TooOld(e.Until) {
-		signs = append(signs, tooOld)
-	}
-	if e.Kind == serverlog.NotStorage && strings.HasPrefix(e.Text, noRoute) {
-		signs = append(signs, unreachable)
-	}
-	if e.Kind == serverlog.Other && strings.HasPrefix(e.Text, "STREAM: ") {
-		signs = append(signs, streaming)
-	}
-	if e.Kind == serverlog.HealthcheckFailed && strings.Contains(e.Text, "could not be recovered") {
-		signs = append(signs, notRecovered)
-	}
-	if e.Kind == serverlog.RaftLogReset && e.Subject == "_meta_" {
-		signs = append(signs, metaReset)
-	}
-	if e.Kind == serverlog.DataDamaged && strings.HasPrefix(e.Text, "Received an error looking up message") {
-		signs = append(signs, notReadBack)
-	}
-	if e.Kind == serverlog.Other && strings.Contains(e.Text, "Leafnode connection closed: Client Closed") && ofHub.MatchString(e.Text) {
-		signs = append(signs, hubLeft)
-	}
-	if e.Kind == serverlog.SourceFailed && strings.Contains(e.Text, "stream not found") {
-		signs = append(signs, noOrigin)
-	}
-	if e.Kind == serverlog.StreamRestored && e.Took >= longRestore {
-		signs = append(signs, slowRestore)
-	}
-	return signs
-}
-
-// tooLong says whether a record that the server takes for damaged ends within its block, and is only longer than the server
-// reads (rlBadThresh in nats-server's filestore.go).
-func tooLong(text string) bool {
-	var at, length, block int64
-	_, sizes, _ := strings.Cut(text, " index ")
-	n, _ := fmt.Sscanf(sizes, "%d rl %d lbuf %d", &at, &length, &block)
-	return n == 3 && length > 32<<20 && at+length <= block
-}
-
-// headAlone finds what is left of a line that was cut off before it said anything.
-var headAlone = regexp.MustCompile(`^(?:(?:RAFT|Filestore)(?: \[[^\]]*\]?)?)?$`)
 
 // lineRefusals are as refusals, of lines that stand for themselves.
 var lineRefusals = []refusal{
@@ -141,7 +69,10 @@ func fromLines(in *incident) (found []*finding.Finding) {
 		}
 		found = append(found, f)
 	}
-	found = append(found, missesGroup(in), copiedAgain(in), newReplica(in), killedInStart(in), longStarts(in), overrun(in))
+	if in.removedGroup() {
+		found = append(found, in.named(finding.GroupRemoved, serverlog.NodeSkew, serverlog.StreamReset, serverlog.FileMissing))
+	}
+	found = append(found, copiedAgain(in), newReplica(in), killedInStart(in), longStarts(in), overrun(in))
 	return slices.DeleteFunc(found, func(f *finding.Finding) bool { return f == nil })
 }
 
@@ -154,16 +85,6 @@ func (in *incident) oldTurnedOff() bool {
 func (in *incident) removedGroup() bool {
 	t := in.sum(gone, serverlog.FileMissing)
 	return len(t.subjects) == 1 && ofGroup.MatchString(t.subjects[0]) && in.count(serverlog.NodeSkew, serverlog.StreamReset) > 0
-}
-
-// ofGroup finds the names of Raft groups.
-var ofGroup = regexp.MustCompile(`^[SC]-R\d+[FM]-\w{8}$`)
-
-func missesGroup(in *incident) *finding.Finding {
-	if !in.removedGroup() {
-		return nil
-	}
-	return in.named(finding.GroupRemoved, serverlog.NodeSkew, serverlog.StreamReset, serverlog.FileMissing)
 }
 
 // copiedAgain finds replicas that drop their Raft log, and tells why by the lines that come with it.
@@ -202,11 +123,6 @@ func newReplica(in *incident) *finding.Finding {
 	}
 	return f
 }
-
-// onDisk says whether a Raft group has its log on the disk, as its name tells.
-func onDisk(group string) bool { return !ofMemory.MatchString(group) }
-
-var ofMemory = regexp.MustCompile(`^[SC]-R\d+M-`)
 
 // standsFor is for how long a group may apply nothing. A health check asks every 10 s: from the third one on it is
 // worth a word.
@@ -254,7 +170,7 @@ func killedInStart(in *incident) *finding.Finding {
 		return nil // which says the same
 	}
 	for _, v := range in.servers {
-		begun, done := cmp.Or(v.signs[serverlog.RestoreStarting], &tally{}), cmp.Or(v.signs[serverlog.StreamRestored], &tally{})
+		begun, done := v.signs[serverlog.RestoreStarting], v.signs[serverlog.StreamRestored]
 		of := without(begun.subjects, done.subjects)
 		if of == nil || !slices.ContainsFunc(v.starting, func(s start) bool { return s.killed }) {
 			continue
@@ -267,18 +183,10 @@ func killedInStart(in *incident) *finding.Finding {
 	return nil
 }
 
-func without(all, some []string) []string {
-	return chosen(all, func(s string) bool { return !slices.Contains(some, s) })
-}
-
 // restoring names the streams that a start has begun to restore, and not finished; it is empty where a start has ended.
 func restoring(nodes []*node) string {
-	of := map[sign][]string{}
-	for _, k := range rowsOf(nodes, serverlog.RestoreStarting, serverlog.StreamRestored) {
-		of[sign(k.Kind)] = k.Subjects
-	}
-	open := without(of[serverlog.RestoreStarting], of[serverlog.StreamRestored])
-	return page.If(open != nil && total(nodes, serverlog.Ready).count == 0, "; it still restores %s", (&incident{}).few(open))
+	open := without(total(nodes, serverlog.RestoreStarting).subjects, total(nodes, serverlog.StreamRestored).subjects)
+	return page.If(open != nil && total(nodes, serverlog.Ready).count == 0, "; it still restores %s", few(open))
 }
 
 // longStarts finds streams whose blocks a start had to read for minutes.
@@ -296,10 +204,9 @@ func longStarts(in *incident) *finding.Finding {
 // longToBeReady finds a server that took minutes to start, whatever it did meanwhile.
 func (in *incident) longToBeReady() *finding.Finding {
 	for _, v := range in.servers {
-		all := v.starts()
 		for _, s := range v.starting {
 			text := "took %s to start, and was away meanwhile"
-			if s == all[len(all)-1] && !s.ready && !s.stopped {
+			if s == v.lastStart() && !s.ready && !s.stopped {
 				text, s.took = "is not ready %s after its start", v.last.Sub(s.at)
 			}
 			if s.took > 2*longRestore {
@@ -365,7 +272,7 @@ const sourceRetry = 150 * time.Second
 func (in *incident) originCame() bool {
 	return in.count(noOrigin) == in.count(serverlog.SourceFailed) && !slices.ContainsFunc(in.servers, func(v *view) bool {
 		t := v.signs[noOrigin]
-		return t != nil && (t.last.Sub(t.first) > restartsWithin || v.ranUntil(t.last).Sub(t.last) < sourceRetry)
+		return t.count > 0 && (t.last.Sub(t.first) > restartsWithin || v.ranUntil(t.last).Sub(t.last) < sourceRetry)
 	})
 }
 

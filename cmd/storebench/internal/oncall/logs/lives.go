@@ -81,6 +81,19 @@ func (n *node) starts() []start {
 	return list
 }
 
+// lastStart is the zero one where the log shows none.
+func (n *node) lastStart() (s start) {
+	if len(n.lives) > 0 {
+		s = n.lives[len(n.lives)-1]
+	}
+	return s
+}
+
+// killedAfter says whether one of some starts came after a time, and followed no stop.
+func killedAfter(starts []start, at time.Time) bool {
+	return slices.ContainsFunc(starts, func(s start) bool { return s.unclean && s.at.After(at) })
+}
+
 // closedStore says whether JetStream told its end between two times. Some versions end it in lame duck mode before
 // they let the clients go, and a kill does no harm to the store from then on.
 func (n *node) closedStore(from, to time.Time) bool {
@@ -185,8 +198,9 @@ func uncleanStop(in *incident) *finding.Finding {
 	f.Where = t.subjects
 	orderly := ""
 	for _, v := range in.servers {
+		own := v.signs[serverlog.StateOutdated]
 		for _, s := range v.starting {
-			if own := v.signs[serverlog.StateOutdated]; own != nil && s.orderly && own.first.After(s.at) && own.first.Sub(s.at) <= s.took {
+			if s.orderly && own.first.After(s.at) && own.first.Sub(s.at) <= s.took {
 				orderly = "index.db does not fit the blocks after an orderly stop (an upgrade, or their end is lost)"
 			}
 			if s.unclean {
@@ -194,7 +208,7 @@ func uncleanStop(in *incident) *finding.Finding {
 				f.AddFor(true, "%s started at %s, and had not logged a stop before", v.key, page.Clock(s.at))
 			}
 		}
-		if own := v.signs[serverlog.StateOutdated]; own != nil && len(v.starting) > 0 {
+		if own.count > 0 && len(v.starting) > 0 {
 			if took := own.last.Sub(v.starting[len(v.starting)-1].at); took >= longStart {
 				f.AddFor(true, "%s was still reading such stores %s after its start", v.key, page.Duration(took))
 				f.After = append(f.After, "watch how fast that volume reads during a start (`iostat -x 5`): the recovery waits for it")
@@ -211,8 +225,8 @@ func uncleanStop(in *incident) *finding.Finding {
 
 // rebuilding says whether a store had an outdated index, and neither its stream was restored since nor the server ready.
 func (v *view) rebuilding() bool {
-	own, done := v.signs[serverlog.StateOutdated], cmp.Or(v.signs[serverlog.StreamRestored], &tally{})
-	if own == nil || slices.ContainsFunc(v.marks, func(m mark) bool { return m.kind == serverlog.Ready && m.at.After(own.last) }) {
+	own, done := v.signs[serverlog.StateOutdated], v.signs[serverlog.StreamRestored]
+	if own.count == 0 || slices.ContainsFunc(v.marks, func(m mark) bool { return m.kind == serverlog.Ready && m.at.After(own.last) }) {
 		return false
 	}
 	return own.more || own.subjects == nil || !done.last.After(own.last) || slices.ContainsFunc(own.subjects, func(name string) bool {
@@ -225,16 +239,13 @@ const backAfter = time.Minute
 
 // restartedFor is the finding of a server that was started again without a stop, where that explains the routes that
 // others lost.
-func (in *incident) restartedFor(routes ...tally) *finding.Finding {
-	var all tally
-	for _, t := range routes {
-		all.add(t)
-	}
+func (in *incident) restartedFor() *finding.Finding {
+	all := in.sum(routeLost, routeSlow)
 	for _, v := range in.servers {
 		explains := func(s start) bool {
 			return !s.at.Before(all.last) && s.at.Sub(all.first) <= backAfter && !s.asked
 		}
-		if len(in.servers) == 1 || v.signs[routeLost] != nil || v.signs[routeSlow] != nil || !slices.ContainsFunc(v.starting, explains) {
+		if len(in.servers) == 1 || v.has(routeLost) || v.has(routeSlow) || !slices.ContainsFunc(v.starting, explains) {
 			continue
 		}
 		f := in.findingOn([]string{v.key}, finding.EndedSilently, serverlog.Starting)
@@ -253,7 +264,7 @@ func endedSilently(in *incident) *finding.Finding {
 	}
 	for _, v := range in.servers {
 		held := v.signs[serverlog.StateWriteSlow]
-		if held == nil || !slices.ContainsFunc(v.starting, func(s start) bool { return s.unclean && s.at.After(held.last) }) {
+		if held.count == 0 || !killedAfter(v.starting, held.last) {
 			continue
 		}
 		f := in.findingOn([]string{v.key}, finding.EndedSilently, serverlog.StateWriteSlow, serverlog.Starting).
@@ -272,7 +283,7 @@ func unasked(in *incident) *finding.Finding {
 		return in.findingOn(nodes, finding.EndedSilently, serverlog.Starting)
 	}
 	// Logs of warnings alone show a start by its process.
-	nodes = in.those(func(v *view) bool { return v.signs[anotherLife] != nil && len(v.starts()) == 0 })
+	nodes = in.those(func(v *view) bool { return v.has(anotherLife) && len(v.lives) == 0 })
 	if nodes == nil {
 		return nil
 	}

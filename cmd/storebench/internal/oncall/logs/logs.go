@@ -6,12 +6,12 @@
 package logs
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/serverlog"
-	"storebench/results"
 )
 
 // Lines takes lines in any order and keeps what a diagnosis needs: sums by node, kind
@@ -110,22 +110,15 @@ func (s *Source) nodeOf(source string) *node {
 	if s.node != nil && s.known == source {
 		return s.node
 	}
-	key := nodeName(source)
-	if key == "" {
-		key = s.label
+	key := cmp.Or(nodeName(source), s.label)
+	if s.logs.nodes[key] == nil && len(s.logs.nodes) >= maxNodes {
+		key = "other nodes"
 	}
-	n := s.logs.nodes[key]
-	if n == nil {
-		if len(s.logs.nodes) >= maxNodes {
-			key = "other nodes"
-		}
-		if n = s.logs.nodes[key]; n == nil {
-			n = newNode(key)
-			s.logs.nodes[key] = n
-		}
+	if s.logs.nodes[key] == nil {
+		s.logs.nodes[key] = newNode(key)
 	}
-	s.known, s.node = source, n
-	return n
+	s.known, s.node = source, s.logs.nodes[key]
+	return s.node
 }
 
 // crowded makes cells wider until they are few enough.
@@ -162,11 +155,3 @@ func (l *Lines) Hung(why string) {
 
 // Hangs is how many such logs there are.
 func (l *Lines) Hangs() int { return len(l.hung) }
-
-// hungFirst puts what gives no answer before all else that logs tell.
-func (d *Diagnosis) hungFirst(l *Lines) {
-	if l.hung != nil {
-		d.Status = results.Fail
-		d.Findings = append(l.hung[:len(l.hung):len(l.hung)], d.Findings...)
-	}
-}

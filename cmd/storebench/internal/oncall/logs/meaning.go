@@ -73,7 +73,7 @@ func (in *incident) own(causes bool) (found []*finding.Finding) {
 		if f := in.told(&m.About, signOf(m, "")); f != nil {
 			f.Certainty = finding.Certain
 			t := in.sum(signOf(m, ""))
-			in.say(f, m, t.count, t.subjects)
+			say(f, m, t.count, t.subjects, in.few)
 			found = append(found, f)
 		}
 	}
@@ -93,7 +93,7 @@ func (in *incident) exactly(f *finding.Finding) {
 	if m.After != nil {
 		f.After = slices.Clone(m.After)
 	}
-	in.say(f, m, 0, f.Where)
+	say(f, m, 0, f.Where, in.few)
 	f.Told += where
 }
 
@@ -104,12 +104,12 @@ var crashedIn = regexp.MustCompile(`, in \S+$`)
 var ofMeta = regexp.MustCompile(`\bmeta (?:layer|group)\b|JetStream cluster (?:entries|state|snapshot)`)
 
 // say gives a finding the sentence of a meaning, with whom its lines name and why, and then the telling line itself.
-func (in *incident) say(f *finding.Finding, m *finding.Meaning, count int64, names []string) {
+func say(f *finding.Finding, m *finding.Meaning, count int64, names []string, inWords func([]string) string) {
 	why := ""
 	if strings.Contains(m.What, "{why}") {
 		why = because(f)
 	}
-	e := serverlog.Parse("[WRN] " + f.Line)
+	e := reread(f.Line)
 	if e.Kind == serverlog.HealthcheckFailed {
 		e.Subject, names = strings.Trim(named.FindString(f.Line), "'"), slices.Clone(names)
 		for i, text := range names {
@@ -121,8 +121,7 @@ func (in *incident) say(f *finding.Finding, m *finding.Meaning, count int64, nam
 	if len(names) < 2 {
 		names = []string{cmp.Or(e.Subject, page.If(ofMeta.MatchString(f.Line), "_meta_"), "a stream")}
 	}
-	of := in.few(names)
-	f.What = strings.NewReplacer("{why}", why, "{of}", of, "{error}", parts[len(parts)-1], "{port}", portOf(f.Line)).Replace(m.What)
+	f.What = strings.NewReplacer("{why}", why, "{of}", inWords(names), "{error}", parts[len(parts)-1], "{port}", portOf(f.Line)).Replace(m.What)
 	f.Told = quote(f.Line, count)
 }
 

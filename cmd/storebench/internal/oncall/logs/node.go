@@ -30,7 +30,7 @@ type node struct {
 	routed      bool // another server of the cluster was reached
 	lines       int64
 	first, last time.Time
-	cells       map[cellKey]*tally
+	cells       tallies[cellKey]
 	marks       []mark
 	leaders     []mark // those of leaderKinds
 	losses      []link // of routes that were lost or not read
@@ -39,13 +39,16 @@ type node struct {
 	applied     map[string]sample // of a group, since when it has applied so many entries
 	processes   map[int]bool      // those that wrote lines
 	links       []link
-	dials       []link               // outbound gateways, by their cluster: one ends when it is registered
 	led         map[string]time.Time // streams and consumers, since when they have a leader
 	refused     [8]string            // the last connections whose login was
 	known       defect.Log
 	reach       reach
 	resets      []serverlog.Event // of routes: only all lines together tell which of them were in use
 	restored    map[string]sample // streams, with their messages at the last start
+
+	// What settle makes of all lines of a server.
+	totals tallies[sign] // of all times
+	lives  []start
 }
 
 // cellKey is a sign in a step of time; lines without a time stand at the zero one.
@@ -56,9 +59,8 @@ type cellKey struct {
 
 // mark is a line of a server's life.
 type mark struct {
-	at      time.Time
-	kind    serverlog.Kind
-	process int
+	at   time.Time
+	kind serverlog.Kind
 }
 
 // ending is a slow line: what it tells of ended when it was written.
@@ -76,8 +78,8 @@ var locked = regexp.MustCompile(`^\$JS\.API\.|^\$JSC\.| - rid:\d+$`)
 
 // sample is how much a group had pending.
 type sample struct {
-	at       time.Time
-	n, bytes int64
+	at time.Time
+	n  int64
 }
 
 const (
@@ -89,9 +91,9 @@ const (
 
 func newNode(key string) *node {
 	return &node{
-		key: key, names: map[string]time.Time{}, cells: map[cellKey]*tally{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
+		key: key, names: map[string]time.Time{}, cells: tallies[cellKey]{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
 		restored: map[string]sample{},
-		reach:    reach{failed: map[target]attempts{}, made: map[target]time.Time{}, names: map[string]string{}},
+		reach:    reach{failed: map[target]attempts{}, made: map[target]link{}, names: map[string]string{}},
 	}
 }
 
@@ -156,7 +158,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	n.crashes.take(e)
 	n.known.Add(e)
 	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
-		n.marks = append(n.marks, mark{e.At, e.Kind, e.Process})
+		n.marks = append(n.marks, mark{e.At, e.Kind})
 	}
 	if e.Kind == serverlog.NotStorage && strings.Contains(e.Text, " - authentication error") {
 		n.refused[n.lines%int64(len(n.refused))] = e.Subject
@@ -186,10 +188,9 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		l.undated++
 	}
 	if leaderKinds[e.Kind] && len(n.leaders) < maxMarks && !e.At.IsZero() {
-		n.leaders = append(n.leaders, mark{e.At, e.Kind, e.Process})
+		n.leaders = append(n.leaders, mark{e.At, e.Kind})
 	}
 	n.takeLink(e)
-	n.reach.take(e)
 	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
 		if n.processes[e.Process] = true; len(n.processes) > 1 {
 			n.count(anotherLife, e, l.step)
@@ -287,14 +288,14 @@ var storePath = regexp.MustCompile(`(?:/[^"':\s]*|[A-Z]:\\[^"':]*)[/\\]jetstream
 
 // count adds a line to the cell of a sign.
 func (n *node) count(s sign, e serverlog.Event, step time.Duration) {
-	addTo(n.cells, cellKey{e.At.Truncate(step), s}, newTally(e))
+	n.cells.add(cellKey{e.At.Truncate(step), s}, newTally(e))
 }
 
 // widen puts cells of the same step together.
 func (n *node) widen(step time.Duration) {
-	wide := make(map[cellKey]*tally, len(n.cells)/2)
+	wide := make(tallies[cellKey], len(n.cells)/2)
 	for key, t := range n.cells {
-		addTo(wide, cellKey{key.at.Truncate(step), key.sign}, *t)
+		wide.add(cellKey{key.at.Truncate(step), key.sign}, t)
 	}
 	n.cells = wide
 }
@@ -305,7 +306,7 @@ func (n *node) sample(e serverlog.Event) {
 	if list == nil && len(n.pending) >= maxGroups || e.At.IsZero() {
 		return
 	}
-	if list = append(list, sample{e.At, e.Count, e.Bytes}); len(list) > maxSamples {
+	if list = append(list, sample{e.At, e.Count}); len(list) > maxSamples {
 		for i := range maxSamples / 2 {
 			list[i] = list[2*i]
 		}
@@ -317,9 +318,7 @@ func (n *node) sample(e serverlog.Event) {
 // name is what the server calls itself, if that is one name and its own: logs of one name are taken for one server's.
 func (n *node) name() string {
 	if len(n.names) == 1 && !n.twin {
-		for name := range n.names {
-			return name
-		}
+		return slices.Collect(maps.Keys(n.names))[0]
 	}
 	return n.key
 }
@@ -338,14 +337,13 @@ func (n *node) merge(o *node) {
 	n.lines += o.lines
 	n.first, n.last = earliest(n.first, o.first), latest(n.last, o.last)
 	for key, t := range o.cells {
-		addTo(n.cells, key, *t)
+		n.cells.add(key, t)
 	}
 	n.marks = append(n.marks, o.marks...)
 	n.leaders = append(n.leaders, o.leaders...)
 	n.losses, n.resets = append(n.losses, o.losses...), append(n.resets, o.resets...)
 	n.endings = append(n.endings, o.endings...)
 	n.links = append(n.links, o.links...)
-	n.dials = append(n.dials, o.dials...)
 	for name, at := range o.led {
 		n.led[name] = latest(n.led[name], at)
 	}
@@ -361,34 +359,41 @@ func (n *node) merge(o *node) {
 }
 
 // servers are the nodes by their names, each one once, in order.
-func (l *Lines) servers() []*node {
+func (l *Lines) servers() (list []*node) {
 	byName := map[string]*node{}
 	for _, key := range slices.Sorted(maps.Keys(l.nodes)) {
-		n := l.nodes[key]
-		name := n.name()
+		name := l.nodes[key].name()
 		if l.Node != nil && !l.Node(name) {
 			continue
 		}
 		if byName[name] == nil {
 			byName[name] = newNode(name)
 		}
-		byName[name].merge(n)
+		byName[name].merge(l.nodes[key])
 	}
-	var list []*node
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		n := byName[name]
-		for _, list := range [][]mark{n.marks, n.leaders} {
-			slices.SortStableFunc(list, func(a, b mark) int { return a.at.Compare(b.at) })
-		}
-		slices.SortStableFunc(n.endings, func(a, b ending) int { return a.at.Compare(b.at) })
-		n.leaderless(l.step)
-		n.reconnects(l.step)
-		n.countResets(l.step)
-		slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
-		for _, list := range n.pending {
-			slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
-		}
-		list = append(list, n)
+		byName[name].settle(l.step)
+		list = append(list, byName[name])
 	}
 	return list
+}
+
+// settle puts what was merged in order of time, and counts what only all lines together tell.
+func (n *node) settle(step time.Duration) {
+	for _, list := range [][]mark{n.marks, n.leaders} {
+		slices.SortStableFunc(list, func(a, b mark) int { return a.at.Compare(b.at) })
+	}
+	for _, list := range n.pending {
+		slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
+	}
+	slices.SortStableFunc(n.endings, func(a, b ending) int { return a.at.Compare(b.at) })
+	n.leaderless(step)
+	n.reconnects(step)
+	n.countResets(step)
+	slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
+	n.totals = tallies[sign]{}
+	for key, t := range n.cells {
+		n.totals.add(key.sign, t)
+	}
+	n.lives = n.starts()
 }

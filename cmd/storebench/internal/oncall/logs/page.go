@@ -10,7 +10,6 @@ import (
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
-	"storebench/internal/serverlog"
 	"storebench/results"
 	"storebench/results/page"
 )
@@ -79,7 +78,7 @@ func refusesRoute(f *finding.Finding) bool {
 func lasting(m *finding.Meaning) bool { return m.Marked(finding.Cause) && m.Marked(finding.Stays) }
 
 // heldLong says whether a finding is of a wait that outlasts the deadlines of connections, and so explains their trouble.
-func heldLong(f *finding.Finding) bool { return serverlog.Parse("[WRN] "+f.Line).Took >= writeDeadline }
+func heldLong(f *finding.Finding) bool { return reread(f.Line).Took >= writeDeadline }
 
 // tellsMore says whether a finding is more than that the server is old, or its start not over.
 func tellsMore(f *finding.Finding) bool { return !f.Is(finding.TooOld, finding.StillStarting) }

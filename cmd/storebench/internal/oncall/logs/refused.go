@@ -67,7 +67,7 @@ var filePattern = regexp.MustCompile(`/\S*jetstream/\S+`)
 func (r refusal) explain(in *incident, f *finding.Finding) {
 	t := in.sum(r.signs...)
 	if r.about == finding.Corruption && len(t.subjects) == 1 {
-		f.What = "files of " + in.groups(t.subjects)[0] + " are damaged"
+		f.What = "files of " + in.all(t.subjects) + " are damaged"
 	}
 	switch r.about {
 	case finding.WriteFailed, finding.Permission, finding.Corruption, finding.EncryptionKey, finding.AccountLimit, finding.ServerDefect:
@@ -99,10 +99,10 @@ func (r refusal) explain(in *incident, f *finding.Finding) {
 		case finding.EncryptionKey:
 			f.AddFor(v.storeDir != "" && !v.encrypted, "%s started without a cipher: its start lines have no Encryption", v.key)
 		case finding.Corruption:
-			if v.signs[serverlog.DataDamaged] == nil && v.signs[serverlog.RaftLogBroken] == nil {
+			if !v.has(serverlog.DataDamaged) && !v.has(serverlog.RaftLogBroken) {
 				f.Status, f.What = results.Warn, "state files were damaged and are rebuilt from the blocks"
 				f.Now = []string{"let the start finish; has the stream its messages and its last sequence then? `nats stream info STREAM`"}
-			} else if v.signs[serverlog.DataDamaged] == nil {
+			} else if !v.has(serverlog.DataDamaged) {
 				f.Certainty = finding.Likely
 				f.What = "a Raft log is damaged, and is cut or copied again"
 				f.Against = []string{"a follower that is far behind also resets its log"}

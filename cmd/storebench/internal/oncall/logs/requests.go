@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"time"
@@ -13,10 +14,12 @@ import (
 // request finds the kind of an API request and its stream, also with a domain.
 var request = regexp.MustCompile(`^\$JS\.(?:[^.]+\.)?API\.((?:STREAM|CONSUMER|DIRECT)(?:\.(?:DURABLE|MSG|LEADER|PEER))?\.[A-Z]+)\.([^.]+)`)
 
+func byTook(a, b ending) int { return cmp.Compare(a.took, b.took) }
+
 // alike says whether most lines that ended together are of about the same length: then they began together, too,
 // as when the process stood still. What waited for a lock began at any time.
 func alike(group []ending) bool {
-	sorted := slices.SortedFunc(slices.Values(group), func(a, b ending) int { return int(a.took - b.took) })
+	sorted := slices.SortedFunc(slices.Values(group), byTook)
 	median := sorted[len(sorted)/2].took
 	near := chosen(group, func(e ending) bool { return (e.took - median).Abs() <= 500*time.Millisecond })
 	return 2*len(near) > len(group)
@@ -38,10 +41,7 @@ func (v *view) sent(loop ending) bool {
 
 // oneLock says whether all slow lines ended together and began at different times: they waited for one lock.
 func (in *incident) oneLock() bool {
-	var all []ending
-	for _, v := range in.servers {
-		all = append(all, v.endings...)
-	}
+	all := in.endings()
 	return len(all) >= enough && !alike(all) && endedTogether(all)
 }
 
@@ -82,7 +82,7 @@ func (in *incident) slowRequest() *finding.Finding {
 	if len(all) == 0 {
 		return nil
 	}
-	worst := slices.MaxFunc(all, func(a, b ending) int { return int(a.took - b.took) })
+	worst := slices.MaxFunc(all, byTook)
 	m, of := request.FindStringSubmatch(worst.of), ""
 	if m != nil && len(streams) == 1 {
 		of = " on the stream " + m[2]

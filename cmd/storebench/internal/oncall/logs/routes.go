@@ -29,7 +29,7 @@ func network(in *incident) *finding.Finding {
 			Says("routes to %s are lost, or stand still: its process was stopped (VM, CPU, a volume that hangs), or its network has a problem", one)
 		f.After = []string{"on " + one + ": was it stopped, throttled or moved (`dmesg`, cgroup cpu.stat, the VM's steal); then its links"}
 	}
-	if restarted := in.restartedFor(lostRoute, slowRoute); restarted != nil {
+	if restarted := in.restartedFor(); restarted != nil {
 		return restarted
 	}
 	if gone := in.refusedAfter(lostRoute); slowRoute.count == 0 && gone != "" {
@@ -71,11 +71,7 @@ func (in *incident) waitsThere(f *finding.Finding, slow tally) {
 func (in *incident) everyRoute() string {
 	ends, pairs := map[string]int{}, map[string]bool{}
 	for _, v := range in.servers {
-		t := v.signs[routePeer]
-		if t == nil {
-			continue
-		}
-		for _, peer := range t.subjects {
+		for _, peer := range v.signs[routePeer].subjects {
 			if pair := min(v.key, peer) + " " + max(v.key, peer); !pairs[pair] {
 				pairs[pair] = true
 				ends[v.key]++
@@ -94,50 +90,6 @@ func (in *incident) everyRoute() string {
 // closedAtOnce says whether the other side of lost routes was closed, which is an error of reading or writing and no deadline.
 func closedAtOnce(lost tally) bool {
 	return without(lost.subjects, []string{"Read Error", "Write Error"}) == nil
-}
-
-// signed counts a line as a sign, and keeps what it tells of a route that is lost or not read.
-func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
-	n.count(s, e, step)
-	if (s == routeLost || s == routeSlow) && len(n.losses) < maxMarks && !e.At.IsZero() {
-		who, _ := end(e.Text)
-		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
-	}
-	if s != routeLost {
-		return
-	}
-	if of, ok := peerOf(e); ok {
-		n.count(routePeer, of, step)
-	}
-}
-
-// routeHandshake is the time that nats-server gives a connection to log in (AUTH_TIMEOUT in its const.go).
-const routeHandshake = 2 * time.Second
-
-// countResets counts the routes that were reset as lost, but for those that had just been made, in a log that nobody chose for them: spare
-// ones, as both servers dialled, or a port scanner's. A server that cannot keep a route tries again at once, and is told when that goes on;
-// one that died is dialled in vain.
-func (n *node) countResets(step time.Duration) {
-	made := map[string][]time.Time{} // each life of a server uses the same numbers
-	for _, l := range n.links {
-		if connection, _, is := strings.Cut(l.line, " - Route connection created"); is {
-			made[connection] = append(made[connection], l.at)
-		}
-	}
-	slices.SortStableFunc(n.resets, func(a, b serverlog.Event) int { return a.At.Compare(b.At) })
-	var since, last time.Time // of a row of such
-	for _, e := range n.resets {
-		connection, _, _ := strings.Cut(e.Text, " - Router ")
-		if slices.ContainsFunc(made[connection], func(at time.Time) bool { return e.At.Sub(at).Abs() <= routeHandshake }) && !n.reach.failedBehind(e) {
-			if e.At.Sub(last) > spareRoute {
-				since = e.At
-			}
-			if last = e.At; last.Sub(since) < writeDeadline && (len(n.marks) > 0 || n.lines > shortLog) {
-				continue
-			}
-		}
-		n.signed(routeLost, e, step)
-	}
 }
 
 // stopsWithin is how far apart two logs tell of a stop and of the routes that it closes.
@@ -161,7 +113,7 @@ func (in *incident) stoppedFor(lost tally) bool {
 // endedAt reports whether a server's end explains the routes to it that were lost: it started again behind that.
 func (in *incident) endedAt(name string, lost tally) bool {
 	return closedAtOnce(lost) && slices.ContainsFunc(in.servers, func(v *view) bool {
-		return v.key == name && slices.ContainsFunc(v.starting, func(s start) bool { return s.unclean && s.at.After(lost.first) })
+		return v.key == name && killedAfter(v.starting, lost.first)
 	})
 }
 
@@ -179,13 +131,6 @@ func (in *incident) witnesses() (n int) {
 		}
 	}
 	return n
-}
-
-// cameBack says whether a route that was lost was there again as soon as a server is that restarts.
-func (n *node) cameBack(lost link) bool {
-	return slices.ContainsFunc(n.links, func(l link) bool {
-		return !l.ends && l.of == lost.of && !l.at.Before(lost.at) && l.at.Sub(lost.at) <= backAfter
-	})
 }
 
 // lifeNear reports whether a server started or ended at about this time.

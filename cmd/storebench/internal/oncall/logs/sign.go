@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/measure"
+	"storebench/internal/natsfs"
 	"storebench/internal/serverlog"
 	"storebench/results/page"
 )
@@ -47,6 +50,40 @@ const (
 	leaderless sign = "meta-leader-none: for long"   // of MetaLeaderNone those that no hand-over explains
 )
 
+// Signs of lines that are no warning about storage by themselves.
+const (
+	notUnderstood sign = "not understood"                  // a warning, or worse, that no rule knows
+	tooOld        sign = "before 2.10"                     // what only older servers write, or say of themselves
+	unreachable   sign = "not-storage: no route to server" // of NotStorage those that tell it
+	standsStill   sign = "health-behind: stands still"     // of HealthBehind those of a group that applies nothing
+	slowRestore   sign = "stream-restored: slow"           // of StreamRestored those that took longRestore
+	anotherLife   sign = "another-process"                 // the first line of a process behind another one's
+	streaming     sign = "NATS Streaming"                  // a line of that server
+	recordTooLong sign = "data-damaged: record too long"   // of DataDamaged those of a record that is whole, and over the server's limit
+	notReadBack   sign = "data-damaged: not read back"     // of DataDamaged those of a consumer that gets no message
+	groupBehind   sign = "debug: a group is behind"        // what only debuggers are told of replicas
+	emptyLog      sign = "debug: a group's log is empty"   // of groupBehind those of a replica that has nothing
+	notRecovered  sign = "healthcheck-failed: not loaded"  // of HealthcheckFailed those of streams that a start could not load
+	noOrigin      sign = "source-failed: no such stream"   // of SourceFailed those whose other stream is not there
+	hubLeft       sign = "hub closed the connection"
+	loginWaited   sign = "login-waited" // of ReadLoopSlow those of a connection whose login was refused
+)
+
+// longRestore is after how long a stream that is restored is worth a word: its server is away meanwhile.
+const longRestore = time.Minute
+
+// tooLong says whether a record that the server takes for damaged ends within its block, and is only longer than the server
+// reads (rlBadThresh in nats-server's filestore.go).
+func tooLong(text string) bool {
+	var at, length, block int64
+	_, sizes, _ := strings.Cut(text, " index ")
+	n, _ := fmt.Sscanf(sizes, "%d rl %d lbuf %d", &at, &length, &block)
+	return n == 3 && length > 32<<20 && at+length <= block
+}
+
+// headAlone finds what is left of a line that was cut off before it said anything.
+var headAlone = regexp.MustCompile(`^(?:(?:RAFT|Filestore)(?: \[[^\]]*\]?)?)?$`)
+
 // errnos are how operating systems word what they refuse.
 var errnos = []struct {
 	text string
@@ -81,54 +118,78 @@ var notFiles = map[serverlog.Kind]bool{
 
 // signsOf are those of a line besides its kind.
 func signsOf(e serverlog.Event) (signs []sign) {
-	signs = signsOfLine(e)
-	switch e.Kind {
-	case serverlog.SubscriptionSlow:
-		switch {
-		case strings.HasPrefix(e.Subject, "$NRG."):
-			signs = append(signs, raftSlow)
-		case strings.HasPrefix(e.Subject, "$JSC.ARU."):
-			signs = append(signs, usageSlow)
-		case makes.MatchString(e.Subject):
-			signs = append(signs, makeSlow)
-		case ofStream.MatchString(e.Subject):
-			signs = append(signs, freeSlow)
-		}
-	case serverlog.ReadLoopSlow:
-		if ofClient.MatchString(e.Subject) {
-			signs = append(signs, clientLoop)
-		}
-	case serverlog.MetaSnapshotBuildSlow:
-		switch {
-		case waited(e):
-			signs = append(signs, lockWait)
-		case starvedEncoding(e):
-			signs = append(signs, marshalSlow)
-		}
-	case serverlog.SlowConsumer:
-		if e.Storage() {
-			signs = append(signs, routeSlow)
-		} else {
-			signs = append(signs, clientSlow)
-		}
-	case serverlog.RouteClosed:
-		if lostRoutes.MatchString(e.Subject) {
-			signs = append(signs, routeLost)
-		} else if e.Subject == "Client Closed" {
-			signs = append(signs, routeLeft)
-		}
+	if e.Kind == serverlog.Version && natsfs.TooOld(e.Subject) || e.Until != "" && natsfs.TooOld(e.Until) {
+		signs = append(signs, tooOld)
 	}
-	if slices.Contains(writes[failed:], e.Kind) && (isOwnError(e.Text) || serverlog.OwnReason(e.Text)) {
-		return append(signs, ownMistake)
+	if s := sortOf(e); s != "" {
+		signs = append(signs, s)
 	}
-	if (e.Level >= serverlog.Warning || e.Level == serverlog.Unknown || e.Kind == serverlog.Panic) && !notFiles[e.Kind] && (e.Kind != serverlog.Other && e.Kind != serverlog.Panic || aboutFiles(e.Text)) {
-		_, errno := errnoOf(e.Text)
-		// A server also ends for its pid file or its resolver's directory, which tell nothing of the store.
-		if other := e.Kind == serverlog.Died && !aboutFiles(e.Text) && (errno == denied || errno == gone || errno == readOnly); errno != "" && !other {
-			return append(slices.DeleteFunc(signs, func(s sign) bool { return s == notUnderstood }), errno)
-		}
+	if s := errorOf(e); s != "" {
+		signs = append(signs, s)
+	} else if e.Kind == serverlog.Other && e.Level >= serverlog.Warning && !headAlone.MatchString(e.Text) {
+		signs = append(signs, notUnderstood)
 	}
 	return signs
+}
+
+// sortOf tells lines of one kind apart; it is empty where the kind says all.
+func sortOf(e serverlog.Event) sign {
+	switch k := e.Kind; {
+	case k == serverlog.Other && strings.HasPrefix(e.Text, "STREAM: "):
+		return streaming
+	case k == serverlog.Other && strings.Contains(e.Text, "Leafnode connection closed: Client Closed") && ofHub.MatchString(e.Text):
+		return hubLeft
+	case k == serverlog.NotStorage && strings.HasPrefix(e.Text, noRoute):
+		return unreachable
+	case k == serverlog.HealthcheckFailed && strings.Contains(e.Text, "could not be recovered"):
+		return notRecovered
+	case k == serverlog.RaftLogReset && e.Subject == "_meta_":
+		return metaReset
+	case k == serverlog.DataDamaged && strings.HasPrefix(e.Text, "Received an error looking up message"):
+		return notReadBack
+	case k == serverlog.SourceFailed && strings.Contains(e.Text, "stream not found"):
+		return noOrigin
+	case k == serverlog.StreamRestored && e.Took >= longRestore:
+		return slowRestore
+	case k == serverlog.SubscriptionSlow && strings.HasPrefix(e.Subject, "$NRG."):
+		return raftSlow
+	case k == serverlog.SubscriptionSlow && strings.HasPrefix(e.Subject, "$JSC.ARU."):
+		return usageSlow
+	case k == serverlog.SubscriptionSlow && makes.MatchString(e.Subject):
+		return makeSlow
+	case k == serverlog.SubscriptionSlow && ofStream.MatchString(e.Subject):
+		return freeSlow
+	case k == serverlog.ReadLoopSlow && ofClient.MatchString(e.Subject):
+		return clientLoop
+	case k == serverlog.MetaSnapshotBuildSlow:
+		return sortOfSnapshot(e)
+	case k == serverlog.SlowConsumer && e.Storage():
+		return routeSlow
+	case k == serverlog.SlowConsumer:
+		return clientSlow
+	case k == serverlog.RouteClosed && lostRoutes.MatchString(e.Subject):
+		return routeLost
+	case k == serverlog.RouteClosed && e.Subject == "Client Closed":
+		return routeLeft
+	}
+	return ""
+}
+
+// errorOf is the sign of the error at which work on a file failed; empty where a line tells of none.
+func errorOf(e serverlog.Event) sign {
+	switch {
+	case slices.Contains(writes[failed:], e.Kind) && (isOwnError(e.Text) || serverlog.OwnReason(e.Text)):
+		return ownMistake
+	case e.Level < serverlog.Warning && e.Level != serverlog.Unknown && e.Kind != serverlog.Panic, notFiles[e.Kind]:
+		return ""
+	case (e.Kind == serverlog.Other || e.Kind == serverlog.Panic) && !aboutFiles(e.Text):
+		return ""
+	}
+	_, errno := errnoOf(e.Text)
+	if e.Kind == serverlog.Died && !aboutFiles(e.Text) && (errno == denied || errno == gone || errno == readOnly) {
+		return "" // a server also ends for its pid file or its resolver's directory, which tell nothing of the store
+	}
+	return errno
 }
 
 // errnoOf is what the system refused, as a line tells; empty where it tells nothing of that.
@@ -174,19 +235,6 @@ const staleRoute = "Stale Connection"
 // lostRoutes are the reasons for which a route is closed though both servers live.
 var lostRoutes = regexp.MustCompile(`^(?:Stale Connection|Slow Consumer|Read Error|Write Error|Write Deadline)`)
 
-// remote finds the server at the other end of a route, which newer servers name.
-var remote = regexp.MustCompile(` - Remote: ([^\s,]+)`)
-
-// peerOf is a line of a lost route with that server as its subject.
-func peerOf(e serverlog.Event) (of serverlog.Event, ok bool) {
-	m := remote.FindStringSubmatch(e.Text)
-	if m == nil {
-		return e, false
-	}
-	e.Subject = m[1]
-	return e, true
-}
-
 // aboutFiles reports whether a line that may be about anything names a file of a store, or has run out of all.
 func aboutFiles(text string) bool {
 	return strings.Contains(text, "too many open files") || strings.Contains(text, "jetstream") || strings.Contains(text, ".blk") || strings.Contains(text, "JetStream") ||
@@ -195,33 +243,26 @@ func aboutFiles(text string) bool {
 
 var snapshotWork = regexp.MustCompile(`^Metalayer snapshot (?:generation )?took .*marshal: (\d+\.\d+)s, s2: (\d+\.\d+)s`)
 
-// encoding is the part of a meta snapshot's time that its own work took.
-func encoding(e serverlog.Event) (d time.Duration, ok bool) {
-	m := snapshotWork.FindStringSubmatch(e.Text)
-	if m == nil {
-		return 0, false
-	}
-	marshal, _ := strconv.ParseFloat(m[1], 64)
-	s2, _ := strconv.ParseFloat(m[2], 64)
-	return time.Duration((marshal + s2) * float64(time.Second)), true
-}
-
-// waited reports whether most of a meta snapshot's time was a wait for JetStream's
-// lock: up to v2.12.4 its figure counts that too, and the files of a new Raft group
-// were made under that lock.
-func waited(e serverlog.Event) bool {
-	work, ok := encoding(e)
-	return ok && work < e.Took/2 && !strings.HasPrefix(e.Text, "Metalayer snapshot generation")
-}
-
 // littleState is a compressed meta snapshot that any processor encodes within
 // milliseconds.
 const littleState = 256 << 10
 
-// starvedEncoding reports whether a meta snapshot took long for lack of CPU.
-func starvedEncoding(e serverlog.Event) bool {
-	work, ok := encoding(e)
-	return ok && work >= time.Second && e.Bytes < littleState
+// sortOfSnapshot says whether most of a meta snapshot's time was a wait for JetStream's lock, or whether it took long for lack of
+// CPU. Up to v2.12.4 its figure counts that wait too, and the files of a new Raft group were made under that lock.
+func sortOfSnapshot(e serverlog.Event) sign {
+	m := snapshotWork.FindStringSubmatch(e.Text)
+	if m == nil {
+		return ""
+	}
+	marshal, _ := strconv.ParseFloat(m[1], 64)
+	s2, _ := strconv.ParseFloat(m[2], 64)
+	switch work := time.Duration((marshal + s2) * float64(time.Second)); {
+	case work < e.Took/2 && !strings.HasPrefix(e.Text, "Metalayer snapshot generation"):
+		return lockWait
+	case work >= time.Second && e.Bytes < littleState:
+		return marshalSlow
+	}
+	return ""
 }
 
 // subject is what a tally is about, one of several.
@@ -262,13 +303,11 @@ func worst(s sign, t tally) string {
 	return ""
 }
 
+// reread is the event of a line of which only the text was kept.
+func reread(text string) serverlog.Event { return serverlog.Parse("[WRN] " + text) }
+
 // bytesOf is the size in the worst line, as that of another line may be larger.
-func bytesOf(t tally) int64 {
-	if e := serverlog.Parse("[WRN] " + t.example); e.Bytes > 0 {
-		return e.Bytes
-	}
-	return t.bytes
-}
+func bytesOf(t tally) int64 { return cmp.Or(max(0, reread(t.example).Bytes), t.bytes) }
 
 // order tells when each of these signs came first, in order of time.
 func (in *incident) order(signs ...sign) []string {

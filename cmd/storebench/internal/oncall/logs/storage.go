@@ -80,7 +80,7 @@ func slowStorage(in *incident) *finding.Finding {
 	} else {
 		f.Now = append(f.Now, "reduce the load: publishers, consumers that are created and deleted, snapshots and backups on the same storage")
 	}
-	if slices.ContainsFunc(in.versions(), func(v string) bool { return v != "" && !natsfs.TakesSlots(v) }) {
+	if slices.ContainsFunc(in.servers, func(v *view) bool { return v.version != "" && !natsfs.TakesSlots(v.version) }) {
 		f.After = append(f.After, "nats-server 2.12.14, 2.14.4 and later have 4,096 I/O slots instead of 4 to 16")
 	}
 	if slow.first.IsZero() {
@@ -114,12 +114,7 @@ func (in *incident) chain() string {
 func (in *incident) where(slow []string, signs []sign) string {
 	var first, last time.Time
 	for _, v := range in.servers {
-		var began time.Time
-		for _, s := range signs {
-			if t := v.signs[s]; t != nil {
-				began = earliest(began, t.began)
-			}
-		}
+		began := v.signs.sum(signs...).began
 		first, last = earliest(first, began), latest(last, began)
 	}
 	switch {
@@ -140,7 +135,7 @@ func (in *incident) argue(f *finding.Finding) {
 	f.AddFor(lock.count > 0, "metalayer snapshot took %s, nearly all of it waiting for JetStream's lock", page.Duration(lock.took))
 	f.AddFor(snapshot.count > 0, "metalayer snapshot with its installation took %s", page.Duration(snapshot.took))
 	f.AddFor(errors.count > 0, "%s failed: %s", measure.Counted(errors.count, "write"), errors.example)
-	unlogged := slices.ContainsFunc(in.versions(), func(v string) bool { return !natsfs.LogsFailedSync(v) })
+	unlogged := slices.ContainsFunc(in.servers, func(v *view) bool { return !natsfs.LogsFailedSync(v.version) })
 	f.AddAgainst(errors.count == 0, "no write error in the log%s", page.If(unlogged, "; but up to 2.12 nats-server does not log a failed fsync of a block"))
 	f.AddFor(raft.count > 0, "Raft's own subscriptions waited: %s, %s", worst(raftSlow, raft), subject(raft))
 	stuck, paused := in.stuck(), in.paused()
@@ -270,7 +265,7 @@ func catchups(in *incident) *finding.Finding {
 	if t.count < 2 || t.count == in.count(serverlog.StreamReset) || t.count == in.count(serverlog.RaftCatchupFailed) && t.last.Sub(t.first) < catchupRetries {
 		return nil
 	}
-	f := in.finding(finding.CatchUp, signs...).Says("replicas do not finish their catch-up%s", page.If(t.subjects != nil, ": %s", page.Names(in.groups(t.subjects))))
+	f := in.finding(finding.CatchUp, signs...).Says("replicas do not finish their catch-up%s", page.If(t.subjects != nil, ": %s", in.all(t.subjects)))
 	if in.count(serverlog.CatchupFailed, serverlog.CatchupAborted) > 0 {
 		f.What += because(f)
 	}

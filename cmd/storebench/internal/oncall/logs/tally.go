@@ -89,14 +89,21 @@ func (t *tally) add(o tally) {
 	}
 }
 
-// addTo adds a tally to the one that a key has.
-func addTo[K comparable](tallies map[K]*tally, key K, t tally) {
-	sum := tallies[key]
-	if sum == nil {
-		sum = &tally{}
-		tallies[key] = sum
-	}
+// tallies are such sums by a key; one that has no line has the zero tally.
+type tallies[K comparable] map[K]tally
+
+func (ts tallies[K]) add(key K, t tally) {
+	sum := ts[key]
 	sum.add(t)
+	ts[key] = sum
+}
+
+// sum is what the lines of some keys tell together.
+func (ts tallies[K]) sum(keys ...K) (all tally) {
+	for _, key := range keys {
+		all.add(ts[key])
+	}
+	return all
 }
 
 // graver says whose example is worth more: of equals the first one's, as it was there
@@ -118,4 +125,23 @@ func latest(a, b time.Time) time.Time {
 		return b
 	}
 	return a
+}
+
+// chosen are those that fit.
+func chosen[T any](list []T, fits func(T) bool) (some []T) {
+	for _, one := range list {
+		if fits(one) {
+			some = append(some, one)
+		}
+	}
+	return some
+}
+
+func without(all, some []string) []string {
+	return chosen(all, func(s string) bool { return !slices.Contains(some, s) })
+}
+
+func unique(list []string) []string {
+	slices.Sort(list)
+	return slices.Compact(list)
 }

@@ -52,22 +52,6 @@ func (n *node) countReplica(e serverlog.Event, step time.Duration) {
 
 const byServer = ": by server"
 
-// whose names what a sign is about, as far as its lines tell.
-func (in *incident) whose(s sign) string {
-	names := in.sum(s).subjects
-	return page.If(names != nil, ": %s", in.few(names))
-}
-
-// few names the first streams, consumers or groups of a list, and counts the others.
-func (in *incident) few(names []string) string {
-	const most = 2
-	names = in.groups(names)
-	if more := len(names) - most; more > 1 {
-		names = append(names[:most:most], strconv.Itoa(more)+" more")
-	}
-	return page.Names(names)
-}
-
 // meanwhile adds to the first finding what is graver for those who use a stream, and not told by it.
 func (in *incident) meanwhile(found []*finding.Finding) {
 	if len(found) == 0 || found[0].Is(finding.SlowStorage, finding.StreamDeleted) { // which tell it
@@ -120,7 +104,7 @@ func (in *incident) notCurrentAtStart() (n int64) {
 		atStart := func(m mark) bool {
 			return m.kind == serverlog.Ready && m.at.Before(t.first) && t.last.Sub(m.at) < time.Second && v.last.Sub(t.last) > time.Second
 		}
-		if t != nil && slices.ContainsFunc(v.marks, atStart) {
+		if t.count > 0 && slices.ContainsFunc(v.marks, atStart) {
 			n += t.count
 		}
 	}

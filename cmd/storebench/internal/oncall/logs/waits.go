@@ -49,12 +49,10 @@ func (in *incident) paused() (p pauses) {
 			if onePause(group) {
 				p.count++
 				p.lines += n
-				if took := slices.MaxFunc(group, func(a, b ending) int { return int(a.took - b.took) }).took; took > p.longest {
+				if took := slices.MaxFunc(group, byTook).took; took > p.longest {
 					p.longest, p.at = took, group[0].at
 				}
-				if !slices.Contains(p.nodes, v.key) {
-					p.nodes = append(p.nodes, v.key)
-				}
+				p.nodes = slices.Compact(append(p.nodes, v.key))
 			}
 		}
 	}
@@ -140,7 +138,7 @@ func (in *incident) heldUp(slow tally) string {
 
 // slowestRequest is what request finds in the subject of the slowest subscription.
 func (in *incident) slowestRequest() []string {
-	return request.FindStringSubmatch(serverlog.Parse("[WRN] " + in.sum(serverlog.SubscriptionSlow).example).Subject)
+	return request.FindStringSubmatch(reread(in.sum(serverlog.SubscriptionSlow).example).Subject)
 }
 
 // widen adds to a finding what came with it.
@@ -173,11 +171,8 @@ func (in *incident) heldWaits() int64 { return in.count(usageSlow, makeSlow) }
 // that there are 5 to 20 times as many lines of the one kind as of the other; in those of
 // slow writes there are fewer (testdata/recorded).
 func (in *incident) starved() bool {
-	if in.heldByClients() {
-		return false
-	}
 	free, held := in.freeWaits(), in.heldWaits()
-	return !in.oneLock() && (free >= enough && free > 2*held || in.count(freeSlow, marshalSlow) > 0 && held == 0)
+	return (free >= enough && free > 2*held || in.count(freeSlow, marshalSlow) > 0 && held == 0) && !in.heldByClients() && !in.oneLock()
 }
 
 // lockSuspect is what makes slow storage the first suspect though no line tells of a
@@ -192,14 +187,8 @@ func (in *incident) lockSuspect() bool {
 // write_deadline: that client is slow, and not the server (flushClients in nats-server's client.go).
 func (in *incident) heldByClients() bool {
 	deadline := in.sum(clientSlow).took
-	for _, v := range in.servers {
-		for _, e := range v.endings {
-			if !e.loop || e.took < deadline || e.took > deadline+deadline/5 {
-				return false
-			}
-		}
-	}
-	return deadline > 0
+	other := func(e ending) bool { return !e.loop || e.took < deadline || e.took > deadline+deadline/5 }
+	return deadline > 0 && !slices.ContainsFunc(in.endings(), other)
 }
 
 // stuckFor is for how long a stream's replica may lack what its consumers' clients have
@@ -212,7 +201,7 @@ const stuckFor = 5 * time.Second
 func (in *incident) stuck() []string {
 	return in.those(func(v *view) bool {
 		t := v.signs[serverlog.AcksPastEnd]
-		return t != nil && t.last.Sub(t.first) >= stuckFor && !in.starved() && !slices.ContainsFunc(v.starting, func(s start) bool { return !s.empty })
+		return t.last.Sub(t.first) >= stuckFor && !in.starved() && !slices.ContainsFunc(v.starting, func(s start) bool { return !s.empty })
 	})
 }
 
@@ -263,13 +252,11 @@ func (in *incident) suspects(stuck []string, held bool) []string {
 	if held {
 		list = append(list, in.on(usageSlow, makeSlow)...)
 	}
-	list = append(list, in.those(func(v *view) bool { t := v.signs[serverlog.NoQuorum]; return t != nil && t.count >= alone })...)
-	slices.Sort(list)
-	if list = slices.Compact(list); len(list) > 1 {
-		list = append(list, in.on(follows...)...)
-		slices.Sort(list)
+	list = append(list, in.those(func(v *view) bool { return v.signs[serverlog.NoQuorum].count >= alone })...)
+	if list = unique(list); len(list) > 1 {
+		list = unique(append(list, in.on(follows...)...))
 	}
-	return slices.Compact(list)
+	return list
 }
 
 // starvation finds servers that get too little of their processors.
@@ -298,9 +285,14 @@ func starvation(in *incident) *finding.Finding {
 }
 
 // lockWaits counts the slow lines of what waits for JetStream's lock.
-func (in *incident) lockWaits() (n int) {
+func (in *incident) lockWaits() int {
+	return len(chosen(in.endings(), func(e ending) bool { return e.lock }))
+}
+
+// endings are the slow lines of all servers.
+func (in *incident) endings() (all []ending) {
 	for _, v := range in.servers {
-		n += len(chosen(v.endings, func(e ending) bool { return e.lock }))
+		all = append(all, v.endings...)
 	}
-	return n
+	return all
 }

@@ -135,7 +135,7 @@ func TestWholeLogs(t *testing.T) {
 // TestNamedOnce: a stream is one, however lines name it.
 func TestNamedOnce(t *testing.T) {
 	names := []string{"/js/SHOP/streams/CARTS/msgs/1.blk", "/js/SHOP/streams/CARTS/msgs/2.blk", "CARTS", "ORDERS", "SHOP > CARTS"}
-	if got, want := (&incident{}).few(names), "SHOP > CARTS and ORDERS"; got != want {
+	if got, want := few(names), "SHOP > CARTS and ORDERS"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
