@@ -26,13 +26,9 @@ func (p Parser) takeDate(prefix string) (at time.Time, rest string) {
 // readDate reads a time that datePattern found; it is zero where there is no such
 // time, or where only Parser.Now could tell its year.
 func (p Parser) readDate(text string) time.Time {
-	if text[0] >= '0' && text[0] <= '9' && len(text) > 4 && text[4] == '-' {
-		return p.readNumericDate(text)
+	if scanDigits(text) != len("2006") {
+		return p.readNamedDate(text)
 	}
-	return p.readNamedDate(text)
-}
-
-func (p Parser) readNumericDate(text string) time.Time {
 	text = strings.Replace(strings.Replace(text, ",", ".", 1), "T", " ", 1)
 	day, clock, _ := strings.Cut(text, " ")
 	text = day + " " + strings.ReplaceAll(clock, " ", "")

@@ -37,10 +37,9 @@ var texts = sync.OnceValue(func() map[string][]told {
 			all[text[:textKey]] = append(all[text[:textKey]], told{text, begin, kind, rule})
 		}
 	}
-	for _, r := range allRules() {
-		m := r.matcher()
+	for _, m := range matchers() {
 		for _, text := range m.literals {
-			add(m.begin, text, r.kind, true)
+			add(m.begin, text, m.kind, true)
 		}
 	}
 	kind := Other

@@ -59,21 +59,14 @@ func (p Parser) readOwnTime(text string) time.Time {
 
 // readFraction reads ".123456" as nanoseconds.
 func readFraction(text string) (nanos int, ok bool) {
-	if text == "" {
-		return 0, true
-	}
-	if text[0] != '.' || len(text) == 1 || len(text) > 10 {
+	digits := strings.TrimPrefix(text, ".")
+	if text != "" && (digits == text || digits == "" || len(digits) > 9 || scanDigits(digits) < len(digits)) {
 		return 0, false
 	}
-	for i := 1; i < 10; i++ {
-		digit := byte('0')
-		if i < len(text) {
-			digit = text[i]
+	for i := range 9 {
+		if nanos *= 10; i < len(digits) {
+			nanos += int(digits[i] - '0')
 		}
-		if digit < '0' || digit > '9' {
-			return 0, false
-		}
-		nanos = 10*nanos + int(digit-'0')
 	}
 	return nanos, true
 }

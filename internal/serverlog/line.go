@@ -180,8 +180,11 @@ func cutLevel(line string) (head string, level Level, text string) {
 		if at += next; next < 0 || at >= maxHead || at+5 > len(line) {
 			return "", Unknown, line
 		}
+		if line[at+1] < 'D' || line[at+1] > 'W' { // as the number of a process
+			continue
+		}
 		level, end := Trace+Level(slices.Index(labels, line[at:at+5])), at+5
-		if level == Unknown && line[at+1] >= 'D' && line[at+1] <= 'W' {
+		if level == Unknown {
 			level, end = longLabel(line, at)
 		}
 		if rest := line[end:]; level != Unknown && (rest == "" || rest[0] == ' ') {

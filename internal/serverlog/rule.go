@@ -33,43 +33,32 @@ type matcher struct {
 // keyLength is how many bytes of a line choose the rules to try.
 const keyLength = 4
 
-// place is where the index has rules: by who speaks, and how the line begins, or nothing where it may begin anyhow.
-type place struct {
-	by    speaker
-	begin string
-}
-
-// index has the rules to try at each place, in their order.
-var index = sync.OnceValue(func() map[place][]*matcher {
-	at := map[place][]*matcher{}
-	var list []*matcher
-	for _, r := range allRules() {
-		m := r.matcher()
-		list = append(list, m)
-		for _, by := range m.heardAs() {
-			at[place{by, m.key()}], at[place{by: by}] = nil, nil
+// index has the rules to try, in their order: by who speaks, and how the line begins, or nothing where it may begin anyhow.
+var index = sync.OnceValue(func() (of [outside]map[string][]*matcher) {
+	for by := range outside {
+		heard := slices.DeleteFunc(slices.Clone(matchers()), func(m *matcher) bool { return !m.heardAs(by) })
+		of[by] = map[string][]*matcher{}
+		for _, m := range heard {
+			of[by][m.key()] = nil
+		}
+		for begin := range of[by] {
+			of[by][begin] = slices.DeleteFunc(slices.Clone(heard), func(m *matcher) bool { return m.key() != begin && m.key() != "" })
 		}
 	}
-	for p := range at {
-		for _, m := range list {
-			if key := m.key(); slices.Contains(m.heardAs(), p.by) && (key == p.begin || key == "") {
-				at[p] = append(at[p], m)
-			}
-		}
-	}
-	return at
+	return of
 })
 
-// heardAs are the speakers by which a line is looked for. Some print a connection's line without its name.
-func (m *matcher) heardAs() []speaker {
-	switch m.by {
-	case connection:
-		return []speaker{connection, server}
-	case outside:
-		return []speaker{server}
-	default:
-		return []speaker{m.by}
+// matchers are all rules, made ready.
+var matchers = sync.OnceValue(func() (list []*matcher) {
+	for _, r := range allRules() {
+		list = append(list, r.matcher())
 	}
+	return list
+})
+
+// heardAs says whether a line is looked for among those of a speaker. Some print a connection's line without its name.
+func (m *matcher) heardAs(by speaker) bool {
+	return m.by == by || by == server && (m.by == connection || m.by == outside)
 }
 
 func (m *matcher) key() string {
@@ -81,13 +70,11 @@ func (m *matcher) key() string {
 
 // candidates are the rules that may fit a line.
 func candidates(by speaker, line string) []*matcher {
-	all := index()
-	if len(line) >= keyLength {
-		if list, ok := all[place{by, line[:keyLength]}]; ok {
-			return list
-		}
+	all := index()[by]
+	if list, ok := all[line[:min(len(line), keyLength)]]; ok {
+		return list
 	}
-	return all[place{by: by}]
+	return all[""]
 }
 
 var (

@@ -94,10 +94,8 @@ func numberEnd(text string) int {
 	if digits < len(text) && text[digits] == ' ' && strings.HasSuffix(text[:i], "id") { // written by hand
 		digits++
 	}
-	for i = digits; i < len(text) && text[i] >= '0' && text[i] <= '9'; i++ {
+	if n := scanDigits(text[digits:]); n > 0 {
+		return digits + n
 	}
-	if i == digits {
-		return 0
-	}
-	return i
+	return 0
 }
