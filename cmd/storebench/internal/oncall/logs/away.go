@@ -105,8 +105,7 @@ func (in *incident) refusal(lost tally) *finding.Finding {
 	for _, m := range chosen(finding.Meanings(), lasting) {
 		s := signOf(m, "rid:0")
 		if t := in.sum(s); t.count > 0 && t.first.Sub(lost.first) <= spareRoute && lost.last.Sub(t.last) <= spareRoute {
-			f := in.told(&m.About, s)
-			f.Certainty = finding.Certain
+			f := certain(in.told(&m.About, s))
 			say(f, m, t.count, nil, in.few)
 			return f
 		}

@@ -139,11 +139,10 @@ func (in *incident) crashes() []*finding.Finding {
 	var running, stopping []*finding.Finding
 	for _, v := range in.servers {
 		for _, c := range v.differentCrashes() {
-			f := v.crash(c)
 			if c.doing() == shuttingDown {
-				stopping = append(stopping, f)
+				stopping = append(stopping, v.crash(c))
 			} else {
-				running = append(running, f)
+				running = append(running, v.crash(c))
 			}
 		}
 		if t := v.signs[serverlog.Died]; t.count > 0 {

@@ -234,7 +234,7 @@ func (in *incident) findings() []*finding.Finding {
 	if explained {
 		in.meanwhile(found)
 	}
-	add(ofOldServer(in))
+	add(certain(in.told(finding.TooOld, tooOld)))
 	add(unread(in))
 	return found
 }
@@ -338,11 +338,11 @@ func (d *Diagnosis) note(l *Lines) {
 		d.Notes = append(d.Notes, measure.Counted(l.undated, "line")+" of trouble without a time, which could not be ordered")
 	}
 	if len(d.Nodes) == 0 && len(l.nodes) > 0 {
-		all := map[string]bool{}
+		var all []string
 		for _, n := range l.nodes {
-			all[n.name()] = true
+			all = append(all, n.name())
 		}
-		d.Notes = append(d.Notes, "no node fits --node; the logs are of "+page.Names(slices.Sorted(maps.Keys(all))))
+		d.Notes = append(d.Notes, "no node fits --node; the logs are of "+page.Names(unique(all)))
 	}
 	if l.skipped > 0 {
 		d.Notes = append(d.Notes, measure.Counted(l.skipped, "line")+" outside of --since and --until")

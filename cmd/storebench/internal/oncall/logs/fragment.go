@@ -23,17 +23,16 @@ func (d *Diagnosis) findFragment(nodes []*node) {
 		}
 		return
 	}
+	f := d.behind(nodes)
 	for _, n := range nodes {
-		if f := n.fragment(); f != nil {
-			if f.Nodes = []string{n.key}; f.Is(finding.NoMetaLeader) && serverAway(nodes) != nil { // which says why
-				f.Status, d.Findings = results.Warn, append(d.Findings, f)
-				return
-			}
-			d.Status, d.Findings = max(results.Inconclusive, f.Status), append([]*finding.Finding{f}, d.Findings...)
-			return
+		if own := n.fragment(); own != nil {
+			f, own.Nodes = own, []string{n.key}
+			break
 		}
 	}
-	if f := d.behind(nodes); f != nil {
+	if f != nil && f.Is(finding.NoMetaLeader) && serverAway(nodes) != nil { // which says why
+		f.Status, d.Findings = results.Warn, append(d.Findings, f)
+	} else if f != nil {
 		d.Status, d.Findings = max(results.Inconclusive, f.Status), append([]*finding.Finding{f}, d.Findings...)
 	}
 }

@@ -38,18 +38,21 @@ var harmless = map[sign]bool{
 	serverlog.HealthRecovered: true, serverlog.QuorumResumed: true, serverlog.MetaSnapshotBlocking: true,
 }
 
-// troubles are signs of trouble that are not storage's.
-var troubles = map[sign]bool{
-	serverlog.Starting: true, serverlog.ProducerStalled: true, serverlog.AcceptFailed: true, serverlog.AccountLimit: true,
-	serverlog.Panic: true, serverlog.Died: true, serverlog.JetStreamFailed: true, leaderless: true,
-	serverlog.SteppedDown: true, serverlog.Orphaned: true, serverlog.OrphanedConsumer: true, serverlog.HealthcheckFailed: true,
-	ioError: true, readOnly: true, noSpace: true, overQuota: true, denied: true, gone: true, staleHandle: true, tooManyOpen: true,
-	notUnderstood: true, tooOld: true, slowRestore: true, standsStill: true, serverlog.UnitFailed: true, serverlog.QuorumForced: true, serverlog.TemporaryStore: true,
-	serverlog.StartFailed: true, serverlog.ListenFailed: true, serverlog.AddressInUse: true, serverlog.Unsupported: true, notRecovered: true, recordTooLong: true, metaReset: true, serverlog.SnapshotMissing: true, serverlog.CleanUpLate: true, streaming: true,
-	serverlog.RemovedFromMeta: true, serverlog.DuplicateName: true, serverlog.SourceFailed: true, serverlog.PlacementFailed: true,
-	serverlog.BackupFailed: true, serverlog.PeerSilent: true,
-	ownMistake: true, raftSlow: true, lockWait: true, routeSlow: true, clientSlow: true, routeLost: true,
-}
+// troubles are signs of trouble that are not storage's: those that make a finding by themselves, and these.
+var troubles = func() map[sign]bool {
+	all := map[sign]bool{
+		serverlog.Starting: true, serverlog.ProducerStalled: true, serverlog.Panic: true, serverlog.Died: true, leaderless: true,
+		serverlog.SteppedDown: true, serverlog.Orphaned: true, serverlog.OrphanedConsumer: true, serverlog.HealthcheckFailed: true,
+		notUnderstood: true, tooOld: true, slowRestore: true, standsStill: true,
+		raftSlow: true, lockWait: true, routeSlow: true, clientSlow: true, routeLost: true,
+	}
+	for _, r := range slices.Concat(refusals, lineRefusals, lesser) {
+		for _, s := range r.signs {
+			all[s] = true
+		}
+	}
+	return all
+}()
 
 func isTrouble(s sign) bool {
 	return troubles[s] || serverlog.Event{Kind: s}.Storage() && !harmless[s] || meant(s) != nil && meant(s).Own()
@@ -189,11 +192,7 @@ func (in *incident) locate(f *finding.Finding) {
 
 // lasts marks what is a state, and is told until the logs end: nothing shows that it is over.
 func (in *incident) lasts(f *finding.Finding) {
-	var last time.Time
-	for _, v := range in.servers {
-		last = latest(last, v.last)
-	}
-	f.Lasts = f.Until.After(f.Since) && last.Sub(f.Until) <= probeEvery
+	f.Lasts = f.Until.After(f.Since) && !slices.ContainsFunc(in.servers, func(v *view) bool { return v.last.Sub(f.Until) > probeEvery })
 }
 
 // told is one that the lines say themselves, with how many they are; nil where there is none.
@@ -207,7 +206,15 @@ func (in *incident) told(about *finding.About, signs ...sign) *finding.Finding {
 	return f
 }
 
-// named is the same with the streams or groups that the lines are about.
+// certain marks a finding, if there is one, as told by the lines themselves.
+func certain(f *finding.Finding) *finding.Finding {
+	if f != nil {
+		f.Certainty = finding.Certain
+	}
+	return f
+}
+
+// named is as told, with the streams or groups that the lines are about.
 func (in *incident) named(about *finding.About, signs ...sign) *finding.Finding {
 	if f := in.told(about, signs...); f != nil {
 		return in.naming(f, in.sum(signs...).subjects)

@@ -196,9 +196,8 @@ func longStarts(in *incident) *finding.Finding {
 		return in.longToBeReady()
 	}
 	f := in.finding(finding.LongStart, slowRestore).Says("a start took %s for the stream %s, and its server was away meanwhile", page.Duration(t.took), subject(t))
-	f.Certainty = finding.Certain
 	f.For = []string{measure.Counted(t.count, "stream") + " that took over " + page.Duration(longRestore) + ", such as: " + t.example}
-	return f
+	return certain(f)
 }
 
 // longToBeReady finds a server that took minutes to start, whatever it did meanwhile.
@@ -210,9 +209,7 @@ func (in *incident) longToBeReady() *finding.Finding {
 				text, s.took = "is not ready %s after its start", v.last.Sub(s.at)
 			}
 			if s.took > 2*longRestore {
-				f := in.findingOn([]string{v.key}, finding.LongStart, serverlog.Starting).Says(v.key+" "+text, page.Duration(s.took))
-				f.Certainty = finding.Certain
-				return f
+				return certain(in.findingOn([]string{v.key}, finding.LongStart, serverlog.Starting).Says("%s "+text, v.key, page.Duration(s.took)))
 			}
 		}
 	}
@@ -226,15 +223,6 @@ func overrun(in *incident) *finding.Finding {
 		return nil
 	}
 	f.Against = []string{"no line of a slow or failed write"}
-	return f
-}
-
-// ofOldServer finds logs of which storebench knows only some lines.
-func ofOldServer(in *incident) *finding.Finding {
-	f := in.told(finding.TooOld, tooOld)
-	if f != nil {
-		f.Certainty = finding.Certain
-	}
 	return f
 }
 
@@ -279,8 +267,7 @@ func (in *incident) originCame() bool {
 // least is the first of the lesser findings that there is. A replica that is made anew is told by what it could not apply.
 func (in *incident) least() *finding.Finding {
 	for _, r := range lesser {
-		if f := in.named(r.about, r.signs...); f != nil && (r.about != finding.SourceFailed || !in.originCame()) {
-			f.Certainty = finding.Certain
+		if f := certain(in.named(r.about, r.signs...)); f != nil && (r.about != finding.SourceFailed || !in.originCame()) {
 			if t := in.sum(serverlog.ApplyFailed); t.count > 0 && r.about == finding.ReplicaReset {
 				f.Line = t.example
 			}

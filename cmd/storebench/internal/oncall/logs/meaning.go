@@ -70,8 +70,7 @@ func (in *incident) own(causes bool) (found []*finding.Finding) {
 		if !m.Own() || m.Marked(finding.Cause) != causes {
 			continue
 		}
-		if f := in.told(&m.About, signOf(m, "")); f != nil {
-			f.Certainty = finding.Certain
+		if f := certain(in.told(&m.About, signOf(m, ""))); f != nil {
 			t := in.sum(signOf(m, ""))
 			say(f, m, t.count, t.subjects, in.few)
 			found = append(found, f)

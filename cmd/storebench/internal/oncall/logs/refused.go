@@ -46,12 +46,11 @@ var (
 
 // find is the refusal as the lines say it; nil where none does.
 func (r refusal) find(in *incident) *finding.Finding {
-	f := in.told(r.about, r.signs...)
+	f := certain(in.told(r.about, r.signs...))
 	if f == nil || r.about == finding.StoreRemoved && in.removedGroup() ||
 		r.about == finding.Corruption && in.count(recordTooLong) > 0 && in.count(r.signs...) == in.count(notReadBack) {
 		return nil
 	}
-	f.Certainty = finding.Certain
 	if r.about.Restart != "" {
 		f.Now = append(f.Now, r.about.Restart)
 	}

@@ -93,8 +93,8 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 	p, raft, others := in.paused(), in.count(raftSlow), in.count(serverlog.ProducerStalled, clientSlow)
 	const silent = "no line of a slow or failed write"
 	evidence := []string{fmt.Sprintf("%s of subscriptions and readloops, the worst %s", measure.Counted(slow.count, "slow line"), page.Duration(slow.took)), silent}
-	var f *finding.Finding
-	if f := in.slowRequest(); f != nil {
+	f := in.slowRequest()
+	if f != nil {
 		return f
 	}
 	switch {
