@@ -57,6 +57,8 @@ func TestFirstBlock(t *testing.T) {
 		{"a hub by its port", "[INF] 10.0.0.8:7422 - lid:7 - Leafnode connection closed: Read Error", "hub 10.0.0.8", "leaf node 10"},
 		{"a hub by its word", "[ERR] 10.0.0.8:31000 - lid:7 - Leafnode Error 'Authorization Violation'", "hub 10.0.0.8", ""},
 		{"a leaf node", "[INF] 10.0.0.8:47422 - lid:7 - Leafnode connection closed: Read Error", "leaf node 10.0.0.8", "hub"},
+		{"a leaf node behind NAT", "[INF] 10.0.0.8:7913 - lid:7 - Leafnode connection closed: Read Error", "leaf node 10.0.0.8", "hub"},
+		{"a second hub of a machine", "[INF] 10.0.0.8:7522 - lid:7 - Leafnode connection closed: Read Error", "hub 10.0.0.8", "leaf node 10"},
 		{"a hub that was too slow", "[ERR] 10.0.0.8:7422 - lid:7 - Leafnode Error 'Authentication Timeout'", "within the time", "password"},
 		{"a hub that hangs up", lineEach("[INF] 10.0.0.8:7422 - lid:%d - Leafnode connection closed: Client Closed", 1, 2, 3, 4), "again and again", "CLEAR"},
 		{"made-up consumers", lineEach(leader, "aB3dE5fG", "hJ7kL9mN", "pQ5rS7tU"), "made-up names", "WARNING"},

@@ -29,9 +29,9 @@ func end(line string) (who, says string) {
 	return endOf(m[2], line) + " " + cmp.Or(m[1], m[2]+":"+m[3]) + strings.TrimPrefix(m[4], " -"), m[5]
 }
 
-// ofHub finds a line whose other end is a hub, as both sides number that connection alike: by a port that it listens on, such as
-// 7422 or 443, or as it refuses a login.
-var ofHub = regexp.MustCompile(`:(?:7\d{3}|8?443|80|8080) - lid|Leafnode Error '(?:Authorization V|(?:User |Account )?Authentication)`)
+// ofHub finds a line whose other end is a hub, as both sides number that connection alike: by a port that hubs listen on (7422, its
+// neighbours, and those of WebSockets), or as it refuses a login. Behind NAT a leaf node comes from any port, low ones too.
+var ofHub = regexp.MustCompile(`:(?:74\d\d|7\d22|8?443|80|8080) - lid|Leafnode Error '(?:Authorization V|(?:User |Account )?Authentication)`)
 
 // endOf is what the other end of a line's connection is.
 func endOf(id, line string) string {
