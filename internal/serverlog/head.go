@@ -110,9 +110,11 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, process 
 	}
 	prefix = numberPattern.ReplaceAllString(prefix, "")
 	at, prefix = p.takeDate(prefix)
-	if host := hostPattern.FindStringSubmatch(prefix); host != nil {
-		prefix = host[1]
-		process, _ = strconv.Atoi(host[2])
+	if strings.Contains(prefix, "]:") { // costs less than the pattern
+		if host := hostPattern.FindStringSubmatch(prefix); host != nil {
+			prefix = host[1]
+			process, _ = strconv.Atoi(host[2])
+		}
 	}
 	prefix = criPattern.ReplaceAllString(prefix, "")
 	prefix = strings.Trim(prefix, " \t|:│┃›>")

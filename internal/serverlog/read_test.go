@@ -153,3 +153,24 @@ func TestReadZone(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// TestHeadsOfOneSecond: a head that begins as the one before it reads as it does alone.
+func TestHeadsOfOneSecond(t *testing.T) {
+	var lines []string
+	for _, head := range []string{
+		"n0 | [7] 2026/11/22 06:31:08.25", "n0 | [7] 2026/11/22 06:31:08.125", "n0 | [7] 2026/11/22 06:31:08", "n0 | [7] 2026/11/22 06:31:08.x",
+		"n0 | [7] 2026/11/22 06:31:081", "n1 | [7] 2026/11/22 06:31:08.5", "n1 | [8] 2026/11/22 06:31:08.5", "n1 | [8] 2026/11/22 06:31:09.5",
+	} {
+		lines = append(lines, head+" [INF] Server is ready")
+	}
+	i := 0
+	err := Read(strings.NewReader(strings.Join(lines, "\n")), func(e Event) {
+		if want := Parse(lines[i]); e != want {
+			t.Errorf("%s: got %+v, want %+v", lines[i], e, want)
+		}
+		i++
+	})
+	if err != nil || i != len(lines) {
+		t.Errorf("%d lines, %v", i, err)
+	}
+}
