@@ -267,7 +267,7 @@ func likelyFirst(found []*finding.Finding) {
 
 // kinds are the rows of the table, in the order in which they came.
 func kinds(nodes []*node, counts func(sign) bool) (rows []Kind) {
-	sums, on := tallies[sign]{}, map[sign][]string{}
+	sums, on := tallies{}, map[sign][]string{}
 	for _, n := range nodes {
 		for s, t := range n.totals {
 			if counts(s) && (s != serverlog.Starting || len(n.lives) > 1) {

@@ -21,7 +21,7 @@ type incident struct {
 // view is what the lines of one node tell within an incident.
 type view struct {
 	*node
-	signs    tallies[sign]
+	signs    tallies
 	during   []mark
 	endings  []ending
 	starting []start
@@ -61,7 +61,7 @@ func isTrouble(s sign) bool {
 // incidents are the times of trouble, in order. What has no time is part of the only
 // one there is, or one of its own.
 func incidents(nodes []*node, step time.Duration) (list []*incident) {
-	var cells []*incident // of a cell each, from when what it tells began
+	var each []*incident // of a cell each, from when what it tells began
 	undated := false
 	for _, n := range nodes {
 		for key, t := range n.cells {
@@ -71,12 +71,12 @@ func incidents(nodes []*node, step time.Duration) (list []*incident) {
 			if key.at.IsZero() {
 				undated = true
 			} else {
-				cells = append(cells, &incident{from: earliest(key.at, t.began.Truncate(step)), to: key.at})
+				each = append(each, &incident{from: earliest(key.at, t.began.Truncate(step)), to: key.at})
 			}
 		}
 	}
-	slices.SortFunc(cells, func(a, b *incident) int { return a.from.Compare(b.from) })
-	for _, in := range cells {
+	slices.SortFunc(each, func(a, b *incident) int { return a.from.Compare(b.from) })
+	for _, in := range each {
 		if last := len(list) - 1; last >= 0 && in.from.Sub(list[last].to) <= max(quiet, 2*step) {
 			list[last].to = latest(list[last].to, in.to)
 		} else {
@@ -102,14 +102,14 @@ func (in *incident) look(nodes []*node, step time.Duration, undated bool) {
 		return !at.Before(in.from) && at.Before(end)
 	}
 	for _, n := range nodes {
-		v := &view{node: n, signs: tallies[sign]{}}
+		v := &view{node: n, signs: tallies{}}
 		for key, t := range n.cells {
 			if !within(key.at) {
 				continue
 			}
-			v.signs.add(key.sign, t)
+			v.signs.add(key.sign, *t)
 			if (key.sign == serverlog.HealthcheckFailed || wellKinds[key.sign]) && !key.at.IsZero() {
-				v.health = append(v.health, healthLines{key.sign, t})
+				v.health = append(v.health, healthLines{key.sign, *t})
 			}
 		}
 		v.during = chosen(n.marks, func(m mark) bool { return within(m.at) })
@@ -137,7 +137,7 @@ func (in *incident) lately(s sign) (all tally) {
 	for _, v := range in.servers {
 		for key, t := range v.cells {
 			if key.sign == s && !key.at.Before(in.from.Add(-lead)) && !key.at.After(in.to) {
-				all.add(t)
+				all.add(*t)
 			}
 		}
 	}

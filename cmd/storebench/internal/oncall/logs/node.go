@@ -30,7 +30,7 @@ type node struct {
 	routed      bool // another server of the cluster was reached
 	lines       int64
 	first, last time.Time
-	cells       tallies[cellKey]
+	cells       cells
 	marks       []mark
 	leaders     []mark // those of leaderKinds
 	losses      []link // of routes that were lost or not read
@@ -47,14 +47,8 @@ type node struct {
 	restored    map[string]sample // streams, with their messages at the last start
 
 	// What settle makes of all lines of a server.
-	totals tallies[sign] // of all times
+	totals tallies // of all times
 	lives  []start
-}
-
-// cellKey is a sign in a step of time; lines without a time stand at the zero one.
-type cellKey struct {
-	at   time.Time
-	sign sign
 }
 
 // mark is a line of a server's life.
@@ -91,7 +85,7 @@ const (
 
 func newNode(key string) *node {
 	return &node{
-		key: key, names: map[string]time.Time{}, cells: tallies[cellKey]{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
+		key: key, names: map[string]time.Time{}, cells: cells{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
 		restored: map[string]sample{},
 		reach:    reach{failed: map[target]attempts{}, made: map[target]link{}, names: map[string]string{}},
 	}
@@ -293,9 +287,9 @@ func (n *node) count(s sign, e serverlog.Event, step time.Duration) {
 
 // widen puts cells of the same step together.
 func (n *node) widen(step time.Duration) {
-	wide := make(tallies[cellKey], len(n.cells)/2)
+	wide := make(cells, len(n.cells)/2)
 	for key, t := range n.cells {
-		wide.add(cellKey{key.at.Truncate(step), key.sign}, t)
+		wide.add(cellKey{key.at.Truncate(step), key.sign}, *t)
 	}
 	n.cells = wide
 }
@@ -337,7 +331,7 @@ func (n *node) merge(o *node) {
 	n.lines += o.lines
 	n.first, n.last = earliest(n.first, o.first), latest(n.last, o.last)
 	for key, t := range o.cells {
-		n.cells.add(key, t)
+		n.cells.add(key, *t)
 	}
 	n.marks = append(n.marks, o.marks...)
 	n.leaders = append(n.leaders, o.leaders...)
@@ -391,9 +385,9 @@ func (n *node) settle(step time.Duration) {
 	n.reconnects(step)
 	n.countResets(step)
 	slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
-	n.totals = tallies[sign]{}
+	n.totals = tallies{}
 	for key, t := range n.cells {
-		n.totals.add(key.sign, t)
+		n.totals.add(key.sign, *t)
 	}
 	n.lives = n.starts()
 }

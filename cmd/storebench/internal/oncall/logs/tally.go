@@ -89,21 +89,38 @@ func (t *tally) add(o tally) {
 	}
 }
 
-// tallies are such sums by a key; one that has no line has the zero tally.
-type tallies[K comparable] map[K]tally
+// tallies are such sums by their sign; one that has no line has the zero tally.
+type tallies map[sign]tally
 
-func (ts tallies[K]) add(key K, t tally) {
-	sum := ts[key]
+func (ts tallies) add(s sign, t tally) {
+	sum := ts[s]
 	sum.add(t)
-	ts[key] = sum
+	ts[s] = sum
 }
 
-// sum is what the lines of some keys tell together.
-func (ts tallies[K]) sum(keys ...K) (all tally) {
-	for _, key := range keys {
-		all.add(ts[key])
+// sum is what the lines with some signs tell together.
+func (ts tallies) sum(signs ...sign) (all tally) {
+	for _, s := range signs {
+		all.add(ts[s])
 	}
 	return all
+}
+
+// cells are tallies by sign and time. They are changed in place, as nearly every warning changes one.
+type cells map[cellKey]*tally
+
+// cellKey is a sign in a step of time; lines without a time stand at the zero one.
+type cellKey struct {
+	at   time.Time
+	sign sign
+}
+
+func (c cells) add(key cellKey, t tally) {
+	if sum := c[key]; sum != nil {
+		sum.add(t)
+	} else {
+		c[key] = new(t)
+	}
 }
 
 // graver says whose example is worth more: of equals the first one's, as it was there
