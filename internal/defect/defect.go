@@ -40,6 +40,8 @@ type Line struct {
 	Text string         `yaml:"text"` // is in it
 	// Ahead says that the line announces the defect, and nothing has happened yet.
 	Ahead bool `yaml:"ahead"`
+	// Ask is a question for this line alone, where it has other causes too.
+	Ask string `yaml:"ask"`
 }
 
 func (l Line) fits(e serverlog.Event) bool {

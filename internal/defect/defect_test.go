@@ -29,7 +29,7 @@ var shown = map[string]struct {
 }{
 	"unopenable-stream-deleted":         {"2.12.4", "2.14.10", `[WRN]   Error recreating stream "ORDERS": open ` + orders + `/msgs/3.blk: permission denied`, nil},
 	"create-over-encrypted-stream":      {"2.15.2", "2.15.3", "[WRN]   Error decrypting our stream metafile: encryption not enabled", []Fact{"single-server"}},
-	"encrypted-meta-key-reset":          {"2.12.3", "2.12.4", "[WRN]   Error decrypting our stream metafile: unable to recover keys", []Fact{"encrypted"}},
+	"encrypted-meta-key-reset":          {"2.12.3", "2.12.4", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: corrupt state file", []Fact{"encrypted"}},
 	"purge-of-compressed-stream":        {"2.12.4", "2.12.12", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt record state in " + orders + "/msgs/3.blk: dlen 9 slen 8 index 7 rl 6 lbuf 5", []Fact{"compressed"}},
 	"custom-first-sequence-purged":      {"2.10.25", "2.10.28", "", []Fact{"first-seq"}},
 	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size`, []Fact{"encrypted"}},
@@ -133,6 +133,24 @@ func TestFind(t *testing.T) {
 			if m := find(t, d.Name, Seen{Events: eventsOf(t, tt.affected, tt.line)}); m == nil || !slices.Contains(m.Ask, questions()[f]) {
 				t.Errorf("%s does not ask: %s", d.Name, questions()[f])
 			}
+		}
+	}
+}
+
+// TestLookalikes: a line that has other causes too is not taken for the defect, or leaves a question.
+func TestLookalikes(t *testing.T) {
+	alike := []struct{ name, version, line, want string }{
+		{"encrypted-meta-key-reset", "2.10.29", "[WRN]   Error decrypting our stream metafile: unable to recover keys", "asks"},
+		{"encrypted-meta-key-reset", "2.10.29", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: prior state file", "none"},
+	}
+	for _, tt := range alike {
+		got := "none"
+		facts := map[Fact]bool{"encrypted": true, "single-server": false}
+		if m := find(t, tt.name, Seen{Events: eventsOf(t, tt.version, tt.line), Facts: facts}); m != nil {
+			got = map[bool]string{true: "certain", false: "asks"}[m.Certain()]
+		}
+		if got != tt.want {
+			t.Errorf("%s by %q: %s, want %s", tt.name, tt.line, got, tt.want)
 		}
 	}
 }

@@ -7,10 +7,10 @@
 # mended      the first release of each line that has the repair; lines that are not named have none
 # loses       what is gone, or empty
 # lines       what a log shows of it, one is enough: the kind of internal/serverlog, and words of the line; with
-#             ahead where it is yet to come then
+#             ahead where it is yet to come then, and with ask where this line has other causes too
 # ahead       what shows that it is to come, one is enough; each is a question below
 # facts       what must hold besides, all of it; questions as well
-# ask         a question that the log and the facts cannot answer
+# ask         a question that the log and the facts cannot answer; yes speaks for the defect
 # when        what sets it off: start, stop (and upgrade), kill (and power loss), change (of settings), request, run
 # known       seen: done on release binaries; read: read in the source or in the repair; told: reported
 questions:
@@ -27,7 +27,7 @@ questions:
   purge-interrupted: Does a stream's directory hold __msgs__?
   short-key: Is a .key file in a stream's msgs directory shorter than the others?
   single-server: Is it a single server, without a cluster?
-  stale-index: Was a stream's index.db missing, damaged or outdated at the last start?
+  stale-index: Was a stream's index.db missing or damaged at the last start?
   unfinished-snapshot: Does a Raft group's snapshots directory hold a .tmp file?
   unreadable-file: Is there a file below STORE_DIR that the server's user cannot read?
   work-queue-source: Does a stream take messages from a work queue, with a subject filter?
@@ -60,17 +60,17 @@ defects:
   known: seen
 - name: encrypted-meta-key-reset
   loses: the stream
-  what: After a kill the next clean stop writes another key for an encrypted stream, and the start after that cannot read it
+  what: After a start without a sound index.db, as after a kill, the server writes another key for an encrypted stream within minutes or at its stop, and the next start cannot read the stream
   affected: ..2.10.29, 2.11.0..2.11.11, 2.12.0..2.12.3
   mended: 2.11.12, 2.12.4
   lines:
-  - {kind: key-missing, text: unable to recover keys}
-  - {kind: state-outdated, text: Recovering stream state from index errored, ahead: true}
+  - {kind: key-missing, text: "stream metafile: unable to recover keys", ask: "Is the server's key the same as when it last showed the stream?"}
+  - {kind: state-outdated, text: "index errored: corrupt state file", ahead: true}
   ahead: [key-rewritten, stale-index]
   facts: [encrypted]
   when: stop
-  before: Copy every meta.key below STORE_DIR before the server is stopped, and put the copies back before the next start.
-  now: Put meta.key back from a copy. Without one take the stream from a replica that is current, as no key opens the files.
+  before: While the server still runs, change the description of every stream on it, which makes meta.inf and meta.key fit again. A copy of meta.key that is made now may be of the wrong key.
+  now: Put meta.key back from a copy that is older than the start without index.db. Without one keep the files, and take the stream from a replica that is current.
   sources: [pull/7678]
   known: seen
 - name: raised-limit-then-kill

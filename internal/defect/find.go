@@ -85,6 +85,9 @@ func (d Defect) find(events []serverlog.Event, version string, facts map[Fact]bo
 		}
 		next, fits := d.judge(running(i), e, facts)
 		next.Ahead = d.Lines[of].Ahead
+		if ask := d.Lines[of].Ask; ask != "" {
+			next.Ask = append(next.Ask, ask)
+		}
 		if fits && (!ok || len(next.Ask) < len(m.Ask) || m.Ahead && !next.Ahead) {
 			m, ok = next, true
 		}

@@ -56,6 +56,9 @@ func (d Defect) section() string {
 		if l.Ahead {
 			text += " (it is to come)"
 		}
+		if l.Ask != "" {
+			text += " (it is not this, if no: " + l.Ask + ")"
+		}
 		lines = append(lines, text)
 	}
 	if lines != nil {
