@@ -223,15 +223,15 @@ defects:
   sources: [pull/8199, issues/8150]
   known: seen
 - name: damaged-metadata-snapshot
-  loses: streams, if the server then leads
-  what: A damaged snapshot of the group _meta_ is dropped, and the server goes on without it; it may then delete streams that it does not know
+  loses: the streams of that server, if it takes them for orphans; for good where they have one replica
+  what: A damaged snapshot of the group _meta_ is dropped, and the server goes on without it; 30 s after its start it may delete the streams that it does not know, also as a follower
   affected: ..2.12.15
   mended: 2.14.0
   lines: [{kind: raft-log-broken, text: '_meta_] Snapshot corrupt'}]
   ahead: [damaged-meta-snapshot]
   when: start
   before: Copy STORE_DIR. Start the servers with good files first, then this one with its _meta_ moved away; never a majority like that.
-  now: Stop that server before it becomes the meta leader, and copy its STORE_DIR. Never start two damaged ones without a good one.
+  now: Stop that server at once, and copy its STORE_DIR. While the others have a meta leader, start it with its _meta_ moved away; never a majority like that. Streams that its log calls orphaned need a replica or a backup.
   sources: [issues/7556, issues/6188, pull/7566, pull/7580]
   known: seen
 - name: damaged-block-loses-more
