@@ -27,12 +27,12 @@ var shown = map[string]struct {
 	line             string
 	facts            []Fact
 }{
-	"unopenable-stream-deleted":         {"2.12.4", "2.14.10", `[WRN]   Error recreating stream "ORDERS": open ` + orders + `/msgs/3.blk: permission denied`, nil},
+	"unopenable-stream-deleted":         {"2.12.4", "2.14.10", `[WRN]   Error recreating stream "ORDERS": open ` + orders + `/msgs/3.blk: permission denied (10077)`, nil},
 	"create-over-encrypted-stream":      {"2.15.2", "2.15.3", "[WRN]   Error decrypting our stream metafile: encryption not enabled", []Fact{"single-server"}},
 	"encrypted-meta-key-reset":          {"2.12.3", "2.12.4", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: corrupt state file", []Fact{"encrypted"}},
 	"purge-of-compressed-stream":        {"2.12.4", "2.12.12", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt record state in " + orders + "/msgs/3.blk: dlen 9 slen 8 index 7 rl 6 lbuf 5", []Fact{"compressed"}},
 	"custom-first-sequence-purged":      {"2.10.25", "2.10.28", "", []Fact{"first-seq"}},
-	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size`, []Fact{"encrypted"}},
+	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size (10077)`, []Fact{"encrypted"}},
 	"record-taken-for-compressed":       {"2.12.15", "2.14.7", "", []Fact{"big-record"}},
 	"disk-full-drops-metadata":          {"2.12.8", "2.12.9", "[ERR] JetStream out of resources, will be DISABLED", nil},
 	"damaged-metadata-snapshot":         {"2.12.15", "2.14.0", "[WRN] RAFT [aB3dE5fG - _meta_] Snapshot corrupt, checksums did not match", nil},
@@ -43,7 +43,7 @@ var shown = map[string]struct {
 	"stale-index-missing-block":         {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] loadBlock error: message block data missing", nil},
 	"encrypted-plaintext-after-restart": {"2.11.5", "2.11.6", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
 	"cipher-change-damages-blocks":      {"2.12.8", "2.12.9", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
-	"consumer-state-zeroed":             {"2.12.4", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file", nil},
+	"consumer-state-zeroed":             {"2.12.4", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
 	"active-consumer-deleted":           {"2.14.0", "2.14.1", `[WRN] Healthcheck failed: "JetStream consumer 'SHOP > ORDERS > mailer' is not current: consumer not found"`, nil},
 	"consumer-lost-old-update":          {"2.12.4", "2.12.5", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on store update from snapshot entry: old update ignored", nil},
 	"work-queue-source-acks-too-much":   {"2.14.5", "2.14.6", "", []Fact{"work-queue-source"}},
@@ -142,6 +142,9 @@ func TestLookalikes(t *testing.T) {
 	alike := []struct{ name, version, line, want string }{
 		{"encrypted-meta-key-reset", "2.10.29", "[WRN]   Error decrypting our stream metafile: unable to recover keys", "asks"},
 		{"encrypted-meta-key-reset", "2.10.29", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: prior state file", "none"},
+		{"unopenable-stream-deleted", "2.12.4", `[WRN]   Error recreating stream "ORDERS": subjects overlap with an existing stream (10065)`, "none"},
+		{"block-key-truncated", "2.12.4", "[WRN]   Error decrypting our consumer metafile: encryption bad key size", "none"},
+		{"consumer-state-zeroed", "2.12.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", "none"},
 	}
 	for _, tt := range alike {
 		got := "none"
@@ -157,7 +160,7 @@ func TestLookalikes(t *testing.T) {
 
 // TestFindVersion: each line counts for the version that ran when it was written, whatever the order of the files.
 func TestFindVersion(t *testing.T) {
-	const name, line = "unopenable-stream-deleted", `   Error recreating stream "ORDERS": x`
+	const name, line = "unopenable-stream-deleted", `   Error recreating stream "ORDERS": x (10077)`
 	log := func(lines ...string) (events []serverlog.Event) {
 		for i, l := range lines {
 			events = append(events, serverlog.Parse(fmt.Sprintf("[7] 2026/05/02 03:1%d:00.000000 %s", i, l)))

@@ -36,14 +36,14 @@ questions:
 defects:
 - name: unopenable-stream-deleted
   loses: the stream
-  what: A stream whose files cannot be opened at a start is deleted from the disk
+  what: A stream whose files cannot be opened at a start is deleted from the disk, as far as the server may delete them
   affected: 2.11.9..2.11.17, 2.12.0..2.12.15, 2.14.0..2.14.9, 2.15.0..2.15.2
   mended: 2.14.10, 2.15.3
-  lines: [{kind: data-damaged, text: Error recreating stream}]
+  lines: [{kind: data-damaged, text: "(10077)"}]
   ahead: [unreadable-file]
   when: start
   before: Let the server's user read every file below STORE_DIR, look for I/O errors in dmesg, and copy STORE_DIR.
-  now: Start no second server on such a store. Put the files back from a copy, give them to the server's user, then start.
+  now: Start no second server on such a store. Copy what is left of the stream's directory, put back from a copy what is gone, give the files to the server's user, then start.
   sources: [compare/v2.14.9...v2.14.10, pull/7158]
   known: seen
 - name: create-over-encrypted-stream
@@ -55,7 +55,7 @@ defects:
   facts: [single-server]
   when: start
   before: Stop the server before an application creates its stream, and start it with the right key. Nothing is lost until then.
-  now: Restore a backup, or take the stream from a replica.
+  now: Restore a backup.
   sources: [compare/v2.14.9...v2.14.10]
   known: seen
 - name: encrypted-meta-key-reset
@@ -152,12 +152,12 @@ defects:
   what: A power loss leaves a key file of a block too short
   affected: ..2.12.12, 2.14.0..2.14.3
   mended: 2.12.14, 2.14.4
-  lines: [{kind: key-missing, text: encryption bad key size}]
+  lines: [{kind: key-missing, text: encryption bad key size (10077)}]
   ahead: [short-key]
   facts: [encrypted]
   when: start
   before: Copy STORE_DIR after a power loss, and start 2.14.4 or later on it.
-  now: Start 2.14.4 or later, which drops that block alone.
+  now: 2.14.0 to 2.14.3 have deleted the stream; take it from a replica or a backup. On a copy from before that start, 2.14.4 or later drops that block alone.
   sources: [pull/8365, pull/8366]
   known: seen
 - name: record-taken-for-compressed
@@ -309,11 +309,12 @@ defects:
   known: read
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
-  what: A power loss leaves zeros in a consumer's state; at the start the consumer is absent, and since 2.11.12 and 2.12.4 deleted
+  what: A consumer's state is damaged, as by the zeros that a power loss leaves; at the start a single server is without the consumer, and since 2.11.12 and 2.12.4 deletes it. A cluster makes it again, and without its position where it has one replica
   affected: ..2.15.3
   mended: ""
   lines: [{kind: consumer-lost, text: corrupt state file}]
   ahead: [zeroed-consumer]
+  facts: [single-server]
   when: start
   before: Look for such files after a power loss, and copy the obs directories.
   now: Create it again, with a start sequence from the application's own records.
