@@ -53,7 +53,6 @@ var shown = map[string]struct {
 	"too-few-io-slots":                  {"2.12.4", "2.12.14", "[WRN] JetStream cluster stream 'SHOP > ORDERS' has NO quorum, stalled", nil},
 	"write-error-by-race":               {"2.14.3", "2.14.4", "[ERR] Filestore [KV_a] Critical write error: no message found", nil},
 	"reset-removes-its-own-files":       {"2.10.29", "2.11.5", "[WRN] Detected stream cluster node skew 'SHOP > ORDERS'", nil},
-	"purge-deadlock":                    {"2.12.1", "2.12.2", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on write store state from purge: no space left on device", nil},
 	"write-full-state-minutes":          {"2.10.18", "2.14.0", "[WRN] Filestore [ORDERS] WriteFullState took 2m1s (137235 bytes)", nil},
 	"damaged-index-stops-start":         {"2.14.9", "2.14.10", "panic: makeslice: len out of range\ngoroutine 1 [running]:\ngithub.com/nats-io/nats-server/v2/server.(*fileStore).recoverFullState(0xc00021c008)", nil},
 	"unfinished-snapshot-chosen":        {"2.12.8", "2.12.9", "", []Fact{"unfinished-snapshot"}},
@@ -61,7 +60,7 @@ var shown = map[string]struct {
 	"leader-keeps-all-pending":          {"2.11.8", "2.11.9", "[WRN] " + ofRaft + "250000 append entries pending", nil},
 	"health-ok-though-broken":           {"2.14.9", "2.14.10", "[ERR] JetStream stream 'SHOP > ORDERS' critical write error: input/output error", []Fact{"one-replica"}},
 	"false-quorum-alarm":                {"2.12.1", "2.12.2", "[WRN] JetStream cluster consumer 'SHOP > ORDERS > mailer' has NO quorum, stalled.", nil},
-	"downgrade":                         {"2.12.4", "2.14.0", "[WRN] Filestore [ORDERS] Stream state magic and version mismatch", nil},
+	"downgrade":                         {"2.12.4", "2.15.0", "[WRN] Filestore [ORDERS] Stream state magic and version mismatch", nil},
 }
 
 // eventsOf are those of a log that begins with a version, where one is named.
@@ -145,6 +144,11 @@ func TestLookalikes(t *testing.T) {
 		{"unopenable-stream-deleted", "2.12.4", `[WRN]   Error recreating stream "ORDERS": subjects overlap with an existing stream (10065)`, "none"},
 		{"block-key-truncated", "2.12.4", "[WRN]   Error decrypting our consumer metafile: encryption bad key size", "none"},
 		{"consumer-state-zeroed", "2.12.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", "none"},
+		{"damaged-index-stops-start", "2.12.4", "SIGQUIT: quit\ncreated by github.com/nats-io/nats-server/v2/server.newFileStoreWithCreated in goroutine 9", "none"},
+		{"damaged-index-stops-start", "2.12.4", "SIGQUIT: quit\ngithub.com/nats-io/nats-server/v2/server.newFileStoreWithCreated(0xc00021c008)", "asks"},
+		{"message-over-32-MB", "2.10.29", "[ERR] " + ofRaft + "Critical write error: message to large", "certain"},
+		{"message-over-32-MB", "2.12.4", "[DBG] JetStream failed to store a msg on stream 'SHOP > ORDERS': message too large", "none"},
+		{"write-error-by-race", "2.14.3", "[ERR] Filestore [KV_a] Critical write error: message block data missing", "asks"},
 	}
 	for _, tt := range alike {
 		got := "none"

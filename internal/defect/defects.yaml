@@ -247,14 +247,14 @@ defects:
   sources: [issues/7549]
   known: told
 - name: purge-then-kill
-  loses: the stream's messages
-  what: A kill in the middle of a purge leaves the stream empty, and back at sequence 0
+  loses: the stream's sequence, if the purge had not ended
+  what: A kill in the middle of a purge of all messages leaves the stream back at sequence 0
   affected: ..2.12.15
   mended: 2.14.0
   ahead: [purge-interrupted]
   when: kill
   before: Wait until __msgs__ is gone before the server is killed.
-  now: Copy __msgs__ before the next start, which deletes it.
+  now: What __msgs__ holds was purged on request, and the next start deletes it. If the stream is back at 0, create its consumers again.
   sources: [pull/7676]
   known: read
 - name: work-queue-back-to-zero
@@ -297,11 +297,11 @@ defects:
 - name: cipher-change-damages-blocks
   loses: messages of the last block
   what: A changed cipher or key, or encryption that is turned on, rewrites the blocks at the start and can spoil the last one
-  affected: ..2.11.6, 2.12.0..2.12.8, 2.14.0..2.14.0
-  mended: 2.11.7, 2.12.9, 2.14.1
+  affected: ..2.11.17, 2.12.0..2.12.8, 2.14.0..2.14.0
+  mended: 2.12.9, 2.14.1
   lines: [{kind: data-damaged, text: indexCacheBuf corrupt}]
   facts: [encrypted]
-  ask: Was the cipher or the key changed before this start?
+  ask: Was the cipher or the key changed, or encryption turned on, before this start?
   when: change
   before: Back up first, and change one server at a time while the streams are current on the others.
   now: Let the other servers give that one its streams back.
@@ -381,7 +381,7 @@ defects:
   affected: ..2.10.18
   mended: 2.10.19
   lines: [{kind: orphaned, text: Detected orphaned stream}]
-  ask: Was the stream deleted on purpose while this server was away?
+  ask: Should the stream still exist? One that was deleted while this server was away is logged so too.
   when: start
   before: Back up streams with one replica before the start, most of all after a full disk.
   now: Stop the server, and copy its STORE_DIR.
@@ -414,16 +414,17 @@ defects:
   affected: ..2.10.29, 2.11.0..2.11.6
   mended: 2.11.7
   lines: [{kind: data-damaged, text: "loadBlock error: message block data missing"}]
+  ask: Was the server killed before this start, and did nothing else remove files of the store?
   when: kill
   before: Stop servers cleanly.
-  now: Stop the server, move that stream's msgs/index.db away, and start it. With an encrypted stream copy its meta.key first.
+  now: Stop the server, copy the stream's directory, move its msgs/index.db away, and start it; the messages of that block stay away. An encrypted stream then has the defect encrypted-meta-key-reset.
   sources: [pull/7123, issues/6313]
   known: read
 - name: message-over-32-MB
   what: One message over 32 MB stops a replicated stream; older versions take it and cannot read it back
   affected: ..2.10.29, 2.11.0..2.11.17, 2.12.0..2.12.12, 2.14.0..2.14.3
   mended: 2.12.14, 2.14.4
-  lines: [{kind: write-error, text: message too large}, {kind: message-not-stored, text: message too large}]
+  lines: [{kind: write-error, text: message too large}, {kind: write-error, text: message to large}]
   ahead: [large-payload]
   when: run
   before: Set max_payload to 32 MB or less.
@@ -445,7 +446,10 @@ defects:
   what: A limit per subject and a delete meet, and the stream takes no more messages until a restart; the disk is not at fault
   affected: 2.14.0..2.14.3
   mended: 2.14.4
-  lines: [{kind: write-error, text: no message found}, {kind: write-error, text: no block data}, {kind: message-not-stored, text: no message found}]
+  lines:
+  - {kind: write-error, text: no message found}
+  - {kind: message-not-stored, text: no message found}
+  - {kind: data-damaged, text: "write error: message block data missing", ask: "Has the stream a limit per subject, and did nothing else remove its files?"}
   when: run
   before: Upgrade where KV buckets have a history and deletes.
   now: Restart that server, then upgrade.
@@ -472,9 +476,8 @@ defects:
   known: read
 - name: purge-deadlock
   what: A purge hangs the stream when a consumer's state cannot be written
-  affected: ..2.11.10, 2.12.0..2.12.1
-  mended: 2.11.11, 2.12.2
-  lines: [{kind: consumer-not-written, text: error on write store state from purge}]
+  affected: 2.12.0..2.12.1
+  mended: 2.12.2
   when: request
   before: On a full disk make room by other means before you purge.
   now: Restart that server.
@@ -522,10 +525,12 @@ defects:
   what: A damaged index.db, or a read error behind it, crashes the server at each start, and no stream is there
   affected: ..2.14.9, 2.15.0..2.15.2
   mended: 2.14.10, 2.15.3
-  lines: [{kind: stack, text: recoverFullState}, {kind: stack, text: newFileStoreWithCreated}]
+  lines:
+  - {kind: stack, text: recoverFullState}
+  - {kind: stack, text: "newFileStoreWithCreated(", ask: "Does it panic at each start? The stacks of a slow start that was ended have this too."}
   when: start
   before: Upgrade.
-  now: Copy the stream's directory, move its msgs/index.db away, and start again.
+  now: Copy the stream's directory, move its msgs/index.db away, and start again. Up to 2.12.3 an encrypted stream then has the defect encrypted-meta-key-reset.
   sources: [compare/v2.14.8...v2.14.9, compare/v2.14.9...v2.14.10]
   known: read
 - name: unfinished-snapshot-chosen
@@ -553,6 +558,7 @@ defects:
   affected: ..2.11.8
   mended: 2.11.9
   lines: [{kind: appends-pending, text: append entries pending}]
+  ask: Does this server lead the group? A follower logs that too, and keeps 20,000 entries at most.
   when: run
   before: Set GOMEMLIMIT, and slow down publishers that do not wait for acknowledgements.
   now: The same; a restart would read the backlog again.
@@ -595,7 +601,7 @@ defects:
   sources: [compare/v2.14.7...v2.14.8]
   known: read
 - name: health-ok-though-broken
-  what: /healthz answers ok while a stream with one replica cannot write, and up to 2.10.23 also while streams catch up
+  what: /healthz answers ok while a stream with one replica in a cluster cannot write, and up to 2.10.23 also while streams catch up
   affected: ..2.14.9, 2.15.0..2.15.2
   mended: 2.14.10, 2.15.3
   lines: [{kind: write-error, text: critical write error}]
@@ -618,7 +624,7 @@ defects:
   known: read
 - name: downgrade
   what: An older server reads every block at its first start, and shows streams with newer settings as empty; their files stay
-  affected: ..2.12.15
+  affected: ..2.14.10
   mended: ""
   lines: [{kind: state-damaged, text: magic and version mismatch}, {kind: unsupported, text: Detected unsupported}]
   ask: Did a newer version run on this store before?
