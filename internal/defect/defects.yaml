@@ -223,15 +223,15 @@ defects:
   sources: [pull/8199, issues/8150]
   known: seen
 - name: damaged-metadata-snapshot
-  loses: the streams of that server, if it takes them for orphans; for good where they have one replica
-  what: A damaged snapshot of the group _meta_ is dropped, and the server goes on without it; 30 s after its start it may delete the streams that it does not know, also as a follower
+  loses: streams that its log then calls orphaned
+  what: A damaged snapshot of the group _meta_ is dropped; 30 s later the server may delete its streams, also as a follower
   affected: ..2.12.15
   mended: 2.14.0
   lines: [{kind: raft-log-broken, text: '_meta_] Snapshot corrupt'}]
   ahead: [damaged-meta-snapshot]
   when: start
   before: Copy STORE_DIR. Start the servers with good files first, then this one with its _meta_ moved away; never a majority like that.
-  now: Stop that server at once, and copy its STORE_DIR. While the others have a meta leader, start it with its _meta_ moved away; never a majority like that. Streams that its log calls orphaned need a replica or a backup.
+  now: Stop that server at once, and copy its STORE_DIR. While the others have a meta leader, start it with its _meta_ moved away; never a majority like that. Deleted streams with one replica need a backup.
   sources: [issues/7556, issues/6188, pull/7566, pull/7580]
   known: seen
 - name: damaged-block-loses-more
@@ -309,7 +309,7 @@ defects:
   known: read
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
-  what: A consumer's state is damaged, as by the zeros that a power loss leaves; at the start a single server is without the consumer, and since 2.11.12 and 2.12.4 deletes it. A cluster makes it again, and without its position where it has one replica
+  what: A start drops a consumer whose state is damaged, as by a power loss; since 2.11.12 and 2.12.4 it deletes the files
   affected: ..2.15.3
   mended: ""
   lines: [{kind: consumer-lost, text: corrupt state file}]
@@ -317,7 +317,7 @@ defects:
   facts: [single-server]
   when: start
   before: Look for such files after a power loss, and copy the obs directories.
-  now: Create it again, with a start sequence from the application's own records.
+  now: Create it again, with a start sequence from the application's own records. A cluster makes it again by itself, and loses the position only where the consumer has one replica.
   sources: [pull/7691]
   known: seen
 - name: consumer-deleted-at-shutdown
