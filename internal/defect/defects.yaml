@@ -17,7 +17,7 @@ questions:
   big-record: Does a message with its headers and subject take exactly 7,368,035 or 24,145,251 bytes in its block?
   compressed: Has a stream compression s2?
   damaged-meta-snapshot: Is the snapshot of the Raft group _meta_ damaged (storebench inspect STORE_DIR)?
-  empty-last-block: Is the last block of a stream 0 bytes long?
+  empty-last-block: Is the last block of a stream 0 bytes long, and not 1.blk?
   encrypted: Are the streams encrypted (jetstream.key, or a meta.key beside meta.inf)?
   first-seq: Was a stream made with first_seq, and does its first message still have that sequence?
   key-rewritten: Is a stream's meta.key newer than its meta.inf?

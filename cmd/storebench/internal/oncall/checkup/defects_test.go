@@ -36,3 +36,13 @@ func TestDefectsAhead(t *testing.T) {
 		}
 	}
 }
+
+// A stream that never had a message has an empty block, and no sequence to lose.
+func TestEmptyLastBlock(t *testing.T) {
+	for last, want := range map[uint64]bool{1: false, 7: true} {
+		of := &storedir.Store{Streams: []storedir.Stream{{Log: storedir.Log{Blocks: 1, LastBlock: last}}}}
+		if got := (&store.Inspection{Store: of}).Facts()["empty-last-block"]; got != want {
+			t.Errorf("an empty %d.blk: %v, want %v", last, got, want)
+		}
+	}
+}

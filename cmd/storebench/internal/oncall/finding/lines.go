@@ -8,8 +8,8 @@ var (
 		"is the volume full? Since nats-server 2.9.16 this happens only then; the line before names the error: `df -h STORE_DIR`", "make room, then restart that server; give every stream max_bytes")
 	MessagesLost = plain("messages-lost", results.Fail, "a stream ends before what its consumer had been given: messages are lost",
 		"compare the stream with what its publishers had acknowledged, and restore a backup where it matters", "sync_interval: always for streams with one replica")
-	ConsumersLost = plain("consumers-lost", results.Fail, "consumers are gone after a start: their files could not be used",
-		"copy the stream's obs directory, then create the consumers again, with a start sequence from the application's own records", "look for I/O errors in `dmesg`, and for a power loss before that start")
+	ConsumersLost = plain("consumers-lost", results.Fail, "consumers were not loaded at a start: their files could not be used",
+		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start")
 	UnreadableMessages = plain("unreadable-messages", results.Fail, "stored messages cannot be read",
 		"are other replicas current? Then copy the stream's directory, and let this server copy the stream again: `nats stream info STREAM`", "what is damaged? `storebench inspect STORE_DIR --deep`")
 	ConsumersNotWritten = plain("consumers-not-written", results.Fail, "the state of consumers cannot be written",

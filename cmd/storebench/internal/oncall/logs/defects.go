@@ -20,7 +20,7 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 		for _, m := range defect.Find(defect.Seen{Events: n.known.Events()}) {
 			list := &behind
 			switch {
-			case !m.Certain(), m.Event.Kind == serverlog.KeyMissing && !m.Ahead && !n.wasKilled(): // another key gives the same line
+			case !m.Certain():
 				// One of encrypted stores is worth a step only where something shows that the store is one.
 				if m.Version == "" && (!slices.Contains(m.Facts, "encrypted") || n.encrypted || m.Event.Kind == serverlog.KeyMissing) {
 					ofVersion = append(ofVersion, m.Name)
@@ -51,11 +51,6 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 		ask := "which version of nats-server is it? Some have a defect that looks like this: " + page.Names(unique(ofVersion))
 		f.Now = slices.Insert(slices.Clone(f.Now), min(1, len(f.Now)), ask)
 	}
-}
-
-// wasKilled says whether a start of the server followed no stop.
-func (n *node) wasKilled() bool {
-	return slices.ContainsFunc(n.lives, func(s start) bool { return s.unclean }) || n.totals[serverlog.StateOutdated].count > 0
 }
 
 // join adds the same defect on another node.

@@ -20,7 +20,7 @@ func (i *Inspection) Facts() map[defect.Fact]bool {
 		note("encrypted", encrypted)
 		note("compressed", stream.Config != nil && stream.Config.Compression == "s2")
 		note("one-replica", stream.Config != nil && stream.Config.Replicas == 1)
-		note("empty-last-block", stream.Log.Blocks > 0 && stream.Log.LastBlockBytes == 0)
+		note("empty-last-block", stream.Log.LastBlock > 1 && stream.Log.LastBlockBytes == 0) // a new stream's first one is empty, too
 		for _, consumer := range stream.Consumers {
 			note("zeroed-consumer", !encrypted && consumer.State == nil && consumer.StateBytes > 0)
 		}
