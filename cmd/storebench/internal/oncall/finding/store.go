@@ -40,8 +40,8 @@ var (
 		"a damage there would not be seen", "the table of what was not read",
 		"run it as the user of nats-server, and on a store without links; after an input/output error: `dmesg`")
 	KeyRewritten = change("key-rewritten", results.Fail, "meta.key over 1 s newer than meta.inf",
-		"nats-server before 2.11.12 and 2.12.4 writes another key at a stop that follows a kill; the next start cannot open the stream, and no jetstream.key helps", "nats-server pull request 7678",
-		"do not restart this server yet: put meta.key back from a backup, or see that another replica is current")
+		"nats-server before 2.11.12 and 2.12.4 writes another key after a start that follows a kill; the next start cannot open the stream, and no jetstream.key helps", "nats-server pull request 7678",
+		"do not stop this server yet: change the description of the stream, which makes the files fit again. If it is stopped: put meta.key back from a backup, or see that another replica is current")
 	LikeCompressed = change("block-like-compressed", results.Fail, "a first record of 7,368,035 bytes",
 		"nats-server before 2.14.7 takes such a block for a compressed one at its start, and restores none of its messages", "nats-server, changes from 2.14.6 to 2.14.7",
 		"start 2.14.7 or later, which reads these blocks; keep the files")
