@@ -31,6 +31,7 @@ var shown = map[string]struct {
 	"create-over-encrypted-stream":      {"2.15.2", "2.15.3", "[WRN]   Error decrypting our stream metafile: encryption not enabled", []Fact{"single-server"}},
 	"encrypted-meta-key-reset":          {"2.12.3", "2.12.4", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: corrupt state file", []Fact{"encrypted"}},
 	"purge-of-compressed-stream":        {"2.12.4", "2.12.12", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt record state in " + orders + "/msgs/3.blk: dlen 9 slen 8 index 7 rl 6 lbuf 5", []Fact{"compressed"}},
+	"erase-in-compressed-stream":        {"2.11.6", "2.11.7", "", []Fact{"compressed-in-clear"}},
 	"custom-first-sequence-purged":      {"2.10.25", "2.10.28", "", []Fact{"first-seq"}},
 	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size (10077)`, []Fact{"encrypted"}},
 	"record-taken-for-compressed":       {"2.12.15", "2.14.7", "", []Fact{"big-record"}},

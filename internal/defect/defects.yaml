@@ -16,6 +16,7 @@
 questions:
   big-record: Does a message with its headers and subject take exactly 7,368,035 or 24,145,251 bytes in its block?
   compressed: Has a stream compression s2?
+  compressed-in-clear: Has a stream compression s2, and no encryption?
   damaged-meta-snapshot: Is the snapshot of the Raft group _meta_ damaged (storebench inspect STORE_DIR)?
   empty-last-block: Is the last block of a stream 0 bytes long, and not 1.blk?
   encrypted: Are the streams encrypted (jetstream.key, or a meta.key beside meta.inf)?
@@ -105,6 +106,17 @@ defects:
   before: Purge compressed streams wholly or not at all.
   now: Copy the block before anything reads it, and take the messages from a replica.
   sources: [pull/8312]
+  known: seen
+- name: erase-in-compressed-stream
+  loses: messages
+  what: A delete that erases a message spoils the other messages of its block, where the stream is compressed and not encrypted
+  affected: ..2.10.29, 2.11.0..2.11.6
+  mended: 2.11.7
+  ahead: [compressed-in-clear]
+  when: request
+  before: Delete single messages of compressed streams only with no_erase; a request without it erases.
+  now: Restore a backup, as each replica of such a version erases alike.
+  sources: [compare/v2.11.6...v2.11.7]
   known: seen
 - name: purge-to-sequence-1
   loses: the stream's messages

@@ -46,3 +46,19 @@ func TestEmptyLastBlock(t *testing.T) {
 		}
 	}
 }
+
+// TestEraseAhead: a compressed stream is told of before a delete spoils it. With a key nothing is erased.
+func TestEraseAhead(t *testing.T) {
+	for _, test := range []struct {
+		version string
+		cipher  storedir.Cipher
+		want    int
+	}{{"2.10.29", storedir.Plain, 1}, {"2.10.29", storedir.AES, 0}, {"2.11.7", storedir.Plain, 0}} {
+		of := &storedir.Store{Streams: []storedir.Stream{{Cipher: test.cipher, Config: &storedir.Config{Compression: "s2"}}}}
+		look := &monitor.Look{Varz: &monitor.Varz{Name: "n0", Version: test.version}}
+		c := &Checkup{Seen: &Seen{Store: &store.Inspection{Store: of}, Servers: []servers.Watched{{Watched: monitor.Watched{Before: look, After: look}}}}}
+		if c.addDefects(); len(c.Findings) != test.want || test.want > 0 && c.Findings[0].Name != "erase-in-compressed-stream" {
+			t.Errorf("%+v: %+v", test, c.Findings)
+		}
+	}
+}

@@ -19,6 +19,7 @@ func (i *Inspection) Facts() map[defect.Fact]bool {
 		note := func(f defect.Fact, holds bool) { facts[f] = facts[f] || holds }
 		note("encrypted", encrypted)
 		note("compressed", stream.Config != nil && stream.Config.Compression == "s2")
+		note("compressed-in-clear", stream.Config != nil && stream.Config.Compression == "s2" && !encrypted)
 		note("one-replica", stream.Config != nil && stream.Config.Replicas == 1)
 		note("empty-last-block", stream.Log.LastBlock > 1 && stream.Log.LastBlockBytes == 0) // a new stream's first one is empty, too
 		for _, consumer := range stream.Consumers {
