@@ -314,8 +314,11 @@ func TestVanishing(t *testing.T) {
 		if files != 1024 { // in the midst of the directory
 			return
 		}
-		if err := os.RemoveAll(filepath.Join(dir, "A", "streams", "S", "msgs")); err != nil {
-			t.Error(err)
+		blocks, _ := filepath.Glob(filepath.Join(dir, "A", "streams", "S", "msgs", "*")) // the pattern is right
+		for _, block := range blocks {
+			if err := os.Remove(block); err != nil {
+				t.Error(err)
+			}
 		}
 	}})
 	if err != nil {

@@ -96,6 +96,9 @@ func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 // compressed is how such a block begins.
 const compressed = "cmp\x01"
 
+// mostUnpacked bounds such a block, of which a server fills 8 MiB and a message: a few KB may unpack to terabytes.
+const mostUnpacked = 256 << 20
+
 // likeCompressed is the length of a record whose first bytes are those of a compressed block, "cmp" and 0.
 const likeCompressed = 'c' | 'm'<<8 | 'p'<<16
 
@@ -190,7 +193,9 @@ func checkBlock(in io.Reader, size int64, key string, take func(record) (more bo
 		if !take(got) {
 			return nil, nil
 		}
-		r.offset += got.length
+		if r.offset += got.length; r.offset > max(size, mostUnpacked) {
+			return nil, errTooLarge
+		}
 		if got.seq&notSequence == 0 {
 			r.last = got.seq
 		}

@@ -126,6 +126,33 @@ func (w *walk) settled(path string, look func() error) error {
 	return err
 }
 
+// underWay is how long after its last write something may be a live server's work.
+const underWay = time.Second
+
+// lasts says whether something stays so until its file is older than that.
+func (w *walk) lasts(file fs.FileInfo, so func() bool) bool {
+	for so() {
+		if time.Since(file.ModTime()).Abs() > underWay || w.ctx.Err() != nil {
+			return true
+		}
+		time.Sleep(tryAfter)
+		w.progress()
+	}
+	return false
+}
+
+// steady reads anew, and forgets what it had found, where a directory was moved away meanwhile: a purge and a
+// delete do that before they remove the blocks.
+func (w *walk) steady(d folder, name string, read func()) {
+	for try, found := 1, *w.store; ; try, *w.store = try+1, found {
+		before, _ := d.root.Lstat(name) // nil where there is none
+		read()
+		if after, _ := d.root.Lstat(name); before == nil && after == nil || os.SameFile(before, after) || try == tries {
+			return
+		}
+	}
+}
+
 func isDamage(err error) bool {
 	return errors.Is(err, errHash) || errors.Is(err, errShort) || errors.Is(err, errDamaged) || errors.Is(err, errMissing)
 }

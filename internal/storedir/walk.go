@@ -119,6 +119,10 @@ func (w *walk) account(d folder, account string) {
 			}
 		case name == "_js_" && info.IsDir():
 			w.within(d, name, func(d folder) { w.groups(d, account) })
+		case name == "__snapshots__" && info.IsDir(): // a restore leaves it behind, empty
+			w.within(d, name, func(d folder) {
+				w.each(d, func(name string, info fs.FileInfo) { w.leftover(d, name, info, "the staging of a backup or a restore") })
+			})
 		default:
 			w.leftover(d, name, info, accountLeftover(name))
 		}
@@ -127,8 +131,6 @@ func (w *walk) account(d folder, account string) {
 
 func accountLeftover(name string) string {
 	switch name {
-	case "__snapshots__":
-		return "the staging of a backup or a restore"
 	case "templates":
 		return "stream templates, which nats-server 2.12 was the last to have"
 	case ".snap-staging":
@@ -137,8 +139,14 @@ func accountLeftover(name string) string {
 	return "no version writes this here"
 }
 
-// leftover notes a file, or a directory with all below it.
+// leftover notes a file, or a directory with all below it, unless a live server is still at work on it.
 func (w *walk) leftover(d folder, name string, info fs.FileInfo, why string) {
+	if !w.lasts(info, func() bool {
+		now, err := d.root.Lstat(name)
+		return err == nil && (now.ModTime().Equal(info.ModTime()) || !strings.HasSuffix(name, ".tmp"))
+	}) {
+		return
+	}
 	size := info.Size()
 	if info.IsDir() {
 		seen := w.seen()
@@ -165,7 +173,10 @@ func (w *walk) streams(d folder, account string) {
 		case strings.HasPrefix(name, "."):
 			w.leftover(d, name, info, "a stream that was being deleted")
 		case fits(w.opts.Stream, name) && w.keeps(d, name):
-			w.within(d, name, func(d folder) { w.stream(d, account, name) })
+			if w.lasts(info, func() bool { return d.lacks(name+"/meta.inf") && !d.lacks(name) }) {
+				w.store.Leftovers.add(d.below(name), "a stream's directory without meta.inf: nats-server does not load it", 0)
+			}
+			w.steady(d, name+"/msgs", func() { w.within(d, name, func(d folder) { w.stream(d, account, name) }) })
 		}
 	})
 }
@@ -208,9 +219,6 @@ func (w *walk) stream(d folder, account, name string) {
 		}
 		return cmp.Or(w.summed(d, name, data), err)
 	})
-	if metaWritten.IsZero() {
-		w.store.Leftovers.add(d.path, "a stream's directory without meta.inf: nats-server does not load it", 0)
-	}
 	var maxMessage int64 = maxRecord
 	if s.Config != nil {
 		s.Log.BlockSize, maxMessage = s.Config.blockSize(key), s.Config.messageSize()
