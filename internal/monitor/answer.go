@@ -168,8 +168,9 @@ type Consumer struct {
 	Name    string   `json:"name"`
 	Cluster *Cluster `json:"cluster,omitempty"`
 	Config  struct {
-		MaxPending int           `json:"max_ack_pending,omitempty"`
-		Inactive   time.Duration `json:"inactive_threshold,omitempty"` // after so long it is removed; 0 for never
+		MaxPending int    `json:"max_ack_pending,omitempty"`
+		MaxDeliver int    `json:"max_deliver,omitempty"`
+		Durable    string `json:"durable_name,omitempty"` // empty of an ephemeral one
 	} `json:"config,omitzero"`
 	Delivered Position `json:"delivered,omitzero"`
 	Acked     Position `json:"ack_floor,omitzero"`

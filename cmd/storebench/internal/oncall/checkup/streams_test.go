@@ -28,7 +28,7 @@ func threeServers(asked int, change answers) *Seen {
 				Routes: &monitor.Routez{}, Jsz: &monitor.Jsz{Now: at, Meta: &monitor.Meta{Leader: "n0", Size: 3}},
 			}
 			l.Varz.Cluster.Name = "C"
-			s := monitor.Stream{Name: "S", Cluster: &monitor.Cluster{Leader: "n0"}, Config: &monitor.StreamConfig{Replicas: 3}, State: monitor.StreamState{Messages: 100, First: 1, Last: 100}}
+			s := monitor.Stream{Name: "S", Cluster: &monitor.Cluster{Leader: "n0"}, Config: &monitor.StreamConfig{Replicas: 3, Storage: "file"}, State: monitor.StreamState{Messages: 100, First: 1, Last: 100}}
 			for _, other := range names {
 				if other != name {
 					l.Routes.Routes = append(l.Routes.Routes, monitor.Route{Remote: other})
@@ -115,10 +115,18 @@ func TestStreams(t *testing.T) {
 		return says("n0", fmt.Sprintf(`{"consumer_detail":[{"config":{"max_ack_pending":10},"delivered":{"consumer_seq":%d,"stream_seq":10},
 			"num_ack_pending":10,"num_redelivered":%d,"num_pending":90}]}`, deliveries, again))
 	}
-	consumers := func(threshold time.Duration) answers {
+	givesUp := func(more int) answers { // deliveries between the looks
+		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			pending(10, 40+more*int(look))(server, look, l, s)
+			for i := range s.Consumers {
+				s.Consumers[i].Config.MaxDeliver = 3
+			}
+		}
+	}
+	consumers := func(durable string) answers {
 		return func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) { // one on each
 			s.Config.MaxConsumers, s.Consumers = 3, []monitor.Consumer{{Name: server}}
-			s.Consumers[0].Config.Inactive = threshold
+			s.Consumers[0].Config.Durable = durable
 		}
 	}
 	account := func(used uint64, maxBytes int64) answers {
@@ -163,16 +171,25 @@ func TestStreams(t *testing.T) {
 		{"a consumer is stuck", 3, pending(10, 30), "consumer-stuck [n0]", warn},
 		{"it tries once more", 3, pending(10, 20), "", pass},
 		{"it has one bad message", 3, pending(1, 30), "", pass},
-		{"ephemeral consumers fill a stream", 3, consumers(1), "account-limit [n0]", warn},
-		{"durable ones do", 3, consumers(0), "", pass},
+		{"it gave messages up, and works on the next ones", 3, givesUp(0), "", pass},
+		{"it will give them up, and delivers them again", 3, givesUp(10), "consumer-stuck [n0]", warn},
+		{"ephemeral consumers fill a stream", 3, consumers(""), "account-limit [n0]", warn},
+		{"durable ones do", 3, consumers("SECRET"), "", pass},
 		{"the meta leader never heard of a server", 2, unheard(0), "server-gone [n0]", warn},
 		{"it has just been elected", 2, unheard(1), "", pass},
 		{"an account is missing", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = `JetStream can not lookup account "SECRET": account missing`
 		}, "streams-lost [n0]", fail},
+		{"an account has expired", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Health.Error = `JetStream can not lookup account "SECRET": account expired`
+		}, "unhealthy [n0]", results.Inconclusive},
 		{"a large message does not fit into a stream", 3, says("", `{"config":{"max_bytes":1000,"discard":"new"},"state":{"bytes":920}}`), "account-limit [n0]", warn},
 		{"nor into an account", 1, account(920, -1), "account-limit [n0]", warn},
 		{"a ring takes most of an account", 1, account(920, 920), "", pass},
+		{"and a stream in memory has no max_bytes", 1, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			account(920, 920)(server, look, l, s)
+			l.Jsz.Accounts[0].Streams = append(l.Jsz.Accounts[0].Streams, monitor.Stream{Name: "M", Config: &monitor.StreamConfig{Storage: "memory"}})
+		}, "", pass},
 		{"a server went a moment ago", 2, lost(1, "n0"), "server-gone [n0 n1]", warn},
 		{"two went", 1, lost(2, ""), "no-majority [n0]", fail},
 		{"two went, and are called current", 1, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) {
@@ -193,6 +210,7 @@ func TestStreams(t *testing.T) {
 		{"a stream moves to another cluster", 3, func(_ string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
 			s.Cluster.Replicas = append(s.Cluster.Replicas, monitor.Replica{Name: "m0"}, monitor.Replica{Name: "m1"}, monitor.Replica{Name: "m2"})
 		}, "", pass},
+		{"one without replicas does", 1, says("", `{"config":{"num_replicas":1},"cluster":{"replicas":[{"name":"m0","current":false}]}}`), "", pass},
 		{"a stream is new in each look", 3, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) { s.Created, s.Cluster.Leader = l.At, "" }, "", pass},
 		{"a sealed stream is full", 3, says("", `{"config":{"max_msgs":100,"discard":"new","sealed":true}}`), "", pass},
 		{"a stream has all of max_memory_store", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {

@@ -20,7 +20,7 @@ var (
 	lostStream = regexp.MustCompile(`could not be recovered|JetStream not enabled`)
 	// absentStream: the cluster has placed it on this server, which does not have it, or its account. One that has just
 	// started may still make it, so this counts when it is said twice.
-	absentStream = regexp.MustCompile(`stream not found|can not lookup account`)
+	absentStream = regexp.MustCompile(`stream not found|account missing`)
 	refusedWrite = regexp.MustCompile(` write error`)
 	// withoutLeader: JetStream answers nobody there. An election makes this for seconds, so it counts when it
 	// is said twice.

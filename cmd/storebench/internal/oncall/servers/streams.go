@@ -184,11 +184,12 @@ func otherPosition(s *server, name string, _ stream, o consumer) string {
 	return ""
 }
 
-// stuck: it may deliver no new message, and has delivered those that hold it up more than twice.
+// stuck: it may deliver no new message, and has delivered those that hold it up more than twice. Messages
+// that max_deliver gave up stay in these figures, so with that it must be seen to deliver again.
 func stuck(s *server, _ string, _ stream, o consumer) string {
 	n := o.now
 	full := n.Config.MaxPending > 0 && min(n.Pending, n.Again) >= n.Config.MaxPending && n.Left > 0
-	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked
+	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked && (n.Config.MaxDeliver <= 0 || n.Delivered != o.was.Delivered)
 	return page.If(full && still && n.Delivered.Count > n.Acked.Count+2*uint64(n.Pending) && (n.Cluster == nil || n.Cluster.Leader == s.name),
 		"waits for %s, and %s more are not delivered", measure.Counted(n.Pending, "acknowledgement"), measure.Grouped(int64(n.Left)))
 }
@@ -196,11 +197,12 @@ func stuck(s *server, _ string, _ stream, o consumer) string {
 // unrouted are the servers with other copies of a stream to which there is no route. One with more copies than it
 // is to have moves, maybe to another cluster. Without a leader 2.12 calls a replica current that it never heard of.
 func (s *server) unrouted(c stream) (gone []monitor.Replica) {
-	if c.Cluster == nil || s.After.Routes == nil || c.Config != nil && len(c.Cluster.Replicas) > c.Config.Replicas {
+	if c.Cluster == nil || s.After.Routes == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(c.Cluster.Replicas), func(r monitor.Replica) bool {
-		return r.Name == s.name || r.Current && r.Active < longSilent && c.Cluster.Leader != "" || s.After.Routes.To(r.Name)
+	others := slices.DeleteFunc(slices.Clone(c.Cluster.Replicas), func(r monitor.Replica) bool { return r.Name == s.name })
+	return slices.DeleteFunc(others, func(r monitor.Replica) bool {
+		return c.Config != nil && len(others) >= c.Config.Replicas || r.Current && r.Active < longSilent && c.Cluster.Leader != "" || s.After.Routes.To(r.Name)
 	})
 }
 
@@ -277,7 +279,7 @@ func crowded(s *server, name string, c stream) string {
 	names, ephemeral := map[string]bool{}, false
 	for _, of := range append([]*server{s}, s.others...) {
 		for n, o := range of.streams[name].consumers {
-			names[n], ephemeral = true, ephemeral || o.now.Config.Inactive > 0
+			names[n], ephemeral = true, ephemeral || o.now.Config.Durable == ""
 		}
 	}
 	return page.If(ephemeral && len(names) >= c.Config.MaxConsumers, "has %d consumers, ephemeral ones too, and refuses more (max_consumers)", len(names))
@@ -290,11 +292,13 @@ func accountFull(s *server) string {
 	}
 	var found []string
 	for _, a := range s.After.Jsz.Accounts {
-		share := atLimit
-		if slices.ContainsFunc(a.Streams, func(c monitor.Stream) bool { return c.Config != nil && c.Config.MaxBytes <= 0 }) {
-			share = nearLimit
+		share := map[string]float64{"file": atLimit, "memory": atLimit}
+		for _, c := range a.Streams {
+			if c.Config != nil && c.Config.MaxBytes <= 0 {
+				share[c.Config.Storage] = nearLimit
+			}
 		}
-		if text := cmp.Or(usedUp(a.Store, int64(a.MaxStore), share, "max_file"), usedUp(a.Memory, int64(a.MaxMemory), share, "max_mem")); text != "" {
+		if text := cmp.Or(usedUp(a.Store, int64(a.MaxStore), share["file"], "max_file"), usedUp(a.Memory, int64(a.MaxMemory), share["memory"], "max_mem")); text != "" {
 			found = append(found, "the account "+a.Name+": "+text)
 		}
 	}
