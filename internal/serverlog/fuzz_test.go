@@ -63,7 +63,7 @@ func FuzzParse(f *testing.F) {
 // looksWrapped says whether a line has a frame, colours or a second line. Parse takes those off once, and
 // of a text that still has some it would take off more.
 func looksWrapped(line string) bool {
-	return secondHead(line) > 0 || unframe(plain(line)) != line
+	return len(furtherHeads(line)) > 1 || unframe(plain(line)) != line
 }
 
 func checkText(t *testing.T, text string, limit int) {

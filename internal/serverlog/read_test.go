@@ -174,3 +174,17 @@ func TestHeadsOfOneSecond(t *testing.T) {
 		t.Errorf("%d lines, %v", i, err)
 	}
 }
+
+// TestAllRunTogether: a log that has lost the ends of its lines is cut in one pass.
+func TestAllRunTogether(t *testing.T) {
+	const lines = 5000
+	one, n := "[7] 2026/05/02 03:00:00.100000 [WRN] Catchup for stream 'A > S' stalled ", 0
+	err := Read(strings.NewReader(strings.Repeat(one, lines)), func(e Event) {
+		if e.Kind == CatchupStalled {
+			n++
+		}
+	})
+	if err != nil || n != lines {
+		t.Errorf("%d of %d lines: %v", n, lines, err)
+	}
+}

@@ -44,11 +44,14 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 			more = append(more, w.inside(first))
 		}
 	}
-	if next := secondHead(first.line); next > 0 {
-		w := first
-		first.line, w.line = first.line[:next], first.line[next:]
-		second, rest := p.unwrap(w.line)
-		more = append(append([]wrapped{second.inside(w)}, rest...), more...)
+	var behind []wrapped
+	heads := furtherHeads(first.line)
+	for i := 1; i < len(heads); i++ {
+		next, rest := p.unwrap(first.line[heads[i-1]:heads[i]])
+		behind = append(append(behind, next.inside(first)), rest...)
+	}
+	if behind != nil {
+		first.line, more = first.line[:heads[0]], append(behind, more...)
 	}
 	return first, more
 }
@@ -69,29 +72,34 @@ const processAndTime = `(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?
 // longHead is how long nats-server's own head is at least, with its process, time and level.
 const longHead = len("[7] 2006/01/02 15:04:05.999999 [INF] ")
 
-// secondHead is where another line begins behind the first, as where a page has run them together; else 0.
+// furtherHeads are where other lines begin behind the first, as where a page has run them together, and where the last ends.
 // What clients send may hold lines of logs: a trace shows it, and other lines quote it.
-func secondHead(line string) int {
+func furtherHeads(line string) (at []int) {
 	behind := line[min(len(line), longHead):]
 	crash := len(behind) > maxBefore && strings.Contains(behind, " goroutine ")
 	if !crash && !strings.Contains(behind, "] ") { // costs less than the patterns
-		return 0
+		return nil
 	}
 	head, level, text := cutLevel(line)
 	if level <= Trace || !crash && !containsAny(text, "[TRC] ", "[DBG] ", "[INF] ", "[WRN] ", "[ERR] ", "[FTL] ") {
-		return 0
+		return nil
 	}
 	from := len(line) - len(text)
 	text = closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)-1) + q[len(q)-1:] })
-	if span := headPattern.FindStringIndex(text); span != nil {
-		// What a collector puts before a line stands before each.
-		before := strings.TrimSpace(headEnd.ReplaceAllString(head, ""))
-		return from + len(strings.TrimSuffix(strings.TrimRight(text[:span[0]], " "), before))
+	// What a collector puts before a line stands before each.
+	before, end := strings.TrimSpace(headEnd.ReplaceAllString(head, "")), 0
+	for _, span := range headPattern.FindAllStringIndex(text, -1) {
+		at = append(at, from+end+len(strings.TrimSuffix(strings.TrimRight(text[end:span[0]], " "), before)))
+		if end = span[1]; strings.HasSuffix(text[:end], "[TRC] ") {
+			break
+		}
 	}
-	if span := crashWithin.FindStringIndex(text); crash && span != nil {
-		return from + span[0]
+	if crash && at == nil {
+		if span := crashWithin.FindStringIndex(text); span != nil {
+			at = append(at, from+span[0])
+		}
 	}
-	return 0
+	return append(at, len(line))
 }
 
 // inside completes what is known of a line by what its wrapper knows.
