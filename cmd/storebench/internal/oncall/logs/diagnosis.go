@@ -310,7 +310,7 @@ func strip(nodes []*node, step time.Duration, rows []Kind) page.Strip {
 	if from.IsZero() {
 		return s
 	}
-	for to.Sub(from.Truncate(step)) >= maxSteps*step {
+	for to.Sub(from.Truncate(step))/maxSteps >= step { // a wrong year may lie further away than a duration is long
 		step *= 2
 	}
 	s.Start, s.Step = from.Truncate(step), step

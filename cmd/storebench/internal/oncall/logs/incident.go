@@ -102,11 +102,12 @@ func (in *incident) look(nodes []*node, step time.Duration, undated bool) {
 		return !at.Before(in.from) && at.Before(end)
 	}
 	for _, n := range nodes {
-		v := &view{node: n, signs: tallies{}}
-		for key, t := range n.cells {
-			if !within(key.at) {
-				continue
-			}
+		v, keys := &view{node: n, signs: tallies{}}, n.cellsIn(in.from, in.to)
+		if undated {
+			keys = chosen(n.byTime, func(key cellKey) bool { return within(key.at) })
+		}
+		for _, key := range keys {
+			t := n.cells[key]
 			v.signs.add(key.sign, *t)
 			if (key.sign == serverlog.HealthcheckFailed || wellKinds[key.sign]) && !key.at.IsZero() {
 				v.health = append(v.health, healthLines{key.sign, *t})
@@ -135,9 +136,9 @@ const lead = 10 * time.Minute
 // lately is as sum, of a sign that is no trouble by itself, with what came shortly before the incident.
 func (in *incident) lately(s sign) (all tally) {
 	for _, v := range in.servers {
-		for key, t := range v.cells {
-			if key.sign == s && !key.at.Before(in.from.Add(-lead)) && !key.at.After(in.to) {
-				all.add(*t)
+		for _, key := range v.cellsIn(in.from.Add(-lead), in.to) {
+			if key.sign == s {
+				all.add(*v.cells[key])
 			}
 		}
 	}

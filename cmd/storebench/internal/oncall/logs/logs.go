@@ -40,6 +40,7 @@ type Lines struct {
 
 const (
 	firstStep = time.Minute
+	lastStep  = 365 * 24 * time.Hour // many nodes with many signs fill the cells within one step, however wide
 	// maxCells bounds the memory of cells to some 20 MB.
 	maxCells = 40_000
 	maxNodes = 256
@@ -123,7 +124,7 @@ func (s *Source) nodeOf(source string) *node {
 
 // crowded makes cells wider until they are few enough.
 func (l *Lines) crowded() {
-	for l.cells > maxCells {
+	for l.cells > maxCells && l.step < lastStep {
 		l.step *= 2
 		l.cells = 0
 		for _, n := range l.nodes {

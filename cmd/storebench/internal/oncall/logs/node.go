@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -49,6 +50,7 @@ type node struct {
 	// What settle makes of all lines of a server.
 	totals tallies // of all times
 	lives  []start
+	byTime []cellKey // of the cells
 }
 
 // mark is a line of a server's life.
@@ -390,4 +392,11 @@ func (n *node) settle(step time.Duration) {
 		n.totals.add(key.sign, *t)
 	}
 	n.lives = n.starts()
+	n.byTime = slices.SortedFunc(maps.Keys(n.cells), func(a, b cellKey) int { return a.at.Compare(b.at) })
+}
+
+// cellsIn are those from one time to another, both included. Logs of a year may hold thousands of incidents.
+func (n *node) cellsIn(from, to time.Time) []cellKey {
+	rest := n.byTime[sort.Search(len(n.byTime), func(i int) bool { return !n.byTime[i].at.Before(from) }):]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].at.After(to) })]
 }
