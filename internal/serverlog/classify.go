@@ -3,6 +3,7 @@ package serverlog
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,12 +22,16 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		known = known || by == server && told && e.fits(other, line, logged)
 	}
 	if !known && told {
-		known = e.cutOff(by, line)
+		known = e.cutOff(by, line) || (by == connection || by == store) && e.goesFurther(by, line)
 	}
+	fitted := known
 	if !known && by == connection && (e.Level >= Warning || e.Level == Unknown && ofTrouble.MatchString(line)) {
 		e.Kind, known = NotStorage, true // its trouble is its own
 	}
 	known = known || (logged || by == connection) && told && (e.holds(line, false) != "" || e.holds(uncapitalised(line), false) != "")
+	if by == store && e.Kind == RequestFailed && !fitted { // no client asks a store's file for anything
+		e.Kind, known = Other, false
+	}
 	if known {
 		if e.Subject = cmp.Or(e.Subject, of); e.Subject == "" && strings.Contains(line, "_js_") {
 			e.Subject = captured(groupFile, line)
@@ -106,6 +111,18 @@ func (e *Event) cutOff(by speaker, line string) bool {
 		}
 	}
 	return kind != ""
+}
+
+// goesFurther finds the warning that a line begins with, where other words follow it.
+func (e *Event) goesFurther(by speaker, line string) bool {
+	return slices.ContainsFunc(candidates(by, line), func(m *matcher) bool {
+		if len(m.begin) < wholeBegin || m.kind == Harmless || m.kind == NotStorage {
+			return false
+		}
+		loose := *m
+		loose.loose = true
+		return loose.match(line, e)
+	})
 }
 
 // wholeDuration finds one that a line ends with, and that was not cut within.

@@ -137,8 +137,8 @@ func unframe(line string) string {
 	if len(line) > 1 && line[0] == '"' && strings.Count(line, `"`) == 2 {
 		line = strings.TrimSuffix(line[1:], `"`)
 	}
-	if strings.IndexByte(line, '`') >= 0 && (line[0] == '`' || strings.Count(line, "`")%2 == 1) {
-		line = strings.TrimSuffix(strings.TrimPrefix(line, "`"), "`")
+	if strings.IndexByte(line, '`') >= 0 {
+		line = uncoded(line)
 	}
 	const bars = " │┃|"
 	inner := strings.TrimLeft(line, " ")
@@ -148,6 +148,24 @@ func unframe(line string) string {
 	}
 	if end := strings.TrimRight(line, " "); framed || strings.HasSuffix(end, "│") || strings.HasSuffix(end, "┃") || strings.HasSuffix(end, " |") {
 		line = strings.TrimRight(end, bars)
+	}
+	return line
+}
+
+// codePattern finds the rest of Markdown's code, in which nats-server may have marked a word itself.
+var codePattern = regexp.MustCompile("^(?:[^`]|\\B`[\\w.]+`)*")
+
+// uncoded is a line without Markdown's marks of code, and without the sentence that stands around them.
+func uncoded(line string) string {
+	head, level, _ := cutLevel(line)
+	if level == Unknown {
+		head = line[:strings.Index(line, "`nats-server: ")+1]
+	}
+	if open := strings.LastIndexByte(head, '`'); open >= 0 && strings.Count(head, "`")%2 == 1 {
+		return codePattern.FindString(line[open+1:])
+	}
+	if line[0] == '`' || strings.Count(line, "`")%2 == 1 {
+		return strings.TrimSuffix(strings.TrimPrefix(line, "`"), "`")
 	}
 	return line
 }

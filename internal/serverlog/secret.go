@@ -100,11 +100,24 @@ var marks = func() *Sieve {
 	return NewSieve(slices.Concat(words, namedMarks, dataMarks)...)
 }()
 
+// ofVariable finds a whole line about a variable that is named as those of environments are, and no password is.
+var ofVariable = regexp.MustCompile(`^(?:nats-server|Failed to reload server configuration): (?:error parsing include file '[\w./-]+', )?variable reference for ` +
+	`'(?:(?:[A-Z]+_)*(?:NAME|NAMESPACE|HOST|PORT|IP|ADDR|URLS?|ROUTES|ADVERTISE|DIR|PATH|FILE|DOMAIN)|(?:[A-Z]+_)+(?:USER|USERNAME|PASSWORD|TOKEN|KEY|NKEY|JWT))' on line \d+ can not be found$`)
+
+// NoLogin ends the trace of a CONNECT that has no user, password, token, nkey or JWT, in the place of what it has.
+const NoLogin = " - <<- [CONNECT without credentials]"
+
+// login finds one of them.
+var login = regexp.MustCompile(`(?i)"(?:user|pass|auth_token|nkey|jwt|sig)"\s*:\s*"[^"]|\\`)
+
 // hide puts an ellipsis in the place of secrets.
 func hide(text string) string {
 	may := marks.May(text)
-	if may == 0 {
+	if may == 0 || ofVariable.MatchString(text) {
 		return text
+	}
+	if before, options, is := strings.Cut(text, " - <<- [CONNECT {"); is && strings.HasSuffix(options, "}]") && !login.MatchString(options) {
+		text = before + NoLogin
 	}
 	for i, s := range secrets {
 		if may>>i&1 != 0 && (strings.HasPrefix(s.pattern.String(), "(?i)") || strings.Contains(text, s.mark)) {

@@ -58,7 +58,7 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 
 var (
 	// headPattern finds a line of nats-server's by what it begins with; people leave out some of it.
-	headPattern = regexp.MustCompile(` ` + processAndTime + `\[(?:TRC|DBG|INF|WRN|ERR|FTL)\] `)
+	headPattern = regexp.MustCompile("[ `]" + processAndTime + `\[(?:TRC|DBG|INF|WRN|ERR|FTL)\] `)
 	headEnd     = regexp.MustCompile(processAndTime + `$`)
 	// crashWithin finds a crash behind other lines, by the stack that follows it.
 	crashWithin = regexp.MustCompile(` (?:panic|fatal error): .*? goroutine \d+ \[`)

@@ -14,7 +14,7 @@ const pasted = 100
 // only what has been read already, and so never waits for a server.
 func rejoined(line string, in *bufio.Reader) string {
 	head, level, _ := cutLevel(plain(strings.TrimRight(line, "\r\n")))
-	if level < Warning && !strings.HasPrefix(line, "nats-server: ") || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
+	if level < Warning && !strings.HasPrefix(line, "nats-server: ") && !containsAny(line, "`nats-server: ", "error parsing include") || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
 		return line
 	}
 	for len(line) < MaxText {
@@ -71,7 +71,7 @@ func joinWrapped(line, next string) (joined string, is bool) {
 		return joined, !alone.Foreign
 	case !alone.Foreign:
 		return "", false
-	case last == ">" || last == "-" || broken && (rest[0] == '"' || strings.Contains(text, `"`)):
+	case last == ">" || last == "-" || strings.HasSuffix(last, "',") || strings.Count(line, "`") == 1 && strings.Count(rest, "`")%2 == 1 || broken && (rest[0] == '"' || strings.Contains(text, `"`)):
 		return joined, true
 	}
 	whole := Parse(line).Kind != Other && Parse(joined).Kind == Other

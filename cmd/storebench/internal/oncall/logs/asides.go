@@ -146,12 +146,7 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 	f := a.On("")
 	f.Nodes, f.Since, f.Until, f.Line = a.Nodes, a.First, a.Last, a.Example
 	f.For = []string{measure.Counted(a.Count, "line") + ", such as: " + a.Example}
-	say(f, a.Meaning, a.Count, a.Subjects, few)
-	if len(a.Subjects) > 1 && ofLine.MatchString(a.Subjects[0]+" - ") {
-		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(a.More, "over ") + measure.Counted(len(a.Subjects), "connection") + ")"
-		who := otherEnds(a.Subjects)
-		f.What += page.If(len(who) > 1, " (%s%s)", page.If(a.More, "at least "), few(who))
-	}
+	say(f, a.Meaning, tally{count: a.Count, subjects: a.Subjects, more: a.More}, few)
 	f.What += page.If(a.Name == "starting", "%s", restoring(nodes))
 	on := betweenOf(a.Example)
 	if on < clientsFrom && a.Marked(finding.AnyEnd) {
@@ -228,8 +223,11 @@ func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*fin
 		same := func(o *finding.Finding) bool {
 			return o.What == f.What && o.Status == f.Status && slices.Equal(o.Nodes, f.Nodes)
 		}
+		tells := func(o *finding.Finding) bool {
+			return o.Line == f.Line && (o.Name == f.Name && refusesRoute(o) || o.Is(finding.RaftLogReset))
+		}
 		again := a.flaps(nodes, end) && slices.ContainsFunc(found, same) // its connections end for several reasons
-		if !again && !slices.ContainsFunc(told, func(o *finding.Finding) bool { return o.Name == f.Name && o.Line == f.Line && refusesRoute(o) }) {
+		if !again && !slices.ContainsFunc(told, tells) {
 			found = append(found, f)
 		}
 	}

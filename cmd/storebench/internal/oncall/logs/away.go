@@ -106,7 +106,7 @@ func (in *incident) refusal(lost tally) *finding.Finding {
 		s := signOf(m, "rid:0")
 		if t := in.sum(s); t.count > 0 && t.first.Sub(lost.first) <= spareRoute && lost.last.Sub(t.last) <= spareRoute {
 			f := certain(in.told(&m.About, s))
-			say(f, m, t.count, nil, in.few)
+			say(f, m, tally{count: t.count}, in.few)
 			return f
 		}
 	}

@@ -226,7 +226,7 @@ func (in *incident) findings() []*finding.Finding {
 	if len(found) == 0 {
 		add(in.least())
 	}
-	found = append(found, in.own(false)...)
+	found = in.diverged(append(found, in.own(false)...))
 	for _, f := range found {
 		in.exactly(f)
 		in.locate(f)

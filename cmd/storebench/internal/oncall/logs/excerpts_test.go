@@ -22,7 +22,7 @@ func TestExcerpts(t *testing.T) {
 		{"a piece of one", d + `[INF]   Store Directory: "/data/jetstream"` + "\n" + d + "[INF] JetStream cluster recovering state", results.Inconclusive, "still-starting", ""},
 		{"a whole one", d + `[INF]   Store Directory: "/data/jetstream"` + "\n" + d + "[INF] Server is ready", results.Pass, "", ""},
 		{"a configuration with a mistake", "n-4 nats nats-server: /etc/nats/n.conf:7:3: expected a map", results.Fail, "not-started", "n.conf:7:3"},
-		{"another mistake", "│ nats-server: variable reference for 'NAME' on line 7 can not be found   │", results.Fail, "not-started", "'…' on line 7"},
+		{"another mistake", "│ nats-server: variable reference for 'NAME' on line 7 can not be found   │", results.Fail, "not-started", "'NAME' on line 7"},
 		{"a crash without its first letter", "atal error: concurrent map writes\n\ngoroutine 7 [running]:\ngithub.com/nats-io/nats-server/v2/server.(*stream).stop(0xc00048de18)", results.Fail, "crash", "fatal error: concurrent"},
 		{"cut behind a duration", "Filestore [ORDERS] WriteFullState took 7m31.92s", results.Inconclusive, "slow-storage", ""},
 		{"no quorum without a server", "JetStream cluster stream 'SHOP > ORDERS' has NO quorum, stalled\nError trying to connect to route (attempt 7): lookup for host \"n-2\": no such host", results.Inconclusive, "unknown", "n-2"},

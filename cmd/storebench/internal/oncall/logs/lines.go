@@ -114,6 +114,33 @@ func copiedAgain(in *incident) *finding.Finding {
 	return in.naming(f, groups)
 }
 
+// otherSequence finds the errors of a stream that is at another sequence than a message expects.
+var otherSequence = regexp.MustCompile(`last sequence (?:by subject )?mismatch|expected sequence does not match`)
+
+// diverged makes one finding of those that tell of such an error, and of a Raft log that is copied again at that time.
+func (in *incident) diverged(found []*finding.Finding) []*finding.Finding {
+	var wrong tally
+	for _, v := range in.servers {
+		for _, t := range v.signs {
+			if v.has(serverlog.RaftLogReset) && otherSequence.MatchString(t.example) {
+				wrong.add(t)
+			}
+		}
+	}
+	i := slices.IndexFunc(found, func(f *finding.Finding) bool { return f.Is(finding.RaftLogReset) })
+	if i < 0 || wrong.count == 0 {
+		return found
+	}
+	f := found[i]
+	f.Certainty = finding.Possible // publishers meet that error, too
+	f.What = "a replica has diverged: its stream is at another sequence than a message expects, and its Raft log is copied again" + page.If(wrong.subjects != nil, ": %s", few(wrong.subjects))
+	f.Line, f.Told, f.For = wrong.example, quote(wrong.example, 0), append(f.For, wrong.example)
+	f.Now = slices.Insert(f.Now, 0, "have all replicas the same messages and last sequence? One that is current may still differ: `storebench doctor`")
+	return slices.DeleteFunc(found, func(o *finding.Finding) bool {
+		return o != f && o.Status <= f.Status && otherSequence.MatchString(o.Line)
+	})
+}
+
 // newReplica finds replicas that have nothing yet. They are being filled, unless a catch-up has stalled and none ended since.
 func newReplica(in *incident) *finding.Finding {
 	f, stalled := in.named(finding.NewReplica, serverlog.ReplicaNew), in.sum(serverlog.CatchupStalled)

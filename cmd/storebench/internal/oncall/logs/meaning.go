@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/internal/measure"
 	"storebench/internal/serverlog"
 	"storebench/results/page"
 )
@@ -71,8 +72,7 @@ func (in *incident) own(causes bool) (found []*finding.Finding) {
 			continue
 		}
 		if f := certain(in.told(&m.About, signOf(m, ""))); f != nil {
-			t := in.sum(signOf(m, ""))
-			say(f, m, t.count, t.subjects, in.few)
+			say(f, m, in.sum(signOf(m, "")), in.few)
 			found = append(found, f)
 		}
 	}
@@ -92,7 +92,11 @@ func (in *incident) exactly(f *finding.Finding) {
 	if m.After != nil {
 		f.After = slices.Clone(m.After)
 	}
-	say(f, m, 0, f.Where, in.few)
+	t := tally{subjects: f.Where}
+	if f.Is(finding.APISilent) { // whose lines name those who wait
+		t = in.sum(serverlog.APISilent)
+	}
+	say(f, m, t, in.few)
 	f.Told += where
 }
 
@@ -103,8 +107,8 @@ var crashedIn = regexp.MustCompile(`, in \S+$`)
 var ofMeta = regexp.MustCompile(`\bmeta (?:layer|group)\b|JetStream cluster (?:entries|state|snapshot)`)
 
 // say gives a finding the sentence of a meaning, with whom its lines name and why, and then the telling line itself.
-func say(f *finding.Finding, m *finding.Meaning, count int64, names []string, inWords func([]string) string) {
-	why := ""
+func say(f *finding.Finding, m *finding.Meaning, t tally, inWords func([]string) string) {
+	why, names := "", t.subjects
 	if strings.Contains(m.What, "{why}") {
 		why = because(f)
 	}
@@ -121,7 +125,12 @@ func say(f *finding.Finding, m *finding.Meaning, count int64, names []string, in
 		names = []string{cmp.Or(e.Subject, page.If(ofMeta.MatchString(f.Line), "_meta_"), "a stream")}
 	}
 	f.What = strings.NewReplacer("{why}", why, "{of}", inWords(names), "{error}", parts[len(parts)-1], "{port}", portOf(f.Line)).Replace(m.What)
-	f.Told = quote(f.Line, count)
+	f.Told = quote(f.Line, t.count)
+	if len(t.subjects) > 1 && ofLine.MatchString(t.subjects[0]+" - ") {
+		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(t.more, "over ") + measure.Counted(len(t.subjects), "connection") + ")"
+		who := otherEnds(t.subjects)
+		f.What += page.If(len(who) > 1, " (%s%s)", page.If(t.more, "at least "), few(who))
+	}
 }
 
 // because is what the error means that the line of a finding ends with, as the end of a sentence; what to do about it then comes first.

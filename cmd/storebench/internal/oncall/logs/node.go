@@ -42,6 +42,7 @@ type node struct {
 	links       []link
 	led         map[string]time.Time // streams and consumers, since when they have a leader
 	refused     [8]string            // the last connections whose login was
+	anonymous   string               // the last connection that sent no credentials
 	known       defect.Log
 	reach       reach
 	resets      []serverlog.Event // of routes: only all lines together tell which of them were in use
@@ -158,6 +159,11 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	}
 	if e.Kind == serverlog.NotStorage && strings.Contains(e.Text, " - authentication error") {
 		n.refused[n.lines%int64(len(n.refused))] = e.Subject
+		if e.Subject == n.anonymous {
+			e.Text += " (CONNECT without credentials)"
+		}
+	} else if of, is := strings.CutSuffix(e.Text, serverlog.NoLogin); is {
+		n.anonymous, _, _ = strings.Cut(of, ` - "`)
 	} else if e.Kind == serverlog.ReadLoopSlow && e.Subject != "" && slices.Contains(n.refused[:], e.Subject) {
 		e.Kind = loginWaited
 	}

@@ -18,6 +18,8 @@ func TestPasted(t *testing.T) {
 	dial := ready + at("04:00:00") + "[INF] 10.1.0.2:7222 - gid:9 - Creating outbound gateway connection to \"west\"\n"
 	duck := ready + at("04:00:00") + "[INF] Entering lame duck mode, stop accepting new clients\n"
 	again := at("04:00:40") + "[INF] Starting nats-server\n" + at("04:00:41") + "[INF] Server is ready"
+	const connect, refused = "[TRC] 10.0.0.9:5100 - cid:7 - <<- [CONNECT {", "\n[ERR] 10.0.0.9:5100 - cid:7 - authentication error"
+	const unanswered = " - unable to connect: JetStream system temporarily unavailable (10008)\n"
 	for _, tt := range []struct{ name, log, word, says, not string }{
 		{"indented", "[ERR] 10.0.0.9:5100 - cid:7 - \"shop\"\n   - Publish Violation - Subject \"orders.new\"", "WARNING", "may not publish", ""},
 		{"wrapped behind its connection", "[WRN] 10.0.0.9:5100 - cid:7\n   Readloop processing time: 3.5 s", "UNKNOWN", "held up", "not storage"},
@@ -64,6 +66,21 @@ func TestPasted(t *testing.T) {
 		{"a directory that went with the last stream", "[WRN] Stream create failed for 'SHOP > ORDERS': could not create storage directory - mkdir /d/jetstream/SHOP/streams/ORDERS: no such file or directory", "FAILING", "an account's last stream", ""},
 		{"a newer server's request", "[WRN] Invalid JetStream request 'SHOP > $JS.API.CONSUMER.CREATE.ORDERS': json: unknown field \"sourcing\"", "WARNING", "a newer server", "a client"},
 		{"a read loop without its connection", "[WRN] Readloop processing time: 4s", "UNKNOWN", "what a connection had sent", ""},
+		{"code in a sentence", "we saw `[WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 4s` at `noon`", "UNKNOWN", "held up for 4 s", "noon"},
+		{"marks within code", "it said `[FTL] Can't start JetStream: jetstream cluster requires `server_name` to be set`, twice", "FAILING", "`server_name` to be set", "twice"},
+		{"wrapped code", "// got `nats-server: n.conf:3:1:\n// unknown field \"shop\"`, and `so` on", "FAILING", "does not know", "so`"},
+		{"words behind a wait", "[WRN] 10.0.0.9:5100 - cid:7 - Readloop processing time: 4s and more", "UNKNOWN", "held up", "not storage"},
+		{"a store's new warning", "[WRN] Filestore [ORDERS] Something new: prior state file", "UNKNOWN", "Something new", "not storage"},
+		{"a wrapped include", "error parsing include file '/a/u.conf',\nopen /b/a/u.conf: no such file or directory", "FAILING", "includes is not there", ""},
+		{"a variable", "nats-server: variable reference for 'POD_NAME' on line 3 can not be found", "FAILING", "'POD_NAME'", ""},
+		{"a password like one", "nats-server: variable reference for 'ECRET_WORD' on line 3 can not be found", "FAILING", "line 3", "ECRET"},
+		{"no credentials", connect + `"name":"x","user":null}]` + refused, "WARNING", "sends no user", ""},
+		{"credentials", connect + `"auth_token":"[REDACTED]"}]` + refused, "WARNING", "wrong or expired", ""},
+		{"another one's CONNECT", connect + `"name":"x"}]` + strings.Replace(refused, "cid:7", "cid:8", 1), "WARNING", "wrong or expired", ""},
+		{"no headers", "[ERR] 10.0.0.9:5100 - cid:7 - no responders requires headers support", "WARNING", "no_responders without headers", ""},
+		{"two MQTT clients", "[ERR] 10.0.0.8:5100 - mid:7" + unanswered + "[ERR] 10.0.0.9:5100 - mid:8" + unanswered, "WARNING", "10.0.0.8 and MQTT client 10.0.0.9", ""},
+		{"a replica that differs", "[WRN] Error applying entries to 'SHOP > ORDERS': last sequence mismatch\n[WRN] RAFT [abcdefgh - S-R3F-abcdefgh] Resetting WAL state", "WARNING", "has diverged", ""},
+		{"two lines as code", "first `[7] 2026/05/02 03:00:00.100000 [INF] Server is ready`, then `[ERR] JetStream out of File resources, will be DISABLED`", "FAILING", "full", ""},
 		{"a level before the line", "INFO: " + at("03:00:00") + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error", "WARNING", "n0: ", "INFO"},
 	} {
 		line := diagnoseFiles(t, []file{{"n0", tt.log + "\n"}}, time.Time{}).Page().Lines[0]
