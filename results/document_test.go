@@ -63,10 +63,10 @@ func TestRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(want, got); diff != "" {
+			if diff := cmp.Diff(want, got, cmp.AllowUnexported(Finding{})); diff != "" {
 				t.Errorf("run (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(Judge(want), Judge(got)); diff != "" {
+			if diff := cmp.Diff(Judge(want), Judge(got), cmp.AllowUnexported(Finding{})); diff != "" {
 				t.Errorf("verdict (-want +got):\n%s", diff)
 			}
 			if !bytes.Equal(data, encode(t, name, got)) {

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -166,7 +165,8 @@ func (m *machine) format(t *testing.T) {
 	}
 }
 
-// boot starts the machine with files beside its program, and returns what it writes to its serial line.
+// boot starts the machine with files beside its program, and returns what it writes to its serial line. One that
+// hangs is ended.
 func (m *machine) boot(t *testing.T, does string, files map[string][]byte) (*exec.Cmd, *bufio.Reader) {
 	t.Helper()
 	program, err := os.ReadFile(m.init)
@@ -177,7 +177,9 @@ func (m *machine) boot(t *testing.T, does string, files map[string][]byte) (*exe
 	if err := os.WriteFile(archive, initramfs(program, files), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("qemu-system-x86_64", "-M", "q35", "-accel", "tcg", "-m", "1024", "-nodefaults", "-no-user-config",
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", "-M", "q35", "-accel", "tcg", "-m", "1024", "-nodefaults", "-no-user-config",
 		"-display", "none", "-no-reboot", "-serial", "stdio", "-kernel", m.kernel, "-initrd", archive, "-append", "console=ttyS0 quiet panic=-1 guest="+does,
 		"-drive", "file="+m.disk+",if=none,id=disk,format=raw,cache="+m.cache, "-device", "nvme,drive=disk,serial=powercut")
 	cmd.Stderr = t.Output()
@@ -260,18 +262,20 @@ func (m *machine) write(t *testing.T) (log []byte) {
 	}
 }
 
-// verify starts the machine again and has it verify.
+// verify starts the machine again and has it verify. It is ended with its result: once it never powered off.
 func (m *machine) verify(t *testing.T, log []byte) *Result {
 	t.Helper()
-	_, out := m.boot(t, "verify", map[string][]byte{"acknowledged.log": log})
-	all, err := io.ReadAll(out)
-	if err != nil {
-		t.Fatal(err)
+	cmd, out := m.boot(t, "verify", map[string][]byte{"acknowledged.log": log})
+	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+	for all := ""; ; {
+		line, err := out.ReadString('\n')
+		all += line
+		r := &Result{}
+		if at := strings.Index(line, `{"powercut":`); at >= 0 && json.Unmarshal([]byte(line[at:]), r) == nil && len(r.Cuts) > 0 {
+			return r
+		}
+		if err != nil {
+			t.Fatalf("%v: it says %s", err, all)
+		}
 	}
-	_, text, found := strings.Cut(string(all), `{"powercut":`)
-	r := &Result{}
-	if err := json.NewDecoder(strings.NewReader(`{"powercut":` + text)).Decode(r); err != nil || !found || len(r.Cuts) == 0 {
-		t.Fatalf("%v: it says %s", err, all)
-	}
-	return r
 }

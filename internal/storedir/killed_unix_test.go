@@ -99,7 +99,7 @@ func quiet(t *testing.T, n *natscluster.Node) (groups map[string]natscluster.Gro
 			return false
 		}
 		for _, g := range groups {
-			if g.Applied != g.Committed || g.Committed != g.PIndex {
+			if g.Applied != g.Committed || g.Committed != g.PIndex || g.PIndex == 0 { // a first entry is on its way
 				return false
 			}
 		}
