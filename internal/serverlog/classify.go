@@ -29,7 +29,7 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.Kind, known = NotStorage, true // its trouble is its own
 	}
 	known = known || (logged || by == connection) && told && (e.holds(line, false) != "" || e.holds(uncapitalised(line), false) != "")
-	if by == store && e.Kind == RequestFailed && !fitted { // no client asks a store's file for anything
+	if (by == store || by == raft) && (e.Kind == RequestFailed || e.Kind == NotStorage) && !fitted { // no client asks their files for anything
 		e.Kind, known = Other, false
 	}
 	if known {
@@ -167,7 +167,7 @@ var reasons = NewSieve("exceeded", "insufficient", "cipher", "encrypt", " keys",
 func (e *Event) refine(by speaker, line string) {
 	may := (e.Level != Info && by != connection || e.Grave()) && reasons.May(line) != 0
 	// A health check repeats the error at which a replica stopped, and that error counts as in any other line.
-	stopped := (e.Kind == HealthcheckFailed || e.Kind == NotCurrent) && strings.Contains(line, " write error: ")
+	stopped := (e.Kind == HealthcheckFailed || e.Kind == NotCurrent) && containsAny(line, " write error: ", "meta layer apply error: ")
 	if stopped {
 		e.Kind, e.Subject = WriteError, printable(captured(quotedName, line), maxName)
 	}
@@ -188,7 +188,7 @@ func (e *Event) refine(by speaker, line string) {
 		e.Subject = shorten(line, maxName) // what a server finds once an hour when it asks itself
 	case e.Kind == HealthBehind && nothingApplied.MatchString(line):
 		e.Kind = ReplicaNew
-	case e.Kind == NotStorage && by == connection && containsAny(line, "JetStream system temporarily unavailable", "request type ", "Request type "):
+	case e.Kind == NotStorage && by == connection && containsAny(line, "JetStream system temporarily unavailable", "request type ", "Request type ", "no JetStream ack "):
 		e.Kind = APISilent // as MQTT's clients are told (mqtt.go in nats-server)
 	case may && by != connection && e.Level != Info && containsAny(line, "cipher", "encrypt", "keys") && keyPattern.MatchString(line):
 		e.Kind = KeyMissing // whatever was to be read
@@ -200,8 +200,8 @@ func (e *Event) refine(by speaker, line string) {
 		e.Kind = RaftLogReset // an entry is missing, and none is damaged
 	case readKinds[e.Kind] && strings.Contains(line, "corrupt") && by == raft:
 		e.Kind = RaftLogBroken
-	case readKinds[e.Kind] && tellsDamage(line):
-		e.Kind = DataDamaged
+	case readKinds[e.Kind] && tellsDamage(line), e.Kind == Harmless && by == store && containsAny(line, "corrupt", "unexpected EOF", "int capacity"):
+		e.Kind = DataDamaged // the latter: isReadErr in nats-server's filestore.go
 	case e.Kind == RaftCatchupFailed && strings.HasSuffix(line, "raft: no snapshot available"):
 		e.Kind = SnapshotMissing
 	case e.Kind == RequestFailed && strings.HasSuffix(line, ")") && apiError.MatchString(line):

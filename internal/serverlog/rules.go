@@ -146,6 +146,7 @@ var rules = []rule{
 	{QuorumForced, raft, "Evicted peers %+v, cluster size is now %d", "", ""},
 	{ApplyFailed, raft, "Got an error applying commit for %d: %v", "", ""},
 	{ApplyFailed, raft, "Got an error apply commit for %d: %v", "", "v2.9.15"},
+	{ApplyFailed, raft, "Leader snapshot [%d:%d] mismatches our log term %d, ignoring", "", ""},
 	{ApplyFailed, raft, "Got error on apply commit during replay: %v", "", ""},
 	{ApplyFailed, server, "Error applying %s entries to '%s > %s': %v", "", ""},
 	{ApplyFailed, server, "Error applying entries to '%s > %s': %v", "", "v2.14.10"},

@@ -58,6 +58,8 @@ var serverRules = []rule{
 	{LameDuck, server, "Entering lame duck mode, stop accepting new clients", "", ""},
 	{ShuttingDown, server, "Initiating Shutdown...", "", ""},
 	{JetStreamStopping, server, "Initiating JetStream Shutdown...", "", ""},
+	{JetStreamStopping, server, "JetStream initiating meta leader transfer", "", ""},
+	{JetStreamStopping, server, "JetStream timeout waiting for meta leader transfer", "", ""},
 	{StopSlow, server, "Did not receive signal for successful shutdown of cluster routine", "", ""},
 	{JetStreamStopped, server, "JetStream Shutdown", "", ""},
 	{RemovedFromMeta, server, "JetStream being DISABLED, our server was removed from the cluster", "", ""},
@@ -93,6 +95,9 @@ var serverRules = []rule{
 	{RequestFailed, server, "Consumer assignment for '%s > %s > %s' rejected by assigned member: %v", "", ""},
 	{RequestFailed, server, "Consumer '%s > %s > %s' reset failed: %v", "", ""},
 	{RequestFailed, server, "JetStream consumer '%s > %s > %s' select starting seq failed: %v", "", ""},
+	{RequestFailed, server, "Error configuring jetstream for account [%s]: %v", "subject -", ""},
+	{RequestFailed, server, "DirResolver - Error configuring JetStream for account %q: %v", "subject -", ""},
+	{RequestFailed, server, "  %sStreamTemplate %s", "", "v2.12.15"},
 	{RequestFailed, server, "Error creating memstore WAL: %v", "", ""},
 	{RequestFailed, server, "JetStream message size exceeds limits for '%s > %s'", "", ""},
 	{RequestFailed, server, "JetStream header size exceeds limits for '%s > %s'", "", "v2.11.17"},
@@ -107,6 +112,7 @@ var serverRules = []rule{
 	{SourceFailed, server, "Error processing inbound mirror message for '%s' > '%s': %v", "", ""},
 	{SourceFailed, server, "Error processing inbound source %q for '%s' > '%s': %v", "", ""},
 	{SourceFailed, server, "JetStream stream '%s > %s' %s '%s' is stalled on flow control, replies are not reaching the consumer", "", ""},
+	{SourceFailed, server, "JetStream source stream %q for stream '%s > %s' was recreated, resetting source state", "", ""},
 	{SourceFailed, server, "JetStream error response for stream %s create source consumer %s: %+v", "subject - -", ""},
 	{SourceFailed, server, "JetStream error response for create %s consumer: %+v", "", ""},
 	{SourceFailed, server, "JetStream got an error processing inbound source msg: %v", "", "v2.7.4"},
@@ -130,7 +136,6 @@ WriteFullState reallocated %s
 	{Harmless, raft, `
 AppendEntry failed to be placed on internal channel: corrupt entry
 Error subscribing to forwarded %s
-Leader snapshot [%d:%d] mismatches our log term %d, ignoring
 Received invalid peer name for remove proposal: %q
 Received malformed %s
 `},
@@ -150,12 +155,10 @@ Failed placing %s
 FileStore usage drift of %v vs %v detected for account %q
 Healthcheck: js-enabled deprecated, use js-enabled-only instead
 Ignoring remote usage update %s
-JetStream cluster detected %s
+JetStream cluster detected %s remapping for %s
+JetStream cluster detected duplicate assignment %s
 JetStream Encryption is Beta
 JetStream failed to lookup %s
-JetStream initiating meta leader transfer
-JetStream source stream %q for stream '%s > %s' was recreated, resetting source state
-JetStream timeout waiting for meta leader transfer
 MemStore usage drift of %v vs %v detected for account %q
 No RAFT group for %s
 Received corrupt remote usage update%s

@@ -169,8 +169,20 @@ func (c Choice) Find(text string) *Meaning {
 	return nil
 }
 
+// bareNames are those without double quotes, of streams, other servers, accounts and hosts: what they hold, what they stand
+// behind, and the letters that end them.
+var bareNames = []struct{ holds, behind, until string }{{" > ", " '", "'"}, {"", "Remote: ", ""}, {"", "Account [", "]"}, {"", ": lookup ", " :"}, {"", `" (`, ")"}}
+
 // withoutNames leaves out what people have named: a user "callout" or a subject "ocsp.check" must not decide what a line means.
 func withoutNames(line string) string {
+	for _, n := range bareNames {
+		if at := strings.LastIndex(line, n.behind) + len(n.behind); at >= len(n.behind) {
+			rest := strings.TrimLeftFunc(line[at:], func(r rune) bool { return !strings.ContainsRune(n.until, r) })
+			if strings.Contains(line[at:len(line)-len(rest)], n.holds) {
+				line = line[:at] + rest
+			}
+		}
+	}
 	if !strings.Contains(line, ` "`) {
 		return line
 	}
@@ -178,7 +190,8 @@ func withoutNames(line string) string {
 	for i := 1; i < len(parts)-1; i += 2 {
 		before := strings.TrimSuffix(parts[i-1], " ")
 		switch word := before[strings.LastIndexByte(before, ' ')+1:]; {
-		case word == "User", word == "Subject", word == "Reply", word == "stream", word == "consumer", word == "host", word == "-" && strings.Contains(parts[0], "id:"):
+		case word == "User", word == "Subject", word == "Reply", word == "stream", word == "consumer", word == "host", word == "server", word == "gateway", word == "account",
+			word == "-" && strings.Contains(parts[0], "id:"):
 			parts[i] = ""
 		}
 	}
