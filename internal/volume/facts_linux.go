@@ -86,7 +86,7 @@ func (f *Facts) addSpace(path string) error {
 	f.FreeBytes = times(st.Bfree, unit)
 	f.AvailableBytes = times(st.Bavail, unit)
 	f.BlockSizeBytes = int64(st.Bsize)
-	f.Inodes = times(st.Files, 1)
+	f.Inodes = inodes(&st)
 	f.InodesFree = times(st.Ffree, 1)
 	f.ReadOnly = st.Flags&unix.ST_RDONLY != 0
 	return nil

@@ -342,3 +342,18 @@ func TestCheckTarget(t *testing.T) {
 		})
 	}
 }
+
+func TestInodesThatAreNotTold(t *testing.T) {
+	for _, tt := range []struct {
+		st   unix.Statfs_t
+		want int64
+	}{
+		{unix.Statfs_t{Type: unix.FUSE_SUPER_MAGIC, Files: 1e9}, 0},
+		{unix.Statfs_t{Type: unix.FUSE_SUPER_MAGIC, Files: 100, Ffree: 1}, 100},
+		{unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Files: 100}, 100},
+	} {
+		if got := inodes(&tt.st); got != tt.want {
+			t.Errorf("%+v: %d inodes, want %d", tt.st, got, tt.want)
+		}
+	}
+}

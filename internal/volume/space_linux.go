@@ -17,8 +17,17 @@ func FreeSpace(dir string) (Free, error) {
 		Bytes:       times(st.Bavail, fragment(&st)),
 		Size:        times(st.Blocks, fragment(&st)),
 		Inodes:      times(st.Ffree, 1),
-		InodesKnown: st.Files > 0,
+		InodesKnown: inodes(&st) > 0,
 	}, nil
+}
+
+// inodes is how many a file system has; 0 where it has no fixed number, or does not tell how many are free, as some
+// FUSE servers. Where one of them is really full, no file can be made, and that is told.
+func inodes(st *unix.Statfs_t) int64 {
+	if st.Ffree == 0 && st.Type == unix.FUSE_SUPER_MAGIC {
+		return 0
+	}
+	return times(st.Files, 1)
 }
 
 // fragment is the unit in bytes that statfs counts in; old kernels and some
