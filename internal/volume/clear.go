@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
+	"time"
 )
 
 // Asked is what a person has asked Clear to remove beyond what is removed without asking.
@@ -95,6 +97,26 @@ func (s *Scratch) Remove(ctx context.Context) error {
 // remove deletes all, the marker and the directory. The caller holds the
 // exclusive lock and has seen the marker.
 func (d *folder) remove(ctx context.Context) error {
+	return untilEmpty(func() error { return d.removeOnce(ctx) })
+}
+
+// RemoveAll removes something in the scratch directory, with all that it holds.
+func (s *Scratch) RemoveAll(name string) error {
+	return untilEmpty(func() error { return s.dir.root.RemoveAll(name) })
+}
+
+// untilEmpty tries a removal again, for a second, while a directory is not empty. A FUSE server hears late that a
+// file was closed. Where it is removed before, libfuse keeps it under a hidden name until then.
+func untilEmpty(remove func() error) error {
+	for pause := 4 * time.Millisecond; ; pause *= 2 {
+		if err := remove(); !errors.Is(err, syscall.ENOTEMPTY) || pause > time.Second {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
+func (d *folder) removeOnce(ctx context.Context) error {
 	if err := (sweep{top: d}).empty(ctx, d.root); err != nil {
 		return err
 	}
@@ -104,7 +126,7 @@ func (d *folder) remove(ctx context.Context) error {
 		return err
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return name != MarkerName }) {
-		return fmt.Errorf("%s fills up again while it is cleared; end what writes there and try again", d.path())
+		return fmt.Errorf("%s fills up again while it is cleared; end what writes there and try again: %w", d.path(), syscall.ENOTEMPTY)
 	}
 	return d.removeEmpty()
 }

@@ -89,7 +89,7 @@ func (all sites) locks() []*os.File {
 func (all sites) remove() error {
 	var failed error
 	for i := len(all) - 1; i >= 0; i-- {
-		failed = errors.Join(failed, all[i].scratch.Root().RemoveAll(all[i].name))
+		failed = errors.Join(failed, all[i].scratch.RemoveAll(all[i].name))
 	}
 	return failed
 }
@@ -97,7 +97,7 @@ func (all sites) remove() error {
 // removeLeft removes what another round left in the same scratch directories.
 func (all sites) removeLeft(name string) (failed error) {
 	for _, s := range all {
-		failed = errors.Join(failed, s.scratch.Root().RemoveAll(name))
+		failed = errors.Join(failed, s.scratch.RemoveAll(name))
 	}
 	return failed
 }

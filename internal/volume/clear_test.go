@@ -1,0 +1,36 @@
+package volume
+
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestUntilEmpty(t *testing.T) {
+	notEmpty := &fs.PathError{Op: "remove", Err: syscall.ENOTEMPTY}
+	for name, tt := range map[string]struct {
+		err   error
+		lasts time.Duration
+		want  error
+	}{
+		"a file is closed late": {notEmpty, 300 * time.Millisecond, nil},
+		"somebody fills it":     {notEmpty, time.Minute, syscall.ENOTEMPTY},
+		"another error":         {syscall.EIO, time.Millisecond, syscall.EIO},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			err := untilEmpty(func() error {
+				if time.Since(start) < tt.lasts {
+					return tt.err
+				}
+				return nil
+			})
+			if !errors.Is(err, tt.want) {
+				t.Errorf("%s: %v, want %v", name, err, tt.want)
+			}
+		})
+	}
+}
