@@ -41,10 +41,10 @@ func (f Finding) Advice() string {
 		return ""
 	case f.Name == incidentRules[Stalled].name && f.Cause != nil && f.Cause.Name == cause.Throttle: // no log tells of it
 		return advice[cause.Throttle]
-	case known:
-		return rule
 	case f.Change != "":
 		return f.Change
+	case known:
+		return rule
 	case f.Cause != nil && f.Cause.Name == cause.Device && f.Unit == measure.BytesPerSecond:
 		return "take a volume with more bandwidth (more provisioned MB/s, a local disk), or publish fewer bytes a second to it"
 	case f.Cause != nil:

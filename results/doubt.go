@@ -1,6 +1,9 @@
 package results
 
 import (
+	"fmt"
+
+	"storebench/internal/cause"
 	"storebench/internal/measure"
 	"storebench/internal/volume"
 )
@@ -15,21 +18,34 @@ const (
 	// with the sync of its directory is when it does nothing. Journals make it
 	// half as long to twice as long.
 	nothingDone = 20
+	// leastSyncs are those of a round that are held against the requests which left the machine's memory meanwhile. Each sync
+	// of a single writer needs one of its own. Half as many are let go, for counts that are not of one moment.
+	leastSyncs = 20
 )
 
 // doubtRule is the name of the rule that nothing speaks against the volume's persisting.
 const doubtRule = "the volume may not persist"
 
-// doubts warns of a volume that answers too fast to have made anything durable.
+// Doubt says whether the finding is that the volume may not persist data, which says nothing of its speed.
+func (f Finding) Doubt() bool { return f.Name == doubtRule }
+
+// doubts takes the pass from a volume whose syncs cannot have made anything durable: they went nowhere, or it answers too fast.
 func doubts(run *Run) []Finding {
 	sync, rename := run.median(measure.FileSync), run.median(measure.DirSync) // NaN where it was not measured
 	f := Finding{
 		Name: doubtRule, Title: "The volume may not persist data", Status: Warn, Unit: measure.Seconds,
 		Meaning: "acknowledged messages, votes and terms may be gone after a power cut",
 	}
+	files, directories := run.wentNowhere(measure.FileSync, "fdatasync"), run.wentNowhere(measure.DirSync, "directory sync")
 	switch {
 	case run.Volume.Persistence.State == volume.NotPersistent: // it is known, and fails
 		return nil
+	case files != "": // and no fail: it may have a way to its storage that the kernel does not count
+		f.Status, f.Change = Inconclusive, advice[cause.FileSystem]
+		f.because("%s: this file system does not seem to pass them on", files)
+	case directories != "":
+		f.Change = advice[cause.FileSystem]
+		f.because("%s: the sync of directories does nothing", directories)
 	case sync < instant:
 		f.Observed = &sync
 		f.because("half of the fdatasyncs took under %.1f µs, which is the time of a system call alone: they did not wait for the disk", sync*1e6)
@@ -40,6 +56,22 @@ func doubts(run *Run) []Finding {
 		return nil
 	}
 	return []Finding{f}
+}
+
+// wentNowhere tells of a round with far more syncs of a kind than requests left the machine's memory; empty where
+// there is none. One is enough: in the others, other programs may have made the requests.
+func (run *Run) wentNowhere(kind measure.Kind, what string) string {
+	for _, m := range run.Measurements() {
+		for _, r := range m.Rounds {
+			if m.Kind != kind || r.Distribution == nil || r.Context.Onward == nil {
+				continue
+			}
+			if syncs, onward := r.Distribution.Count(), int64(*r.Context.Onward); syncs >= leastSyncs && 2*onward < syncs {
+				return fmt.Sprintf("during %s the whole machine made %s to a disk or a network", measure.Counted(syncs, what), measure.Counted(onward, "request"))
+			}
+		}
+	}
+	return ""
 }
 
 // median is half way through all operations of a kind, in seconds.

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,6 +53,38 @@ func TestDoubts(t *testing.T) {
 				if f.Limit == nil {
 					told += f.Reason()
 				}
+			}
+			if v.Status != tt.want || (told == "") != (tt.says == "") || !strings.Contains(told, tt.says) {
+				t.Errorf("verdict %s, %q; want %s, %q", v.Status, told, tt.want, tt.says)
+			}
+		})
+	}
+}
+
+func TestSyncsThatGoNowhere(t *testing.T) {
+	tests := []struct {
+		name               string
+		files, directories []uint64 // requests beside the 1,000 syncs of each round
+		want               Status
+		says               string
+	}{
+		{"not counted", nil, nil, Pass, ""},
+		{"one request for each sync", []uint64{1000, 1000, 1000}, []uint64{1000, 1000, 1000}, Pass, ""},
+		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, Inconclusive, "1,000 fdatasyncs the whole machine made 0 requests"},
+		{"others write in two rounds", []uint64{5000, 300, 2000}, nil, Inconclusive, "made 300 requests"},
+		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, Warn, "the sync of directories does nothing"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			run := synced(t, 200*time.Microsecond, 250*time.Microsecond)
+			for step, counts := range [][]uint64{tt.files, tt.directories} {
+				for round := range counts {
+					run.Steps[step].Measurements[0].Rounds[round].Context.Onward = &counts[round]
+				}
+			}
+			v, told := Judge(run), ""
+			if at := slices.IndexFunc(v.Findings, Finding.Doubt); at >= 0 {
+				told = v.Findings[at].Reason()
 			}
 			if v.Status != tt.want || (told == "") != (tt.says == "") || !strings.Contains(told, tt.says) {
 				t.Errorf("verdict %s, %q; want %s, %q", v.Status, told, tt.want, tt.says)

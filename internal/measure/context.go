@@ -25,6 +25,7 @@ type sample struct {
 	devices  []*deviceCounters // those of ContextSampler.devices, in order
 	pressure *pressureCounters
 	cpu      *cpuCounters
+	onward   *uint64
 }
 
 type deviceCounters struct {
@@ -77,6 +78,7 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 		Pressure: pressureBetween(start.pressure, end.pressure, elapsed),
 		CPU:      cpuBetween(start.cpu, end.cpu, elapsed),
 		GC:       gcBetween(&start.gc, &end.gc),
+		Onward:   onwardBetween(start.onward, end.onward),
 		Withheld: withheldBetween(start.at, end.at),
 	}, took
 }
@@ -97,11 +99,15 @@ func (c *ContextSampler) sample() sample {
 	s := sample{at: time.Now()}
 	debug.ReadGCStats(&s.gc)
 	c.source.read(c.devices, c.ours, &s)
+	var servers *serving
+	if watching := theSentinel.Load(); watching != nil {
+		servers = watching.serving
+	}
 	if s.cpu != nil {
-		s.cpu.own += c.left
-		if watching := theSentinel.Load(); watching != nil {
-			s.cpu.served = watching.serving.seconds()
-		}
+		s.cpu.own, s.cpu.served = s.cpu.own+c.left, servers.seconds()
+	}
+	if slices.Equal(c.devices, []string{""}) {
+		s.onward = c.source.onward(servers)
 	}
 	return s
 }
@@ -140,6 +146,14 @@ func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
 	d.WriteSeconds = perRequest(since(a.writeMs, b.writeMs), d.Writes)
 	d.FlushSeconds = perRequest(since(a.flushMs, b.flushMs), d.Flushes)
 	return d
+}
+
+// onwardBetween is nil, too, where a disk or a network has gone, and its count with it.
+func onwardBetween(a, b *uint64) *uint64 {
+	if a == nil || b == nil || *b < *a {
+		return nil
+	}
+	return new(*b - *a)
 }
 
 func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {

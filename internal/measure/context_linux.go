@@ -42,16 +42,8 @@ func (m machine) readDevices(names []string) []*deviceCounters {
 	if len(names) == 0 {
 		return nil
 	}
-	fs, err := blockdevice.NewFS(m.Proc, m.Sys)
-	if err != nil {
-		return nil
-	}
-	all, err := fs.ProcDiskstats()
-	if err != nil {
-		return nil
-	}
 	counters := make([]*deviceCounters, len(names))
-	for _, d := range all {
+	for _, d := range m.disks() {
 		if i := slices.Index(names, d.DeviceName); i >= 0 {
 			counters[i] = &deviceCounters{
 				reads: d.ReadIOs, writes: d.WriteIOs, flushes: d.FlushRequestsCompleted,
@@ -62,6 +54,44 @@ func (m machine) readDevices(names []string) []*deviceCounters {
 		}
 	}
 	return counters
+}
+
+// disks are the counters of all block devices; nil where they cannot be read.
+func (m machine) disks() []blockdevice.Diskstats {
+	fs, err := blockdevice.NewFS(m.Proc, m.Sys)
+	if err != nil {
+		return nil
+	}
+	all, _ := fs.ProcDiskstats()
+	return all
+}
+
+// onward counts what Context.Onward is made of, since the machine began. It is nil where no process serves the
+// volume, where its network cannot be seen, and where no disk shows a write, as in a sandbox.
+func (m machine) onward(servers *serving) *uint64 {
+	fs, err := procfs.NewFS(m.Proc)
+	if err != nil || servers == nil || len(servers.Processes) == 0 {
+		return nil
+	}
+	var requests uint64
+	for _, d := range m.disks() {
+		requests += d.WriteIOs + d.FlushRequestsCompleted
+	}
+	if requests == 0 {
+		return nil
+	}
+	for _, pid := range servers.Processes {
+		proc, err := fs.Proc(pid)
+		if err != nil {
+			return nil
+		}
+		interfaces, err := proc.NetDev()
+		if err != nil {
+			return nil
+		}
+		requests += interfaces.Total().TxPackets - interfaces["lo"].TxPackets
+	}
+	return &requests
 }
 
 // software says whether a program or the kernel on this machine does the work of one of the devices, such as

@@ -173,3 +173,23 @@ func TestWhoDoesTheWorkOfADevice(t *testing.T) {
 		}
 	}
 }
+
+// What stays on the loopback has not left the machine, and a sandbox that shows no disk shows nothing.
+func TestOnward(t *testing.T) {
+	const network = "two lines\nof titles\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"
+	for name, tt := range map[string]struct {
+		disks   string
+		servers []int
+		want    *uint64
+	}{
+		"disks and a network": {diskBefore, []int{42}, new(uint64(3*(100+5) + 7))},
+		"no disk":             {"", []int{42}, nil},
+		"no server":           {diskBefore, nil, nil},
+		"a server is gone":    {diskBefore, []int{42, 43}, nil},
+	} {
+		m := machineAt(fakeMachine(t, map[string]string{"proc/diskstats": tt.disks, "proc/42/net/dev": network}))
+		if diff := cmp.Diff(tt.want, m.onward(&serving{Servers: Servers{Processes: tt.servers}})); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}

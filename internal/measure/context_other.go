@@ -14,6 +14,8 @@ func (machine) software() bool { return true }
 
 func (machine) secondsOf([]int) float64 { return 0 }
 
+func (machine) onward(*serving) *uint64 { return nil }
+
 func (machine) read([]string, []int, *sample) {}
 
 // Completed is how many requests a device has completed, and whether others are under way; only

@@ -144,6 +144,10 @@ type Context struct {
 	CPU      *CPU       `json:"cpu,omitempty"`
 	GC       *GC        `json:"gc,omitempty"`
 	Cache    *Cache     `json:"page_cache,omitempty"`
+	// Onward is how many requests can have taken data out of this machine's memory, whoever made them: the writes and
+	// flushes of all its disks, and the packets that it sent to others. It is counted for a volume that has no device
+	// and is served by a process that can be seen (FUSE).
+	Onward *uint64 `json:"onward_requests,omitempty"`
 	// Withheld is when the round's threads had no CPU.
 	Withheld *Withheld `json:"withheld,omitempty"`
 	// Log is what nats-servers in processes of their own logged of storage, or of

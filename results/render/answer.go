@@ -63,7 +63,7 @@ func (s story) blame() (lines page.Lines) {
 	first := t.worst()
 	if !first.Planned() { // which has lines of its own
 		word := blameWords[first.Status]
-		if first.Undecided { // a warning that may be none
+		if first.Undecided || first.Doubt() { // a warning that may be none
 			word = blameWords[results.Inconclusive]
 		}
 		lines.Add(word, figuresOfLimit(first))
@@ -188,6 +188,8 @@ func verdictSentence(r Report) string {
 	case v.Status == results.Warn && !slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		n := len(withStatus(v.Findings, results.Warn))
 		return fmt.Sprintf("qualified for %s; %s could not be decided", asked, measure.Counted(n, "warning limit"))
+	case slices.ContainsFunc(v.Findings, results.Finding.Doubt):
+		return "fast enough for " + asked + ", but this volume may not persist data"
 	case v.Status == results.Warn:
 		return "qualified for " + asked + ", with warnings: slower than a healthy node"
 	}
