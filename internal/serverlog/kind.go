@@ -129,7 +129,7 @@ const (
 	// RaftCatchupFailed: a group's follower could not be given what it misses.
 	// Subject: group.
 	RaftCatchupFailed Kind = "raft-catchup-failed"
-	// SnapshotMissing: a leader has no snapshot for a follower that needs one; it steps down and drops its log.
+	// SnapshotMissing: a leader has no snapshot for a follower that needs one; it steps down, and older ones drop their log.
 	// Subject: group.
 	SnapshotMissing Kind = "snapshot-missing"
 	// CleanUpLate: a consumer that nobody uses any more is still there long after the cluster was asked to remove
@@ -138,7 +138,7 @@ const (
 	// SnapshotReplayed: a group has applied nothing during a catch-up, and takes a
 	// snapshot in place of what waits. Subject: group.
 	SnapshotReplayed Kind = "snapshot-replayed"
-	// QuorumForced: somebody lowered a group's quorum by hand, or that has ended. Subject: group.
+	// QuorumForced: a group's quorum was lowered, by hand or for removed servers, or that has ended. Subject: group.
 	QuorumForced Kind = "quorum-forced"
 	// ApplyFailed: what a group had agreed on could not be applied. Subject: group,
 	// stream, consumer without its stream, or empty for the meta layer.
@@ -149,7 +149,8 @@ const (
 	// ConsumerLost: at a start a consumer could not be made from its files, or one was deleted because it
 	// could not be made. Subject: "ACCOUNT > STREAM > CONSUMER", name, file, or empty.
 	ConsumerLost Kind = "consumer-lost"
-	// StreamReset: a replica is dropped and copied again. Subject: stream.
+	// StreamReset: a replica drops its Raft state and catches up; it keeps its messages, unless its first sequence differs.
+	// Subject: stream.
 	StreamReset Kind = "stream-reset"
 	// NodeSkew: a server that is asked for its health finds a stream or a consumer in another Raft group than the
 	// cluster has given it. Subject: stream, or "ACCOUNT > STREAM > CONSUMER".

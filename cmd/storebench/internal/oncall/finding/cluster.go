@@ -16,6 +16,7 @@ const (
 	EndsServer = "this ends the server, and a supervisor such as Kubernetes or systemd starts it again on the same volume"
 
 	doctorThere    = "look at the disk, the processors and the network on %s itself: `storebench doctor`"
+	newVolume      = "copy what can be read, as streams with one replica are only there; then replace the volume, and let the server catch up from the others"
 	localVolume    = "a volume with ext4 or xfs on a local disk, or on a block device of the cloud"
 	kernelLog      = "the kernel's log (/dev/kmsg)"
 	whilePressed   = "meanwhile the server holds locks and I/O slots"
@@ -45,7 +46,7 @@ var (
 var (
 	IOError = know(About{Name: "io-error", Status: results.Fail, What: "the volume returns I/O errors", Stops: true,
 		Now:   []string{"save the kernel's messages: `dmesg -T > dmesg.txt`", "take the server out, and keep it out; " + EndsServer + ": `nats-server --signal ldm=PID`"},
-		After: []string{"replace the volume, let the node come back empty and catch up"}})
+		After: []string{newVolume}})
 	StaleHandle = know(About{Name: "stale-handle", Status: results.Fail, What: "the network file system has lost its files (stale handle)", Stops: true,
 		Now:   []string{"restart the node once the mount answers"},
 		After: []string{"JetStream is not made for NFS: use a block volume"}})
@@ -68,10 +69,10 @@ var (
 		Restart: "once the cause is gone, restart it, as what met a write error stands still until then",
 		Now: []string{
 			"on %s: are there errors of the device, a file system that became read-only, no space? `dmesg -T`; `df -h STORE_DIR`",
-			"leave the other servers running: they have the data",
+			"leave the other servers running: they have the other replicas",
 		},
 		Pod:   []string{claimOfPod},
-		After: []string{"only if the kernel tells of errors of the device: replace the volume, and let the server catch up from the others"}})
+		After: []string{"only if the kernel tells of errors of the device: " + newVolume}})
 	SlowStorage = know(About{Name: "slow-storage", Status: results.Fail, What: "the storage under %s is too slow", Restart: Relieve, Now: atSlowDisk, After: afterSlowDisk})
 	Device      = know(About{Name: "device", Status: results.Fail, What: "the storage under %s is too slow", Restart: Relieve, Now: atSlowDisk, Pod: []string{claimOfPod}, After: afterSlowDisk})
 	Slots       = know(About{Name: "slots", Status: results.Fail, What: "operations on files wait for I/O slots on %s: there are too few for its Raft groups",

@@ -7,7 +7,7 @@ var (
 	JetStreamOff = plain("jetstream-off", results.Fail, "JetStream has turned itself off on this server: a Raft group could not write",
 		"is the volume full? Since nats-server 2.9.16 this happens only then; the line before names the error: `df -h STORE_DIR`", "make room, then restart that server; give every stream max_bytes")
 	MessagesLost = plain("messages-lost", results.Fail, "a stream ends before what its consumer had been given: messages are lost",
-		"compare the stream with what its publishers had acknowledged, and restore a backup where it matters", "sync_interval: always for streams with one replica")
+		"compare the stream with what its publishers had acknowledged, and publish again what is missing; a backup takes the place of the stream, and lacks what came since", "sync_interval: always for streams with one replica")
 	ConsumersLost = plain("consumers-lost", results.Fail, "consumers were not loaded at a start: their files could not be used",
 		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start")
 	UnreadableMessages = plain("unreadable-messages", results.Fail, "stored messages cannot be read",
@@ -18,7 +18,7 @@ var (
 		"set max_payload to 32 MB or less; does a consumer stand still? Create it anew, from a sequence behind that message: `nats consumer info STREAM CONSUMER`", "send large data in pieces, as an object store does (docs/known-defects.md: message-over-32-MB)"))
 	Killed = plain("killed", results.Fail, "nats-server was ended from outside, or failed",
 		"why? `systemctl status nats-server`; `journalctl -k`", "allow it more time to stop (TimeoutStopSec), or more memory with GOMEMLIMIT at 90 % of it")
-	QuorumForced = plain("quorum-forced", results.Warn, "somebody lowered the quorum of Raft groups by hand",
+	QuorumForced = plain("quorum-forced", results.Warn, "the quorum of Raft groups was lowered: by hand, or as servers that they needed were removed",
 		"compare the replicas of these streams: what the missing servers alone had is lost", "add servers until each group has its replicas again")
 	QueueFull = plain("queue-full", results.Fail, "queues within the server are full",
 		"is the disk slow, or are the processors busy? `iostat -x 5`", "use a newer nats-server, whose queues are not limited like that")
@@ -72,13 +72,13 @@ var (
 	DuplicateName = elsewhere(plain("duplicate-name", results.Fail, "two servers have one name, and refuse each other, or JetStream takes them for one",
 		"give each server a server_name of its own, and restart the one that was added last: `nats server list`", "in Kubernetes: the pod's name, behind the cluster's where several clusters are joined"))
 	RemovedFromCluster = plain("removed-from-cluster", results.Fail, "the server was removed from the cluster, and JetStream is off there",
-		"was that on purpose (nats server cluster peer-remove)? If not, restart it: it joins again", "are all streams back at their number of replicas? `nats stream report`")
+		"was that on purpose (nats server cluster peer-remove)? Copy its store before you restart it: it then deletes its streams, and those with one replica were made anew elsewhere, empty", "restarted, it may join again 5 minutes after its removal; are all streams back at their number of replicas? `nats stream report`")
 	ApplyFailed = plain("apply-failed", results.Warn, "a replica could not apply what its group had agreed on",
 		"is it current? Then the server has set it right: `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
-	ReplicaReset = plain("replica-reset", results.Warn, "replicas are dropped and copied again from their leader",
-		"wait until they are current, and restart nothing meanwhile: `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
-	SnapshotMissing = elsewhere(plain("snapshot-missing", results.Warn, "leaders have no snapshot for a follower that needs one, so they step down and begin their log anew",
-		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "scale that stream or consumer to one replica and back, so that the others are made anew; use a newer nats-server"))
+	ReplicaReset = plain("replica-reset", results.Warn, "replicas drop their Raft state, and catch up from their leader",
+		"wait until they are current, and restart nothing meanwhile; as a rule they keep what they had stored: have all the same messages then? `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
+	SnapshotMissing = elsewhere(plain("snapshot-missing", results.Warn, "leaders have no snapshot for a follower that needs one, so they step down",
+		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "back the stream up; then scale it or the consumer to one replica and back, which keeps only what that one has; use a newer nats-server"))
 	CleanUpLate = elsewhere(plain("clean-up-late", results.Warn, "consumers that nobody uses are not removed in time: the meta leader is overloaded, or there is none",
 		"who creates that many, and is there a meta leader? `nats server report jetstream`", "fewer short-lived consumers, or a longer inactive_threshold"))
 	NoCluster = elsewhere(plain("no-cluster", results.Warn, "has reached no other server of its cluster since its start{why}",

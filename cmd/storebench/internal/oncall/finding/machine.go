@@ -29,10 +29,10 @@ var (
 	VolumeSilent = know(About{Name: "volume-silent", Status: results.Fail, Threshold: "some answer within 8 s", Restart: Relieve,
 		Reason: "a server that writes there waits as well, and holds locks meanwhile", Source: "seen just now",
 		Now:   []string{"do not restart a server that writes there: it would wait for the volume at its start", "look at the kernel's messages (`dmesg -T`) and the storage behind it"},
-		After: []string{"replace the volume, and let the server catch up from the others"}})
+		After: []string{newVolume}})
 	ReadFailed = change("read-failed", results.Fail, "none",
 		"a server that reads there fails as well, and one that cannot write disables JetStream", "seen just now",
-		"look at the kernel's messages; replace the disk, and let the server catch up from the others")
+		"look at the kernel's messages; "+newVolume)
 	NotDurable = change("not-durable", results.Fail, "",
 		"what a server acknowledged is gone after a power cut or a restart of the machine: a replica that forgets votes and entries can lose data of the whole group", "Raft, section 5.1: term, vote and log are on stable storage before an answer; docs/storage.md",
 		"use a volume on a disk, with barriers on; remove a replica that lost its store from its groups, and add it again")
@@ -57,7 +57,7 @@ var (
 	ReadOnly = know(About{Name: "read-only", Status: results.Fail, What: "the volume has turned read-only", Stops: true,
 		Reason: "JetStream stores nothing there; a file system that became read-only by itself met an error of its disk", Source: "ext4(5), errors=remount-ro",
 		Now:   []string{"take the node out; `dmesg -T` shows why the kernel remounted it"},
-		After: []string{"fsck or replace the volume before the server starts again"}})
+		After: []string{"copy what can be read, as streams with one replica are only there; fsck or replace the volume before the server starts again"}})
 	NetworkDevice = change("network-device", results.Warn, "",
 		"each flush goes over a network, and Raft groups notice each of its delays", "Red Hat, recommended etcd practices (docs/storage.md)",
 		"use a local disk, or put more replicas on local disks; `storebench check --budget 10m DIR` shows how it behaves over time")

@@ -46,7 +46,7 @@ func TestMeanings(t *testing.T) {
 		{"a damaged entry", group + "Could not load 7 from WAL [{Msgs:1}]: malformed or corrupt message", "is damaged", ""},
 		{"a snapshot", "[WRN] Failed to install snapshot for 'SHOP > ORDERS' [S-R3F-hJ7kL9mN]: no message found", "no write failed", "dmesg"},
 		{"a call that is not taken", "[ERR] Filestore [ORDERS] Critical write error: rename /data/a /data/b: file exists", "FAILING n0: writes fail for ORDERS", "dmesg"},
-		{"a start without a volume", "[FTL] Can't start JetStream: could not create storage directory - mkdir /data: read-only file system", "may not write to its store_dir", "fsck"},
+		{"a start without a volume", "[FTL] Can't start JetStream: could not create storage directory - mkdir /data: read-only file system", "cannot write to its store_dir", "fsck"},
 		{"what the system says counts", `[WRN]   Error recreating stream "mirror": read /data/jetstream/7.blk: input/output error (10077)`, "I/O errors", "configuration"},
 
 		{"the resolver before the login", "[ERR] " + client + "authentication error\n[WRN] Account fetch failed: fetching jwt timed out", "n0: the resolver", ""},

@@ -67,7 +67,7 @@ func TestWhatToWhomAndWhy(t *testing.T) {
 		{"work under a lock", "[WRN] Filestore [ORDERS] enforceMsgPerSubjectLimit took 1m20s", "applied its limits", "storage is too slow"},
 		{"two requests that end together", slow + "2.5s\n" + slow + "8s", "waited for one lock", "nothing else does"},
 
-		{"a loss before its rebuild", rebuilt + "[WRN] Detected consumer 'SHOP > ORDERS > mail' ack floor 900 is ahead of stream's last sequence 0", "FAILING n0: a stream came back from a start without", ""},
+		{"a loss before its rebuild", rebuilt + "[WRN] Detected consumer 'SHOP > ORDERS > mail' ack floor 900 is ahead of stream's last sequence 0", "FAILING n0: at a start the consumer SHOP > ORDERS > mail was ahead of its stream: the stream lost", ""},
 		{"the same of newer servers", rebuilt + "[WRN] JetStream consumer 'SHOP > ORDERS > mail' delivered sequence 900 past last stream sequence of 0", "FAILING n0: a stream ends before", ""},
 		{"JetStream is off", "[ERR] JetStream out of File resources, will be DISABLED", "JetStream is off there", ""},
 		{"the files of one consumer", "[WRN] RAFT [aB3dE5fG - C-R3F-hJ7kL9mN] Resource not found: open /js/jetstream/$SYS/_js_/C-R3F-hJ7kL9mN/tav.idx: no such file or directory", "WARNING", ""},
@@ -81,7 +81,7 @@ func TestWhatToWhomAndWhy(t *testing.T) {
 		{"the user behind a trace", "[TRC] " + client + `->> [-ERR Permissions Violation for Publish to "a.b"]` + "\n[ERR] " + client + `Publish Violation - User "till", Subject "a.b"`, `User "till"`, "->>"},
 		{"a user's name", "[ERR] " + client + `authentication error - User "callout"`, "a login is refused", "auth_callout"},
 		{"a subject's name", "[ERR] " + client + `"v1:go:ocsp-checker" - Publish Violation - Subject "ocsp.check"`, "may not publish", "certificate"},
-		{"a route that is forbidden", route + "connect: operation not permitted", "this machine forbids", "subject"},
+		{"a route that is forbidden", route + "connect: operation not permitted", "this machine does not let", "subject"},
 		{"a route without descriptors", route + "socket: too many open files", "no file descriptors", "account"},
 		{"a subject that is none", "[ERR] " + client + `invalid publish subject "a..b"`, "permissions name a subject", ""},
 

@@ -74,9 +74,8 @@ func (r refusal) explain(in *incident, f *finding.Finding) {
 		if r.about == finding.ServerDefect { // where JetStream is shown not to work for it, the whole answer fails
 			f.Storage = in.count(serverlog.NoQuorum) > 0 || strings.HasPrefix(t.example, "Healthcheck")
 		}
-		if strings.Contains(t.example, "bad key size") { // errBadKeySize is of a file, not of the configured key
-			f.What = "a key file (*.key) of the encrypted store has a wrong length, as after a kill or on a full volume: " + t.example
-		}
+	case finding.LimitReached:
+		f.What += page.If(in.count(serverlog.BackupFailed) > 0, ", unless it was only a restore that does not fit")
 	case finding.StoreRemoved:
 		if len(t.subjects) == 1 && ofGroup.MatchString(t.subjects[0]) && t.subjects[0][0] == 'C' && in.count(serverlog.WriteError, serverlog.NoQuorum) == 0 { // as a deleted consumer leaves it
 			f.Status = results.Warn

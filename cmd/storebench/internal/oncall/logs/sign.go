@@ -141,7 +141,7 @@ func sortOf(e serverlog.Event) sign {
 		return hubLeft
 	case k == serverlog.NotStorage && strings.HasPrefix(e.Text, noRoute):
 		return unreachable
-	case k == serverlog.HealthcheckFailed && strings.Contains(e.Text, "could not be recovered"):
+	case k == serverlog.HealthcheckFailed && strings.Contains(e.Text, "could not be recovered") && !strings.Contains(e.Text, " > ."): // a dot marks what is being deleted
 		return notRecovered
 	case k == serverlog.RaftLogReset && e.Subject == "_meta_":
 		return metaReset
