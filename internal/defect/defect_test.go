@@ -36,6 +36,7 @@ var shown = map[string]struct {
 	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size (10077)`, []Fact{"encrypted"}},
 	"record-taken-for-compressed":       {"2.12.15", "2.14.7", "", []Fact{"big-record"}},
 	"disk-full-drops-metadata":          {"2.12.8", "2.12.9", "[ERR] JetStream out of resources, will be DISABLED", nil},
+	"permission-drops-metadata":         {"2.10.25", "2.10.24", "[WRN] Filesystem permission denied while writing msg, disabling JetStream: open " + orders + "/msgs/3.blk: permission denied", []Fact{"clustered"}},
 	"damaged-metadata-snapshot":         {"2.12.15", "2.14.0", "[WRN] RAFT [aB3dE5fG - _meta_] Snapshot corrupt, checksums did not match", nil},
 	"damaged-block-loses-more":          {"2.15.3", "2.11.17", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", nil},
 	"purge-then-kill":                   {"2.12.15", "2.14.0", "", []Fact{"purge-interrupted"}},
@@ -43,7 +44,7 @@ var shown = map[string]struct {
 	"deleted-messages-return":           {"2.12.0", "2.12.1", "[WRN] Filestore [JOBS] Stream state encountered internal inconsistency on write", nil},
 	"stale-index-missing-block":         {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] loadBlock error: message block data missing", nil},
 	"encrypted-plaintext-after-restart": {"2.11.5", "2.11.6", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
-	"cipher-change-damages-blocks":      {"2.12.8", "2.12.9", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
+	"cipher-change-damages-blocks":      {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
 	"consumer-state-zeroed":             {"2.12.4", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
 	"active-consumer-deleted":           {"2.14.0", "2.14.1", `[WRN] Healthcheck failed: "JetStream consumer 'SHOP > ORDERS > mailer' is not current: consumer not found"`, nil},
 	"consumer-lost-old-update":          {"2.12.4", "2.12.5", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on store update from snapshot entry: old update ignored", nil},
@@ -59,7 +60,7 @@ var shown = map[string]struct {
 	"unfinished-snapshot-chosen":        {"2.12.8", "2.12.9", "", []Fact{"unfinished-snapshot"}},
 	"shrinking-max-storage":             {"2.14.5", "2.14.6", "", []Fact{"no-max-file-store"}},
 	"leader-keeps-all-pending":          {"2.11.8", "2.11.9", "[WRN] " + ofRaft + "250000 append entries pending", nil},
-	"health-ok-though-broken":           {"2.14.9", "2.14.10", "[ERR] JetStream stream 'SHOP > ORDERS' critical write error: input/output error", []Fact{"one-replica"}},
+	"health-ok-though-broken":           {"2.14.9", "2.14.10", "[ERR] JetStream stream 'SHOP > ORDERS' critical write error: input/output error", []Fact{"one-replica", "clustered"}},
 	"false-quorum-alarm":                {"2.12.1", "2.12.2", "[WRN] JetStream cluster consumer 'SHOP > ORDERS > mailer' has NO quorum, stalled.", nil},
 	"downgrade":                         {"2.12.4", "2.15.0", "[WRN] Filestore [ORDERS] Stream state magic and version mismatch", nil},
 }
@@ -206,6 +207,7 @@ func TestFindVersion(t *testing.T) {
 
 // TestLearn: a server's own start tells whether it has a key and a cluster.
 func TestLearn(t *testing.T) {
+	const denied = "[ERR] File system permission denied while writing, disabling JetStream\n"
 	start := func(more string) string {
 		return `[INF]   Store Directory: "/data/jetstream"` + "\n" + more + "[INF] Server is ready\n" + "[WRN]   Error decrypting our stream metafile: unable to recover keys"
 	}
@@ -213,9 +215,11 @@ func TestLearn(t *testing.T) {
 		log  string
 		want []string
 	}{
-		"no key":       {start(""), []string{"create-over-encrypted-stream"}},
-		"with a key":   {start("[INF]   Encryption:      ChaCha20-Poly1305\n"), []string{"create-over-encrypted-stream", "encrypted-meta-key-reset"}},
-		"in a cluster": {start("[INF] JetStream cluster recovering state\n"), nil},
+		"no key":               {start(""), []string{"create-over-encrypted-stream"}},
+		"with a key":           {start("[INF]   Encryption:      ChaCha20-Poly1305\n"), []string{"create-over-encrypted-stream", "encrypted-meta-key-reset"}},
+		"in a cluster":         {start("[INF] JetStream cluster recovering state\n"), nil},
+		"denied, alone":        {start(denied), []string{"create-over-encrypted-stream"}},
+		"denied, in a cluster": {start("[INF] JetStream cluster recovering state\n" + denied), []string{"permission-drops-metadata"}},
 	} {
 		var got []string
 		for _, m := range Find(Seen{Events: eventsOf(t, "2.12.3", tt.log)}) {

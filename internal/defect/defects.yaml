@@ -15,6 +15,7 @@
 # known       seen: done on release binaries; read: read in the source or in the repair; told: reported
 questions:
   big-record: Does a message with its headers and subject take exactly 7,368,035 or 24,145,251 bytes in its block?
+  clustered: Is the server one of a cluster?
   compressed: Has a stream compression s2?
   compressed-in-clear: Has a stream compression s2, and no encryption?
   damaged-meta-snapshot: Is the snapshot of the Raft group _meta_ damaged (storebench inspect STORE_DIR)?
@@ -199,8 +200,8 @@ defects:
   affected: "2.12.0.."
   mended: ""
   when: start
-  before: Let the other servers be current and in the majority before it returns, or return it with an empty STORE_DIR.
-  now: Compare the replicas' counts, scale the stream down to a good one, and up again.
+  before: Let the other servers be current and in the majority before it returns, or return it with an empty STORE_DIR, which empties its streams with one replica.
+  now: Compare the replicas' counts, make a good one the leader, as only that one stays, then scale the stream to one replica and back.
   sources: [issues/7567]
   known: told
 - name: compaction-not-synced
@@ -231,8 +232,22 @@ defects:
   lines: [{kind: out-of-resources, text: "resources, will be DISABLED"}, {kind: turned-off, text: "resources, will be DISABLED"}]
   when: run
   before: Act at 90 % full; servers with equal disks fill up together.
-  now: Delete nothing and remove no peer. Find the server that still has _meta_, give all of them more space, then start it with the others.
+  now: Copy every STORE_DIR, remove no peer, make room. Start servers with _meta_ first, the others one by one, a minute apart. If none has it, start none (docs/on-call.md, Repairs).
   sources: [pull/8199, issues/8150]
+  known: seen
+- name: permission-drops-metadata
+  loses: the server's copy of which streams there are
+  what: A server of a cluster that may not write a file deletes _meta_ if it can; if all do, the next start deletes all streams
+  affected: 2.10.25..2.12.8, 2.14.0..2.14.0
+  mended: 2.12.9, 2.14.1
+  lines:
+  - {kind: permission-denied, text: "disabling JetStream:"}
+  - {kind: permission-denied, text: "while writing, disabling", ask: "Is _meta_ gone? It stays where the server may write no files of Raft."}
+  facts: [clustered]
+  when: run
+  before: Change the owner or the mode of a store only while its server is stopped.
+  now: Copy every STORE_DIR, and mend the rights. Start servers with _meta_ first, the others one by one, a minute apart. If none has it, start none (docs/on-call.md, Repairs).
+  sources: [pull/8199, compare/v2.10.24...v2.10.25]
   known: seen
 - name: damaged-metadata-snapshot
   loses: streams that its log then calls orphaned
@@ -254,7 +269,7 @@ defects:
   lines: [{kind: data-damaged, text: indexCacheBuf corrupt}]
   ask: Are there I/O errors in dmesg, or SMART warnings?
   when: run
-  before: Take a server with such a disk out of the cluster, and return it empty.
+  before: Stop a server with such a disk, save its streams with one replica, and return it empty.
   now: The same.
   sources: [issues/7549]
   known: told
@@ -307,10 +322,10 @@ defects:
   sources: [pull/7008]
   known: read
 - name: cipher-change-damages-blocks
-  loses: messages of the last block
-  what: A changed cipher or key, or encryption that is turned on, rewrites the blocks at the start and can spoil the last one
-  affected: ..2.11.17, 2.12.0..2.12.8, 2.14.0..2.14.0
-  mended: 2.12.9, 2.14.1
+  loses: messages of the last block, up to 2.11.6 of all compressed ones
+  what: A changed cipher or key, or encryption that is turned on, rewrites the blocks at the start and can spoil them
+  affected: ..2.11.6, 2.12.0..2.12.8, 2.14.0..2.14.0
+  mended: 2.11.7, 2.12.9, 2.14.1
   lines: [{kind: data-damaged, text: indexCacheBuf corrupt}]
   facts: [encrypted]
   ask: Was the cipher or the key changed, or encryption turned on, before this start?
@@ -321,7 +336,7 @@ defects:
   known: read
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
-  what: A start drops a consumer whose state is damaged, as by a power loss; since 2.11.12 and 2.12.4 it deletes the files
+  what: A start drops a consumer whose state is damaged, as by a power loss; from 2.11.12 and 2.12.4 up to 2.14.5 it deletes the files
   affected: ..2.15.3
   mended: ""
   lines: [{kind: consumer-lost, text: corrupt state file}]
@@ -329,7 +344,7 @@ defects:
   facts: [single-server]
   when: start
   before: Look for such files after a power loss, and copy the obs directories.
-  now: Create it again, with a start sequence from the application's own records. A cluster makes it again by itself, and loses the position only where the consumer has one replica.
+  now: Create it again, with a start sequence from the application's own records. Of a consumer with replicas that does not come back, move the directory below obs away while this server is stopped.
   sources: [pull/7691]
   known: seen
 - name: consumer-deleted-at-shutdown
@@ -406,7 +421,7 @@ defects:
   mended: 2.12.5
   when: start
   before: Make sure that the server reaches the others before it starts.
-  now: Stop it, and return it with an empty STORE_DIR.
+  now: Stop it, move its STORE_DIR away, and return it with an empty one; its streams with one replica are then empty.
   sources: [pull/7850]
   known: read
 
@@ -507,12 +522,12 @@ defects:
 - name: write-full-state-minutes
   what: Streams with millions of subjects or deletes are locked for minutes while their state is written; publishers time out and memory grows
   affected: 2.10.0..2.12.15
-  mended: 2.14.0
+  mended: ""
   lines: [{kind: state-write-slow, text: WriteFullState took}]
   ask: Has the stream over a million subjects or interior deletes (storebench inspect STORE_DIR)?
   when: stop
   before: Allow the stop more time than that line tells (terminationGracePeriodSeconds), or a kill follows.
-  now: Spread the subjects over several streams, and upgrade.
+  now: Spread the subjects over several streams. From 2.14.0 on readers go on meanwhile, but publishers still wait.
   sources: [issues/6084, issues/7069]
   known: told
 - name: endless-compaction
@@ -617,7 +632,7 @@ defects:
   affected: ..2.14.9, 2.15.0..2.15.2
   mended: 2.14.10, 2.15.3
   lines: [{kind: write-error, text: critical write error}]
-  facts: [one-replica]
+  facts: [one-replica, clustered]
   when: stop
   before: Look at the replicas' lag too before you go on with the next server.
   now: Restart that server once the cause is mended.
@@ -635,7 +650,7 @@ defects:
   sources: [pull/7522]
   known: read
 - name: downgrade
-  what: An older server reads every block at its first start, and shows streams with newer settings as empty; their files stay
+  what: An older server shows streams with newer settings as empty, and before 2.14 reads every block at its first start; the files stay
   affected: ..2.14.10
   mended: ""
   lines: [{kind: state-damaged, text: magic and version mismatch}, {kind: unsupported, text: Detected unsupported}]

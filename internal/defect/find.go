@@ -63,7 +63,8 @@ func learn(events []serverlog.Event) map[Fact]bool {
 	}
 	if has(serverlog.StoreDirectory) && has(serverlog.Ready) {
 		facts["encrypted"] = has(serverlog.Encryption)
-		facts["single-server"] = !has(serverlog.Bootstrapping, serverlog.Recovering)
+		facts["clustered"] = has(serverlog.Bootstrapping, serverlog.Recovering)
+		facts["single-server"] = !facts["clustered"]
 	}
 	return facts
 }
