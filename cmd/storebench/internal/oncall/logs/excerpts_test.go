@@ -41,6 +41,7 @@ func TestExcerpts(t *testing.T) {
 		{"a key's file that is damaged", "[363] ... [ERR] Error creating filestore: encryption bad key size\n[363] ... [FTL] Can't start JetStream: encryption bad key size", results.Fail, "encryption-key", ""},
 		{"a block without a name", d + "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': error opening msg block file [\"\"]: open : no such file or directory", results.Pass, "server-defect", "not the disk"},
 		{"a sequence", d + "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': last sequence mismatch", results.Pass, "server-defect", ""},
+		{"a flush that failed unseen", d + "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': expected sequence does not match store", results.Fail, "write-failed", ""},
 		{"a catch-up that went on", d + "[WRN] Catchup for stream 'SHOP > ORDERS' stalled\n" + d + "[INF] Catchup for stream 'SHOP > ORDERS' complete (took 1.3s)", results.Pass, "", ""},
 		{"a connection without its address", "cid:17 - Readloop processing time: 3.5s", results.Inconclusive, "unknown", "held up for 3.5 s, by what client cid:17 had sent"},
 		{"another server", d + "[INF] STREAM: Recovering the state...", results.Inconclusive, "other-server", "STAN"},

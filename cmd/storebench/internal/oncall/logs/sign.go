@@ -178,6 +178,8 @@ func sortOf(e serverlog.Event) sign {
 // errorOf is the sign of the error at which work on a file failed; empty where a line tells of none.
 func errorOf(e serverlog.Event) sign {
 	switch {
+	case slices.Contains(writes[failed:], e.Kind) && strings.Contains(e.Text, "sequence does not match store"):
+		return "" // all that is logged where a flush in the background failed, as on a full volume
 	case slices.Contains(writes[failed:], e.Kind) && (isOwnError(e.Text) || serverlog.OwnReason(e.Text)):
 		return ownMistake
 	case e.Level < serverlog.Warning && e.Level != serverlog.Unknown && e.Kind != serverlog.Panic, notFiles[e.Kind]:
