@@ -22,6 +22,12 @@ const (
 	whilePressed   = "meanwhile the server holds locks and I/O slots"
 	pressureSource = "/proc/pressure (PSI); docs/measuring.md"
 
+	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
+	copyAgain   = "while a replica that has all leads: stop this server alone, move the stream's directory out of the store, and start it; it copies the stream, and its consumers of one replica begin anew"
+	newConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all"
+	beforeStart = "if most servers of a cluster have it, copy their stores before any restart: up to 2.12.8, and in 2.14.0, they may then delete all streams (docs/on-call.md, Repairs)"
+	takeStore   = "stop the server and copy its store there first, or it begins empty"
+
 	// %p is what kubectl is told of the first pod, %n of its namespace.
 	claimOfPod = "the events of %s, its volume's claim, and that claim's class, size and events: `kubectl describe pod %p`; `kubectl describe pvc %n CLAIM`"
 	stateOfPod = "limits, restarts and events of %s: `kubectl describe pod %p`"
@@ -56,13 +62,14 @@ var (
 			"on %s: what takes the space? `df -h STORE_DIR`; `df -i STORE_DIR`",
 			"which streams are the largest? `nats stream report`",
 			"make room: a larger volume; or a limit for the largest stream, which deletes its oldest messages: `nats stream edit STREAM --max-bytes=SIZE`",
+			beforeStart,
 		},
 		Pod:   []string{claimOfPod},
 		After: []string{"max_bytes or max_age on every stream, max_file_store below the size of the volume, and an alert at 80 % of it"}})
 	LimitReached = know(About{Name: "limit-reached", Status: results.Fail, What: "the storage limit of JetStream is used up on %s (max_file_store, or max_memory_store): it stores nothing more, and leads nothing",
 		Now: []string{
 			"which streams take the space? `nats stream report`",
-			"raise max_file_store, if the volume has room for it (since nats-server 2.12.7 and 2.14.0 a reload takes it over)",
+			"raise max_file_store, if the volume has room for it (since nats-server 2.12.7 a reload takes it over, before that only the next start)",
 		},
 		After: []string{"max_bytes or max_age on every stream: together they stay below max_file_store, which counts messages before they are compressed"}})
 	WriteFailed = know(About{Name: "write-failed", Status: results.Fail, What: "writes fail on %s",
@@ -80,7 +87,7 @@ var (
 			"do not restart further servers: each restart makes all groups elect again, through the same slots",
 			"wait until the elections end, and each group has a leader: `nats server report jetstream`",
 		},
-		After: []string{"max_concurrent_io: 4096 in the jetstream block of nats.conf, or nats-server 2.12.14 or 2.14.4 and later, which have that by themselves", "fewer replicated consumers: each is a Raft group"}})
+		After: []string{"nats-server 2.12.14, 2.14.4 or later, which have 4,096 slots unless max_concurrent_io says fewer; older ones do not start with that setting", "fewer replicated consumers: each is a Raft group"}})
 	Throttle = plain("throttle", results.Fail, "a limit above the disk holds writes back on %s",
 		"raise or remove the limit on %s, which takes effect at once: io.max in the cgroup of the server (blkio.throttle.* in cgroup v1)", "storebench check inside the same limits tells what the server needs")
 )
@@ -99,7 +106,7 @@ var (
 	EncryptionKey = plain("encryption-key", results.Fail, "the store is encrypted and the key does not open it",
 		"was its key changed (jetstream.key, prev_key)? Start it with the one that it had. If it was not, a nats-server before 2.12.4 that had been killed wrote other key files: then only a replica that is current, or meta.key from a backup, has the stream", "check where the key comes from at each start")
 	Permission = know(About{Name: "permission", Status: results.Fail, What: "the server may not write its own files", Stops: true,
-		Now:   []string{"whose are the files? `ls -ln STORE_DIR`", "give them to the user that the server runs as (fsGroup in Kubernetes), then restart it"},
+		Now:   []string{"whose are the files? `ls -lnR STORE_DIR`", beforeStart, "give them to the user that the server runs as (fsGroup in Kubernetes), then restart it"},
 		After: []string{"find out what changed the owner"}})
 	Corruption = plain("corruption", results.Fail, "files of a store or of a Raft log are damaged",
 		"leave the other replicas alone: are they current, and what is damaged here? `nats stream report`; `storebench inspect STORE_DIR --deep`", "copy the directory before you repair it; was the volume shared, restored, or disconnected? `dmesg -T`")
@@ -114,11 +121,11 @@ var (
 			"remove no replica and restart nothing yet: the one with more may be the only copy, also where it is outvoted",
 			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
 		},
-		After: []string{"once the leader is a replica that has all, have the others copy it again, one at a time"}})
+		After: []string{"on each server that lacks messages, one after the other, and " + copyAgain}})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers are ahead of them, and skip new ones",
-		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start")
+		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start", newConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",
-		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start")
+		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start", newConsumer)
 	ConsumerStuck = elsewhere(plain("consumer-stuck", results.Warn, "consumers on %s deliver the same messages again and again, and no new ones: they are at max_ack_pending",
 		"why does the application not acknowledge them? `nats consumer info STREAM CONSUMER`", "an ack_wait that is longer than its work; max_deliver, if such messages may be given up"))
 	StreamDeleted = plain("stream-deleted", results.Fail, "the server deletes streams that the meta leader does not know",
@@ -196,13 +203,13 @@ var (
 	})
 	MetaLayer = elsewhere(plain("meta-layer", results.Warn, "the meta group has no leader, or lags: streams and consumers cannot be made (%s)",
 		"is a majority of the servers there, and who sends the requests (API Req, API Err)? `nats server report jetstream`",
-		"keep consumers instead of creating them again; cache info requests in the clients; meta_compact (2.11.11, 2.12.2)"))
+		"keep consumers instead of creating them again; cache info requests in the clients; meta_compact (since 2.11.11 and 2.12.2)"))
 	AccountLimit = elsewhere(plain("account-limit", results.Warn, "an account or a stream has reached its limit, or nearly",
 		"which limit? `nats account info`", "raise it, or discard old messages"))
 	Miscounted = elsewhere(plain("account-miscounted", results.Warn, "accounts are counted far above what their streams hold, on %s: they reach their limits too early",
 		"which limits are near? `nats account info`", "until a newer nats-server counts right: a higher limit for the account; a server counts its own streams anew when it starts"))
 	CatchUp = elsewhere(plain("catch-up", results.Warn, "replicas are catching up on %s",
-		"wait, and restart nothing, as it would begin again; does their lag fall? `nats stream report`", "a lower max_outstanding_catchup (64MB), so that the catch-up leaves room for other work"))
+		"wait, and restart nothing, as it would begin again; does their lag fall? `nats stream report`", "a max_outstanding_catchup below its default of 64MB, so that the catch-up leaves room for other work"))
 	Behind  = know(About{Name: "behind", Status: results.Warn, Elsewhere: true, What: "replicas are behind on %s, and nothing else was seen there", Now: []string{doctorThere}})
 	Unknown = know(About{Name: "unknown", Status: results.Inconclusive, What: "requests hang on %s, and the cause is unknown",
 		Now:   []string{doctorThere},

@@ -96,14 +96,14 @@ func know(a About) *About {
 	return &a
 }
 
-// plain puts one into the table with a single thing to do now, and one to do then.
-func plain(name string, status results.Status, what, now, after string) *About {
-	return know(About{Name: name, Status: status, What: what, Now: []string{now}, After: []string{after}})
+// plain puts one into the table with a single thing to do now, and what to do then.
+func plain(name string, status results.Status, what, now string, after ...string) *About {
+	return know(About{Name: name, Status: status, What: what, Now: []string{now}, After: after})
 }
 
 // change puts one of a store or a machine into the table, with what to change.
-func change(name string, status results.Status, threshold, reason, source, after string) *About {
-	return know(About{Name: name, Status: status, Threshold: threshold, Reason: reason, Source: source, After: []string{after}})
+func change(name string, status results.Status, threshold, reason, source string, after ...string) *About {
+	return know(About{Name: name, Status: status, Threshold: threshold, Reason: reason, Source: source, After: after})
 }
 
 // elsewhere marks one that is not the storage's doing.

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -40,6 +41,34 @@ func TestTable(t *testing.T) {
 			if strings.Count(text, "`")%2 != 0 || strings.Contains(text, "%s") {
 				t.Errorf("%s: %q", name, text)
 			}
+		}
+	}
+}
+
+// TestAdviceNamesLoss: a step that lost data on real servers says so, and one that has a way names it.
+func TestAdviceNamesLoss(t *testing.T) {
+	needs := map[string]string{
+		`[Rr]eplace the volume|peer-remove NAME|server_name of its own|it joins again`: "with one replica",
+		`to one replica and back`:                               "only what the leader has",
+		`[Cc]reate (these consumers|those|them|it) a(gain|new)`: "interest stream",
+		`cop(y|ies) (the stream|them|it)( again|,)`:             "out of the store",
+		`mount a volume`:                                        "copy its store",
+		`lower max_bytes|--max-bytes`:                           "deletes",
+		`(make room|fsGroup).*restart|make room: `:              "before any restart",
+	}
+	for step, need := range needs {
+		found := false
+		for name, a := range table {
+			text := strings.Join(slices.Concat(a.Now, a.After), "\n")
+			if !regexp.MustCompile(step).MatchString(text) {
+				continue
+			}
+			if found = true; !strings.Contains(text, need) {
+				t.Errorf("%s lacks %q:\n%s", name, need, text)
+			}
+		}
+		if !found {
+			t.Errorf("no advice has %s", step)
 		}
 	}
 }

@@ -5,17 +5,17 @@ import "storebench/results"
 // What lines of a log say by themselves.
 var (
 	JetStreamOff = plain("jetstream-off", results.Fail, "JetStream has turned itself off on this server: a Raft group could not write",
-		"is the volume full? Since nats-server 2.9.16 this happens only then; the line before names the error: `df -h STORE_DIR`", "make room, then restart that server; give every stream max_bytes")
+		"is the volume full? Since nats-server 2.9.16 this happens only then; the line before names the error: `df -h STORE_DIR`", beforeStart, "make room, then restart that server; give every stream max_bytes")
 	MessagesLost = plain("messages-lost", results.Fail, "a stream ends before what its consumer had been given: messages are lost",
 		"compare the stream with what its publishers had acknowledged, and publish again what is missing; a backup takes the place of the stream, and lacks what came since", "sync_interval: always for streams with one replica")
 	ConsumersLost = plain("consumers-lost", results.Fail, "consumers were not loaded at a start: their files could not be used",
-		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start")
+		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start", newConsumer)
 	UnreadableMessages = plain("unreadable-messages", results.Fail, "stored messages cannot be read",
-		"are other replicas current? Then copy the stream's directory, and let this server copy the stream again: `nats stream info STREAM`", "what is damaged? `storebench inspect STORE_DIR --deep`")
+		"are other replicas current, and what is damaged? `nats stream info STREAM`; `storebench inspect STORE_DIR --deep`", copyAgain)
 	ConsumersNotWritten = plain("consumers-not-written", results.Fail, "the state of consumers cannot be written",
 		"on that server: no space, or errors? `df -h STORE_DIR`; `dmesg -T`", "consumers that lose their state deliver messages again")
 	RecordTooLong = elsewhere(plain("record-too-long", results.Fail, "a stored message is larger than the 32 MiB that nats-server can read back, and what reads it stops there: nothing is damaged on the disk",
-		"set max_payload to 32 MB or less; does a consumer stand still? Create it anew, from a sequence behind that message: `nats consumer info STREAM CONSUMER`", "send large data in pieces, as an object store does (docs/known-defects.md: message-over-32-MB)"))
+		"set max_payload to 32 MB or less; does a consumer stand still? Create it anew, from a sequence behind that message: `nats consumer info STREAM CONSUMER`", newConsumer, "send large data in pieces, as an object store does (docs/known-defects.md: message-over-32-MB)"))
 	Killed = plain("killed", results.Fail, "nats-server was ended from outside, or failed",
 		"why? `systemctl status nats-server`; `journalctl -k`", "allow it more time to stop (TimeoutStopSec), or more memory with GOMEMLIMIT at 90 % of it")
 	QuorumForced = plain("quorum-forced", results.Warn, "the quorum of Raft groups was lowered: by hand, or as servers that they needed were removed",
@@ -25,7 +25,7 @@ var (
 	TemporaryStore = know(About{Name: "temporary-store", Status: results.Warn, What: "streams are stored in a temporary directory, and lost at the next reboot",
 		Reason: "systems empty it when they start, and many delete old files there while they run", Source: "file-hierarchy(7), tmpfiles.d(5)",
 		Now:   []string{"set store_dir in the jetstream block to a directory on a volume of its own"},
-		After: []string{"move the old directory there while the server is stopped"}})
+		After: []string{"before its next start, while it is stopped, move the old directory jetstream into that one"}})
 	GroupRemoved = plain("group-removed", results.Warn, "the server removed a Raft group itself when it reset its stream, and misses its files",
 		"wait until this replica is current: it is copied from its leader: `nats stream report`", "probe the server's health with js-server-only=true: on some versions a full check sets this off")
 	RaftLogReset = elsewhere(plain("raft-log-reset", results.Warn, "replicas lacked entries, or had other entries than their leader, and copy their Raft log again",
@@ -70,7 +70,7 @@ var (
 	Offline = plain("offline", results.Fail, "streams or consumers are offline, as a newer nats-server made them",
 		"start the newer version again, and delete nothing", "before a downgrade: `storebench inspect STORE_DIR --rehearse --nats-server PROGRAM`")
 	DuplicateName = elsewhere(plain("duplicate-name", results.Fail, "two servers have one name, and refuse each other, or JetStream takes them for one",
-		"give each server a server_name of its own, and restart the one that was added last: `nats server list`", "in Kubernetes: the pod's name, behind the cluster's where several clusters are joined"))
+		"give the one that was added last a server_name of its own, and restart it; a change of name deletes its streams with one replica: `nats server list`", "in Kubernetes: the pod's name, behind the cluster's where several clusters are joined"))
 	RemovedFromCluster = plain("removed-from-cluster", results.Fail, "the server was removed from the cluster, and JetStream is off there",
 		"was that on purpose (nats server cluster peer-remove)? Copy its store before you restart it: it then deletes its streams, and those with one replica were made anew elsewhere, empty", "restarted, it may join again 5 minutes after its removal; are all streams back at their number of replicas? `nats stream report`")
 	ApplyFailed = plain("apply-failed", results.Warn, "a replica could not apply what its group had agreed on",
@@ -78,7 +78,7 @@ var (
 	ReplicaReset = plain("replica-reset", results.Warn, "replicas drop their Raft state, and catch up from their leader",
 		"wait until they are current, and restart nothing meanwhile; as a rule they keep what they had stored: have all the same messages then? `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
 	SnapshotMissing = elsewhere(plain("snapshot-missing", results.Warn, "leaders have no snapshot for a follower that needs one, so they step down",
-		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "back the stream up; then scale it or the consumer to one replica and back, which keeps only what that one has; use a newer nats-server"))
+		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "back the stream up; then scale it or the consumer to one replica and back, which keeps only what the leader has; use a newer nats-server"))
 	CleanUpLate = elsewhere(plain("clean-up-late", results.Warn, "consumers that nobody uses are not removed in time: the meta leader is overloaded, or there is none",
 		"who creates that many, and is there a meta leader? `nats server report jetstream`", "fewer short-lived consumers, or a longer inactive_threshold"))
 	NoCluster = elsewhere(plain("no-cluster", results.Warn, "has reached no other server of its cluster since its start{why}",
@@ -88,10 +88,11 @@ var (
 			"how does its log end? Restart no other server until it is back: `nats server list`",
 			"start it again, with its name and its store",
 		},
-		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream: `nats server cluster peer-remove NAME`"}})
+		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream, which makes its streams with one replica anew, empty: `nats server cluster peer-remove NAME`"}})
 	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
 		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
-		"give it its old name again, and rename no other server: groups wait for the old names, and lose their majority"))
+		"give it its old name again, and rename no other server: groups wait for the old names, and each change deletes the server's streams with one replica",
+		"then remove the other name, which still counts for the majority: `nats server cluster peer-remove NAME`"))
 	OlderCopy = plain("older-copy", results.Warn, "replicas that stopped together started with different messages, so some lag, or are an older copy",
 		"copy the store of %s now: it alone may have the others; then compare the replicas: `nats stream info STREAM`", "where most replicas are the older ones, what they lack is lost: publish it again from that copy")
 	WithoutJetStream = plain("without-jetstream", results.Warn, "%s started without JetStream, and had it before: its replicas are missing",
@@ -104,7 +105,7 @@ var (
 	PeerSilent = elsewhere(plain("peer-silent", results.Warn, "another server did not say within 4 s how its streams are: it is slow, or away",
 		"which one is it? `nats server list`", "look in its log"))
 	NoRoom = elsewhere(plain("no-room", results.Warn, "a stream, a consumer or an account asks for more than the servers may still promise",
-		"what is reserved, and how much may be stored? max_bytes counts in full, also of empty streams: `nats server report jetstream`", "raise max_file_store (or max_ha_assets) if the volume has room, lower max_bytes of streams, or add servers"))
+		"what is reserved, and how much may be stored? max_bytes counts in full, also of empty streams: `nats server report jetstream`", "raise max_file_store (or max_ha_assets) if the volume has room, lower max_bytes of streams (which deletes what is above it), or add servers"))
 	BackupFailed = elsewhere(plain("backup-failed", results.Warn, "a backup of a stream, or its restore, did not get to its end",
 		"make it anew, and look at its end: `nats stream backup STREAM DIRECTORY`", "the reason stands in the line"))
 	SourceFailed = elsewhere(plain("source-failed", results.Warn, "a stream does not get the messages of the stream that it mirrors or has as a source",

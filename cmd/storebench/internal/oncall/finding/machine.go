@@ -35,7 +35,7 @@ var (
 		"look at the kernel's messages; "+newVolume)
 	NotDurable = change("not-durable", results.Fail, "",
 		"what a server acknowledged is gone after a power cut or a restart of the machine: a replica that forgets votes and entries can lose data of the whole group", "Raft, section 5.1: term, vote and log are on stable storage before an answer; docs/storage.md",
-		"use a volume on a disk, with barriers on; remove a replica that lost its store from its groups, and add it again")
+		"use a volume on a disk, with barriers on; a server that lost its store copies its replicated streams again by itself")
 	NetworkFileSystem = change("network-file-system", results.Warn, "",
 		"network-attached storage is not supported under JetStream, with undefined results; handles went stale, and a flush waits for another machine", "NATS documentation, issue 547; nats-server issues 2792 (EFS) and 2800 (NFS)",
 		localVolume)
@@ -44,16 +44,16 @@ var (
 		localVolume)
 	ContainerLayer = change("container-layer", results.Warn, "",
 		"the store is removed with the container, and shares its disk with images, logs and other containers", "Docker documentation, storage drivers (use volumes for write-intensive data, and for what must outlive the container)",
-		"mount a volume there (in Kubernetes a volumeClaimTemplate, and volumeMounts of the nats container at store_dir)")
+		"mount a volume there (in Kubernetes a volumeClaimTemplate, and volumeMounts of the nats container at store_dir); "+takeStore)
 	CopyOnWrite = change("copy-on-write", results.Warn, "",
 		"each flush writes trees too: on disks in memory btrfs did 430 to 1,100 flushes a second, ext4 1,280 to 2,670; on ZFS a flush waits for its intent log", "docs/storage.md; OpenZFS issues 10110 and 12662",
 		"use ext4 or xfs; storebench check shows whether this volume is still fast enough")
 	SystemVolume = change("system-volume", results.Warn, "",
 		"logs, images and packages use its space and its speed; and if a volume should be mounted there, it is not", "NATS documentation, JetStream configuration: a fast local disk, a directory for each server",
-		"mount a volume of its own at store_dir")
+		"mount a volume of its own at store_dir; "+takeStore)
 	VolumeFull = change("volume-full", results.Fail, FullShare.String()+", "+FewestInodes.String(),
 		"a write that finds no space disables JetStream on the server", "handleOutOfSpace in jetstream.go; 3 % is the critical alert KubePersistentVolumeFillingUp of kubernetes-mixin",
-		"a larger volume, or max_bytes and max_age on the largest streams (storebench inspect lists them)")
+		"a larger volume, or max_bytes and max_age on the largest streams, which deletes their oldest messages (storebench inspect lists them)")
 	ReadOnly = know(About{Name: "read-only", Status: results.Fail, What: "the volume has turned read-only", Stops: true,
 		Reason: "JetStream stores nothing there; a file system that became read-only by itself met an error of its disk", Source: "ext4(5), errors=remount-ro",
 		Now:   []string{"take the node out; `dmesg -T` shows why the kernel remounted it"},
@@ -87,20 +87,20 @@ var (
 		"a volume for each server, on a disk of its own")
 	StoreWithoutVolume = change("store-without-volume", results.Warn, "",
 		"a container's own file system is removed with it, /tmp is emptied, memory is lost, and others use the system's disk as well", "NATS documentation (store_dir); Docker documentation (storage drivers)",
-		"mount a volume at store_dir; if there is one already, check where it is mounted: `kubectl get pod POD -o jsonpath='{.spec.containers[*].volumeMounts}'`")
+		"mount a volume at store_dir; "+takeStore+"; if there is one already, check where it is mounted: `kubectl get pod POD -o jsonpath='{.spec.containers[*].volumeMounts}'`")
 	MaxFileStore = change("max-file-store", results.Warn, FileStoreShare.String(),
 		"without max_file_store in nats.conf, the next start limits the store to 75 % of the free space, which is less than is already stored", "diskAvailable in disk_avail.go; the Helm chart sets max_file_store to the size of the claim",
 		"set max_file_store in nats.conf, if it is not")
 	PromisedMore = change("promised-more", results.Warn, "",
 		"the volume is full before the streams drop old messages, and a full volume turns JetStream off", "handleOutOfSpace in jetstream.go",
-		"lower max_bytes, or a larger volume")
+		"a larger volume, or lower max_bytes, which deletes what is above it")
 )
 
 // Of the kernel, its limits and a server's environment.
 var (
 	DeviceErrors = change("device-errors", results.Warn, "",
 		"requests to the device fail or time out: a flush may wait for minutes, or fail", kernelLog,
-		"replace the disk or the volume; `smartctl -a DEVICE`, and the provider's events of this machine")
+		"`smartctl -a DEVICE`, and the provider's events of this machine", newVolume)
 	FileSystemErrors = change("file-system-errors", results.Warn, "",
 		"the file system found damage, or its server does not answer: writes fail or hang", kernelLog,
 		"stop the server, check the file system, and let the replica catch up from the others")

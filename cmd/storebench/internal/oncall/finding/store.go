@@ -23,16 +23,16 @@ var (
 var (
 	DamagedBlock = change("block-damaged", results.Warn, "the checksum of each record, read twice; in a last block that is newer than its state file it is a warning, since an unfinished write looks the same",
 		"when nats-server reads the block, it drops everything from the first damaged record on", "rebuildStateFromBufLocked and msgFromBufEx in filestore.go",
-		"if the stream has replicas, check that they are current, and let this node copy the stream again; if not, restore a backup; look for I/O errors (`dmesg`)")
+		"look for I/O errors (`dmesg`), and whether other replicas are current; if none is, restore a backup", copyAgain)
 	MessagesGone = change("messages-gone", results.Fail, "none",
 		"a start takes what is left; some versions go on counting the lost messages until somebody reads them", "recoverFullState and recoverMsgBlock in filestore.go; seen with 2.10.25, 2.12.4 and 2.15.3",
-		"before this server restarts, copy the store (`cp -a`), and see with `nats stream info` whether other replicas are current: then let this server copy the stream again; if not, restore a backup")
+		"before this server restarts, copy the store (`cp -a`), and see with `nats stream info` whether other replicas are current; if none is, restore a backup", copyAgain)
 	BlockGap = change("block-gap", results.Warn, "none",
 		"a start takes what is left, and says nothing", "newMsgBlockForWrite in filestore.go numbers blocks one by one",
 		"remove nothing: it is normal for minutes after deletes, purges and acknowledgements, and in a catch-up; else copy the store (`cp -a`), and compare the replicas: storebench doctor")
 	DamagedMeta = change("meta-damaged", results.Fail, "none; read three times",
 		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, and cannot read what has lost its key", "EnableJetStream in jetstream.go",
-		"copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; let it copy the stream from a current replica, or put the file back from a backup")
+		"copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; put the file back from a backup", "or, "+copyAgain)
 	DamagedFile = change("file-damaged", results.Warn, "none; read three times",
 		"a consumer without its state delivers its messages again; Raft's state must come from other servers; an index is made anew", "decodeConsumerState in filestore.go; initRaftNode in raft.go",
 		"before this server restarts, write down `nats consumer info`, and check that the other replicas are current; look for I/O errors (`dmesg`)")
@@ -59,7 +59,7 @@ var (
 		"use nats-server 2.12.14, 2.14.4 or later, which have 4,096 slots; use fewer replicated consumers; storebench check measures how long the writes take")
 	DamagedState = change("state-damaged", results.Warn, "the file's own checksum, read three times",
 		"the next start reads every block of these streams", "recoverFullState in filestore.go",
-		"stop the server with SIGTERM before a restart, so that it writes them again; look for I/O errors")
+		"allow the next start that time: it makes them anew, and a clean stop does so only for streams that were written to; look for I/O errors")
 	StateBehind = change("state-stale", results.Warn, StaleState.String(),
 		"a server that is killed reads every block of these streams at its next start", "syncBlocks, _writeFullState and recoverFullState in filestore.go",
 		"stop the server with SIGTERM and wait (terminationGracePeriodSeconds); check whether WriteFullState is skipped or slow (storebench logs)")
@@ -68,13 +68,13 @@ var (
 		"use fewer distinct subjects in a stream, or several streams; put messages that are deleted out of order into a stream of their own; give a stop enough time")
 	SmallBlocks = change("small-blocks", results.Warn, FewBlocks.String()+", "+TinyBlocks.String(),
 		"each block is a file to open at a start and to sync every 2 minutes, and an entry in the state file", "autoTuneFileStorageBlockSize in stream.go: max_bytes (or max_msgs × message size) under 128,000 gives blocks of 32,000 bytes",
-		"set a larger max_bytes; use one max_age for all messages of a stream instead of TTLs and purges by subject")
+		"set a larger max_bytes, which counts from the next start; use one max_age for all messages of a stream instead of TTLs and purges by subject")
 	OversizedBlocks = change("oversized-blocks", results.Warn, "block size + the largest message (max_msg_size, else 1 MiB)",
 		"the blocks come from another configuration, or max_payload was raised; each of them is read into memory as a whole", "newMsgBlockForWrite and writeMsgRecord in filestore.go",
 		"nothing, if the stream's limits were changed")
 	EncryptedBlocks = change("encrypted-blocks", results.Warn, ManyEncrypted.String(),
 		"each block has a key file; a start reads and decrypts all of each stream's last block, after a kill all of every block", "lastChecksum in filestore.go; maximumEncryptedBlockSize (2 MiB) makes four times the files",
-		"encrypt the volume instead of the store, if that is allowed; with max_bytes a stream gets blocks of 4 or 8 MiB")
+		"for a new store encrypt the volume instead, if that is allowed: this one needs its key; with max_bytes a stream gets blocks of 4 or 8 MiB")
 	ManyConsumers = change("many-consumers", results.Warn, ManyAssets.String(),
 		"each replicated consumer is a Raft group with its own log, vote and state, and the state is written up to 10 times a second", "nats audit's check of 1,000 HA assets a server",
 		"use one consumer with several filter_subjects instead of many; set inactive_threshold; use mem_storage and num_replicas: 1 for consumers that can be created again")
@@ -99,16 +99,16 @@ var (
 		"do not restart the server before the reason is mended, and keep applications from creating the streams again; copy the store first (`cp -a`); where the reason is \"unable to recover keys\", is --nats-config the file that the server runs with?")
 	RestartLosesMessages = change("restart-loses-messages", results.Fail, "",
 		"blocks of these streams are missing or damaged, and a start takes what is left", ofStart,
-		"copy the store first (`cp -a`); if the streams have replicas, see with `nats stream info` that the others have all, and let this server copy them again; if not, restore a backup")
+		"copy the store first (`cp -a`); if the streams have replicas, see with `nats stream info` that the others have all; if not, restore a backup", copyAgain)
 	RestartFindsFewer = change("restart-finds-fewer-messages", results.Warn, "",
 		"no limit drops messages of these streams: unless a client deleted them within minutes before, they are lost", ofStart,
 		"find out whether somebody deleted or purged messages; if not, treat it as restart-loses-messages")
 	MessagesUnreadable = change("messages-unreadable", results.Fail, "",
 		"the server passes over them when somebody reads", ofStart,
-		"if the streams have replicas, let this server copy them again; if not, restore a backup")
+		"see with `nats stream info` whether other replicas are current; if none is, restore a backup", copyAgain)
 	RestartLosesConsumers = change("restart-loses-consumers", results.Fail, "",
 		"the server could not restore them: who reads by them begins anew", ofStart,
-		"write down what `nats consumer info` says of them before the restart, and create them again with the start sequence from there")
+		"write down what `nats consumer info` says of them before the restart, and create them again with the start sequence from there", newConsumer)
 	StartFails = change("start-fails", results.Fail, "",
 		"the server ends with these words", ofStart,
 		"do not restart the server before this is understood; copy the store first (`cp -a`)")
