@@ -121,7 +121,7 @@ const maxPrograms = 1 << 10
 
 // learn remembers whose a line is, if that shows it. It does nothing where there is no
 // log, but a line alone.
-func (p programs) learn(w wrapped, head string, e Event) {
+func (p programs) learn(w wrapped, head string, e *Event) {
 	if p == nil || len(p) >= maxPrograms {
 		return
 	}

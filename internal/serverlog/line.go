@@ -43,7 +43,7 @@ func (p Parser) Parse(line string) Event {
 // read makes an event of what was inside the wrappers. It waits for other lines where nothing shows yet whose
 // crash or warning it is.
 func (p Parser) read(w wrapped) (e Event, waits bool) {
-	line := unframe(plain(strings.TrimRight(w.line, "\r\n")))
+	line := unframe(plain(chomp(w.line)))
 	w.line = line
 	head, level, text := cutLevel(line)
 	e = Event{Level: level, Kind: Other}
@@ -86,7 +86,7 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 		e.Foreign, e.Kind, e.Subject, e.Level = true, Other, "", min(e.Level, Error)
 	}
 	e.Text = shorten(text, MaxText)
-	p.programs.learn(w, head, e)
+	p.programs.learn(w, head, &e)
 	return e, strange || e.Foreign && (len(p.programs) == 0 && mayQuote(line) || level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text))
 }
 
@@ -97,16 +97,22 @@ type said struct {
 }
 
 func saying(level Level, text string, logged bool) (s said) {
-	s.Level, s.Kind = level, Other
-	s.Text = hide(strings.TrimRight(printable(text[:min(len(text), maxInner)], maxInner), " "))
-	bare := s
-	if s.known = s.classify(s.Text, logged); !s.known && logged && level >= Info && strings.Contains(s.Text, "  ") {
-		if bare.Text = remark.ReplaceAllString(s.Text, "$1"); bare.Text != s.Text && bare.classify(bare.Text, logged) {
-			return said{bare.Event, true}
+	s.Level, s.Kind, s.Text = level, Other, strings.TrimRight(text[:min(len(text), maxInner)], " ")
+	odd := oddities.May(s.Text) != 0
+	if odd {
+		s.Text = hide(strings.TrimRight(printable(s.Text, maxInner), " "))
+	}
+	if s.known = s.classify(s.Text, logged); !s.known && logged && level >= Info && odd && strings.Contains(s.Text, "  ") {
+		bare := Event{Level: level, Kind: Other, Text: remark.ReplaceAllString(s.Text, "$1")}
+		if bare.Text != s.Text && bare.classify(bare.Text, logged) {
+			return said{bare, true}
 		}
 	}
 	return s
 }
+
+// oddities finds in one pass what few texts have: the mark of a secret, the blanks before a remark, a byte that is not plain.
+var oddities = NewSieve(append(markWords(), "  ")...).orByte(notPlain)
 
 // remark finds what a person has written behind a line, apart from it.
 var remark = regexp.MustCompile(`([^ :]) {2,}(?:\([^() ][^()]*\)|(?:#|//|<-+|←) .*)$`)
@@ -116,6 +122,14 @@ var colourPattern = regexp.MustCompile(`(?:\x1b|←|␛|\^\[|\\u001[bB]|\\x1[bB]
 
 // escaped undoes what JSON writes for three characters: lines are copied out of it.
 var escaped = strings.NewReplacer(`\\u003e`, ">", `\\u003c`, "<", `\\u0026`, "&", `\u003e`, ">", `\u003c`, "<", `\u0026`, "&")
+
+// chomp takes the ends of lines off one, at a fraction of what strings.TrimRight costs.
+func chomp(line string) string {
+	for strings.HasSuffix(line, "\n") || strings.HasSuffix(line, "\r") {
+		line = line[:len(line)-1]
+	}
+	return line
+}
 
 // plain takes the colours off, which stand inside the level, and what is left of JSON around the line.
 func plain(line string) string {
@@ -213,7 +227,7 @@ func cutLevel(line string) (head string, level Level, text string) {
 
 // printable makes text safe to show on a terminal and bounds its bytes.
 func printable(text string, limit int) string {
-	if !plainASCII(text) {
+	if slices.ContainsFunc([]byte(text), notPlain) {
 		text = strings.Map(func(r rune) rune {
 			switch {
 			case r == '\t':
@@ -228,15 +242,8 @@ func printable(text string, limit int) string {
 	return shorten(text, limit)
 }
 
-// plainASCII reports whether every byte can be shown as it is.
-func plainASCII(text string) bool {
-	for i := range len(text) {
-		if text[i] < ' ' || text[i] > '~' {
-			return false
-		}
-	}
-	return true
-}
+// notPlain reports whether a byte cannot be shown as it is.
+func notPlain(c byte) bool { return c < ' ' || c > '~' }
 
 const ellipsis = "…"
 

@@ -23,7 +23,7 @@ func mayQuote(line string) bool {
 
 // quoted is the line of nats-server's that another line repeats, and whether there is one.
 func (p Parser) quoted(w wrapped) (e Event, is bool) {
-	line := plain(strings.TrimRight(w.line[:min(len(w.line), maxHead)], "\r\n"))
+	line := plain(chomp(w.line[:min(len(w.line), maxHead)]))
 	e = Event{At: w.at, Level: Error, Quoted: true}
 	if head, level, text := cutLevel(line); level == Fatal && ownHead.MatchString(head) && !ofExporter(text) {
 		e.Source, e.At, e.Process = p.readHead(head)

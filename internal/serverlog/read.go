@@ -79,7 +79,7 @@ var partPattern = regexp.MustCompile(`^(\S{20,40} std(?:out|err) )([PF]) `)
 // join is the whole line that ends with this one; nil while parts are missing. The
 // parts of the two streams may alternate, but nats-server uses one.
 func (p *partial) join(line []byte) []byte {
-	if p.held == nil && !bytes.Contains(line[:min(len(line), 64)], []byte(" P ")) {
+	if p.held == nil && (bytes.IndexByte(line, ' ') < 20 || !bytes.Contains(line[:min(len(line), 64)], []byte(" P "))) { // costs less than the pattern
 		return line
 	}
 	m := partPattern.FindSubmatchIndex(line)

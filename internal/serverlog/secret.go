@@ -91,14 +91,15 @@ var (
 	dataMarks  = []string{`: "`, `: '`, `: \`, `] "`, `] \`}
 )
 
-// marks are those of secrets, in their order, and behind them these.
-var marks = func() *Sieve {
-	var words []string
+var marks = NewSieve(markWords()...)
+
+// markWords are those of secrets, in their order, and behind them these.
+func markWords() (words []string) {
 	for _, s := range secrets {
 		words = append(words, s.mark)
 	}
-	return NewSieve(slices.Concat(words, namedMarks, dataMarks)...)
-}()
+	return slices.Concat(words, namedMarks, dataMarks)
+}
 
 // ofVariable finds a whole line about a variable that is named as those of environments are, and no password is.
 var ofVariable = regexp.MustCompile(`^(?:nats-server|Failed to reload server configuration): (?:error parsing include file '[\w./-]+', )?variable reference for ` +

@@ -20,6 +20,18 @@ func NewSieve(words ...string) *Sieve {
 	return s
 }
 
+// orByte gives the last bit to a text with a byte that fits.
+func (s *Sieve) orByte(fits func(byte) bool) *Sieve {
+	for c := range s {
+		for place := range s[c] {
+			if place < len(s[c])-1 || fits(byte(c)) {
+				s[c][place] |= 1 << 63
+			}
+		}
+	}
+	return s
+}
+
 // May has the bit of each word that is in the text, and perhaps of others.
 func (s *Sieve) May(text string) (words uint64) {
 	one, two, three := ^uint64(0), ^uint64(0), ^uint64(0)

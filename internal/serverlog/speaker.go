@@ -27,7 +27,7 @@ func cutSpeaker(text string) (by speaker, of, line string) {
 		return raft, group, line
 	}
 	if of, line := cutConnection(text); of != "" {
-		if ownSpeakers[of] {
+		if ownSpeaker(of) {
 			return server, "", line
 		}
 		return connection, of, line
@@ -35,8 +35,10 @@ func cutSpeaker(text string) (by speaker, of, line string) {
 	return server, "", text
 }
 
-// ownSpeakers are clients within a server, which say what is the server's.
-var ownSpeakers = map[string]bool{"SYSTEM": true, "JETSTREAM": true, "ACCOUNT": true}
+// ownSpeaker says whether a client is one within a server, which says what is the server's.
+func ownSpeaker(name string) bool {
+	return name == "SYSTEM" || name == "JETSTREAM" || name == "ACCOUNT"
+}
 
 func cutFramed(text, begin string) (name, line string, ok bool) {
 	if text, ok = strings.CutPrefix(text, begin); !ok {
@@ -53,12 +55,12 @@ func cutConnection(text string) (of, line string) {
 	if end > 0 && strings.HasPrefix(alone[end:], " - ") {
 		text = alone
 	} else {
-		address, rest, ok := strings.Cut(text, " - ")
-		if !ok || strings.IndexByte(address, ' ') >= 0 {
+		end = strings.IndexByte(text, ' ')
+		rest, ok := strings.CutPrefix(text[max(0, end):], " - ")
+		if !ok {
 			return "", text
 		}
-		end = len(address)
-		if !ownSpeakers[address] {
+		if !ownSpeaker(text[:end]) {
 			number := numberEnd(rest)
 			if number == 0 {
 				return "", text

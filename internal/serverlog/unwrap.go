@@ -109,8 +109,11 @@ func (w wrapped) inside(outer wrapped) wrapped {
 
 // unwrapOnce takes off one wrapper. Its line is empty where there is none.
 func (p Parser) unwrapOnce(line string) (first wrapped, more []wrapped) {
-	line = strings.TrimRight(line, "\r\n\t `")
 	open := strings.IndexByte(line[:min(len(line), maxBefore)], '{')
+	if open < 0 && strings.IndexByte(line, '=') < 0 { // neither JSON nor logfmt
+		return wrapped{}, nil
+	}
+	line = strings.TrimRight(line, "\r\n\t `")
 	if open >= 0 && strings.Contains(line[:min(len(line), maxBefore)], `{"`) && !strings.HasSuffix(line, "}") {
 		line += `"}` // it was cut off within its last text
 	}
@@ -160,7 +163,7 @@ func (p Parser) carried(fields map[string]any) (first wrapped, more []wrapped) {
 	if list, ok := fields["values"].([]any); ok {
 		return lokiValues(w, list)
 	}
-	w.line = strings.TrimRight(textOf(find(fields, lineNames)), "\r\n")
+	w.line = chomp(textOf(find(fields, lineNames)))
 	return w, nil
 }
 
@@ -172,7 +175,7 @@ func lokiValues(w wrapped, list []any) (first wrapped, more []wrapped) {
 		if !ok || len(pair) < 2 {
 			continue
 		}
-		w.at, w.line = epoch(textOf(pair[0])), strings.TrimRight(textOf(pair[1]), "\r\n")
+		w.at, w.line = epoch(textOf(pair[0])), chomp(textOf(pair[1]))
 		if w.line != "" {
 			lines = append(lines, w)
 		}

@@ -13,7 +13,7 @@ const pasted = 100
 // rejoined is a warning, an error, or why a server did not start, with the lines behind it that go on with it. It takes
 // only what has been read already, and so never waits for a server.
 func rejoined(line string, in *bufio.Reader) string {
-	head, level, _ := cutLevel(plain(strings.TrimRight(line, "\r\n")))
+	head, level, _ := cutLevel(plain(chomp(line)))
 	if level < Warning && !strings.HasPrefix(line, "nats-server: ") && !containsAny(line, "`nats-server: ", "error parsing include") || strings.Count(head, `"`)%2 == 1 { // within a collector's quotes a line is whole, or cut off
 		return line
 	}
@@ -23,7 +23,7 @@ func rejoined(line string, in *bufio.Reader) string {
 		if len(next) > MaxText {
 			break
 		}
-		joined, is := joinWrapped(strings.TrimRight(line, "\r\n"), strings.TrimRight(string(next), "\r"))
+		joined, is := joinWrapped(chomp(line), strings.TrimRight(string(next), "\r"))
 		if !is {
 			break
 		}

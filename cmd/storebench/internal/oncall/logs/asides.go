@@ -43,9 +43,6 @@ var onPurpose = []string{"Client Closed", "Server Shutdown", "Duplicate Route", 
 
 // closedFor is why a connection was closed that nobody closed on purpose; else it is empty.
 func closedFor(text string) string {
-	if strings.HasSuffix(text, ": Client Closed") { // as most are
-		return ""
-	}
 	_, reason, _ := strings.Cut(text, " connection closed: ")
 	if slices.ContainsFunc(onPurpose, func(p string) bool { return strings.HasPrefix(reason, p) }) {
 		return ""

@@ -17,7 +17,7 @@ import (
 func meaningOf(e serverlog.Event) *finding.Meaning {
 	switch {
 	case e.Level == serverlog.Trace, e.Kind == serverlog.SlowConsumer && e.Storage(), e.Kind == serverlog.Harmless && e.Level < serverlog.Warning:
-	case e.Kind == serverlog.Other && (strings.HasSuffix(e.Text, " connection closed: Client Closed") || strings.HasSuffix(e.Text, " Ping Timer") || !mayBeOfConnection(e) || strings.Contains(e.Text, " connection c")): // as most are
+	case e.Kind == serverlog.Other && (strings.HasSuffix(e.Text, " Ping Timer") || !mayBeOfConnection(e) || strings.Contains(e.Text, " connection c")): // as most are
 	default:
 		m := finding.Table().OfKind[string(e.Kind)].Find(e.Text)
 		if (e.Grave() || endsWithError[e.Kind]) && strings.Contains(e.Text, ": ") {

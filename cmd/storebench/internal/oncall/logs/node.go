@@ -154,6 +154,10 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 	n.learn(e)
 	n.crashes.take(e)
 	n.known.Add(e)
+	if routine(e) {
+		n.wroteIn(e, l.step)
+		return
+	}
 	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
 		n.marks = append(n.marks, mark{e.At, e.Kind})
 	}
@@ -193,11 +197,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		n.leaders = append(n.leaders, mark{e.At, e.Kind})
 	}
 	n.takeLink(e)
-	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
-		if n.processes[e.Process] = true; len(n.processes) > 1 {
-			n.count(anotherLife, e, l.step)
-		}
-	}
+	n.wroteIn(e, l.step)
 	switch e.Kind {
 	case serverlog.ReadLoopSlow, serverlog.SubscriptionSlow:
 		if len(n.endings) < maxEndings && !e.At.IsZero() {
@@ -224,6 +224,21 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 			n.resets = append(n.resets, serverlog.Event{Kind: e.Kind, Level: e.Level, At: e.At, Subject: brief(e.Subject), Text: brief(e.Text)})
 		} else {
 			n.signed(s, e, l.step)
+		}
+	}
+}
+
+// routine says whether a line is of a client that comes, or goes on purpose. Most lines of a busy server are, and they are no sign of anything.
+func routine(e serverlog.Event) bool {
+	return e.Kind == serverlog.Other && (e.Level == serverlog.Info || e.Level == serverlog.Debug) &&
+		(strings.HasSuffix(e.Text, " - Client connection closed: Client Closed") || strings.HasSuffix(e.Text, " - Client connection created"))
+}
+
+// wroteIn counts the first line of each further process.
+func (n *node) wroteIn(e serverlog.Event, step time.Duration) {
+	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
+		if n.processes[e.Process] = true; len(n.processes) > 1 {
+			n.count(anotherLife, e, step)
 		}
 	}
 }
