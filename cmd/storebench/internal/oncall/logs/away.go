@@ -72,7 +72,7 @@ func alsoGone(nodes []*node, away *finding.Finding) string {
 
 // lostServer finds such servers where they explain lost routes, or a lost quorum or meta leader; else it looks at the network.
 func lostServer(in *incident) *finding.Finding {
-	f, lost, stalled, unled := serverAway(in.nodes()), in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
+	lost, stalled, unled := in.sum(routeLost), in.sum(serverlog.NoQuorum), in.sum(leaderless)
 	stuck := stalled.count > 0 && !in.ledAgain(stalled)
 	if in.count(routeSlow) == 0 { // servers that refuse each other close their routes all the time
 		if in.count(serverlog.DuplicateName) > 0 {
@@ -85,10 +85,12 @@ func lostServer(in *incident) *finding.Finding {
 			return refusal
 		}
 	}
-	explains := func(t tally) bool { return t.count > 0 && f.Since.Sub(t.first) <= backAfter }
-	if f == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
+	explains := func(t tally) bool { return t.count > 0 && in.away.Since.Sub(t.first) <= backAfter }
+	if in.away == nil || in.count(routeSlow) > 0 || !explains(lost) && (lost.count > 0 || !explains(stalled) && !explains(unled)) {
 		return network(in)
 	}
+	f := new(*in.away) // this incident's own, to add to
+	f.For, f.Now, f.After = slices.Clone(f.For), slices.Clone(f.Now), slices.Clone(f.After)
 	noLeader := unled.count > 0 && slices.ContainsFunc(in.servers, func(v *view) bool { return v.noLeader() && v.has(leaderless) })
 	if noLeader || stuck {
 		f.Status = results.Fail

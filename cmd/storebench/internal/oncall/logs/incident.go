@@ -16,6 +16,9 @@ import (
 type incident struct {
 	from, to time.Time
 	servers  []*view // every node of the logs
+	// How the logs end is the same for all incidents, and takes long to find.
+	away   *finding.Finding // by serverAway
+	missed bool             // a route is dialled in vain
 }
 
 // view is what the lines of one node tell within an incident.
@@ -86,7 +89,9 @@ func incidents(nodes []*node, step time.Duration) (list []*incident) {
 	if undated && len(list) != 1 {
 		list = append(list, &incident{})
 	}
+	away, missed := serverAway(nodes), unreached(nodes, "rid") != nil
 	for _, in := range list {
+		in.away, in.missed = away, missed
 		in.look(nodes, step, undated && len(list) == 1)
 	}
 	return list
@@ -94,32 +99,38 @@ func incidents(nodes []*node, step time.Duration) (list []*incident) {
 
 // look takes from the nodes what lies within the incident.
 func (in *incident) look(nodes []*node, step time.Duration, undated bool) {
-	end := in.to.Add(step)
-	within := func(at time.Time) bool {
-		if at.IsZero() || in.from.IsZero() {
-			return at.IsZero() && (in.from.IsZero() || undated)
-		}
-		return !at.Before(in.from) && at.Before(end)
-	}
+	p := period{from: in.from, to: in.to.Add(step - 1), undated: undated || in.from.IsZero()}
 	for _, n := range nodes {
-		v, keys := &view{node: n, signs: tallies{}}, n.cellsIn(in.from, in.to)
-		if undated {
-			keys = chosen(n.byTime, func(key cellKey) bool { return within(key.at) })
-		}
-		for _, key := range keys {
+		v := &view{node: n, signs: tallies{}}
+		for _, key := range within(n.byTime, p) {
 			t := n.cells[key]
 			v.signs.add(key.sign, *t)
 			if (key.sign == serverlog.HealthcheckFailed || wellKinds[key.sign]) && !key.at.IsZero() {
 				v.health = append(v.health, healthLines{key.sign, *t})
 			}
 		}
-		v.during = chosen(n.marks, func(m mark) bool { return within(m.at) })
-		v.endings = chosen(n.endings, func(e ending) bool { return within(e.at) })
-		v.lost = chosen(n.losses, func(l link) bool { return within(l.at) })
-		v.crashed = chosen(n.crashes.all, func(c crashed) bool { return c.why.count > 0 && within(c.why.first) })
-		v.starting = chosen(n.lives, func(s start) bool { return within(s.at) })
+		v.during, v.endings, v.lost, v.starting = within(n.marks, p), within(n.endings, p), within(n.losses, p), within(n.lives, p)
+		v.crashed = chosen(n.crashes.all, func(c crashed) bool { return c.why.count > 0 && p.has(c.why.first) })
 		in.servers = append(in.servers, v)
 	}
+}
+
+// period is from one time to another, both included; of lines without a time it has all or none.
+type period struct {
+	from, to time.Time
+	undated  bool
+}
+
+func (p period) has(at time.Time) bool {
+	return at.IsZero() && p.undated || !at.IsZero() && !p.from.IsZero() && !at.Before(p.from) && !at.After(p.to)
+}
+
+// within is the part of an ordered list that a period has.
+func within[T timed](list []T, p period) []T {
+	if !p.undated {
+		list = span(list, p.from, p.to)
+	}
+	return chosen(list, func(one T) bool { return p.has(one.when()) })
 }
 
 // sum is what all lines with one of these signs tell, on all nodes.
@@ -136,7 +147,7 @@ const lead = 10 * time.Minute
 // lately is as sum, of a sign that is no trouble by itself, with what came shortly before the incident.
 func (in *incident) lately(s sign) (all tally) {
 	for _, v := range in.servers {
-		for _, key := range v.cellsIn(in.from.Add(-lead), in.to) {
+		for _, key := range span(v.byTime, in.from.Add(-lead), in.to) {
 			if key.sign == s {
 				all.add(*v.cells[key])
 			}

@@ -125,7 +125,7 @@ func (n *node) countResets(step time.Duration) {
 
 // reconnects pairs the end of a connection with the next one from the same address: for so long that one was cut off.
 func (n *node) reconnects(step time.Duration) {
-	slices.SortStableFunc(n.links, func(a, b link) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(n.links, byTime)
 	cut := map[string]time.Time{}
 	for _, l := range n.links {
 		since, known := cut[l.of]
@@ -141,9 +141,7 @@ func (n *node) reconnects(step time.Duration) {
 
 // cameBack says whether a route that was lost was there again as soon as a server is that restarts.
 func (n *node) cameBack(lost link) bool {
-	return slices.ContainsFunc(n.links, func(l link) bool {
-		return !l.ends && l.of == lost.of && !l.at.Before(lost.at) && l.at.Sub(lost.at) <= backAfter
-	})
+	return slices.ContainsFunc(span(n.links, lost.at, lost.at.Add(backAfter)), func(l link) bool { return !l.ends && l.of == lost.of })
 }
 
 // regained says which servers were cut off, for how long, and that it is over.

@@ -397,27 +397,38 @@ func (l *Lines) servers() (list []*node) {
 
 // settle puts what was merged in order of time, and counts what only all lines together tell.
 func (n *node) settle(step time.Duration) {
-	for _, list := range [][]mark{n.marks, n.leaders} {
-		slices.SortStableFunc(list, func(a, b mark) int { return a.at.Compare(b.at) })
-	}
+	slices.SortStableFunc(n.marks, byTime)
+	slices.SortStableFunc(n.leaders, byTime)
 	for _, list := range n.pending {
-		slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
+		slices.SortStableFunc(list, byTime)
 	}
-	slices.SortStableFunc(n.endings, func(a, b ending) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(n.endings, byTime)
 	n.leaderless(step)
 	n.reconnects(step)
 	n.countResets(step)
-	slices.SortStableFunc(n.losses, func(a, b link) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(n.losses, byTime)
 	n.totals = tallies{}
 	for key, t := range n.cells {
 		n.totals.add(key.sign, *t)
 	}
 	n.lives = n.starts()
-	n.byTime = slices.SortedFunc(maps.Keys(n.cells), func(a, b cellKey) int { return a.at.Compare(b.at) })
+	n.byTime = slices.SortedFunc(maps.Keys(n.cells), byTime)
 }
 
-// cellsIn are those from one time to another, both included. Logs of a year may hold thousands of incidents.
-func (n *node) cellsIn(from, to time.Time) []cellKey {
-	rest := n.byTime[sort.Search(len(n.byTime), func(i int) bool { return !n.byTime[i].at.Before(from) }):]
-	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].at.After(to) })]
+// timed is what has a time.
+type timed interface{ when() time.Time }
+
+func (k cellKey) when() time.Time { return k.at }
+func (m mark) when() time.Time    { return m.at }
+func (e ending) when() time.Time  { return e.at }
+func (l link) when() time.Time    { return l.at }
+func (s sample) when() time.Time  { return s.at }
+func (s start) when() time.Time   { return s.at }
+
+func byTime[T timed](a, b T) int { return a.when().Compare(b.when()) }
+
+// span is the part of an ordered list from one time to another, both included. Logs of a year may hold thousands of incidents.
+func span[T timed](list []T, from, to time.Time) []T {
+	rest := list[sort.Search(len(list), func(i int) bool { return !list[i].when().Before(from) }):]
+	return slices.Clip(rest[:sort.Search(len(rest), func(i int) bool { return rest[i].when().After(to) })])
 }

@@ -92,8 +92,8 @@ func (in *incident) before(t tally) (why, now string) {
 
 // routedBetween says whether a route was made between two times, and no server is dialled in vain at the end.
 func (in *incident) routedBetween(from, to time.Time) bool {
-	routed := func(l link) bool { return l.isRoute() && !l.ends && l.at.After(from) && l.at.Before(to) }
-	return slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(v.links, routed) }) && unreached(in.nodes(), "rid") == nil
+	routed := func(l link) bool { return l.isRoute() && !l.ends }
+	return slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(span(v.links, from.Add(1), to.Add(-1)), routed) }) && !in.missed
 }
 
 // notCurrentAtStart counts the lines of replicas that were not current within a second of their server's start, as none is,
