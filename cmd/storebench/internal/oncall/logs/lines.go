@@ -136,9 +136,14 @@ func (in *incident) diverged(found []*finding.Finding) []*finding.Finding {
 	f.What = "a replica has diverged: its stream is at another sequence than a message expects, and its Raft log is copied again" + page.If(wrong.subjects != nil, ": %s", few(wrong.subjects))
 	f.Line, f.Told, f.For = wrong.example, quote(wrong.example, 0), append(f.For, wrong.example)
 	f.Now = slices.Insert(f.Now, 0, "have all replicas the same messages and last sequence? One that is current may still differ: `storebench doctor`")
-	return slices.DeleteFunc(found, func(o *finding.Finding) bool {
-		return o != f && o.Status <= f.Status && otherSequence.MatchString(o.Line)
-	})
+	same := func(o *finding.Finding) bool { return o == f || otherSequence.MatchString(o.Line) }
+	for _, o := range found {
+		if same(o) && o.Status > f.Status { // its store has refused a message, and what mends that is the next step
+			f.Status, f.Storage, f.Certainty, f.Now = o.Status, o.Storage, finding.Likely, slices.Concat(f.Now[:1], o.Now, f.Now[1:])
+		}
+	}
+	first := slices.IndexFunc(found, same)
+	return slices.Insert(slices.DeleteFunc(found, same), first, f)
 }
 
 // newReplica finds replicas that have nothing yet. They are being filled, unless a catch-up has stalled and none ended since.
