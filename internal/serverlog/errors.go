@@ -21,6 +21,7 @@ type told struct {
 	begin string // of the line or the error that it is in
 	kind  Kind
 	rule  bool // it is of a line, not of an error
+	names bool // that has names in quotes
 }
 
 // textKey is how many bytes of a text find it.
@@ -32,14 +33,14 @@ func tells(text string) bool { return len(text) >= 2*textKey && strings.Count(te
 // texts are the longest fixed parts of all lines and errors, by how they begin, so that they are found within a line.
 var texts = sync.OnceValue(func() map[string][]told {
 	all := map[string][]told{}
-	add := func(begin, text string, kind Kind, rule bool) {
+	add := func(begin, text string, kind Kind, rule, names bool) {
 		if text = strings.TrimSpace(text); tells(text) && kind != Harmless {
-			all[text[:textKey]] = append(all[text[:textKey]], told{text, begin, kind, rule})
+			all[text[:textKey]] = append(all[text[:textKey]], told{text, begin, kind, rule, names})
 		}
 	}
 	for _, m := range matchers() {
 		for _, text := range m.literals {
-			add(m.begin, text, m.kind, true)
+			add(m.begin, text, m.kind, true, false)
 		}
 	}
 	kind := Other
@@ -49,7 +50,7 @@ var texts = sync.OnceValue(func() map[string][]told {
 			kind = Kind(of)
 		} else if line[0] != '#' {
 			begin, _, _ := strings.Cut(line, "%")
-			add(begin, longest(line), kind, false)
+			add(begin, longest(line), kind, false, strings.Contains(line, "%q"))
 		}
 	}
 	return all
@@ -72,11 +73,14 @@ func (e *Event) holds(line string, rules bool) (found string) {
 		for _, t := range all[line[at:at+textKey]] {
 			if len(t.text) > longest && strings.HasPrefix(line[at:], t.text) && (rules || !t.rule) {
 				longest, e.Kind, found = len(t.text), t.kind, t.text
+				if t.names {
+					found += namesBehind.FindString(line[at+len(t.text):])
+				}
 				before, _, begun := strings.Cut(line, t.begin[:min(len(t.begin), 2*textKey)])
 				if t.begin != "" && begun && (before == "" || tells(t.begin) && aroundError.MatchString(before)) || aroundError.MatchString(line[:at]) {
 					found = line
 				} else if tells(t.begin) && strings.Contains(line[:at], t.begin) {
-					found = t.begin + ellipsis + t.text // what stands between may be anybody's
+					found = t.begin + ellipsis + found // what stands between may be anybody's
 				}
 			}
 		}
@@ -86,6 +90,9 @@ func (e *Event) holds(line string, rules bool) (found string) {
 	}
 	return found
 }
+
+// namesBehind finds the names with which a text goes on, as in: User "till", Subject "orders.new".
+var namesBehind = regexp.MustCompile(`^(?:,?(?: User| Subject| Reply| Queue:)? "[^"\s]*")+`)
 
 // aroundError finds what programs put before an error that they pass on, as nats-server does the kind of a connection, or its user.
 // Other words may be anything, and are not shown.

@@ -59,7 +59,7 @@ func (p Parser) quoted(w wrapped) (e Event, is bool) {
 	}
 	line = strings.TrimSpace(line)
 	found := e.holds(line, true)
-	if found != line && len(found) < 3*textKey { // short ones among other words may be anybody's
+	if words, _, _ := strings.Cut(found, `"`); found != line && len(words) < 3*textKey { // short ones among other words may be anybody's
 		found = ""
 	}
 	if found == "" && e.isCut(line) {

@@ -81,6 +81,9 @@ func TestPasted(t *testing.T) {
 		{"two MQTT clients", "[ERR] 10.0.0.8:5100 - mid:7" + unanswered + "[ERR] 10.0.0.9:5100 - mid:8" + unanswered, "WARNING", "10.0.0.8 and MQTT client 10.0.0.9", ""},
 		{"a replica that differs", "[WRN] Error applying entries to 'SHOP > ORDERS': last sequence mismatch\n[WRN] RAFT [abcdefgh - S-R3F-abcdefgh] Resetting WAL state", "WARNING", "has diverged", ""},
 		{"one whose store refuses", "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': expected sequence does not match store\n[WRN] RAFT [abcdefgh - S-R3F-abcdefgh] Resetting WAL state", "FAILING", "has diverged", "an error of its own"},
+		{"a violation in a sentence", "the second one got `Publish Violation - Subject \"orders.new\"`, card \"4111\"", "WARNING", `Subject "orders.new"`, "4111"},
+		{"one with its user", `we see Publish Violation - User "till", Subject "orders.new" at noon`, "WARNING", `User "till", Subject "orders.new"`, "noon"},
+		{"one of a queue", `we see Subscription Violation - Subject "orders.*", Queue: "packers", SID 3`, "WARNING", `Subject "orders.*", Queue: "packers"`, ""},
 		{"two lines as code", "first `[7] 2026/05/02 03:00:00.100000 [INF] Server is ready`, then `[ERR] JetStream out of File resources, will be DISABLED`", "FAILING", "full", ""},
 		{"a level before the line", "INFO: " + at("03:00:00") + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error", "WARNING", "n0: ", "INFO"},
 	} {
