@@ -90,7 +90,8 @@ func TestPasted(t *testing.T) {
 		{"one of a queue", `we see Subscription Violation - Subject "orders.*", Queue: "packers", SID 3`, "WARNING", `Subject "orders.*", Queue: "packers"`, ""},
 		{"an older snapshot at a start", ready + at("03:00:03") + older + goesOn("04:00:00"), "CLEAR", "", ""},
 		{"one that somebody asks about", older, "WARNING", "SHOP > ORDERS > mail kept its own state", ""},
-		{"one behind which the consumer is gone", ready + at("03:00:03") + older + gone("03:00:10") + gone("03:02:10") + gone("03:04:10") + gone("03:06:10"), "WARNING", "consumer not found", ""},
+		{"one behind which the consumer is gone", ready + at("03:00:03") + older + gone("03:00:10"), "WARNING", "has not found it since", ""},
+		{"one that was not there yet", ready + gone("03:00:02") + at("03:00:03") + older, "CLEAR", "", ""},
 		{"two lines as code", "first `[7] 2026/05/02 03:00:00.100000 [INF] Server is ready`, then `[ERR] JetStream out of File resources, will be DISABLED`", "FAILING", "full", ""},
 		{"a level before the line", "INFO: " + at("03:00:00") + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error", "WARNING", "n0: ", "INFO"},
 	} {
