@@ -21,6 +21,11 @@ func TestSieve(t *testing.T) {
 	if got := NewSieve("token ", "closed", "@").May("a TOKEN at a@b"); got != 0b101 {
 		t.Errorf("got %b", got)
 	}
+	for text, odd := range map[string]bool{"all is plain": false, "\tfirst": true, "last\x7f": true, "two  blanks": true, "a@b": true} {
+		if got := oddities.May(text) != 0; got != odd {
+			t.Errorf("%q: odd is %t", text, got)
+		}
+	}
 }
 
 // FuzzScanners holds them against patterns that say the same.
