@@ -88,7 +88,7 @@ func (s *site) take(consumer string, n int, answer string) *site {
 
 // client does something with pauses between, until the case ends. It goes from server to server.
 func (s *site) client(pause time.Duration, do func(*nats.Conn)) *site {
-	nc, err := nats.Connect("nats://shop:right@"+s.host(s.up()[0])+":4222", nats.MaxReconnects(-1), nats.Timeout(5*time.Second))
+	nc, err := nats.Connect("nats://shop:right@"+s.host(s.up()[0])+":4222", s.login, nats.MaxReconnects(-1), nats.Timeout(5*time.Second))
 	s.must(err)
 	go func() {
 		defer nc.Close()

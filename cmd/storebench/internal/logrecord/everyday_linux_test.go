@@ -63,7 +63,7 @@ func TestEveryday(t *testing.T) {
 			t.Logf("%s: %d", row, counts[row])
 		}
 	})
-	for table, cases := range map[string][]everyday{"everyday": everydays, "losses": losses, "later": laterLosses} {
+	for table, cases := range map[string][]everyday{"everyday": everydays, "losses": losses, "later": laterLosses, "uses": uses} {
 		for _, c := range cases {
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()

@@ -32,6 +32,7 @@ type site struct {
 	running map[int]*exec.Cmd
 	said    map[string]said // by command
 	seen    *checkup.Seen   // by doctor
+	login   nats.Option     // where a password is not enough
 }
 
 var sites atomic.Int32
@@ -41,7 +42,7 @@ func newSite(t *testing.T, program string) *site {
 	if err != nil {
 		t.Skipf("no memory for the servers: %v", err)
 	}
-	s := &site{t, program, work, fmt.Sprintf("127.%d.%d.", 1+os.Getpid()%250, sites.Add(1)), map[int]string{}, map[int]*exec.Cmd{}, map[string]said{}, nil}
+	s := &site{t, program, work, fmt.Sprintf("127.%d.%d.", 1+os.Getpid()%250, sites.Add(1)), map[int]string{}, map[int]*exec.Cmd{}, map[string]said{}, nil, nil}
 	t.Cleanup(func() {
 		s.kill(s.up()...)
 		os.RemoveAll(work)
@@ -178,7 +179,7 @@ func (s *site) sh(command string) *site {
 
 // dial is a client of a server, or nil where that is refused.
 func (s *site) dial(i int, login string) *nats.Conn {
-	nc, err := nats.Connect("nats://"+login+"@"+s.host(i)+":4222", nats.NoReconnect(), nats.Timeout(5*time.Second), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	nc, err := nats.Connect("nats://"+login+"@"+s.host(i)+":4222", s.login, nats.NoReconnect(), nats.Timeout(5*time.Second), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err != nil {
 		return nil
 	}
@@ -211,9 +212,12 @@ func (s *site) api(subject, body string) *site {
 	if strings.HasPrefix(subject, "SERVER.") || strings.HasPrefix(subject, "META.") || strings.HasPrefix(subject, "ACCOUNT.") {
 		login = "sys:right"
 	}
+	if !strings.Contains(subject, ".API.") { // else it begins with a domain
+		subject = "API." + subject
+	}
 	var err error
 	for range 6 {
-		if err = again(s.Context(), func() error { return s.request(login, "$JS.API."+subject, body) }); err == nil {
+		if err = again(s.Context(), func() error { return s.request(login, "$JS."+subject, body) }); err == nil {
 			return s
 		}
 	}
