@@ -132,9 +132,21 @@ type Origin struct {
 	Name     string        `json:"name"`
 	External *struct{}     `json:"external,omitempty"` // it is of another account or domain
 	Active   time.Duration `json:"active"`             // since it was heard of; below 0 for never
-	Error    *struct {
+	// Filter and Transforms say that it may not take all messages.
+	Filter     Given `json:"filter_subject,omitzero"`
+	Transforms Given `json:"subject_transforms,omitzero"`
+	Error      *struct {
 		Code int `json:"err_code"`
 	} `json:"error,omitempty"`
+}
+
+// Given says that a value is not empty, and keeps nothing of it.
+type Given bool
+
+// UnmarshalJSON takes any value.
+func (g *Given) UnmarshalJSON(value []byte) error {
+	*g = Given(!slices.Contains([]string{"0", "false", "null", `""`, "[]"}, string(value)))
+	return nil
 }
 
 // StreamConfig is the part of a stream's configuration that says what it costs and keeps.
@@ -143,6 +155,7 @@ type StreamConfig struct {
 	Storage      string        `json:"storage"`
 	MaxBytes     int64         `json:"max_bytes"`
 	MaxMsgs      int64         `json:"max_msgs,omitempty"`
+	MaxMsgsPer   int64         `json:"max_msgs_per_subject,omitempty"`
 	MaxAge       time.Duration `json:"max_age,omitempty"`
 	MaxConsumers int           `json:"max_consumers,omitempty"`
 	Discard      string        `json:"discard,omitempty"`
@@ -176,8 +189,11 @@ type Consumer struct {
 	Acked     Position `json:"ack_floor,omitzero"`
 	// Pending messages wait for their acknowledgement, Again of them after more than one delivery; Left for a delivery.
 	Pending int    `json:"num_ack_pending,omitempty"`
-	Again   int    `json:"num_redelivered,omitempty"`
 	Left    uint64 `json:"num_pending,omitempty"`
+	Again   int32  `json:"num_redelivered,omitempty"`
+	// Asked says that requests wait for messages, Bound that somebody takes what it pushes.
+	Asked Given `json:"num_waiting,omitzero"`
+	Bound bool  `json:"push_bound,omitempty"`
 }
 
 // Position is how far a consumer is: in deliveries, and in its stream.

@@ -90,6 +90,8 @@ var reasons = []reason{
 	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
 	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: []evidence{behindOthers, catchingUp, locksHeld, atDisk}},
 	{about: finding.ConsumerStuck, certain: true, proofs: []evidence{ofConsumers(stuck)}},
+	{about: finding.Overtaken, certain: true, proofs: []evidence{ofConsumers(overtaken)}},
+	{about: finding.PiledUp, certain: true, proofs: []evidence{ofStreams(piledUp)}},
 	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},
 	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses), ofStreams(crowded)}, alike: []*finding.About{finding.AccountLimit}},
 }

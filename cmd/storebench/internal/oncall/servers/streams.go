@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
 	"storebench/results/page"
@@ -167,6 +168,9 @@ func ofConsumers(sign func(s *server, name string, c stream, o consumer) string)
 // nothing may wait for a later sequence.
 func ahead(s *server, _ string, c stream, o consumer) string {
 	d := o.was.Delivered
+	if d.Count > 0 && d.Last == 0 && o.now.Delivered == d && s.leads(c) { // 2.15 has set it back to the end of its stream
+		return fmt.Sprintf("has delivered %s, and its stream began anew", measure.Counted(int64(d.Count), "message"))
+	}
 	return page.If(d.Count > 0 && d.Last > c.State.Last && s.leads(c) && !s.lagging(c), "has delivered sequence %d, and its stream ends at %d", d.Last, c.State.Last)
 }
 
@@ -188,10 +192,22 @@ func otherPosition(s *server, name string, _ stream, o consumer) string {
 // that max_deliver gave up stay in these figures, so with that it must be seen to deliver again.
 func stuck(s *server, _ string, _ stream, o consumer) string {
 	n := o.now
-	full := n.Config.MaxPending > 0 && min(n.Pending, n.Again) >= n.Config.MaxPending && n.Left > 0
+	full := n.Config.MaxPending > 0 && min(n.Pending, int(n.Again)) >= n.Config.MaxPending && n.Left > 0
 	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked && (n.Config.MaxDeliver <= 0 || n.Delivered != o.was.Delivered)
 	return page.If(full && still && n.Delivered.Count > n.Acked.Count+2*uint64(n.Pending) && (n.Cluster == nil || n.Cluster.Leader == s.name),
 		"waits for %s, and %s more are not delivered", measure.Counted(n.Pending, "acknowledgement"), measure.Grouped(int64(n.Left)))
+}
+
+// overtaken: a limit has dropped messages that it had not delivered, and all that are left wait for it. A purge moves it
+// along. What a newer message of its subject replaces is no loss.
+func overtaken(s *server, _ string, c stream, o consumer) string {
+	behind := func(of *monitor.Stream, n *monitor.Consumer) bool {
+		return n.Delivered.Count > 0 && n.Delivered.Last+1 < of.State.First && n.Left > 0 && n.Left >= of.State.Messages
+	}
+	l, n := c.Config, o.now
+	drops := l != nil && l.Retention == "limits" && l.MaxMsgsPer <= 0 && (l.MaxMsgs > 0 || l.MaxBytes > 0 || l.MaxAge > 0)
+	return page.If(drops && n.Config.Durable != "" && behind(c.was, o.was) && behind(c.Stream, n) && (n.Cluster == nil || n.Cluster.Leader == s.name),
+		"has delivered sequence %d, and its stream begins at %d", n.Delivered.Last, c.State.First)
 }
 
 // unrouted are the servers with other copies of a stream to which there is no route. One with more copies than it
@@ -245,15 +261,18 @@ func notCopying(s *server, _ string, c stream) string {
 			return fmt.Sprintf("cannot copy %s: %serror %d", o.Name, page.If(o.Error.Code == notFound, "there is no such stream, "), o.Error.Code)
 		case twice, o.Active >= longGone:
 			return "has heard nothing of " + o.Name + page.If(o.Active > 0, " for %s", page.Duration(o.Active))
+		case o.External != nil || c.State.Messages == 0: // an empty one may wait for a later sequence
+			continue
 		}
-	}
-	if c.Mirror == nil || c.Mirror.External != nil || c.State.Messages == 0 { // an empty one may wait for a later sequence
-		return ""
-	}
-	for _, o := range append([]*server{s}, s.others...) {
 		has := max(c.was.State.Last, c.was.State.Messages) // 2.10 sets the last sequence back, and keeps the messages
-		if origin, is := o.streams[c.account+" > "+c.Mirror.Name]; is && o.leads(origin) && o.apart() && origin.State.Last < has {
-			return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), origin.Name, measure.Grouped(int64(origin.State.Last)))
+		for _, at := range append([]*server{s}, s.others...) {
+			switch origin, is := at.streams[c.account+" > "+o.Name]; {
+			case !is || !at.leads(origin) || !at.apart():
+			case c.Mirror != nil && origin.State.Last < has:
+				return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), o.Name, measure.Grouped(int64(origin.State.Last)))
+			case c.Mirror == nil && !bool(o.Filter || o.Transforms) && origin.was.State.Messages > 0 && origin.Created.Sub(c.State.LastTime) > settled:
+				return "has got no message since its source " + o.Name + " was made, which has some"
+			}
 		}
 	}
 	return ""
@@ -271,18 +290,36 @@ func refuses(s *server, _ string, c stream) string {
 	return page.If(full(c.State) && full(c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
 }
 
-// crowded: consumers that are meant to come and go have filled it. Each server tells of its own.
-func crowded(s *server, name string, c stream) string {
-	if c.Config == nil || c.Config.MaxConsumers <= 1 || !s.leads(c) {
-		return ""
+// allConsumers counts those of a stream that the server leads: all, the ephemeral ones, and of these the ones that nobody
+// reads. Each server tells of its own.
+func (s *server) allConsumers(name string, c stream) (all, ephemeral, unread int) {
+	if !s.leads(c) {
+		return 0, 0, 0
 	}
-	names, ephemeral := map[string]bool{}, false
+	seen := map[string]bool{}
 	for _, of := range append([]*server{s}, s.others...) {
 		for n, o := range of.streams[name].consumers {
-			names[n], ephemeral = true, ephemeral || o.now.Config.Durable == ""
+			if !seen[n] && o.now.Config.Durable == "" {
+				if ephemeral++; !o.now.Bound && !bool(o.now.Asked || o.was.Asked) && o.now.Delivered == o.was.Delivered && (o.now.Cluster == nil || o.now.Cluster.Leader == of.name) {
+					unread++
+				}
+			}
+			seen[n] = true
 		}
 	}
-	return page.If(ephemeral && len(names) >= c.Config.MaxConsumers, "has %d consumers, ephemeral ones too, and refuses more (max_consumers)", len(names))
+	return len(seen), ephemeral, unread
+}
+
+// crowded: consumers that are meant to come and go have filled it.
+func crowded(s *server, name string, c stream) string {
+	all, ephemeral, _ := s.allConsumers(name, c)
+	return page.If(ephemeral > 0 && c.Config != nil && c.Config.MaxConsumers > 1 && all >= c.Config.MaxConsumers, "has %d consumers, ephemeral ones too, and refuses more (max_consumers)", all)
+}
+
+// piledUp: it has many consumers, and most of them were left behind by their clients.
+func piledUp(s *server, name string, c stream) string {
+	all, _, unread := s.allConsumers(name, c)
+	return page.If(float64(all) >= finding.ManyAssets.Value && 2*unread > all && s.apart(), "has %d consumers, of which %d are ephemeral and not read", all, unread)
 }
 
 // accountFull: an account may store no more, or little. For streams with a max_bytes it has kept room.
