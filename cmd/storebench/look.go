@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -249,7 +250,13 @@ func (l *looking) inspect(ctx context.Context) error {
 	large := fmt.Errorf("it was not read within %v: it is large, or its volume is slow; storebench inspect takes its time", storeWait)
 	within, stop := context.WithTimeoutCause(ctx, storeWait, large)
 	defer stop()
-	store, err := storeTask{Dir: l.dir}.inspect(within, func(string) {})
+	task := storeTask{Dir: l.dir}
+	for _, p := range l.processes {
+		if l.root != "" || p.StoreDir == strings.TrimSuffix(filepath.Clean(l.dir), "/jetstream") {
+			task.Options.User = p.User
+		}
+	}
+	store, err := task.inspect(within, func(string) {})
 	if err != nil {
 		l.miss("the store "+l.dir, err, l.store != "")
 		return nil

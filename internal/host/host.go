@@ -225,6 +225,7 @@ type Server struct {
 	PID     int       `json:"pid"`
 	Version string    `json:"version,omitempty"`
 	Started time.Time `json:"started"`
+	User    *uint32   `json:"uid,omitempty"` // as whom it opens files; nil when unknown
 	// StoreDir is where its JetStream data lies, as the process sees it; empty when unknown.
 	StoreDir string `json:"store_dir,omitempty"`
 	Mount    *Mount `json:"store_mount,omitempty"`

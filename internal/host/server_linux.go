@@ -161,6 +161,9 @@ func (m machine) server(p *process, configured ReadSettings, mostConfigured int6
 			s.Started = time.UnixMilli(int64(at * 1000)).UTC()
 		}
 	}
+	if status, err := p.NewStatus(); err == nil {
+		s.User = new(uint32(status.UIDs[3]))
+	}
 	var err error
 	s.Version, err = p.version()
 	p.hide("version", err, "its /varz has it; a program built by Go before 1.24 does not name it")

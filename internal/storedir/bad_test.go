@@ -297,7 +297,7 @@ func FuzzBlock(f *testing.F) {
 			t.Error(err)
 		}
 		count := newCounter(nil, time.Time{})
-		count.block(in)
+		count.block(in, 0)
 		if n := count.result(nil); n.Msgs > uint64(records) || n.Msgs > 0 && n.Last < n.First {
 			t.Errorf("%d records are %+v", records, n)
 		}
@@ -327,8 +327,8 @@ func TestVanishing(t *testing.T) {
 	if store.Unread.Count != 0 {
 		t.Errorf("what has vanished is told as unread: %+v", store.Unread.Items[0])
 	}
-	if l := store.Streams[0].Log; l.Blocks == 0 || l.Blocks == 3000 {
-		t.Errorf("%d blocks of 3,000, of which most vanished", l.Blocks)
+	if l := store.Streams[0].Log; l.Blocks != 0 {
+		t.Errorf("%d blocks of 3,000 that all vanished", l.Blocks)
 	}
 }
 

@@ -71,6 +71,9 @@ func (l *Log) add(b block, maxMessage int64) {
 	}
 }
 
+// Missing is how many blocks are not there between the first and the last one.
+func (l *Log) Missing() int64 { return int64(l.LastBlock-l.FirstBlock) + min(l.Blocks, 1) - l.Blocks }
+
 func (l *Log) small(size int64) bool { return size < l.BlockSize/10 }
 
 // finish leaves the last block, which is still being filled, out of the small and the empty ones.

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -69,7 +70,7 @@ type record struct {
 func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 	slices.SortFunc(blocks, func(a, b block) int { return cmp.Compare(b.index, a.index) })
 	count := newCounter(of.config, w.store.ReadAt)
-	whole := true
+	whole, next := true, l.LastBlock+1
 	for _, b := range blocks {
 		if w.store.Deep.Stopped != nil {
 			whole = false
@@ -84,7 +85,8 @@ func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 			l.LikeCompressed++
 		}
 		if whole = whole && ok; whole {
-			count.block(in)
+			count.block(in, next-b.index-1)
+			next = b.index
 		}
 	}
 	if !whole || w.ctx.Err() != nil {
@@ -115,6 +117,10 @@ func (w *walk) check(d folder, b block, name string) (found *Damage, in contents
 	file := blockName(b.index)
 	var records int64
 	for range 2 {
+		before := found
+		if before != nil && time.Since(b.write).Abs() < underWay {
+			time.Sleep(tryAfter)
+		}
 		in, records = contents{}, 0
 		err := w.tryRead(d, file, func(r opened, size int64) (err error) {
 			notAhead(r.File)
@@ -141,7 +147,8 @@ func (w *walk) check(d folder, b block, name string) (found *Damage, in contents
 			w.unread(d.below(file), err)
 			return nil, contents{}, false
 		}
-		if found == nil {
+		if found == nil || before != nil && found.Offset > before.Offset { // that was a write under way, and so is this
+			found = nil
 			deep.Records += records
 			break
 		}

@@ -35,6 +35,9 @@ func (w *walk) each(d folder, do func(name string, info fs.FileInfo)) {
 		entries, err := list.ReadDir(batch)
 		for _, entry := range entries {
 			if info, ok := w.stat(d, entry.Name()); ok {
+				if why := w.user.denied(info); why != "" && entry.Name() != "lost+found" {
+					w.store.Foreign.add(d.below(entry.Name()), why, 0)
+				}
 				do(entry.Name(), info)
 			}
 		}
@@ -142,12 +145,13 @@ func (w *walk) lasts(file fs.FileInfo, so func() bool) bool {
 }
 
 // steady reads anew, and forgets what it had found, where a directory was moved away meanwhile: a purge and a
-// delete do that before they remove the blocks.
-func (w *walk) steady(d folder, name string, read func()) {
+// delete do that before they remove the blocks. So it does where it misses something, and names came or went meanwhile.
+func (w *walk) steady(d folder, name string, read func() (misses bool)) {
 	for try, found := 1, *w.store; ; try, *w.store = try+1, found {
 		before, _ := d.root.Lstat(name) // nil where there is none
-		read()
-		if after, _ := d.root.Lstat(name); before == nil && after == nil || os.SameFile(before, after) || try == tries {
+		misses := read()
+		after, _ := d.root.Lstat(name)
+		if before == nil && after == nil || os.SameFile(before, after) && (!misses || before.ModTime().Equal(after.ModTime())) || try == tries {
 			return
 		}
 	}

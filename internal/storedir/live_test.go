@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -43,6 +44,64 @@ func TestWorkUnderWay(t *testing.T) {
 		}})
 		if !done || store.Leftovers.Count+store.Unread.Count > 0 || len(store.Streams) > 1 || len(store.Streams) == 1 && store.Streams[0].Log.Blocks > 0 {
 			t.Errorf("%s: done %v, %+v", name, done, store)
+		}
+	}
+}
+
+// TestBlocksMoveOn: where all blocks that were listed are gone when they are looked at, the log is listed again.
+func TestBlocksMoveOn(t *testing.T) {
+	dir := t.TempDir()
+	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/msgs/1.blk": "x", "A/streams/S/msgs/3.blk": "x", "A/streams/S/msgs/5.blk": "x"})
+	msgs := filepath.Join(dir, "A", "streams", "S", "msgs")
+	if err := os.Chtimes(msgs, time.Time{}, time.Now().Add(-time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	root, err := os.OpenRoot(msgs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	var l Log
+	w := &walk{ctx: t.Context(), store: &Store{}}
+	w.opts.Progress = func(int64, int64) { // after the first was looked at, which is gone then
+		for old, now := range map[string]string{"1.blk": "7.blk", "3.blk": "8.blk", "5.blk": "9.blk"} {
+			_ = os.Rename(filepath.Join(msgs, old), filepath.Join(msgs, now)) // once
+		}
+	}
+	if w.log(folder{root: root}, &l, store{}); l.FirstBlock != 7 || l.Blocks != 3 || w.store.Files != 3 {
+		t.Errorf("%+v, %d files", l, w.store.Files)
+	}
+}
+
+// TestWriteUnderWay: a record that is cut short at the end, and at a later place when it is read again, is no damage.
+func TestWriteUnderWay(t *testing.T) {
+	one := make([]byte, minRecord-hashLength)
+	one[0] = minRecord
+	hash, err := newHash("S-1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash.Write(one[4:20])
+	record := string(hash.Sum(one))
+	for grows, want := range map[bool]int64{true: 0, false: 1} {
+		dir, reads := t.TempDir(), 0
+		plant(t, dir, map[string]string{"1.blk": record + record[:10]})
+		root, err := os.OpenRoot(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := &walk{ctx: t.Context(), store: &Store{Deep: &Deep{}}}
+		w.opts.Progress = func(int64, int64) {
+			if reads++; grows { // the first reading has the old file
+				plant(t, dir, map[string]string{"new": record + record + record[:10]})
+				if err := os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "1.blk")); err != nil {
+					t.Skip(err) // Windows replaces no open file
+				}
+			}
+		}
+		w.readBlocks(folder{root: root}, &Log{LastBlock: 1}, []block{{index: 1}}, store{name: "S"})
+		if root.Close(); w.store.Deep.Damaged != want || reads == 0 {
+			t.Errorf("it grows %v: %+v", grows, w.store.Deep)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type store struct {
 func (w *walk) log(d folder, l *Log, of store) {
 	var keys, state bool
 	var blocks []block // for --deep alone
-	w.each(d, func(entry string, info fs.FileInfo) {
+	list := func(entry string, info fs.FileInfo) {
 		base, ext, _ := strings.Cut(entry, ".")
 		index, err := strconv.ParseUint(base, 10, 32)
 		switch {
@@ -47,11 +47,24 @@ func (w *walk) log(d folder, l *Log, of store) {
 		default:
 			w.leftover(d, entry, info, blockLeftover(entry))
 		}
+	}
+	empty := *l
+	w.steady(d, ".", func() bool {
+		*l, blocks = empty, nil
+		w.each(d, list)
+		return l.Missing() > 0 || d.lacks(blockName(l.LastBlock))
 	})
 	l.finish()
 	encrypted := of.encrypted || keys
 	if state {
 		w.state(d, l, of, encrypted)
+	}
+	if !encrypted && of.config != nil && of.config.Compression != "none" && !l.Current() { // these tell their length themselves
+		for index := max(l.FirstBlock+newestCompressed, l.LastBlock) - newestCompressed; index < l.LastBlock; index++ {
+			if w.progress(); w.cutShort(d, held{index: index}) {
+				l.Empty++
+			}
+		}
 	}
 	switch {
 	case w.store.Deep != nil && encrypted:
@@ -146,14 +159,19 @@ func (c *Config) hides(s *State) bool {
 const newestCompressed, mostChunks = 64, 64
 
 // lacksBytes says whether a block is missing or cut short. A size tells that only of one that is not compressed.
-func (w *walk) lacksBytes(d folder, b held, l *Log, of store, encrypted bool) (cut bool) {
+func (w *walk) lacksBytes(d folder, b held, l *Log, of store, encrypted bool) bool {
 	w.progress()
 	info, err := d.root.Lstat(blockName(b.index))
 	plain := of.config.Compression == "none" // and it may have had compression
 	if err != nil || encrypted || plain && uint64(info.Size()) >= b.bytes || !plain && b.index+newestCompressed <= l.LastBlock {
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	err = w.tryRead(d, blockName(b.index), func(in opened, size int64) error {
+	return w.cutShort(d, b)
+}
+
+// cutShort says whether a block ends within a chunk, or is not compressed and smaller than its messages.
+func (w *walk) cutShort(d folder, b held) (cut bool) {
+	err := w.tryRead(d, blockName(b.index), func(in opened, size int64) error {
 		notAhead(in.File)
 		var head [len(compressed) + maxVarint]byte
 		if _, err := in.ReadAt(head[:min(size, int64(len(head)))], 0); err != nil || string(head[:len(compressed)]) != compressed {

@@ -30,6 +30,8 @@ type Store struct {
 	// Mounts are directories of the store that are mounts of something else, which is read
 	// all the same.
 	Mounts List `json:"mounts"`
+	// Foreign is what the server's user may not read or write, by owners and modes.
+	Foreign List `json:"foreign,omitzero"`
 	// Unread is what could not be read.
 	Unread List `json:"unread"`
 	// Deep is nil unless the blocks were read.
@@ -132,7 +134,7 @@ type Log struct {
 	// larger than a block and a message together can be.
 	Small     int64 `json:"small_blocks"`
 	Oversized int64 `json:"oversized_blocks"`
-	// Empty are blocks without a byte that are not the last one: what stood there is lost.
+	// Empty are blocks without a byte, or compressed and cut short, that are not the last one: what stood there is lost.
 	Empty int64 `json:"empty_blocks,omitempty"`
 	// LikeCompressed are blocks that begin as a compressed one does, and are none: the length of their first record
 	// makes it so. It is known where every block was read.

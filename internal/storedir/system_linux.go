@@ -1,9 +1,12 @@
 package storedir
 
 import (
+	"cmp"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
@@ -34,6 +37,43 @@ func mounted(d, parent folder) string {
 		return at.FSType
 	}
 	return fmt.Sprintf("%s on %s, its directory %s", at.FSType, at.Source, at.Root)
+}
+
+// user is as whom a server opens its files; root, unless it is known.
+type user struct{ uid, gid uint32 }
+
+// userOf is a user, or else the owner of a store. Either is a member of the store's group where that may write, as with
+// Kubernetes' fsGroup.
+func userOf(store *os.Root, uid *uint32) user {
+	info, err := store.Lstat(".")
+	if err != nil {
+		return user{}
+	}
+	top := info.Sys().(*syscall.Stat_t)
+	if uid != nil && *uid != top.Uid && top.Mode&unix.S_IWGRP == 0 {
+		return user{*uid, *uid}
+	}
+	return user{*cmp.Or(uid, &top.Uid), top.Gid}
+}
+
+// denied says what the user may not do with a file. Access control lists are not read.
+func (u user) denied(info fs.FileInfo) string {
+	file, may, verb := info.Sys().(*syscall.Stat_t), info.Mode(), "write"
+	if file.Uid == u.uid {
+		may >>= 6
+	} else if file.Gid == u.gid {
+		may >>= 3
+	}
+	if !info.IsDir() {
+		may |= unix.X_OK
+	}
+	switch {
+	case u.uid == 0, may&7 == 7:
+		return ""
+	case may&(unix.R_OK|unix.X_OK) != unix.R_OK|unix.X_OK:
+		verb = "read"
+	}
+	return fmt.Sprintf("user %d may not %s it (owner %d, mode %04o)", u.uid, verb, file.Uid, info.Mode().Perm())
 }
 
 // notAhead keeps the kernel from reading more of a file than is asked for.

@@ -27,6 +27,8 @@ type Options struct {
 	// Deep reads every block that is not encrypted, at most MaxRead bytes/s (0: no limit).
 	Deep    bool
 	MaxRead int64
+	// User is the server's; nil for the owner of the store, which a server makes itself.
+	User *uint32
 	// Decrypt opens a stream's configuration and its state file; key is what stands in the stream's meta.key.
 	// Without it an encrypted store tells neither.
 	Decrypt func(account, stream string, key, sealed []byte) ([]byte, error) `json:"-"`
@@ -42,6 +44,7 @@ type walk struct {
 	watch watch
 	kept  int  // streams, consumers and Raft groups
 	alone bool // the store has no meta group
+	user  user // the server's
 	wrong int  // files that were so when they were read again
 }
 
@@ -65,6 +68,7 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 		return nil, err
 	}
 	w := &walk{ctx: ctx, opts: opts, store: &Store{Dir: dir, ReadAt: time.Now()}}
+	w.user = userOf(root, opts.User)
 	w.known = assignments{map[string]*Config{}, map[string]string{}}
 	if opts.Deep {
 		w.store.Deep = &Deep{}
@@ -176,7 +180,10 @@ func (w *walk) streams(d folder, account string) {
 			if w.lasts(info, func() bool { return d.lacks(name+"/meta.inf") && !d.lacks(name) }) {
 				w.store.Leftovers.add(d.below(name), "a stream's directory without meta.inf: nats-server does not load it", 0)
 			}
-			w.steady(d, name+"/msgs", func() { w.within(d, name, func(d folder) { w.stream(d, account, name) }) })
+			w.steady(d, name+"/msgs", func() bool {
+				w.within(d, name, func(d folder) { w.stream(d, account, name) })
+				return false
+			})
 		}
 	})
 }

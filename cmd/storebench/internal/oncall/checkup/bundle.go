@@ -271,7 +271,7 @@ func (r redactor) store(i *store.Inspection) {
 	for n := range s.Groups {
 		s.Groups[n].Account, s.Groups[n].Asset = r.hide("account", s.Groups[n].Account), ""
 	}
-	s.Leftovers.Items, s.Mounts.Items, s.Unread.Items = nil, nil, nil
+	s.Leftovers.Items, s.Mounts.Items, s.Unread.Items, s.Foreign.Items = nil, nil, nil, nil
 	if s.Deep != nil {
 		s.Deep.Damages = nil
 	}

@@ -130,7 +130,7 @@ func (c *Checkup) addMissed() {
 const logsStaleAfter = 10 * time.Minute
 
 // soon are warnings of a store and a machine that end in lost messages, or in JetStream that stops.
-var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer}
+var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer, finding.ForeignFiles}
 
 // addOthers adds what no cause has taken up: of logs all, of a store and a machine what fails, or will soon. These see the same
 // volume, of which is told once.

@@ -15,7 +15,7 @@ import (
 // TestDefectsAhead: the store of a running server announces what its next start will lose.
 func TestDefectsAhead(t *testing.T) {
 	of := &storedir.Store{Streams: []storedir.Stream{{Name: "ORDERS", Consumers: []storedir.Consumer{{Name: "mailer", StateBytes: 40}}}}}
-	of.Unread.Items = []storedir.Item{{Path: "$G/streams/ORDERS/msgs/1.blk", Why: "open: permission denied"}}
+	of.Foreign.Items = []storedir.Item{{Path: "$G/streams/ORDERS/msgs/1.blk", Why: "user 1000 may not read it (owner 0, mode 0600)"}}
 	look := func(version string) *monitor.Look {
 		return &monitor.Look{Varz: &monitor.Varz{Name: "n0", Version: version}}
 	}

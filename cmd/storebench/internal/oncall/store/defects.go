@@ -11,8 +11,8 @@ import (
 // Facts are those of the store that set off defects of nats-server.
 func (i *Inspection) Facts() map[defect.Fact]bool {
 	s := i.Store
-	facts := map[defect.Fact]bool{"unreadable-file": slices.ContainsFunc(s.Unread.Items, func(i storedir.Item) bool {
-		return strings.Contains(i.Why, "permission denied") // others are damaged
+	facts := map[defect.Fact]bool{"unreadable-file": slices.ContainsFunc(s.Foreign.Items, func(i storedir.Item) bool {
+		return strings.Contains(i.Why, "may not read")
 	})}
 	for _, stream := range s.Streams {
 		encrypted := stream.Cipher != storedir.Plain

@@ -117,6 +117,10 @@ func TestHarmedStores(t *testing.T) {
 			return errors.Join(os.Remove(path), os.Chtimes(filepath.Join(path, "../meta.inf"), later, later))
 		}, status: results.Pass},
 		{name: "a compressed block is cut", file: "../Z/msgs/1.blk", harm: change(func(b []byte) []byte { return b[:len(b)-20] }), want: "messages-gone", status: results.Fail},
+		{name: "the same after a kill", file: "../Z/msgs/1.blk", harm: func(path string) error {
+			return errors.Join(change(func(b []byte) []byte { return b[:len(b)-20] })(path), os.Remove(filepath.Join(path, "../index.db")))
+		}, want: "messages-gone", status: results.Fail},
+		{name: "a compressed stream after a kill", file: "../Z/msgs/index.db", harm: os.Remove, status: results.Pass},
 		{name: "a compressed block is zeros", file: "../Z/msgs/1.blk", harm: change(func(b []byte) []byte { clear(b); return b }), want: "messages-gone", status: results.Fail},
 		{name: "a stop left Raft's old log", file: "../../_js_/S-R3F-A/__msgs__", harm: func(dir string) error { return os.MkdirAll(dir, 0o700) }, status: results.Pass},
 		{name: "the state file is damaged", file: "msgs/index.db", harm: turn, want: "state-damaged", status: results.Warn},
@@ -140,6 +144,50 @@ func TestHarmedStores(t *testing.T) {
 				t.Errorf("want %s, %s:\n%s", test.want, test.status, strings.Join(i.Page().Lines.Text(), "\n"))
 			}
 		})
+	}
+}
+
+// TestDeletedOrLost: without a state file, tombstones tell a block that clients emptied from one that is lost.
+func TestDeletedOrLost(t *testing.T) {
+	deletes := func(from, to uint64) func(nats.JetStreamContext) error {
+		return func(js nats.JetStreamContext) (err error) {
+			for seq := from; seq <= to && err == nil; seq++ {
+				err = js.DeleteMsg("S", seq)
+			}
+			return err
+		}
+	}
+	for name, test := range map[string]struct {
+		work func(nats.JetStreamContext) error
+		want results.Status
+	}{
+		"all of it was deleted": {deletes(33, 64), results.Pass},
+		"its subject was purged": {func(js nats.JetStreamContext) error {
+			return js.PurgeStream("S", &nats.StreamPurgeRequest{Subject: "1"})
+		}, results.Pass},
+		"all but two":    {deletes(33, 62), results.Warn},
+		"some before it": {deletes(20, 32), results.Warn},
+	} {
+		dir := t.TempDir()
+		served(t, dir, "", func(js nats.JetStreamContext) error {
+			_, err := js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"0", "1"}, MaxBytes: 120_000})
+			for i := 0; i < 80 && err == nil; i++ {
+				_, err = js.Publish(map[bool]string{true: "1", false: "0"}[i > 20 && i < 70], make([]byte, 969)) // 32 to a block
+			}
+			return errors.Join(err, test.work(js))
+		})
+		msgs := filepath.Join(dir, "jetstream/$G/streams/S/msgs")
+		if err := os.Remove(filepath.Join(msgs, "2.blk")); (err == nil) != (test.want == results.Warn) {
+			t.Fatalf("%s: %v", name, err)
+		}
+		err := os.Remove(filepath.Join(msgs, "index.db"))
+		store, unread := storedir.Read(t.Context(), filepath.Join(dir, "jetstream"), storedir.Options{Deep: true})
+		if err = errors.Join(err, unread); err != nil {
+			t.Fatal(err)
+		}
+		if i := Inspect(store, Volume{}); i.Status != test.want {
+			t.Errorf("%s:\n%s", name, strings.Join(i.Page().Lines.Text(), "\n"))
+		}
 	}
 }
 

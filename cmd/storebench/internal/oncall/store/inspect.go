@@ -95,7 +95,7 @@ var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
 	streams(finding.LikeCompressed, "with blocks that older servers take for compressed ones", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
 		return s.Log.LikeCompressed, measure.Counted(s.Log.LikeCompressed, "block")
 	}),
-	damagedBlocks, damagedSnapshots, stoppedReading, foreignMounts, tooManyGroups, fullVolume,
+	damagedBlocks, damagedSnapshots, stoppedReading, foreignFiles, foreignMounts, tooManyGroups, fullVolume,
 	streams(finding.DamagedState, "with a state file that a start cannot use", damagedState),
 	streams(finding.StateBehind, "whose state file is an hour or more older than the blocks", staleState),
 	streams(finding.StateTooBig, "with more than 1,000,000 subjects or interior deletes", manySubjects),
@@ -183,19 +183,23 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	return n, text
 }
 
-// blockGap finds streams that lack blocks between others, where no limit removes those and no state file tells of deletes,
+// blockGap finds streams that lack blocks between others, where no limit removes those and neither state file nor tombstones tell of deletes,
 // and those whose state file cannot prove a loss.
-func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
+func blockGap(store *storedir.Store, s storedir.Stream) (int64, string) {
 	c, l := s.Config, s.Log
 	if l.State != nil && l.State.Absent > 0 {
 		return l.State.Absent, measure.Counted(l.State.Absent, "block") + " of its state file missing or cut short"
 	}
-	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Blocks == 0 || l.Current() ||
+	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Current() ||
 		l.State != nil && l.State.Intact && (!l.State.Known || l.State.Deleted > 0 || l.State.Lost > 0) {
 		return 0, ""
 	}
-	n := int64(l.LastBlock-l.FirstBlock+1) - l.Blocks
-	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock)
+	n := l.Missing()
+	if l.Counted != nil {
+		n -= l.Counted.Emptied
+	}
+	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk%s", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock,
+		page.If(store.Deep == nil && s.Cipher == storedir.Plain, " (--deep looks for deletes)"))
 }
 
 // beforeConsumer finds streams that end before a message that a consumer knows. Consumers of a stream with replicas
@@ -373,6 +377,10 @@ func shrinkingLimit(store *storedir.Store, on Volume) *finding.Finding {
 func leftovers(store *storedir.Store, _ Volume) *finding.Finding {
 	l := store.Leftovers
 	return finding.Leftovers.In(items(l.Items), "%s of %s", measure.Counted(l.Count, "leftover"), page.Size(l.Bytes))
+}
+
+func foreignFiles(store *storedir.Store, _ Volume) *finding.Finding {
+	return finding.ForeignFiles.In(items(store.Foreign.Items), "%s that the server's user may not read or write", measure.Counted(store.Foreign.Count, "file"))
 }
 
 func foreignMounts(store *storedir.Store, _ Volume) *finding.Finding {

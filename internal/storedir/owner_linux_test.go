@@ -1,0 +1,55 @@
+package storedir
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+type owned struct {
+	fs.FileInfo
+	uid, gid uint32
+	mode     fs.FileMode
+}
+
+func (o owned) Mode() fs.FileMode { return o.mode }
+func (o owned) IsDir() bool       { return o.mode.IsDir() }
+func (o owned) Sys() any          { return &syscall.Stat_t{Uid: o.uid, Gid: o.gid} }
+
+func TestDenied(t *testing.T) {
+	for file, want := range map[owned]string{
+		{nil, 1000, 1000, 0o600}: "", {nil, 0, 1000, 0o660}: "", {nil, 0, 1000, fs.ModeDir | 0o770}: "",
+		{nil, 0, 0, 0o600}: "read", {nil, 1000, 1000, 0o066}: "read", {nil, 0, 0, fs.ModeDir | 0o766}: "read",
+		{nil, 0, 0, 0o644}: "write", {nil, 0, 1000, fs.ModeDir | 0o750}: "write",
+	} {
+		if got := (user{1000, 1000}).denied(file); (got == "") != (want == "") || !strings.Contains(got, want) || (user{}).denied(file) != "" {
+			t.Errorf("%+v: %q, want %q", file, got, want)
+		}
+	}
+}
+
+// TestForeignFiles: it is the server's user who counts, not who reads the store.
+func TestForeignFiles(t *testing.T) {
+	dir := t.TempDir()
+	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/msgs/1.blk": "x"})
+	for uid, some := range map[*uint32]bool{nil: false, new(uint32(0)): false, new(uint32(os.Getuid() + 1)): true} {
+		if got := read(t, dir, Options{User: uid}).Foreign; (got.Count > 0) != some {
+			t.Errorf("user %v: %+v", uid, got)
+		}
+	}
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, _ error) error { // a restore left one block to root
+		if d.Name() == "1.blk" {
+			return os.Chmod(path, 0o600)
+		}
+		return os.Chown(path, os.Getuid()+1000, 1000)
+	})
+	if err != nil {
+		t.Skip(err)
+	}
+	if got := read(t, dir, Options{}).Foreign; got.Count != 1 || got.Items[0].Why != "user 1000 may not read it (owner 0, mode 0600)" {
+		t.Errorf("%+v", got)
+	}
+}
