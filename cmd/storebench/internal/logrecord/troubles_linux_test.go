@@ -14,7 +14,7 @@ const healthy, warning, failing, bad = "CLEAR", "WARNING", "FAILING", "WARNING|F
 
 const (
 	third         = `nats-2|\.12:6222`
-	noRecord      = "until the state file is written again, a block of deleted messages looks like a lost one"
+	noRecord      = "until the state file is written again, a block of deleted messages looks like a lost one, but for --deep"
 	erasedWrongly = "2.10 damages a compressed block when it erases a message there: FAILING is right"
 	mirror        = `"mirror":{"name":"ORDERS"}`
 	blocks        = "nats-0/jetstream/SHOP/streams/ORDERS/msgs"
@@ -30,6 +30,7 @@ var (
 // beyond are the commands and cases whose answer is known not to be the one written down, at least of a version. They are graded, and fail no test.
 var beyond = map[string]string{
 	"doctor peer-never-there":    "2.10 forms a cluster of the other two",
+	"doctor mqtt-sessions":       "2.10 calls itself unhealthy while a new consumer has no leader",
 	"inspect deletes":            noRecord,
 	"inspect deletes-replicas":   noRecord,
 	"inspect purged-by-subject":  noRecord,

@@ -72,6 +72,27 @@ leafnodes { remotes: [{url: "nats://shop:right@@0:7422", account: SHOP}, {url: "
 	{"read-while-written-queue", copyGood, func(s *site) { s.cluster(1).filled(1, workQueue).flood().inspectOften() }},
 	{"read-while-written-compressed", copyGood, func(s *site) { s.cluster(1).filled(1, s2).flood().inspectOften() }},
 	{"read-while-written-encrypted", copyGood, func(s *site) { s.cluster(3, encrypted...).filled(3).flood().inspectOften() }},
+	{"source-of-a-later-stream", bothGood, func(s *site) {
+		s.one().stream("CREATE", "ALL", 1, `"sources":[{"name":"ORDERS"},{"name":"LATER"},{"name":"OTHER","filter_subject":"b"}]`).pass(4)
+		s.stream("CREATE", "LATER", 1).stream("CREATE", "OTHER", 1, `"subjects":["a","b"]`).put("a", 5).pass(45)
+	}},
+	{"consumer-of-a-quiet-subject", bothGood, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3, tiny, keys).consumer("few", `"filter_subject":"key.1"`).put("key.1", 3).take("few", 3, ack).put("ORDERS", 200).put("key.1", 1)
+	}},
+	{"consumer-behind-a-purge", bothGood, func(s *site) {
+		s.cluster(3).filled(3).take("worker", 5, ack).api("STREAM.PURGE.ORDERS", `{"keep":10}`).put("ORDERS", 5)
+	}},
+	{"consumer-behind-a-purge-alone", bothGood, func(s *site) {
+		s.cluster(1).filled(1).take("worker", 5, ack).api("STREAM.PURGE.ORDERS", "").put("ORDERS", 5).stop(0).start(0)
+	}},
+	{"consumer-of-a-bucket", bothGood, func(s *site) { s.cluster(1).filled(1, likeBucket).take("worker", 2, ack).put("ORDERS", 20) }},
+	{"thousand-watchers", rights{doctor: good}, func(s *site) {
+		js, err := s.one().dial(0, "shop:right").JetStream()
+		for n := 0; n < 1000 && err == nil; n++ {
+			_, err = js.Subscribe("ORDERS", func(*nats.Msg) {}, nats.OrderedConsumer(), nats.DeliverNew())
+		}
+		s.must(err)
+	}},
 	// A copy that is torn is not healthy: these have no limit that removes blocks meanwhile, and no consumer that runs ahead of the copy.
 	{"copied-live", copyGood, func(s *site) { s.cluster(1).orders(1).flood().copied("cp -a") }},
 	{"copied-live-without-times", copyGood, func(s *site) { s.cluster(3, encrypted...).orders(3).flood().copied("cp -r") }},
