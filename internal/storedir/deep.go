@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -118,8 +117,10 @@ func (w *walk) check(d folder, b block, name string) (found *Damage, in contents
 	var records int64
 	for range 2 {
 		before := found
-		if before != nil && time.Since(b.write).Abs() < underWay {
-			time.Sleep(tryAfter)
+		if before != nil {
+			if was, err := d.root.Lstat(file); err == nil { // wait for the rest of a write
+				w.lasts(was, func() bool { now, err := d.root.Lstat(file); return err == nil && now.Size() == was.Size() })
+			}
 		}
 		in, records = contents{}, 0
 		err := w.tryRead(d, file, func(r opened, size int64) (err error) {
