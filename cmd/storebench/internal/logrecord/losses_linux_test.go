@@ -220,7 +220,7 @@ var laterLosses = []everyday{
 	{"consumers-of-all-kinds", allGood, func(s *site) {
 		s.cluster(3).filled(3, keys).consumer("single", `"num_replicas":1`).consumer("memory", `"mem_storage":true`).consumer("none", `"ack_policy":"none"`)
 		s.consumer("new", `"deliver_policy":"new"`).consumer("later", `"deliver_policy":"by_start_sequence","opt_start_seq":5000`).consumer("few", `"filter_subject":"key.1"`)
-		s.put("key.#", 20).take("none", 20, "").take("memory", 5, ack).take("few", 2, ack).worker("few", 0, ack).roll(syscall.SIGTERM)
+		s.put("key.#", 20).take("none", 20, "").take("memory", 20, ack).take("few", 2, ack).worker("few", 0, ack).roll(syscall.SIGTERM)
 	}},
 	{"idle-consumers-alone", allGood, func(s *site) {
 		s.cluster(1).stream("CREATE", "ORDERS", 1).consumer("worker").consumer("memory", `"mem_storage":true`).consumer("new", `"deliver_policy":"new"`).api("CONSUMER.CREATE.ORDERS", ephemeral(time.Hour))

@@ -30,8 +30,9 @@ var (
 // beyond are the commands and cases whose answer is known not to be the one written down, at least of a version. They are graded, and fail no test.
 var beyond = map[string]string{
 	"doctor peer-never-there":    "2.10 forms a cluster of the other two",
+	"doctor ordered-consumers":   "2.10 calls itself unhealthy while a consumer is made or deleted",
 	"doctor mqtt-sessions":       "2.10 calls itself unhealthy while a new consumer has no leader",
-	"inspect deletes":            noRecord,
+	"inspect deletes":            noRecord + "; in 2.10 the tombstones are gone after the erase",
 	"inspect deletes-replicas":   noRecord,
 	"inspect purged-by-subject":  noRecord,
 	"inspect compressed-deletes": erasedWrongly,

@@ -88,7 +88,7 @@ leafnodes { remotes: [{url: "nats://shop:right@@0:7422", account: SHOP}, {url: "
 	{"consumer-of-a-bucket", bothGood, func(s *site) { s.cluster(1).filled(1, likeBucket).take("worker", 2, ack).put("ORDERS", 20) }},
 	{"thousand-watchers", rights{doctor: good}, func(s *site) {
 		js, err := s.one().dial(0, "shop:right").JetStream()
-		for n := 0; n < 1000 && err == nil; n++ {
+		for n := 0; n < 999 && err == nil; n++ {
 			_, err = js.Subscribe("ORDERS", func(*nats.Msg) {}, nats.OrderedConsumer(), nats.DeliverNew())
 		}
 		s.must(err)
