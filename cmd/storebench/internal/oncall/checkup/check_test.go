@@ -204,7 +204,17 @@ func TestSigns(t *testing.T) {
 				}
 			}
 		}},
-		{"network", []string{"nats-1"}, func(s *Seen) {
+		{"network", allNodes, func(s *Seen) { // to and from nats-1
+			for i, w := range s.Servers {
+				s.Servers[i].Around = nil
+				for j, r := range w.After.Routes.Routes {
+					if i == 1 || r.Remote == "nats-1" {
+						w.After.Routes.Routes[j].RTT = "250ms"
+					}
+				}
+			}
+		}},
+		{"", nil, func(s *Seen) { // the other pings between the two were fast
 			s.Servers[1].Around, s.Servers[1].After.Routes.Routes[0].RTT = nil, "250ms"
 		}},
 		{"meta-layer", allNodes, func(s *Seen) {

@@ -181,6 +181,10 @@ func slowRoutes(s *server) string {
 	var found []string
 	for _, r := range s.After.Routes.Routes {
 		rtt, _ := time.ParseDuration(r.RTT)
+		rtt = fastest(s.After.Routes, r.Remote, rtt)
+		if at := slices.IndexFunc(s.others, func(o *server) bool { return o.name == r.Remote }); at >= 0 && s.others[at].After.Routes != nil {
+			rtt = fastest(s.others[at].After.Routes, s.name, rtt)
+		}
 		text := ""
 		switch {
 		case rtt >= slowRoute && withheldCPU(s) == "": // a machine without processors answers late
@@ -198,6 +202,17 @@ func slowRoutes(s *server) string {
 		}
 	}
 	return strings.Join(found, "; ")
+}
+
+// fastest is the least of a time and the last pings to a server. Both ends of each route of a pool have their own: a
+// slow network delays them all, and a busy moment some.
+func fastest(of *monitor.Routez, to string, least time.Duration) time.Duration {
+	for _, r := range of.Routes {
+		if rtt, _ := time.ParseDuration(r.RTT); r.Remote == to && rtt > 0 {
+			least = min(least, rtt)
+		}
+	}
+	return least
 }
 
 // deafRoutes: it sends to another server that is well, and hears nothing of it. Servers of a
