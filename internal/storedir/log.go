@@ -23,7 +23,8 @@ type store struct {
 // log reads a directory of blocks.
 func (w *walk) log(d folder, l *Log, of store) {
 	var keys, state bool
-	var blocks []block // for --deep alone
+	var blocks []block           // for --deep alone
+	var unfinished []fs.FileInfo // to wait for these would make the listing old
 	list := func(entry string, info fs.FileInfo) {
 		base, ext, _ := strings.Cut(entry, ".")
 		index, err := strconv.ParseUint(base, 10, 32)
@@ -44,16 +45,21 @@ func (w *walk) log(d folder, l *Log, of store) {
 			state = true
 		case (entry == "thw.db" || entry == "sched.db") && !info.IsDir():
 			w.indexes(d, l, entry, info)
+		case strings.HasSuffix(entry, ".tmp") && len(unfinished) < batch:
+			unfinished = append(unfinished, info)
 		default:
 			w.leftover(d, entry, info, blockLeftover(entry))
 		}
 	}
 	empty := *l
 	w.steady(d, ".", func() bool {
-		*l, blocks = empty, nil
+		*l, blocks, unfinished = empty, nil, nil
 		w.each(d, list)
 		return l.Missing() > 0 || d.lacks(blockName(l.LastBlock))
 	})
+	for _, info := range unfinished {
+		w.leftover(d, info.Name(), info, blockLeftover(info.Name()))
+	}
 	l.finish()
 	encrypted := of.encrypted || keys
 	if state {
