@@ -49,7 +49,9 @@ func (f *Finding) blame(run *Run, limit *profiles.Limit, step Step, m measure.Me
 
 // explain is what is to be explained of a step's rounds.
 func (run *Run) explain(step Step, rounds []measure.Round) cause.Case {
-	return cause.Case{FileSystems: fileSystems(run.Volumes(step)), Rounds: rounds, Held: run.heldBack(rounds)}
+	c := cause.Case{FileSystems: fileSystems(run.Volumes(step)), Rounds: rounds}
+	c.Held, c.HeldBelow = run.heldBack(rounds)
+	return c
 }
 
 // drain is how long the worst of some storms would have taken in seconds, had

@@ -38,9 +38,9 @@ func (run *Run) cpusNeeded(rounds []measure.Round) (most float64) {
 // a round also has moments without any.
 const nearLimit = 0.5
 
-// heldBack is the limit of a cgroup on a volume's device that some rounds came near to, in words; empty
-// where there is none.
-func (run *Run) heldBack(rounds []measure.Round) string {
+// heldBack is the limit of a cgroup that some rounds came near to, in words; empty where there is none. It is
+// on the device that they watched, or on one below that: systemd sets it on the disk below a logical volume.
+func (run *Run) heldBack(rounds []measure.Round) (words string, below bool) {
 	for _, r := range rounds {
 		d := r.Context.Device
 		if d == nil {
@@ -49,12 +49,18 @@ func (run *Run) heldBack(rounds []measure.Round) string {
 		near := func(done uint64, most int64) bool {
 			return most > 0 && float64(done) >= nearLimit*float64(most)*r.Elapsed
 		}
-		if l := run.Host.Limits.On(d.Name); l != nil &&
-			(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
-			return fmt.Sprintf("a cgroup lets this run do no more on %s than %s", l.Name, Allowed(*l))
+		names := []string{d.Name}
+		if d.Name == run.Volume.Device.Name {
+			names = run.Volume.Devices()
+		}
+		for _, name := range names {
+			if l := run.Host.Limits.On(name); l != nil &&
+				(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
+				return fmt.Sprintf("a cgroup lets this run do no more on %s than %s", l.Name, Allowed(*l)), name != d.Name
+			}
 		}
 	}
-	return ""
+	return "", false
 }
 
 // Allowed is what a cgroup may do on a device, in words.

@@ -7,6 +7,7 @@ import (
 	"storebench/internal/cause"
 	"storebench/internal/host"
 	"storebench/internal/measure"
+	"storebench/internal/volume"
 )
 
 // TestRationed: a Raft group that ran into a CPU quota leaves its limits open, with how many
@@ -47,6 +48,24 @@ func TestShareOfCPUs(t *testing.T) {
 		f := Judge(runOf(t, []measure.Round{tt.round, tt.round, tt.round}, tt.limit)).Findings[0]
 		if f.Status != tt.want || f.Cause == nil || f.Cause.Name != tt.cause {
 			t.Errorf("%s: %s because of %v, want %s because of %s", tt.limit, f.Status, f.Cause, tt.want, tt.cause)
+		}
+	}
+}
+
+// A logical volume is busy while the disk below it holds requests back.
+func TestHeldBackBelow(t *testing.T) {
+	slow := latencies(ops{100, 100 * ms})
+	slow.Elapsed = 1
+	slow.Context.Device = &measure.Device{Name: "dm-0", Busy: .85, Writes: 30, WriteSeconds: .1}
+	slow.Context.Pressure = &measure.Pressure{IO: .5}
+	for limit, want := range map[host.IOLimit]cause.Name{
+		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 3000}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
+	} {
+		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+		run.Volume.Device.Name, run.Volume.Below = "dm-0", []volume.Layer{{Details: &volume.Device{Name: "vda2", Disk: "vda"}}}
+		run.Host.Limits = &host.Limits{IO: []host.IOLimit{limit}}
+		if f := Judge(run).Findings[0]; f.Cause.Name != want {
+			t.Errorf("%+v: because of %v, want %s", limit, f.Cause, want)
 		}
 	}
 }

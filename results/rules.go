@@ -111,7 +111,7 @@ func incidentCause(run *Run, in Incident) *cause.Cause {
 	c := cause.Case{FileSystems: fileSystems(volumes)}
 	if in.Kind == Stalled {
 		c.Rounds = run.Rounds()
-		c.Held = run.heldBack(c.Rounds)
+		c.Held, _ = run.heldBack(c.Rounds) // a device that stands still is busy, too
 	}
 	found := cause.Find(c)
 	if found.Name != cause.Network && found.Name != cause.Throttle {

@@ -53,6 +53,8 @@ type Case struct {
 	// Held is the limit that a cgroup sets on the volume's device, in words, where requests came near to
 	// it; empty where none is known.
 	Held string
+	// HeldBelow says that the limit is on a device below the one that was watched, which is busy while requests are held.
+	HeldBelow bool
 }
 
 // Thresholds of the rules that hold for whoever judges a machine by what its kernel tells, as shares of
@@ -177,7 +179,7 @@ func (s seen) explains(c Case) float64 {
 // known, that shows whose the waits are, and the device needs not be idle.
 func (s seen) throttled(c Case) bool {
 	if c.Held != "" {
-		return s.busy < DeviceBusy && (s.io >= IOPressure || !s.pressure)
+		return (c.HeldBelow || s.busy < DeviceBusy) && (s.io >= IOPressure || !s.pressure)
 	}
 	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, volume.OverNetwork) &&
 		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
