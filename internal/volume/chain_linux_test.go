@@ -167,3 +167,37 @@ func tell(t *testing.T, to any, name string, args ...string) {
 		t.Fatalf("%s: %v\n%s", name, err, out)
 	}
 }
+
+// TestThinPool: a volume has no more room than the pool from which it takes its blocks.
+func TestThinPool(t *testing.T) {
+	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
+	k.plantDevice(t, "252:3", "virtual/block/dm-3", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/dm-2/x", "")
+	k.plantDevice(t, "252:2", "virtual/block/dm-2", "dm/uuid", "LVM-abc", "slaves/dm-1/x", "")
+	k.plantDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc-tpool", "dm/name", "vg-pool-tpool", "slaves/dm-0/x", "")
+	k.plantDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "LVM-abc-tdata")
+	before := dmsetups
+	t.Cleanup(func() { dmsetups = before })
+	const nearlyFull = "0 409600 thin-pool 1 119/1024 3040/3200 - rw discard_passdown queue_if_no_space - 256"
+	for _, tt := range []struct {
+		name, disk, status string
+		available, want    int64
+		note               string
+	}{
+		{"the pool has less", "dm-3", nearlyFull, 1 << 30, 10 << 20, ""},
+		{"the file system has less", "dm-2", nearlyFull, 1 << 20, 1 << 20, ""},
+		{"not told", "dm-2", "", 1 << 30, 1 << 30, "not known"},
+		{"a pool that has failed", "dm-2", "0 409600 thin-pool Fail", 1 << 30, 1 << 30, "not known"},
+		{"no pool", "dm-0", nearlyFull, 1 << 30, 1 << 30, ""},
+	} {
+		dmsetups = []string{"/nowhere", filepath.Join(t.TempDir(), "dmsetup")}
+		if err := os.WriteFile(dmsetups[1], []byte("#!/bin/sh\n[ $4 = vg-pool-tpool ] && echo "+tt.status), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		f := Facts{Device: Device{Disk: tt.disk}, SizeBytes: 4 << 30, AvailableBytes: tt.available}
+		f.addPool(k)
+		notes := strings.Join(f.Notes, "")
+		if f.AvailableBytes != tt.want || f.OfPool != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
+			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
+		}
+	}
+}

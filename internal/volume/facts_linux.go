@@ -30,6 +30,7 @@ func Inspect(dir string) (Facts, error) {
 		return facts, nil
 	}
 	facts.addMount(mounts)
+	facts.addPool(thisKernel)
 	return facts, nil
 }
 

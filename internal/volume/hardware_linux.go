@@ -40,6 +40,9 @@ func kindOf(dir string) string {
 	name := filepath.Base(dir)
 	if uuid, err := os.ReadFile(filepath.Join(dir, "dm/uuid")); err == nil {
 		maker, _, _ := strings.Cut(string(uuid), "-")
+		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") {
+			return thinPool
+		}
 		return cmp.Or(mapped[maker], "device mapper")
 	}
 	if level := readLine(filepath.Join(dir, "md/level")); level != "" {

@@ -124,7 +124,7 @@ func volumeWords(v volume.Facts) []string {
 	if name := cmp.Or(v.Device.Source, v.Device.Name); name != "" {
 		words = append(words, "on "+name)
 	}
-	return append(words, measure.Figure(float64(v.SizeBytes), measure.Bytes), measure.Figure(float64(v.AvailableBytes), measure.Bytes)+" available")
+	return append(words, measure.Figure(float64(v.SizeBytes), measure.Bytes), measure.Figure(float64(v.AvailableBytes), measure.Bytes)+" "+v.Room().Available())
 }
 
 // persistence says whether what was synced is there after a power cut.

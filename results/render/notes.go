@@ -22,6 +22,9 @@ func notes(r Report) []string {
 			tell(note)
 		}
 	}
+	if run.Volume.Thin() {
+		tell("the volume is thin: unless it is mounted with discard, what this run wrote stays taken in its pool until fstrim gives it back")
+	}
 	if run.Raft != nil {
 		for _, v := range run.Raft.Targets {
 			for _, note := range v.Notes {

@@ -234,7 +234,7 @@ func (e *engine) needOn(g *ground) probes.Need {
 func (e *engine) roomOnVolume(g *ground) error {
 	f, need := g.Facts, e.needOn(g)
 	if f.AvailableBytes-need.Bytes < g.reserve {
-		return fmt.Errorf("%s has %s available; this run needs up to %s and keeps %s in reserve: free some space, or ask for less (%s)", f.Path, size(f.AvailableBytes), size(need.Bytes), size(g.reserve), e.less())
+		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free some space, or ask for less (%s)", f.Path, size(f.AvailableBytes), f.Room().Available(), size(need.Bytes), size(g.reserve), e.less())
 	}
 	if g.lacksFiles(need) {
 		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: make room, or ask for less (%s)", f.Path, f.InodesFree, need.Files, e.less())

@@ -80,7 +80,7 @@ func (e *engine) watch(g *ground, stop context.CancelCauseFunc, ready chan<- str
 		case m.Err != nil:
 			stop(g.mark(m.Err))
 		case ev.Space != nil && ev.Space.Bytes < g.reserve:
-			stop(fmt.Errorf("%w: %s has %s available, %s is kept", errReserve, g.Facts.Path, size(ev.Space.Bytes), size(g.reserve)))
+			stop(fmt.Errorf("%w: %s has %s %s, %s is kept", errReserve, g.Facts.Path, size(ev.Space.Bytes), ev.Space.Available(), size(g.reserve)))
 		case ev.Space != nil && ev.Space.InodesKnown && ev.Space.Inodes < g.spare:
 			stop(fmt.Errorf("%w: %s has %d inodes free, %d are kept", errReserve, g.Facts.Path, ev.Space.Inodes, g.spare))
 		case e.canaried(g) && c.slow(ev.Canary):

@@ -153,9 +153,13 @@ func Full(free volume.Free) *Finding {
 	if float64(free.Bytes) >= FullShare.Value*float64(free.Size) && (!free.InodesKnown || float64(free.Inodes) >= FewestInodes.Value) {
 		return nil
 	}
-	what := fmt.Sprintf("%s of %s available", page.Size(free.Bytes), page.Size(free.Size))
+	what := fmt.Sprintf("%s of %s %s", page.Size(free.Bytes), page.Size(free.Size), free.Available())
 	if free.InodesKnown {
 		what += "; " + measure.Counted(free.Inodes, "inode") + " free"
 	}
-	return VolumeFull.Says("the volume is nearly full: %s", what)
+	f := VolumeFull.Says("the volume is nearly full: %s", what)
+	if free.OfPool {
+		f.After = []string{"a larger thin pool (lvs shows it, lvextend enlarges it); deleted files give nothing back to it before fstrim"}
+	}
+	return f
 }

@@ -80,14 +80,14 @@ func littleSpace(e *examining) {
 		e.find(finding.ReadOnly.Says("the volume is mounted read-only"))
 		return
 	}
-	what := fmt.Sprintf("%s of %s available", page.Size(on.AvailableBytes), page.Size(on.SizeBytes))
+	what := fmt.Sprintf("%s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.Room().Available())
 	if reserve := on.FreeBytes - on.AvailableBytes; reserve > 0 {
 		what += ", " + page.Size(reserve) + " more for root alone"
 	}
 	if on.Inodes > 0 {
 		what += fmt.Sprintf("; %s of %s free", measure.Grouped(on.InodesFree), measure.Counted(on.Inodes, "inode"))
 	}
-	if full := finding.Full(volume.Free{Bytes: on.AvailableBytes, Size: on.SizeBytes, Inodes: on.InodesFree, InodesKnown: on.Inodes > 0}); full != nil {
+	if full := finding.Full(on.Room()); full != nil {
 		e.find(full.Says("the volume is nearly full: %s", what))
 	} else {
 		e.isFine(what)
