@@ -55,6 +55,9 @@ func (f Finding) Advice() string {
 	return "run it again; if it stays inconclusive, remove what the reason names"
 }
 
+// OwnAdvice says whether what to do follows from the finding's rule, whatever else is wrong with its step.
+func (f Finding) OwnAdvice() bool { return ruleAdvice[f.Name] != "" }
+
 // Explains says whether this finding is the reason for another one. A volume that stopped
 // answering, or gave errors, is slow as well, and then a faster volume is not the advice.
 func (f Finding) Explains(other Finding) bool {

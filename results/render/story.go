@@ -72,7 +72,7 @@ func severity(a, b results.Finding) int {
 }
 
 // troubles groups what does not hold by cause and advice. A round that was stopped, or
-// another trouble of the run itself, goes with what is wrong at the same step.
+// another trouble of the run itself without advice of its own, goes with what is wrong at the same step.
 func troubles(v results.Verdict) []trouble {
 	var all []results.Finding
 	for _, f := range v.Findings {
@@ -87,7 +87,7 @@ func troubles(v results.Verdict) []trouble {
 	for _, f := range sortedByCause(all) {
 		key := groupKey(v, f)
 		i, known := at[key]
-		if same, ok := stepAt[f.Step]; !known && ok && f.Limit == nil && f.Cause == nil && f.Step != "" {
+		if same, ok := stepAt[f.Step]; !known && ok && f.Limit == nil && f.Cause == nil && f.Step != "" && !f.OwnAdvice() {
 			i, known = same, true
 		}
 		if !known {
