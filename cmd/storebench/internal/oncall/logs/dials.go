@@ -255,16 +255,13 @@ func (r *reach) failedBehind(lost serverlog.Event) bool {
 func reachedSince(nodes []*node, kind string) bool {
 	seen := false
 	for _, n := range nodes {
-		if slices.Contains(n.undated.dialled, kind) {
-			if seen = true; !n.undated.over() {
-				return false
-			}
-		}
 		for to, a := range n.reach.failed {
 			if to.kind != kind {
 				continue
 			}
-			named := func(l link) bool { return l.at.After(a.last) && l.reaches(to) }
+			named := func(l link) bool {
+				return !l.ends && l.at.After(a.last) && (l.address() == to.address || strings.Contains(l.line, `to "`+to.address+`"`))
+			}
 			if seen = true; !slices.ContainsFunc(n.links, named) {
 				return false
 			}

@@ -24,22 +24,6 @@ type link struct {
 	ends bool
 }
 
-// linkOf is the link that a line is, unless it ends on purpose.
-func linkOf(e serverlog.Event) (l link, is bool) {
-	if e.Level != serverlog.Info || strings.Contains(e.Text, " - cid:") || !strings.Contains(e.Text, "onnection ") {
-		return l, false
-	}
-	if m := linked.FindStringSubmatch(e.Text); m != nil && (m[3] != "closed: " || closedFor(e.Text) != "") {
-		return link{e.At, endOf(m[2], e.Text) + " " + m[1], brief(e.Text), m[3] == "closed: "}, true
-	}
-	return l, false
-}
-
-// reaches says whether a link is a new connection to a target.
-func (l link) reaches(to target) bool {
-	return !l.ends && (l.address() == to.address || strings.Contains(l.line, `to "`+to.address+`"`))
-}
-
 func (l link) isRoute() bool { return strings.HasPrefix(l.of, ends["rid"]) }
 
 // address is that of the other end, with its port.
@@ -62,7 +46,6 @@ func (n *node) takeLink(e serverlog.Event) {
 	r := &n.reach
 	switch {
 	case e.At.IsZero():
-		n.undated.take(e)
 		return
 	case e.Kind == serverlog.RouteCreated:
 		r.connect(target{kind: "rid"}, link{at: e.At})
@@ -87,11 +70,11 @@ func (n *node) takeLink(e serverlog.Event) {
 			r.connect(target{"gid", brief(m[2])}, link{at: e.At, line: brief(e.Text), ends: m[1] == "Outbound"})
 		}
 	}
-	if len(n.links) >= maxMarks {
+	if len(n.links) >= maxMarks || !strings.Contains(e.Text, "onnection ") {
 		return
 	}
-	if l, is := linkOf(e); is {
-		n.links = append(n.links, l)
+	if m := linked.FindStringSubmatch(e.Text); m != nil && (m[3] != "closed: " || closedFor(e.Text) != "") {
+		n.links = append(n.links, link{e.At, endOf(m[2], e.Text) + " " + m[1], brief(e.Text), m[3] == "closed: "})
 	}
 }
 
@@ -143,11 +126,6 @@ func (n *node) countResets(step time.Duration) {
 // reconnects pairs the end of a connection with the next one from the same address: for so long that one was cut off.
 func (n *node) reconnects(step time.Duration) {
 	slices.SortStableFunc(n.links, byTime)
-	for _, l := range n.undated.back {
-		if n.undated.over() && n.last.IsZero() {
-			n.count(cutOff, serverlog.Event{Subject: l.of, Text: l.line}, step)
-		}
-	}
 	cut := map[string]time.Time{}
 	for _, l := range n.links {
 		since, known := cut[l.of]
@@ -177,8 +155,7 @@ func regained(t tally, nodes []*node) string {
 	if t.took <= spareRoute && silent { // where it took longer, dials failed, and then did not
 		return page.Names(t.subjects) + ": did not answer, and may still not: a new connection is also made to a process that stands still"
 	}
-	took := page.If(!t.last.IsZero(), " for %s%s", page.If(t.count > 1, "up to "), page.Duration(t.took))
-	return page.If(t.count > 0, "%s: cut off from this server%s, and connected again", page.Names(t.subjects), took)
+	return page.If(t.count > 0, "%s: cut off from this server for %s%s, and connected again", page.Names(t.subjects), page.If(t.count > 1, "up to "), page.Duration(t.took))
 }
 
 // flapped is for how long connections were cut off as soon as they were back; 0 where they were not.

@@ -100,9 +100,6 @@ func (s *Source) Add(e serverlog.Event) {
 		l.skipped++
 		return
 	}
-	if u := &n.undated; e.At.IsZero() && u.file != s {
-		u.files, u.file = u.files+1, s
-	}
 	before := len(n.cells)
 	n.take(e, l)
 	l.cells += len(n.cells) - before

@@ -45,7 +45,6 @@ type node struct {
 	anonymous   string               // the last connection that sent no credentials
 	known       defect.Log
 	reach       reach
-	undated     undated
 	resets      []serverlog.Event // of routes: only all lines together tell which of them were in use
 	restored    map[string]sample // streams, with their messages at the last start
 
@@ -370,7 +369,6 @@ func (n *node) merge(o *node) {
 	}
 	n.known.Merge(&o.known)
 	n.reach.merge(o.reach)
-	n.undated.merge(o.undated)
 	maps.Copy(n.names, o.names)
 	for group, list := range o.pending {
 		n.pending[group] = append(n.pending[group], list...)
