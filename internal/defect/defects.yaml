@@ -374,8 +374,8 @@ defects:
   what: At a restart a consumer whose file is newer than its Raft group's snapshot is stopped, and its group deleted
   affected: ..2.12.4
   mended: 2.12.5
-  lines: [{kind: harmless, text: "error on store update from snapshot entry: old update ignored"}]
-  ask: Is the consumer missing? Healthy ones log that too; it is lost where its stream was restored from a backup, or given fewer replicas.
+  lines: [{kind: apply-failed, text: "error on store update from snapshot entry: old update ignored"}]
+  ask: Is the consumer missing? Healthy ones log that too, and a start that loses it need not; it is lost where its stream was restored from a backup, or given fewer replicas.
   when: start
   before: Upgrade to 2.12.5 or later.
   now: Create it again.

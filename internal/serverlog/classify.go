@@ -192,7 +192,7 @@ func (e *Event) refine(by speaker, line string) {
 		e.Kind = APISilent // as MQTT's clients are told (mqtt.go in nats-server)
 	case may && by != connection && e.Level != Info && containsAny(line, "cipher", "encrypt", "keys") && keyPattern.MatchString(line):
 		e.Kind = KeyMissing // whatever was to be read
-	case e.Kind == ApplyFailed && strings.HasSuffix(line, "old update ignored"): // the newer state stays; since v2.12.5 that is not logged
+	case e.Kind == ApplyFailed && strings.HasSuffix(line, "old update ignored") && !strings.Contains(line, "snapshot entry"): // that one may go with a consumer that is lost without a line
 		e.Kind = Harmless
 	case e.Kind == RaftStateNotWritten && strings.HasSuffix(line, "could not store entry to WAL"):
 		e.Kind = RaftLogReset // it was written, and stands at another place than in the leader's log

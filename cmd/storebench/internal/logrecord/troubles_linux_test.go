@@ -35,6 +35,7 @@ var beyond = map[string]string{
 	"inspect deletes":            noRecord + "; in 2.10 the tombstones are gone after the erase",
 	"inspect deletes-replicas":   noRecord,
 	"inspect purged-by-subject":  noRecord,
+	"logs busy-rolling-restart":  "2.10 and 2.12 log the line of a known defect, and keep the consumer",
 	"inspect compressed-deletes": erasedWrongly,
 	"logs mirror-origin-deleted": "in a cluster the mirror's request gets no answer, which is not logged",
 	"logs consumer-file-damaged": "2.10 starts without a word",

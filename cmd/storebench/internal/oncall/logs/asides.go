@@ -94,15 +94,6 @@ func (a aside) flaps(nodes []*node, end time.Time) bool {
 	return flapped(own) >= writeDeadline && end.Sub(own.last) <= writeDeadline
 }
 
-// wentMissing says whether lines are of a consumer that kept its state at a start, and that a health check has not found since.
-// Only that tells the start that lost it (consumer-lost-old-update in internal/defect) from a usual one.
-func (a aside) wentMissing(all []aside) bool {
-	same := func(text string) bool { return slices.Contains(a.Subjects, strings.Trim(about(text), "'")) }
-	return a.Name == "older-snapshot" && slices.ContainsFunc(all, func(o aside) bool {
-		return o.Name == "not-there" && !o.Last.Before(a.Last) && slices.ContainsFunc(o.Subjects, same)
-	})
-}
-
 // cameIn finds a line of a connection from a port that the system chose: the other side dialled.
 var cameIn = regexp.MustCompile(`^\S+:(?:3[3-9]\d{3}|32[89]\d\d|[4-6]\d{4}) - `)
 
@@ -223,9 +214,7 @@ func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*fin
 			continue
 		}
 		explains := unwell && ofRoute(a.Example) && end.Sub(a.Last) <= scrapeEvery
-		if a.wentMissing(all) {
-			f.What += "; but a health check has not found it since"
-		} else if a.Marked(finding.Advice) || a.over || f.Status != results.Fail && !matters && !a.stays(end) && !a.flaps(nodes, end) && !explains && missed == nil {
+		if a.Marked(finding.Advice) || a.over || f.Status != results.Fail && !matters && !a.stays(end) && !a.flaps(nodes, end) && !explains && missed == nil {
 			f.Status = results.Pass
 		}
 		same := func(o *finding.Finding) bool {

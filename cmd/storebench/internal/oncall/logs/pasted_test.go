@@ -20,10 +20,6 @@ func TestPasted(t *testing.T) {
 	again := at("04:00:40") + "[INF] Starting nats-server\n" + at("04:00:41") + "[INF] Server is ready"
 	const connect, refused = "[TRC] 10.0.0.9:5100 - cid:7 - <<- [CONNECT {", "\n[ERR] 10.0.0.9:5100 - cid:7 - authentication error"
 	const unanswered = " - unable to connect: JetStream system temporarily unavailable (10008)\n"
-	gone := func(clock string) string {
-		return at(clock) + "[WRN] Healthcheck failed: \"JetStream consumer 'SHOP > ORDERS > mail' is not current: consumer not found\"\n"
-	}
-	const older = "[WRN] Consumer 'SHOP > ORDERS > mail' error on store update from snapshot entry: old update ignored\n"
 	for _, tt := range []struct{ name, log, word, says, not string }{
 		{"indented", "[ERR] 10.0.0.9:5100 - cid:7 - \"shop\"\n   - Publish Violation - Subject \"orders.new\"", "WARNING", "may not publish", ""},
 		{"wrapped behind its connection", "[WRN] 10.0.0.9:5100 - cid:7\n   Readloop processing time: 3.5 s", "UNKNOWN", "held up", "not storage"},
@@ -88,10 +84,7 @@ func TestPasted(t *testing.T) {
 		{"a violation in a sentence", "the second one got `Publish Violation - Subject \"orders.new\"`, card \"4111\"", "WARNING", `Subject "orders.new"`, "4111"},
 		{"one with its user", `we see Publish Violation - User "till", Subject "orders.new" at noon`, "WARNING", `User "till", Subject "orders.new"`, "noon"},
 		{"one of a queue", `we see Subscription Violation - Subject "orders.*", Queue: "packers", SID 3`, "WARNING", `Subject "orders.*", Queue: "packers"`, ""},
-		{"an older snapshot at a start", ready + at("03:00:03") + older + goesOn("04:00:00"), "CLEAR", "", ""},
-		{"one that somebody asks about", older, "WARNING", "SHOP > ORDERS > mail kept its own state", ""},
-		{"one behind which the consumer is gone", ready + at("03:00:03") + older + gone("03:00:10"), "WARNING", "has not found it since", ""},
-		{"one that was not there yet", ready + gone("03:00:02") + at("03:00:03") + older, "CLEAR", "", ""},
+		{"an older snapshot at a start", ready + at("03:00:03") + "[WRN] Consumer 'SHOP > ORDERS > mail' error on store update from snapshot entry: old update ignored\n" + goesOn("04:00:00"), "WARNING", "usual at a restart", ""},
 		{"two lines as code", "first `[7] 2026/05/02 03:00:00.100000 [INF] Server is ready`, then `[ERR] JetStream out of File resources, will be DISABLED`", "FAILING", "full", ""},
 		{"a level before the line", "INFO: " + at("03:00:00") + "[ERR] 10.0.0.9:5100 - cid:7 - authentication error", "WARNING", "n0: ", "INFO"},
 	} {
