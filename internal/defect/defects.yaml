@@ -281,7 +281,7 @@ defects:
   ahead: [purge-interrupted]
   when: kill
   before: Wait until __msgs__ is gone before the server is killed.
-  now: What __msgs__ holds was purged on request, and the next start deletes it. If the stream is back at 0, create its consumers again.
+  now: What __msgs__ holds was purged on request, and the next start deletes it. If the stream is back at 0, create its consumers again. On an interest stream add each new one first, under another name, as the messages go with the old one.
   sources: [pull/7676]
   known: read
 - name: work-queue-back-to-zero
@@ -294,7 +294,7 @@ defects:
   ahead: [empty-last-block]
   when: start
   before: Copy the stream, then start 2.11.4 or later in its place.
-  now: Create the consumers again.
+  now: Create the consumers again. On an interest stream add each new one first, under another name, as the messages go with the old one.
   sources: [pull/6778, pull/6882, issues/6600, issues/6881]
   known: read
 - name: deleted-messages-return
@@ -366,7 +366,7 @@ defects:
   ask: Is that told for minutes, and did nobody delete the consumer?
   when: run
   before: Upgrade where durable consumers have an inactive threshold.
-  now: Delete the consumer and create it again.
+  now: Create the consumer anew. On an interest stream add the new one first, under another name, as the messages go with the old one.
   sources: [pull/8198]
   known: read
 - name: consumer-lost-old-update

@@ -24,7 +24,7 @@ const (
 
 	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
 	copyAgain   = "while a replica that has all leads: stop this server alone, move the stream's directory out of the store, and start it; it copies the stream, and its consumers of one replica begin anew"
-	newConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all"
+	NewConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all"
 	beforeStart = "if most servers of a cluster have it, copy their stores before any restart: up to 2.12.8, and in 2.14.0, they may then delete all streams (docs/on-call.md, Repairs)"
 	takeStore   = "stop the server and copy its store there first, or it begins empty"
 
@@ -123,9 +123,9 @@ var (
 		},
 		After: []string{"on each server that lacks messages, one after the other, and " + copyAgain}})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers are ahead of them, and skip new ones",
-		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start", newConsumer)
+		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start", NewConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",
-		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start", newConsumer)
+		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start", NewConsumer)
 	ConsumerStuck = elsewhere(plain("consumer-stuck", results.Warn, "consumers on %s deliver the same messages again and again, and no new ones: they are at max_ack_pending",
 		"why does the application not acknowledge them? `nats consumer info STREAM CONSUMER`", "an ack_wait that is longer than its work; max_deliver, if such messages may be given up"))
 	Overtaken = elsewhere(plain("consumer-overtaken", results.Warn, "consumers on %s miss messages: their streams' limits drop them before they are delivered",

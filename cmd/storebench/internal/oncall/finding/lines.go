@@ -9,13 +9,13 @@ var (
 	MessagesLost = plain("messages-lost", results.Fail, "a stream ends before what its consumer had been given: messages are lost",
 		"compare the stream with what its publishers had acknowledged, and publish again what is missing; a backup takes the place of the stream, and lacks what came since", "sync_interval: always for streams with one replica")
 	ConsumersLost = plain("consumers-lost", results.Fail, "consumers were not loaded at a start: their files could not be used",
-		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start", newConsumer)
+		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start", NewConsumer)
 	UnreadableMessages = plain("unreadable-messages", results.Fail, "stored messages cannot be read",
 		"are other replicas current, and what is damaged? `nats stream info STREAM`; `storebench inspect STORE_DIR --deep`", copyAgain)
 	ConsumersNotWritten = plain("consumers-not-written", results.Fail, "the state of consumers cannot be written",
 		"on that server: no space, or errors? `df -h STORE_DIR`; `dmesg -T`", "consumers that lose their state deliver messages again")
 	RecordTooLong = elsewhere(plain("record-too-long", results.Fail, "a stored message is larger than the 32 MiB that nats-server can read back, and what reads it stops there: nothing is damaged on the disk",
-		"set max_payload to 32 MB or less; does a consumer stand still? Create it anew, from a sequence behind that message: `nats consumer info STREAM CONSUMER`", newConsumer, "send large data in pieces, as an object store does (docs/known-defects.md: message-over-32-MB)"))
+		"set max_payload to 32 MB or less; does a consumer stand still? Create it anew, from a sequence behind that message: `nats consumer info STREAM CONSUMER`", NewConsumer, "send large data in pieces, as an object store does (docs/known-defects.md: message-over-32-MB)"))
 	Killed = plain("killed", results.Fail, "nats-server was ended from outside, or failed",
 		"why? `systemctl status nats-server`; `journalctl -k`", "allow it more time to stop (TimeoutStopSec), or more memory with GOMEMLIMIT at 90 % of it")
 	QuorumForced = plain("quorum-forced", results.Warn, "the quorum of Raft groups was lowered: by hand, or as servers that they needed were removed",

@@ -79,7 +79,7 @@ var Meanings = sync.OnceValue(func() (all []*Meaning) {
 		case "now":
 			m.Now = append(m.Now, text)
 		case "then":
-			m.After = append(m.After, text)
+			m.After = append(m.After, strings.Replace(text, "{new consumer}", NewConsumer, 1))
 		}
 	}
 	return all

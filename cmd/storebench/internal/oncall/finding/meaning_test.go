@@ -17,6 +17,7 @@ func TestMeanings(t *testing.T) {
 	}
 	marks := []string{"fail", "store", Aside, Cause, Follows, Advice, Stays, Link, Repeats, Lasts, OfStart, Ends, AnyEnd}
 	filled := strings.NewReplacer("{why}", "", "{of}", "", "{port}", "", "{error}", "")
+	replaces := regexp.MustCompile(`(?s)consumer.*create it a(gain|new)|create the consumer a(gain|new)`)
 	for _, m := range Meanings() {
 		name, part := m.Name+": "+m.What+m.Why, Table().Topics
 		switch {
@@ -36,6 +37,10 @@ func TestMeanings(t *testing.T) {
 		if slices.ContainsFunc(m.marks, func(mark string) bool { return !slices.Contains(marks, mark) }) ||
 			slices.ContainsFunc(m.in, func(in string) bool { return table[in] == nil }) || strings.Contains(filled.Replace(m.What), "{") {
 			t.Errorf("%s names a mark, a finding or a blank that there is not", name)
+		}
+		steps := strings.Join(slices.Concat(m.Now, m.After), "\n")
+		if replaces.MatchString(m.What+steps) && !strings.Contains(m.What, "was not created") && !strings.Contains(steps, "an interest stream") || strings.Contains(steps, "{new") {
+			t.Errorf("%s does not say what a new consumer may lose: %s", name, steps)
 		}
 		line := ""
 		for _, words := range m.has {

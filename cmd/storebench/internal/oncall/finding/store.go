@@ -111,7 +111,7 @@ var (
 		"see with `nats stream info` whether other replicas are current; if none is, restore a backup", copyAgain)
 	RestartLosesConsumers = change("restart-loses-consumers", results.Fail, "",
 		"the server could not restore them: who reads by them begins anew", ofStart,
-		"write down what `nats consumer info` says of them before the restart, and create them again with the start sequence from there", newConsumer)
+		"write down what `nats consumer info` says of them before the restart, and create them again with the start sequence from there", NewConsumer)
 	StartFails = change("start-fails", results.Fail, "",
 		"the server ends with these words", ofStart,
 		"do not restart the server before this is understood; copy the store first (`cp -a`)")

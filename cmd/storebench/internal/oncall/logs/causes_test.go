@@ -45,6 +45,8 @@ func TestOtherCauses(t *testing.T) {
 		{"a short key file", "[WRN]   Bad stream encryption key length of 0", "wrong length", "does not open"},
 		{"any block", store + "Stream state detected prior state, could not locate msg block 4", "names a block", ""},
 		{"another index", store + "TTL state is outdated; attempting to recover using linear scan (seq 1 to 9)", "an index", "index.db"},
+		{"a meta entry that is not known", `[WRN] Healthcheck failed: "JetStream meta layer apply error: JetStream cluster unknown meta entry op type: 77"`, "could not decode or apply", "dmesg"},
+		{"another sequence", "[ERR] JetStream failed to store a msg on stream 'SHOP > ORDERS': expected sequence does not match store", "or by a defect of the server", ""},
 		{"a replica that lags", "[WRN] Detected consumer 'SHOP > ORDERS > w' ack floor 90 is ahead of stream's last sequence 40", "was behind", ""},
 		{"a stream being deleted", `[WRN] Healthcheck failed: "JetStream stream 'SHOP > .ORDERS' could not be recovered"`, "", "FAILING"},
 		{"or just made", `[WRN] Healthcheck failed: "JetStream stream 'SHOP > ORDERS' could not be recovered"`, "created or deleted", ""},
@@ -84,6 +86,29 @@ func TestOtherCauses(t *testing.T) {
 	} {
 		if d := diagnoseFiles(t, []file{{"n0", line + "\n"}}, time.Time{}); !has(d.ranked()[0].After, want) {
 			t.Errorf("%s: then %q, want %q", line, d.ranked()[0].After, want)
+		}
+	}
+}
+
+// TestStepsNameLoss: who is told to replace a consumer, or to restart a server without JetStream, is told what that may cost.
+func TestStepsNameLoss(t *testing.T) {
+	const ahead = "[WRN] JetStream consumer 'SHOP > ORDERS > mail' ACK sequence 90 past last stream sequence of 40\n"
+	for _, tt := range []struct {
+		line, want string
+		times      []int
+	}{
+		{ahead, "interest stream", []int{1, 3, 50}},
+		{"[WRN] Healthcheck failed: \"JetStream consumer 'SHOP > ORDERS > mail' is not current: consumer not found\"\n", "interest stream", []int{300}},
+		{"[WRN] JetStream initiating meta leader transfer\n", "copy the stores first", []int{1}},
+	} {
+		for _, times := range tt.times {
+			var log string
+			for i := range times {
+				log += "[7] " + time.Date(2026, 5, 2, 3, 0, 10*i, 0, time.UTC).Format("2006/01/02 15:04:05.000000 ") + tt.line
+			}
+			if f := diagnoseFiles(t, []file{{"n0", log}}, time.Time{}).ranked()[0]; !has(f.Now, tt.want) && !has(f.After, tt.want) {
+				t.Errorf("%d times %s%s: %q, then %q; want %q", times, tt.line, f.Name, f.Now, f.After, tt.want)
+			}
 		}
 	}
 }

@@ -101,7 +101,7 @@ var remedies = []remedy{
 	{"JetStream has not established contact with a meta leader", ", so JetStream does not work there",
 		"does a majority of the servers run, and do they reach each other? `nats server list`", "look in the logs of the other servers for what came before"},
 	{"JetStream stream ", "", "does the replica on that server come nearer to its leader? Then wait, and restart nothing: `nats stream report`", "if it does not, restart that server while the other replicas are current; then check its volume: storebench check"},
-	{"JetStream consumer ", "", "does the consumer still work? If no server finds it, delete it and create it again, with a start sequence, as its position is lost: `nats consumer info STREAM CONSUMER`", "ask for the version: a consumer that is assigned and not there is a defect of the server"},
+	{"JetStream consumer ", "", "does the consumer still work? One that is assigned and not there is a defect of the server: `nats consumer info STREAM CONSUMER`", "if no server finds it, create it anew, with a start sequence, as its position is lost; " + finding.NewConsumer},
 	{"", "", "is the server current, and what do the others say? `nats server report jetstream`", "read what the server logged just before the first of these lines"},
 }
 

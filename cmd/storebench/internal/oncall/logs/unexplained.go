@@ -36,7 +36,7 @@ var gravest = []grave{
 	{serverlog.AppendsPending, "a replica does not keep up: entries come faster than they are committed and applied", "do they become fewer? If not, lower the load, and look at CPU and disk there: `nats stream report`"},
 	{serverlog.HealthBehind, "a replica is behind", "does its lag become smaller? `nats stream report`"},
 	{serverlog.NotCurrent, "a replica is not current", "does its lag become smaller? `nats stream report`"},
-	{serverlog.AcksPastEnd, "a consumer is ahead of its stream here, which lags or has lost its end", "does the stream's last sequence pass the consumer's? If not, create the consumer anew: `nats stream info STREAM`"},
+	{serverlog.AcksPastEnd, "a consumer is ahead of its stream here, which lags or has lost its end", "does the stream's last sequence pass the consumer's? `nats stream info STREAM`"},
 	{serverlog.StreamLag, "over 10,000 messages wait to be stored", "do the publishers wait for acknowledgements?"},
 	{serverlog.SnapshotReplayed, "a replica gave up its catch-up, and begins it again from its snapshot", "has it a leader, and does its lag become smaller? `nats stream report`"},
 	{serverlog.SteppedDown, "a leader stepped down, as another one had been elected", "nothing, if it does not repeat: `nats server report jetstream`"},
@@ -138,6 +138,9 @@ func unexplained(in *incident) *finding.Finding {
 	}
 	if now != "" {
 		f.Now = append([]string{now}, f.Now...)
+	}
+	if gravest[i].sign == serverlog.AcksPastEnd {
+		f.After = slices.Concat([]string{"if not, create the consumer anew; " + finding.NewConsumer}, f.After)
 	}
 	f.Certainty = finding.Certain // that it is so; why is what is not known
 	in.lasts(f)

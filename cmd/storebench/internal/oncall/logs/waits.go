@@ -229,7 +229,8 @@ func suspected(in *incident) *finding.Finding {
 		page.If(stuck != nil && held, ", "), page.If(held, "JetStream's lock is held for seconds"), in.where(f.Nodes, slices.Concat(waits, follows)))
 	if len(in.servers) == 1 && in.count(serverlog.AcksPastEnd) == in.count(slices.Concat(waits, follows)...) {
 		f.Says("a consumer stays ahead of its stream here%s: the stream has lost its end, or this replica stores nothing, as on slow storage", in.whose(serverlog.AcksPastEnd))
-		f.Now = slices.Insert(f.Now, 0, "have other replicas those messages? If none has, create the consumer anew; else look at the disk: `nats stream info STREAM`")
+		f.Now = slices.Insert(f.Now, 0, "have other replicas those messages? Then look at the disk: `nats stream info STREAM`")
+		f.After = slices.Insert(f.After, 0, "if none has, create the consumer anew; "+finding.NewConsumer)
 	}
 	f.Order = in.order(cascade...)
 	f.Against = []string{"no line about a slow or failed write; but nats-server logs WriteFullState only from 1 min on, meta snapshots from 1 or 2 s on"}
