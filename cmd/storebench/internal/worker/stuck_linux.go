@@ -40,29 +40,42 @@ func (p *Process[E]) Stuck() bool {
 	return false
 }
 
-// forServer is where a thread waits in the kernel for the process that serves a FUSE volume
-// (fs/fuse/dev.c).
-const forServer = "request_wait_answer"
+// Where a thread waits in the kernel for a server.
+const (
+	forFUSE = "request_wait_answer"   // fs/fuse/dev.c
+	forNFS  = "rpc_wait_bit_killable" // net/sunrpc/sched.c
+)
 
-// waits are the threads of a process that wait for a disk (state D) or for a FUSE server, each
-// with how often it has given up its CPU: it has run since when that grew.
+// waits are those of the threads of a process for a disk (state D) or a server. A wait has ended when
+// its text is no longer among them.
 func waits(pid int) (all []string) {
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is a good one
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is a good one
+	for _, thread := range threads {
+		if wait := waitOf(thread); wait != "" {
+			all = append(all, thread+wait)
 		}
-		if !strings.Contains(string(text), "\nState:\tD") {
-			where, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "wchan"))
-			if string(where) != forServer {
-				continue
-			}
-		}
-		_, switches, _ := strings.Cut(string(text), "\nvoluntary_ctxt_switches:")
-		all = append(all, file+switches)
 	}
 	return all
+}
+
+// waitOf tells a wait of a thread from its next one, by how often it has given up its CPU; empty where it does not wait.
+// One that waits for a dead NFS server runs every few seconds to connect anew, so there its system call tells.
+func waitOf(thread string) string {
+	read := func(name string) string {
+		text, _ := os.ReadFile(filepath.Join(thread, name)) // the thread may be gone
+		return string(text)
+	}
+	status, where := read("status"), read("wchan")
+	if where == forNFS {
+		if call := read("syscall"); call != "" {
+			return call
+		}
+	}
+	if !strings.Contains(status, "\nState:\tD") && where != forFUSE {
+		return ""
+	}
+	_, switches, _ := strings.Cut(status, "\nvoluntary_ctxt_switches:")
+	return switches
 }
 
 // cpuTime is what a process has used of the CPUs; 0 where it cannot be read.

@@ -1,0 +1,39 @@
+package worker
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestWaitOf(t *testing.T) {
+	wait := func(state, where, call, switches string) string {
+		thread := t.TempDir()
+		for name, text := range map[string]string{
+			"status": "Name:\tx\nState:\t" + state + "\nvoluntary_ctxt_switches:\t" + switches, "wchan": where, "syscall": call,
+		} {
+			if err := os.WriteFile(filepath.Join(thread, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return waitOf(thread)
+	}
+	for _, tt := range []struct {
+		name, before, after string
+		ended               bool
+	}{
+		{"a dead disk", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "28"), false},
+		{"a slow disk, in one call", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "30"), true},
+		{"a dead FUSE server", wait("S", forFUSE, "0 0x3", "28"), wait("S", forFUSE, "0 0x3", "28"), false},
+		{"a dead NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x10", "30"), false},
+		{"a slow NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x20", "30"), true},
+		{"the same where calls are not shown", wait("D", forNFS, "", "28"), wait("D", forNFS, "", "30"), true},
+	} {
+		if tt.before == "" || (tt.before != tt.after) != tt.ended {
+			t.Errorf("%s: %q, then %q", tt.name, tt.before, tt.after)
+		}
+	}
+	if idle := wait("S", "futex_wait", "202", "28"); idle != "" {
+		t.Errorf("an idle thread waits: %q", idle)
+	}
+}
