@@ -146,7 +146,7 @@ func ofWorker(ctx context.Context, err error) error {
 	case err != nil && errors.Is(ctx.Err(), context.Canceled):
 		return codeError(exitInterrupted)
 	case errors.Is(err, worker.ErrNoAnswer):
-		return fmt.Errorf("%w: its volume hangs; dmesg -T shows errors of the disk, or of the network to it", err)
+		return fmt.Errorf("%w: its volume hangs; dmesg -T may show why", err)
 	case errors.As(err, &told) && told.Kind == usageKind:
 		return usageError{err}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
@@ -45,7 +46,7 @@ func Glance(dir string) (Facts, error) {
 		}
 		path = filepath.Join(here, path)
 	}
-	mounts, err := mountinfo.GetMounts(mountinfo.ParentsFilter(path))
+	mounts, err := mountsAbove(path)
 	if err != nil {
 		return Facts{}, fmt.Errorf("read the mount table: %w", err)
 	}
@@ -63,6 +64,23 @@ func Glance(dir string) (Facts, error) {
 		f.Device.Source = localSource(on)
 	}
 	return f, nil
+}
+
+// throughProcess is a path below the root directory of a process, which has a mount table of its own.
+var throughProcess = regexp.MustCompile(`^(/proc/\d+)/root(/.*)`)
+
+// mountsAbove are the mounts on the way to an absolute path.
+func mountsAbove(path string) ([]*mountinfo.Info, error) {
+	parts := throughProcess.FindStringSubmatch(path)
+	if parts == nil {
+		return mountinfo.GetMounts(mountinfo.ParentsFilter(path))
+	}
+	table, err := os.Open(parts[1] + "/mountinfo")
+	if err != nil {
+		return nil, err
+	}
+	defer table.Close()
+	return mountinfo.GetMountsFromReader(table, mountinfo.ParentsFilter(parts[2]))
 }
 
 func (f *Facts) setMount(m *mountinfo.Info) {

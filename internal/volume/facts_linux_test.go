@@ -357,3 +357,11 @@ func TestInodesThatAreNotTold(t *testing.T) {
 		}
 	}
 }
+
+// doctor reaches a server's store through /proc, and that is not the store's file system.
+func TestGlanceThroughAProcess(t *testing.T) {
+	f, err := Glance(fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid()))
+	if err != nil || f.FileSystem != "sysfs" {
+		t.Errorf("%q, %v; want sysfs", f.FileSystem, err)
+	}
+}

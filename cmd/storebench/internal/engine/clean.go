@@ -55,7 +55,7 @@ func lookForLeftovers(ctx context.Context, dir string) (found leftovers, err err
 		}
 	})
 	if errors.Is(err, errNoAnswer) {
-		return found, fmt.Errorf("look for leftovers: %w: it hangs; dmesg -T shows errors of the disk, or of the network to it", err)
+		return found, fmt.Errorf("look for leftovers: %w: it hangs; dmesg -T may show why", err)
 	}
 	return found, asUserError(err)
 }

@@ -58,7 +58,7 @@ var reasons = []reason{
 		about: finding.Device, proofs: []evidence{atDisk, slowOperations, locksHeld, fullDevice}, excuses: []evidence{forSlots, heldBack},
 		beside: []evidence{behindOthers, catchingUp}, against: []evidence{idleDevice, shortOfCPU, withheldCPU, slowRoutes},
 		alike: []*finding.About{
-			finding.SlowStorage, finding.Unknown, finding.VolumeSilent, finding.DeviceErrors, finding.FileSystemErrors, finding.DiskHealth, finding.IOPressed,
+			finding.SlowStorage, finding.Unknown, finding.VolumeSilent, finding.DeviceErrors, finding.FileSystemErrors, finding.DiskHealth, finding.IOPressed, finding.IOLimit,
 			finding.RAIDDegraded, finding.RAIDSyncing, finding.WriteBack, finding.NetworkFileSystem, finding.NetworkDevice, finding.HardDisk, finding.CopyOnWrite, finding.FUSE,
 		},
 		all: "the storage under all servers (%s) is too slow: a backend that they share, the same kind of volume, or their load",
