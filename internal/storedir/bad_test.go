@@ -297,7 +297,7 @@ func FuzzBlock(f *testing.F) {
 			t.Error(err)
 		}
 		count := newCounter(nil, time.Time{})
-		count.block(in, 0)
+		count.block(in)
 		if n := count.result(nil); n.Msgs > uint64(records) || n.Msgs > 0 && n.Last < n.First {
 			t.Errorf("%d records are %+v", records, n)
 		}
@@ -309,26 +309,31 @@ func FuzzBlock(f *testing.F) {
 
 // TestVanishing: files that a live server removes while they are read are no error.
 func TestVanishing(t *testing.T) {
-	dir := many(t, 3000)
-	store, err := Read(t.Context(), dir, Options{Deep: true, Progress: func(files, _ int64) {
-		if files != 1024 { // in the midst of the directory
-			return
-		}
-		blocks, _ := filepath.Glob(filepath.Join(dir, "A", "streams", "S", "msgs", "*")) // the pattern is right
-		for _, block := range blocks {
-			if err := os.Remove(block); err != nil {
-				t.Error(err)
+	for moment, listed := range map[int64]int64{1024: 0, 3000: 3000} { // in the midst of the directory, which is listed again; after that
+		dir, calls := many(t, 3000), 0
+		store, err := Read(t.Context(), dir, Options{Deep: true, Progress: func(files, _ int64) {
+			if files < moment {
+				return
 			}
+			if calls++; calls != 10 {
+				return
+			}
+			blocks, _ := filepath.Glob(filepath.Join(dir, "A", "streams", "S", "msgs", "*")) // the pattern is right
+			for _, block := range blocks {
+				if err := os.Remove(block); err != nil {
+					t.Error(err)
+				}
+			}
+		}})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if store.Unread.Count != 0 {
-		t.Errorf("what has vanished is told as unread: %+v", store.Unread.Items[0])
-	}
-	if l := store.Streams[0].Log; l.Blocks != 0 {
-		t.Errorf("%d blocks of 3,000 that all vanished", l.Blocks)
+		if store.Unread.Count != 0 {
+			t.Errorf("what has vanished is told as unread: %+v", store.Unread.Items[0])
+		}
+		if l := store.Streams[0].Log; l.Blocks != listed || store.Deep.Blocks > 10 {
+			t.Errorf("they vanish after %d files: %d blocks are listed, and %d read", moment, l.Blocks, store.Deep.Blocks)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package storedir
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -23,8 +22,6 @@ type Counted struct {
 	Deleted uint64 `json:"deleted"`
 	// Subjects is nil when there are more than MostSubjects.
 	Subjects *uint64 `json:"subjects,omitempty"`
-	// Emptied is how many blocks that are missing between others went by deletes, as tombstones tell.
-	Emptied int64 `json:"emptied_blocks,omitempty"`
 }
 
 // Current says whether the state file is known to tell of the log as it lies there.
@@ -41,7 +38,7 @@ func (l Log) Holds() *Counted {
 	if s == nil || !s.Known {
 		return nil
 	}
-	return &Counted{s.Msgs, s.MsgBytes, s.First, s.Last, s.Deleted, &s.Subjects, 0}
+	return &Counted{s.Msgs, s.MsgBytes, s.First, s.Last, s.Deleted, &s.Subjects}
 }
 
 // MostSubjects is up to how many subjects of a log are counted. Each takes some 40 bytes.
@@ -62,7 +59,7 @@ type message struct {
 type contents struct {
 	messages   []message // their sequences rise
 	tombstones []uint64  // the sequences that they name
-	low, last  uint64    // of messages and of erased or skipped records
+	last       uint64    // of messages and of erased or skipped records
 	first      int64     // the length of the first record
 }
 
@@ -75,7 +72,7 @@ func (c *contents) add(r record) {
 	case r.seq&notSequence == 0 && r.seq > c.last:
 		c.messages = append(c.messages, message{r.seq, r.written, r.subject, uint64(r.length)})
 	}
-	c.low, c.last = cmp.Or(c.low, r.seq&^notSequence), max(c.last, r.seq&^notSequence)
+	c.last = max(c.last, r.seq&^notSequence)
 }
 
 // tooMany says whether this is no block that a server writes.
@@ -94,9 +91,6 @@ type counter struct {
 	msgs, bytes uint64
 	full        bool
 	counted     Counted
-	// next is the first record that follows, nextGone says that a tombstone names it, and so many blocks are missing before it.
-	next, missing uint64
-	nextGone      bool
 }
 
 func newCounter(limits *Config, now time.Time) *counter {
@@ -113,8 +107,8 @@ func newCounter(limits *Config, now time.Time) *counter {
 	return c
 }
 
-// block adds the block before the last one that was added; so many are missing between them.
-func (c *counter) block(b contents, missing uint64) {
+// block adds the block before the last one that was added.
+func (c *counter) block(b contents) {
 	last := b.last
 	for _, seq := range b.tombstones {
 		c.gone.Insert(seq)
@@ -123,12 +117,6 @@ func (c *counter) block(b contents, missing uint64) {
 		}
 	}
 	c.counted.Last = max(c.counted.Last, last)
-	if c.missing += missing; b.last > 0 {
-		if c.missing > 0 && c.emptied(b.last) {
-			c.counted.Emptied += int64(c.missing)
-		}
-		c.next, c.nextGone, c.missing = b.low, c.gone.Exists(b.low), 0
-	}
 	for _, m := range slices.Backward(b.messages) {
 		if c.gone.Delete(m.seq) || c.over(m) || c.superseded(m.subject) {
 			continue
@@ -137,18 +125,6 @@ func (c *counter) block(b contents, missing uint64) {
 		c.counted.Bytes += m.size
 		c.counted.First = m.seq
 	}
-}
-
-// emptied says whether the messages of the missing blocks behind a sequence were deleted. Each has a tombstone but the
-// last of a block (removeMsg in filestore.go). The purge of a subject leaves them only on both sides (PurgeEx).
-func (c *counter) emptied(after uint64) bool {
-	var unnamed uint64
-	for seq := after + 1; seq < cmp.Or(c.next, c.counted.Last+1) && unnamed <= c.missing; seq++ {
-		if !c.gone.Exists(seq) {
-			unnamed++
-		}
-	}
-	return unnamed <= c.missing || c.nextGone && c.gone.Exists(after)
 }
 
 // over says whether a limit drops the message, and with it all that are older.

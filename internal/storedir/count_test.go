@@ -29,8 +29,8 @@ func TestCounter(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCounter(test.limits, now)
-			c.block(second, 0)
-			c.block(first, 0)
+			c.block(second)
+			c.block(first)
 			got := *c.result(test.state)
 			if got.Subjects == nil || *got.Subjects > 2 || (*got.Subjects == 0) != (got.Msgs == 0) {
 				t.Errorf("subjects %v", got.Subjects)
@@ -46,7 +46,7 @@ func TestCounter(t *testing.T) {
 // and where subjects are too many, their limit is not guessed.
 func TestCounterEnds(t *testing.T) {
 	c := newCounter(nil, time.Now())
-	c.block(contents{tombstones: []uint64{41, 77, 3}}, 0)
+	c.block(contents{tombstones: []uint64{41, 77, 3}})
 	if got := *c.result(nil); got.First != 78 || got.Last != 77 || got.Msgs != 0 {
 		t.Errorf("a block of tombstones alone: %+v", got)
 	}
@@ -57,14 +57,14 @@ func TestCounterEnds(t *testing.T) {
 	in.add(record{seq: 14 | 1<<63, length: 50})
 	in.add(record{seq: 12, length: 50}) // one that came before
 	c = newCounter(nil, time.Now())
-	c.block(in, 0)
+	c.block(in)
 	if got := *c.result(nil); got.Msgs != 4 || got.First != 10 || got.Last != 14 || got.Deleted != 1 {
 		t.Errorf("with an erased record at the end: %+v", got)
 	}
 	for _, limit := range []int64{0, 1} {
 		c = newCounter(&Config{MaxMsgsPer: limit}, time.Now())
 		for i := range uint64(MostSubjects + 2) {
-			c.block(contents{messages: []message{{seq: MostSubjects + 2 - i, written: time.Now().UnixNano(), subject: i, size: 40}}}, 0)
+			c.block(contents{messages: []message{{seq: MostSubjects + 2 - i, written: time.Now().UnixNano(), subject: i, size: 40}}})
 		}
 		got := c.result(nil)
 		if (got == nil) != (limit == 1) || got != nil && (got.Subjects != nil || got.Msgs != MostSubjects+2) {

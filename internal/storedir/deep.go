@@ -69,7 +69,7 @@ type record struct {
 func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 	slices.SortFunc(blocks, func(a, b block) int { return cmp.Compare(b.index, a.index) })
 	count := newCounter(of.config, w.store.ReadAt)
-	whole, next := true, l.LastBlock+1
+	whole := true
 	for _, b := range blocks {
 		if w.store.Deep.Stopped != nil {
 			whole = false
@@ -84,8 +84,7 @@ func (w *walk) readBlocks(d folder, l *Log, blocks []block, of store) *counter {
 			l.LikeCompressed++
 		}
 		if whole = whole && ok; whole {
-			count.block(in, next-b.index-1)
-			next = b.index
+			count.block(in)
 		}
 	}
 	if !whole || w.ctx.Err() != nil {
@@ -148,7 +147,7 @@ func (w *walk) check(d folder, b block, name string) (found *Damage, in contents
 			w.unread(d.below(file), err)
 			return nil, contents{}, false
 		}
-		if found == nil || before != nil && found.Offset > before.Offset { // that was a write under way, and so is this
+		if found == nil || before != nil && before.Why == errCut.Error() && found.Why == before.Why && found.Offset > before.Offset { // writes under way
 			found = nil
 			deep.Records += records
 			break
@@ -229,7 +228,10 @@ func unpacked(in *bufio.Reader, size int64) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(io.MultiReader(s2.NewReader(packed), in), 64<<10), nil
 }
 
-var errRecord = errors.New("no record")
+var (
+	errRecord = errors.New("no record")
+	errCut    = fmt.Errorf("%w: it is cut short", errRecord)
+)
 
 type recordReader struct {
 	in   *bufio.Reader
@@ -302,7 +304,7 @@ func short(err error, between bool) error {
 	case errors.Is(err, io.EOF) && between:
 		return io.EOF
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%w: it is cut short", errRecord)
+		return errCut
 	case errors.Is(err, s2.ErrCorrupt), errors.Is(err, s2.ErrCRC), errors.Is(err, s2.ErrUnsupported), errors.Is(err, s2.ErrTooLarge):
 		return fmt.Errorf("%w: the compression is damaged", errRecord)
 	}

@@ -74,6 +74,7 @@ func TestBlocksMoveOn(t *testing.T) {
 }
 
 // TestWriteUnderWay: a record that is cut short at the end, and at a later place when it is read again, is no damage.
+// One that is wrong is, also where each reading finds another.
 func TestWriteUnderWay(t *testing.T) {
 	one := make([]byte, minRecord-hashLength)
 	one[0] = minRecord
@@ -83,17 +84,18 @@ func TestWriteUnderWay(t *testing.T) {
 	}
 	hash.Write(one[4:20])
 	record := string(hash.Sum(one))
-	for grows, want := range map[bool]int64{true: 0, false: 1} {
+	cut, wrong := record[:10], record[:minRecord-1]+string([]byte{^record[minRecord-1]})
+	for ends, want := range map[[2]string]int64{{cut, record + cut}: 0, {cut, cut}: 1, {cut, record + wrong}: 1, {wrong, record + wrong}: 1, {wrong, record + cut}: 1} {
 		dir, reads := t.TempDir(), 0
-		plant(t, dir, map[string]string{"1.blk": record + record[:10]})
+		plant(t, dir, map[string]string{"1.blk": record + ends[0]})
 		root, err := os.OpenRoot(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
 		w := &walk{ctx: t.Context(), store: &Store{Deep: &Deep{}}}
 		w.opts.Progress = func(int64, int64) {
-			if reads++; grows { // the first reading has the old file
-				plant(t, dir, map[string]string{"new": record + record + record[:10]})
+			if reads++; reads == 1 { // the first reading has the old file
+				plant(t, dir, map[string]string{"new": record + ends[1]})
 				if err := os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "1.blk")); err != nil {
 					t.Skip(err) // Windows replaces no open file
 				}
@@ -101,7 +103,7 @@ func TestWriteUnderWay(t *testing.T) {
 		}
 		w.readBlocks(folder{root: root}, &Log{LastBlock: 1}, []block{{index: 1}}, store{name: "S"})
 		if root.Close(); w.store.Deep.Damaged != want || reads == 0 {
-			t.Errorf("it grows %v: %+v", grows, w.store.Deep)
+			t.Errorf("%q: %+v", ends, w.store.Deep)
 		}
 	}
 }

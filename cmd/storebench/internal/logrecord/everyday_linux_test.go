@@ -85,7 +85,7 @@ func TestEveryday(t *testing.T) {
 					counts[fmt.Sprintf("%s, %s, %s, %s", command, table, map[bool]string{true: "healthy", false: "trouble"}[want.word == healthy], grade)]++
 					counting.Unlock()
 					t.Logf("%s, %s: %s\n%s", filepath.Base(dir), command, grade, strings.Join(said.Lines.Text(), "\n"))
-					if why := beyond[strings.Replace(command, deep, inspect, 1)+" "+c.name]; why != "" && (why != noRecord || command != deep) && grade != "right" {
+					if why := beyond[strings.Replace(command, deep, inspect, 1)+" "+c.name]; why != "" && grade != "right" {
 						t.Log(why)
 					} else if grade != "right" && grade != saysUnseen {
 						t.Errorf("%s: want %s, %s, %s", command, want.word, want.what, want.who)

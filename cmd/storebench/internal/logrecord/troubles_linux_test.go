@@ -14,7 +14,7 @@ const healthy, warning, failing, bad = "CLEAR", "WARNING", "FAILING", "WARNING|F
 
 const (
 	third         = `nats-2|\.12:6222`
-	noRecord      = "until the state file is written again, a block of deleted messages looks like a lost one, but for --deep"
+	noRecord      = "until the state file is written again, a block of deleted messages looks like a lost one"
 	erasedWrongly = "2.10 damages a compressed block when it erases a message there: FAILING is right"
 	mirror        = `"mirror":{"name":"ORDERS"}`
 	blocks        = "nats-0/jetstream/SHOP/streams/ORDERS/msgs"
@@ -32,7 +32,7 @@ var beyond = map[string]string{
 	"doctor peer-never-there":    "2.10 forms a cluster of the other two",
 	"doctor ordered-consumers":   "2.10 calls itself unhealthy while a consumer is made or deleted",
 	"doctor mqtt-sessions":       "2.10 calls itself unhealthy while a new consumer has no leader",
-	"inspect deletes":            noRecord + "; in 2.10 the tombstones are gone after the erase",
+	"inspect deletes":            noRecord,
 	"inspect deletes-replicas":   noRecord,
 	"inspect purged-by-subject":  noRecord,
 	"logs busy-rolling-restart":  "2.10 and 2.12 log the line of a known defect, and keep the consumer",

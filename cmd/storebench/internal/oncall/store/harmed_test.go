@@ -147,45 +147,35 @@ func TestHarmedStores(t *testing.T) {
 	}
 }
 
-// TestDeletedOrLost: without a state file, tombstones tell a block that clients emptied from one that is lost.
-func TestDeletedOrLost(t *testing.T) {
-	deletes := func(from, to uint64) func(nats.JetStreamContext) error {
-		return func(js nats.JetStreamContext) (err error) {
-			for seq := from; seq <= to && err == nil; seq++ {
-				err = js.DeleteMsg("S", seq)
-			}
-			return err
-		}
-	}
+// TestLostBesideTombstones: without a state file, deletes near a missing block do not tell that it went by deletes.
+func TestLostBesideTombstones(t *testing.T) {
 	for name, test := range map[string]struct {
-		work func(nats.JetStreamContext) error
-		want results.Status
+		messages, size int
+		purged         func(seq int) bool
+		emptyLast      bool
 	}{
-		"all of it was deleted": {deletes(33, 64), results.Pass},
-		"its subject was purged": {func(js nats.JetStreamContext) error {
-			return js.PurgeStream("S", &nats.StreamPurgeRequest{Subject: "1"})
-		}, results.Pass},
-		"all but two":    {deletes(33, 62), results.Warn},
-		"some before it": {deletes(20, 32), results.Warn},
+		"its neighbours were purged":     {80, 969, func(seq int) bool { return seq%3 != 1 }, false}, // 32 to a block
+		"it had one message":             {3, 30_000, func(int) bool { return false }, false},
+		"a kill left the next one empty": {65, 969, func(int) bool { return false }, true},
 	} {
 		dir := t.TempDir()
 		served(t, dir, "", func(js nats.JetStreamContext) error {
 			_, err := js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"0", "1"}, MaxBytes: 120_000})
-			for i := 0; i < 80 && err == nil; i++ {
-				_, err = js.Publish(map[bool]string{true: "1", false: "0"}[i > 20 && i < 70], make([]byte, 969)) // 32 to a block
+			for seq := 1; seq <= test.messages && err == nil; seq++ {
+				_, err = js.Publish(map[bool]string{true: "1", false: "0"}[test.purged(seq)], make([]byte, test.size))
 			}
-			return errors.Join(err, test.work(js))
+			return errors.Join(err, js.PurgeStream("S", &nats.StreamPurgeRequest{Subject: "1"}))
 		})
 		msgs := filepath.Join(dir, "jetstream/$G/streams/S/msgs")
-		if err := os.Remove(filepath.Join(msgs, "2.blk")); (err == nil) != (test.want == results.Warn) {
-			t.Fatalf("%s: %v", name, err)
+		err := errors.Join(os.Remove(filepath.Join(msgs, "2.blk")), os.Remove(filepath.Join(msgs, "index.db")))
+		if test.emptyLast {
+			err = errors.Join(err, os.Truncate(filepath.Join(msgs, "3.blk"), 0))
 		}
-		err := os.Remove(filepath.Join(msgs, "index.db"))
 		store, unread := storedir.Read(t.Context(), filepath.Join(dir, "jetstream"), storedir.Options{Deep: true})
 		if err = errors.Join(err, unread); err != nil {
 			t.Fatal(err)
 		}
-		if i := Inspect(store, Volume{}); i.Status != test.want {
+		if i := Inspect(store, Volume{}); i.Status != results.Warn {
 			t.Errorf("%s:\n%s", name, strings.Join(i.Page().Lines.Text(), "\n"))
 		}
 	}

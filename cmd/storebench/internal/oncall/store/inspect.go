@@ -183,9 +183,9 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	return n, text
 }
 
-// blockGap finds streams that lack blocks between others, where no limit removes those and neither state file nor tombstones tell of deletes,
+// blockGap finds streams that lack blocks between others, where no limit removes those and no state file tells of deletes,
 // and those whose state file cannot prove a loss.
-func blockGap(store *storedir.Store, s storedir.Stream) (int64, string) {
+func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	c, l := s.Config, s.Log
 	if l.State != nil && l.State.Absent > 0 {
 		return l.State.Absent, measure.Counted(l.State.Absent, "block") + " of its state file missing or cut short"
@@ -195,11 +195,7 @@ func blockGap(store *storedir.Store, s storedir.Stream) (int64, string) {
 		return 0, ""
 	}
 	n := l.Missing()
-	if l.Counted != nil {
-		n -= l.Counted.Emptied
-	}
-	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk%s", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock,
-		page.If(store.Deep == nil && s.Cipher == storedir.Plain, " (--deep looks for deletes)"))
+	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock)
 }
 
 // beforeConsumer finds streams that end before a message that a consumer knows. Consumers of a stream with replicas
@@ -380,7 +376,7 @@ func leftovers(store *storedir.Store, _ Volume) *finding.Finding {
 }
 
 func foreignFiles(store *storedir.Store, _ Volume) *finding.Finding {
-	return finding.ForeignFiles.In(items(store.Foreign.Items), "%s that the server's user may not read or write", measure.Counted(store.Foreign.Count, "file"))
+	return finding.ForeignFiles.In(items(store.Foreign.Items), "%s that the store's user may not read or write", measure.Counted(store.Foreign.Count, "file"))
 }
 
 func foreignMounts(store *storedir.Store, _ Volume) *finding.Finding {
