@@ -35,7 +35,7 @@ func TestDenied(t *testing.T) {
 func TestForeignFiles(t *testing.T) {
 	dir := t.TempDir()
 	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/msgs/1.blk": "x"})
-	for uid, some := range map[*uint32]bool{nil: false, new(uint32(0)): false, new(uint32(os.Getuid() + 1)): true} {
+	for uid, some := range map[*uint32]bool{nil: false, new(uint32(0)): false, new(uint32(os.Getuid() + 1)): os.Getuid() == 0} {
 		if got := read(t, dir, Options{User: uid}).Foreign; (got.Count > 0) != some {
 			t.Errorf("user %v: %+v", uid, got)
 		}
@@ -49,7 +49,9 @@ func TestForeignFiles(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	if got := read(t, dir, Options{}).Foreign; got.Count != 1 || got.Items[0].Why != "user 1000 may not read it (owner 0, mode 0600)" {
-		t.Errorf("%+v", got)
+	for _, uid := range []*uint32{nil, new(uint32(1000)), new(uint32(7))} { // NFS maps the last one to the owner
+		if got := read(t, dir, Options{User: uid}).Foreign; got.Count != 1 || got.Items[0].Why != "user 1000 may not read it (owner 0, mode 0600)" {
+			t.Errorf("%+v", got)
+		}
 	}
 }

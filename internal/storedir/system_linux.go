@@ -1,7 +1,6 @@
 package storedir
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -43,17 +42,21 @@ func mounted(d, parent folder) string {
 type user struct{ uid, gid uint32 }
 
 // userOf is a user, or else the owner of a store. Either is a member of the store's group where that may write, as with
-// Kubernetes' fsGroup.
+// Kubernetes' fsGroup. A server that runs on the store of a third user does so with rights that modes do not show, as where NFS
+// maps all users to one: it counts as that user.
 func userOf(store *os.Root, uid *uint32) user {
 	info, err := store.Lstat(".")
 	if err != nil {
 		return user{}
 	}
 	top := info.Sys().(*syscall.Stat_t)
-	if uid != nil && *uid != top.Uid && top.Mode&unix.S_IWGRP == 0 {
+	switch {
+	case uid != nil && (*uid == 0 || top.Mode&unix.S_IWGRP != 0):
+		return user{*uid, top.Gid}
+	case uid != nil && top.Uid == 0:
 		return user{*uid, *uid}
 	}
-	return user{*cmp.Or(uid, &top.Uid), top.Gid}
+	return user{top.Uid, top.Gid}
 }
 
 // denied says what the user may not do with a file. Access control lists are not read.

@@ -41,7 +41,7 @@ var (
 		"run it as the user of nats-server, and on a store without links; after an input/output error: `dmesg`")
 	ForeignFiles = change("foreign-files", results.Warn, "owners and modes, for the user of the server's process where doctor sees it, else for the owner of the store",
 		"a start does not load a stream that it cannot open, and 2.11.9 to 2.15.2 may delete it", "nats-server pull request 7158",
-		"unless the server runs as root, give these files to its user before it restarts (chown, chmod); copy the store first (`cp -a`)")
+		"unless the server runs as root or as their owner, give these files to its user before it restarts (chown, chmod); copy the store first (`cp -a`)")
 	KeyRewritten = change("key-rewritten", results.Fail, "meta.key over 1 s newer than meta.inf",
 		"nats-server before 2.11.12 and 2.12.4 writes another key after a start that follows a kill; the next start cannot open the stream, and no jetstream.key helps", "nats-server pull request 7678",
 		"do not stop this server yet: change the description of the stream, which makes the files fit again. If it is stopped: put meta.key back from a backup, or see that another replica is current")
