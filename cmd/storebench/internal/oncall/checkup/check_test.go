@@ -214,6 +214,20 @@ func TestSigns(t *testing.T) {
 				}
 			}
 		}},
+		{"network", []string{"nats-0", "nats-1"}, func(s *Seen) { // one route of the pool
+			for i, w := range s.Servers[:2] {
+				routes := w.After.Routes.Routes
+				s.Servers[i].Around, routes[slices.IndexFunc(routes, func(r monitor.Route) bool { return r.Remote == allNodes[1-i] })].RTT = nil, "250ms"
+			}
+		}},
+		{"network", []string{"nats-1"}, func(s *Seen) { // no other ping is known
+			for i, w := range s.Servers {
+				for j := range w.After.Routes.Routes {
+					s.Servers[i].Around, w.After.Routes.Routes[j].RTT = nil, ""
+				}
+			}
+			s.Servers[1].After.Routes.Routes[0].RTT = "250ms"
+		}},
 		{"", nil, func(s *Seen) { // the other pings between the two were fast
 			s.Servers[1].Around, s.Servers[1].After.Routes.Routes[0].RTT = nil, "250ms"
 		}},

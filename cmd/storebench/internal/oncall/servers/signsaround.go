@@ -181,13 +181,9 @@ func slowRoutes(s *server) string {
 	var found []string
 	for _, r := range s.After.Routes.Routes {
 		rtt, _ := time.ParseDuration(r.RTT)
-		rtt = fastest(s.After.Routes, r.Remote, rtt)
-		if at := slices.IndexFunc(s.others, func(o *server) bool { return o.name == r.Remote }); at >= 0 && s.others[at].After.Routes != nil {
-			rtt = fastest(s.others[at].After.Routes, s.name, rtt)
-		}
 		text := ""
 		switch {
-		case rtt >= slowRoute && withheldCPU(s) == "": // a machine without processors answers late
+		case rtt >= slowRoute && !s.lateOnce(r.Remote) && withheldCPU(s) == "": // a machine without processors answers late
 			text = fmt.Sprintf("a ping to %s took %s", r.Remote, page.Duration(rtt))
 		case r.Pending >= routeWaits:
 			text = fmt.Sprintf("%s wait to be sent to %s", page.Size(r.Pending), r.Remote)
@@ -204,15 +200,23 @@ func slowRoutes(s *server) string {
 	return strings.Join(found, "; ")
 }
 
-// fastest is the least of a time and the last pings to a server. Both ends of each route of a pool have their own: a
-// slow network delays them all, and a busy moment some.
-func fastest(of *monitor.Routez, to string, least time.Duration) time.Duration {
-	for _, r := range of.Routes {
-		if rtt, _ := time.ParseDuration(r.RTT); r.Remote == to && rtt > 0 {
-			least = min(least, rtt)
+// lateOnce says whether just one of the last pings between two servers was late, as in a busy moment. Each end of each
+// route of a pool has its own, of up to 30 s ago; a network may lose some packets, or be slow for one route.
+func (s *server) lateOnce(other string) bool {
+	all, late := 0, 0
+	for _, end := range append([]*server{s}, s.others...) {
+		if end.After.Routes == nil {
+			continue
+		}
+		for _, r := range end.After.Routes.Routes {
+			if rtt, _ := time.ParseDuration(r.RTT); rtt > 0 && (end == s && r.Remote == other || end.name == other && r.Remote == s.name) {
+				if all++; rtt >= slowRoute {
+					late++
+				}
+			}
 		}
 	}
-	return least
+	return late == 1 && all > 1
 }
 
 // deafRoutes: it sends to another server that is well, and hears nothing of it. Servers of a
