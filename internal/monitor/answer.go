@@ -98,6 +98,10 @@ type Jsz struct {
 	Bytes     uint64          `json:"bytes"`
 	Meta      *Meta           `json:"meta_cluster,omitempty"`
 	Accounts  []Account       `json:"account_details,omitempty"`
+	Limits    struct {
+		// Consumers is that of a stream, where neither it nor its account has one; 2.15.0.
+		Consumers int `json:"default_max_consumers,omitempty"`
+	} `json:"limits,omitzero"`
 }
 
 // Account is what an account has on a server.
@@ -132,12 +136,17 @@ type Origin struct {
 	Name     string        `json:"name"`
 	External *struct{}     `json:"external,omitempty"` // it is of another account or domain
 	Active   time.Duration `json:"active"`             // since it was heard of; below 0 for never
-	// Filter and Transforms say that it may not take all messages.
-	Filter     Given `json:"filter_subject,omitzero"`
-	Transforms Given `json:"subject_transforms,omitzero"`
-	Error      *struct {
+	Error    *struct {
 		Code int `json:"err_code"`
 	} `json:"error,omitempty"`
+}
+
+// Selection says by what a source leaves messages out.
+type Selection struct {
+	Filter     Given `json:"filter_subject,omitzero"`
+	Transforms Given `json:"subject_transforms,omitzero"`
+	Sequence   Given `json:"opt_start_seq,omitzero"`
+	Time       Given `json:"opt_start_time,omitzero"`
 }
 
 // Given says that a value is not empty, and keeps nothing of it.
@@ -158,7 +167,9 @@ type StreamConfig struct {
 	MaxMsgsPer   int64         `json:"max_msgs_per_subject,omitempty"`
 	MaxAge       time.Duration `json:"max_age,omitempty"`
 	MaxConsumers int           `json:"max_consumers,omitempty"`
+	Sources      []Selection   `json:"sources,omitempty"`
 	Discard      string        `json:"discard,omitempty"`
+	Mirror       Given         `json:"mirror,omitzero"`
 	Sealed       bool          `json:"sealed,omitempty"`
 	Retention    string        `json:"retention,omitempty"`
 	Compression  string        `json:"compression,omitempty"`
@@ -184,16 +195,15 @@ type Consumer struct {
 		MaxPending int    `json:"max_ack_pending,omitempty"`
 		MaxDeliver int    `json:"max_deliver,omitempty"`
 		Durable    string `json:"durable_name,omitempty"` // empty of an ephemeral one
+		Filter     Given  `json:"filter_subject,omitzero"`
+		Filters    Given  `json:"filter_subjects,omitzero"`
 	} `json:"config,omitzero"`
 	Delivered Position `json:"delivered,omitzero"`
 	Acked     Position `json:"ack_floor,omitzero"`
 	// Pending messages wait for their acknowledgement, Again of them after more than one delivery; Left for a delivery.
-	Pending int    `json:"num_ack_pending,omitempty"`
-	Left    uint64 `json:"num_pending,omitempty"`
+	Pending int32  `json:"num_ack_pending,omitempty"`
 	Again   int32  `json:"num_redelivered,omitempty"`
-	// Asked says that requests wait for messages, Bound that somebody takes what it pushes.
-	Asked Given `json:"num_waiting,omitzero"`
-	Bound bool  `json:"push_bound,omitempty"`
+	Left    uint64 `json:"num_pending,omitempty"`
 }
 
 // Position is how far a consumer is: in deliveries, and in its stream.

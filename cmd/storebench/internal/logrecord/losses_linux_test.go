@@ -136,7 +136,7 @@ var laterLosses = []everyday{
 			_ = s.request("shop:right", "$JS.API.CONSUMER.CREATE.ORDERS", ephemeral(time.Hour)) // the last ones are refused
 		}
 	}},
-	{"ephemerals-pile-up", rights{doctor: is(warning, "consumers", "ORDERS").or(ownApps), inspect: is(warning, "consumers", "ORDERS")}, func(s *site) {
+	{"ephemerals-pile-up", rights{doctor: is(warning, "limit", "ORDERS has 1000 consumers").or(ownApps), inspect: is(warning, "consumers", "ORDERS")}, func(s *site) {
 		s.one()
 		for range 999 {
 			s.api("CONSUMER.CREATE.ORDERS", ephemeral(time.Hour))

@@ -1,6 +1,7 @@
 package logrecord
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -21,6 +22,7 @@ var (
 
 const (
 	fromHub = `"mirror":{"name":"ORDERS","external":{"api":"$JS.hub.API"}}`
+	roomy   = `"max_consumers":2000`
 	mqtt    = `mqtt { listen: "@#:1883" }` + "\n"
 )
 
@@ -86,18 +88,92 @@ leafnodes { remotes: [{url: "nats://shop:right@@0:7422", account: SHOP}, {url: "
 		s.cluster(1).filled(1).take("worker", 5, ack).api("STREAM.PURGE.ORDERS", "").put("ORDERS", 5).stop(0).start(0)
 	}},
 	{"consumer-of-a-bucket", bothGood, func(s *site) { s.cluster(1).filled(1, likeBucket).take("worker", 2, ack).put("ORDERS", 20) }},
-	{"thousand-watchers", rights{doctor: good}, func(s *site) {
-		js, err := s.one().dial(0, "shop:right").JetStream()
-		for n := 0; n < 999 && err == nil; n++ {
-			_, err = js.Subscribe("ORDERS", func(*nats.Msg) {}, nats.OrderedConsumer(), nats.DeliverNew())
-		}
+	{"batch-job-of-a-subject", bothGood, func(s *site) { // what the limit dropped was for others
+		s.cluster(1).stream("CREATE", "ORDERS", 1, keys, `"max_msgs":5`).consumer("few", `"filter_subject":"key.1"`).put("key.1", 3).take("few", 3, ack).put("ORDERS", 9).put("key.1", 5)
+	}},
+	{"batch-job-of-subjects", bothGood, func(s *site) {
+		s.cluster(1).stream("CREATE", "ORDERS", 1, keys, `"max_msgs":5`).consumer("few", `"filter_subjects":["key.1","key.2"]`).put("key.1", 3).take("few", 3, ack).put("ORDERS", 9).put("key.2", 5)
+	}},
+	{"batch-job-of-a-mirror", bothGood, func(s *site) { // which skips sequences
+		s.cluster(1).stream("CREATE", "ALL", 1, `"subjects":["key.*"]`).stream("CREATE", "ORDERS", 1, `"max_msgs":5,"mirror":{"name":"ALL","filter_subject":"key.1"}`)
+		s.consumer("worker").put("key.1", 3).take("worker", 3, ack).put("key.2", 9).put("key.1", 5)
+	}},
+	{"consumer-behind-deletes", bothGood, func(s *site) { s.cluster(1).filled(1).take("worker", 5, ack).drop(1, 10, false) }},
+	{"consumer-behind-a-subject-purge", bothGood, func(s *site) {
+		s.cluster(1).stream("CREATE", "ORDERS", 1, tiny, keys).consumer("worker").put("key.1", 10).put("ORDERS", 5).take("worker", 2, ack).api("STREAM.PURGE.ORDERS", `{"filter":"key.1"}`)
+	}},
+	{"consumer-behind-a-rollup", bothGood, func(s *site) {
+		s.cluster(1).filled(1, `"allow_rollup_hdrs":true`).take("worker", 5, ack)
+		_, err := s.dial(0, "shop:right").RequestMsg(&nats.Msg{Subject: "ORDERS", Header: nats.Header{"Nats-Rollup": {"sub"}}}, 5*time.Second)
 		s.must(err)
 	}},
+	{"consumer-of-new-messages", bothGood, func(s *site) {
+		s.cluster(1).filled(1).consumer("new", `"deliver_policy":"new"`).consumer("early", `"deliver_policy":"by_start_sequence","opt_start_seq":2`).put("ORDERS", 200).stop(0).start(0)
+	}},
+	{"source-from-now-on", bothGood, func(s *site) {
+		s.cluster(1).stream("CREATE", "ALL", 1).put("ALL", 1).pass(3).orders(1).pass(1)
+		s.stream("UPDATE", "ALL", 1, `"subjects":["ALL"]`, fmt.Sprintf(`"sources":[{"name":"ORDERS","opt_start_time":%q}]`, time.Now().Format(time.RFC3339Nano))).pass(3)
+	}},
+	{"source-restored", bothGood, func(s *site) {
+		s.one().stream("CREATE", "ALL", 1, `"sources":[{"name":"ORDERS"}]`).pass(5).restored().pass(45)
+	}},
+	{"pollers", rights{doctor: good}, func(s *site) { // each asks once a minute
+		nc := s.cluster(1).filled(1, roomy).dial(0, "shop:right")
+		for n := range 1000 {
+			s.api(fmt.Sprint("CONSUMER.CREATE.ORDERS.device", n), strings.Replace(ephemeral(time.Hour), `"ack_`, fmt.Sprintf(`"name":"device%d","ack_`, n), 1))
+		}
+		n := 0
+		s.client(60*time.Millisecond, func(*nats.Conn) { n++; _, _ = next(nc, fmt.Sprint("device", n%1000), ack) })
+	}},
+	{"thousand-watchers", rights{doctor: good}, func(s *site) { s.cluster(1).filled(1, roomy).watchers(1000) }},
+	{"watchers-at-default-limit", rights{doctor: full.or(ownLimits)}, func(s *site) { s.one().watchers(999) }}, // 2.15 refuses the next one
 	// A copy that is torn is not healthy: these have no limit that removes blocks meanwhile, and no consumer that runs ahead of the copy.
 	{"copied-live", copyGood, func(s *site) { s.cluster(1).orders(1).flood().copied("cp -a") }},
 	{"copied-live-without-times", copyGood, func(s *site) { s.cluster(3, encrypted...).orders(3).flood().copied("cp -r") }},
 	{"copied-live-replicas", copyGood, func(s *site) { s.cluster(3).orders(3).flood().copied("cp -a") }},
 	{"copied-live-rsync", copyGood, func(s *site) { s.cluster(3).orders(3).flood().copied("rsync -a") }},
+}
+
+// watchers are so many ordered consumers, until the case ends.
+func (s *site) watchers(n int) {
+	js, err := s.dial(0, "shop:right").JetStream()
+	for ; n > 0 && err == nil; n-- {
+		_, err = js.Subscribe("ORDERS", func(*nats.Msg) {}, nats.OrderedConsumer(), nats.DeliverNew())
+	}
+	s.must(err)
+}
+
+// restored deletes ORDERS, and puts it back from a backup.
+func (s *site) restored() *site {
+	nc := s.dial(0, "shop:right")
+	ask := func(subject string, body []byte) []byte {
+		m, err := nc.Request(subject, body, 10*time.Second)
+		s.must(err)
+		return m.Data
+	}
+	chunks, err := nc.SubscribeSync("backup")
+	s.must(err)
+	stream := ask("$JS.API.STREAM.SNAPSHOT.ORDERS", []byte(`{"deliver_subject":"backup"}`))
+	var backup []byte
+	for more := true; more; {
+		m, err := chunks.NextMsg(10 * time.Second)
+		s.must(err)
+		backup, more = append(backup, m.Data...), len(m.Data) > 0
+		_ = m.Respond(nil) // not all ask for it
+	}
+	var both struct {
+		Config json.RawMessage `json:"config"`
+		State  json.RawMessage `json:"state"`
+	}
+	var to struct {
+		Subject string `json:"deliver_subject"`
+	}
+	s.api("STREAM.DELETE.ORDERS", "").must(json.Unmarshal(stream, &both))
+	stream, _ = json.Marshal(both) // it was JSON
+	s.must(json.Unmarshal(ask("$JS.API.STREAM.RESTORE.ORDERS", stream), &to))
+	ask(to.Subject, backup)
+	ask(to.Subject, nil)
+	return s.api("STREAM.INFO.ORDERS", "")
 }
 
 // edges are a cluster with the domain hub, and two leaf nodes with domains of their own.

@@ -129,15 +129,15 @@ func TestStreams(t *testing.T) {
 			s.Consumers[0].Config.Durable = durable
 		}
 	}
-	behind := func(config string, left int) answers {
-		return says("", fmt.Sprintf(`{"config":{"max_msgs":100,%s},"state":{"messages":50,"first_seq":51},
-			"consumer_detail":[{"cluster":{"leader":"n0"},"config":{"durable_name":"SECRET"},"delivered":{"consumer_seq":5,"stream_seq":5},"num_pending":%d}]}`, config, left))
+	behind := func(config, consumer string) answers {
+		return says("", fmt.Sprintf(`{"config":{"max_msgs":50,"retention":"limits"%s},"state":{"messages":50,"first_seq":51},
+			"consumer_detail":[{"cluster":{"leader":"n0"},"config":{"durable_name":"SECRET"%s},"delivered":{"consumer_seq":5,"stream_seq":5},"num_pending":50}]}`, config, consumer))
 	}
-	many := func(like monitor.Consumer) answers {
-		return func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
-			for i := range 400 {
-				like.Name = fmt.Sprint(server, i)
-				s.Consumers = append(s.Consumers, like)
+	ephemerals := func(each, most int) answers { // on each server; its default is 9
+		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Jsz.Limits.Consumers, s.Config.MaxConsumers = 9, most
+			for i := range each {
+				s.Consumers = append(s.Consumers, monitor.Consumer{Name: fmt.Sprint(server, i)})
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestStreams(t *testing.T) {
 		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
 			s.Created = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 			all := monitor.Stream{Name: "ALL", State: monitor.StreamState{Messages: 500, Last: 500, LastTime: s.Created.Add(-younger)}}
-			says("", `{"sources":[{"name":"S"`+more+`}]}`)(server, look, l, &all)
+			says("", `{"sources":[{"name":"S"}],"config":{"sources":[{"name":"S"`+more+`}]}}`)(server, look, l, &all)
 			l.Jsz.Accounts[0].Streams = append(l.Jsz.Accounts[0].Streams, all)
 		}
 	}
@@ -187,17 +187,24 @@ func TestStreams(t *testing.T) {
 		{"a consumer is ahead", 3, says("", `{"consumer_detail":[{"delivered":{"consumer_seq":120,"stream_seq":120}}]}`), "consumer-ahead [n0]", fail},
 		{"a consumer waits for a later message", 3, says("", `{"consumer_detail":[{"delivered":{"stream_seq":4999}}]}`), "", pass},
 		{"a consumer was set back to an empty stream", 3, says("", `{"consumer_detail":[{"delivered":{"consumer_seq":40}}]}`), "consumer-ahead [n0]", fail},
-		{"a limit has overtaken a consumer", 3, behind(`"retention":"limits"`, 50), "consumer-overtaken [n0]", warn},
-		{"it reads only some subjects", 3, behind(`"retention":"limits"`, 20), "", pass},
-		{"others have acknowledged what is gone", 3, behind(`"retention":"interest"`, 50), "", pass},
-		{"newer values have replaced it", 3, behind(`"retention":"limits","max_msgs_per_subject":1`, 50), "", pass},
-		{"ephemeral consumers pile up", 3, many(monitor.Consumer{}), "consumers-pile-up [n0]", warn},
-		{"they are watchers", 3, many(monitor.Consumer{Bound: true}), "", pass},
-		{"they are asked for messages", 3, many(monitor.Consumer{Asked: true}), "", pass},
+		{"a limit has overtaken a consumer", 3, behind("", ""), "consumer-overtaken [n0]", warn},
+		{"max_age has", 3, behind(`,"max_msgs":-1,"max_age":1`, ""), "consumer-overtaken [n0]", warn},
+		{"it reads only a subject", 3, behind("", `,"filter_subject":"SECRET"`), "", pass},
+		{"or some", 3, behind("", `,"filter_subjects":["SECRET"]`), "", pass},
+		{"or a mirror", 3, behind(`,"mirror":{"name":"SECRET"}`, ""), "", pass},
+		{"they were deleted, and the limit is far", 3, behind(`,"max_msgs":100`, ""), "", pass},
+		{"others have acknowledged what is gone", 3, behind(`,"retention":"interest"`, ""), "", pass},
+		{"newer values have replaced it", 3, behind(`,"max_msgs_per_subject":1`, ""), "", pass},
+		{"ephemeral consumers are at the server's default", 3, ephemerals(3, -1), "account-limit [n0]", warn},
+		{"they are below it", 3, ephemerals(2, -1), "", pass},
+		{"their stream allows more", 3, ephemerals(3, 20), "", pass},
+		{"their account does", 3, ephemerals(4, -1), "", pass},
 		{"a source was made anew", 1, source(time.Hour, ""), "not-copying [n0]", warn},
 		{"it has given messages since", 1, source(-time.Hour, ""), "", pass},
 		{"it has none for the filter", 1, source(time.Hour, `,"filter_subject":"SECRET"`), "", pass},
 		{"nor for the transforms", 1, source(time.Hour, `,"subject_transforms":[{"src":"SECRET"}]`), "", pass},
+		{"it is copied from a later time on", 1, source(time.Hour, `,"opt_start_time":"2026-12-01T00:00:00Z"`), "", pass},
+		{"or from a later sequence", 1, source(time.Hour, `,"opt_start_seq":5000`), "", pass},
 		{"a consumer's replica is elsewhere", 3, lags(0), "consumers-differ [n2]", warn},
 		{"it follows", 3, lags(20), "", pass},
 		{"a consumer is stuck", 3, pending(10, 30), "consumer-stuck [n0]", warn},
@@ -218,6 +225,9 @@ func TestStreams(t *testing.T) {
 		{"in each look another new consumer is not current", 1, func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = fmt.Sprintf("JetStream consumer 'A > S > C%d' is not current", look)
 		}, "unhealthy [n0]", warn},
+		{"a server is not healthy, each time for another reason", 1, func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Health.Error = []string{"JetStream is not current with the meta leader", "JetStream stream 'A > S' is not current"}[look]
+		}, "unhealthy [n0]", results.Inconclusive},
 		{"a large message does not fit into a stream", 3, says("", `{"config":{"max_bytes":1000,"discard":"new"},"state":{"bytes":920}}`), "account-limit [n0]", warn},
 		{"nor into an account", 1, account(920, -1), "account-limit [n0]", warn},
 		{"a ring takes most of an account", 1, account(920, 920), "", pass},

@@ -122,16 +122,14 @@ var (
 			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
 		},
 		After: []string{"on each server that lacks messages, one after the other, and " + copyAgain}})
-	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers are ahead of them, and skip new ones",
-		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create these consumers again, with the first sequence that they have skipped as their start", NewConsumer)
+	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers that are still ahead of them skip new ones",
+		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create the consumers that are ahead again, with the first sequence that they have skipped as their start", NewConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",
 		"let no leader step down; write down where they are: `nats consumer info STREAM CONSUMER`", "create these consumers again, with the first sequence that was not acknowledged as their start", NewConsumer)
 	ConsumerStuck = elsewhere(plain("consumer-stuck", results.Warn, "consumers on %s deliver the same messages again and again, and no new ones: they are at max_ack_pending",
 		"why does the application not acknowledge them? `nats consumer info STREAM CONSUMER`", "an ack_wait that is longer than its work; max_deliver, if such messages may be given up"))
 	Overtaken = elsewhere(plain("consumer-overtaken", results.Warn, "consumers on %s miss messages: their streams' limits drop them before they are delivered",
 		"does their application run, and keep up? `nats consumer report STREAM`", "more readers, or higher limits for the stream"))
-	PiledUp = elsewhere(plain("consumers-pile-up", results.Warn, "ephemeral consumers that nobody reads pile up on %s",
-		"which application makes them? `nats consumer report STREAM`", "have it delete them, or give them a shorter inactive_threshold"))
 	StreamDeleted = plain("stream-deleted", results.Fail, "the server deletes streams that the meta leader does not know",
 		"did somebody delete it on purpose while this server was away? Then this is how it should be. If not, stop all servers now, before they delete more, and copy their stores",
 		"find out why the cluster does not know it: was a standalone server made a cluster, or did a meta leader start with an empty or damaged state?")

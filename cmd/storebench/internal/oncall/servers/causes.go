@@ -91,7 +91,6 @@ var reasons = []reason{
 	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: []evidence{behindOthers, catchingUp, locksHeld, atDisk}},
 	{about: finding.ConsumerStuck, certain: true, proofs: []evidence{ofConsumers(stuck)}},
 	{about: finding.Overtaken, certain: true, proofs: []evidence{ofConsumers(overtaken)}},
-	{about: finding.PiledUp, certain: true, proofs: []evidence{ofStreams(piledUp)}},
 	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},
 	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses), ofStreams(crowded)}, alike: []*finding.About{finding.AccountLimit}},
 }

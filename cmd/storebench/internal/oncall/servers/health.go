@@ -61,8 +61,8 @@ func says(cause *finding.About) evidence {
 }
 
 // unhealthy tells why servers are not, as they say. Where a cause was found there it
-// follows from that. Else it cannot be told whether storage is behind it; what was not said in the first look
-// is a warning, as a new replica is not current for a moment.
+// follows from that. Else it cannot be told whether storage is behind it; what was well in the first look, or
+// had other consumers to blame, is a warning, as a new replica is not current for a moment.
 func (c *Cluster) unhealthy(at time.Time) *finding.Finding {
 	var nodes, reasons []string
 	status := results.Warn
@@ -72,7 +72,10 @@ func (c *Cluster) unhealthy(at time.Time) *finding.Finding {
 			continue
 		}
 		nodes, reasons = append(nodes, s.name), append(reasons, s.name+": "+text)
-		if s.Before.Health == nil || slices.ContainsFunc(s.Before.Health.Reasons(), func(was string) bool { return slices.Contains(s.After.Health.Reasons(), was) }) {
+		lasts := func(was string) bool {
+			return !strings.Contains(was, "JetStream consumer ") || slices.Contains(s.After.Health.Reasons(), was)
+		}
+		if s.Before.Health == nil || slices.ContainsFunc(s.Before.Health.Reasons(), lasts) {
 			status = results.Inconclusive
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
 	"storebench/results/page"
@@ -192,21 +191,19 @@ func otherPosition(s *server, name string, _ stream, o consumer) string {
 // that max_deliver gave up stay in these figures, so with that it must be seen to deliver again.
 func stuck(s *server, _ string, _ stream, o consumer) string {
 	n := o.now
-	full := n.Config.MaxPending > 0 && min(n.Pending, int(n.Again)) >= n.Config.MaxPending && n.Left > 0
+	full := n.Config.MaxPending > 0 && int(min(n.Pending, n.Again)) >= n.Config.MaxPending && n.Left > 0
 	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked && (n.Config.MaxDeliver <= 0 || n.Delivered != o.was.Delivered)
 	return page.If(full && still && n.Delivered.Count > n.Acked.Count+2*uint64(n.Pending) && (n.Cluster == nil || n.Cluster.Leader == s.name),
-		"waits for %s, and %s more are not delivered", measure.Counted(n.Pending, "acknowledgement"), measure.Grouped(int64(n.Left)))
+		"waits for %s, and %s more are not delivered", measure.Counted(int(n.Pending), "acknowledgement"), measure.Grouped(int64(n.Left)))
 }
 
-// overtaken: a limit has dropped messages that it had not delivered, and all that are left wait for it. A purge moves it
-// along. What a newer message of its subject replaces is no loss.
+// overtaken: a limit has dropped messages that it had not delivered. A purge moves it along. What a newer message of its
+// subject replaces is no loss, and with a filter, or in a mirror, the sequences between may never have been for it.
 func overtaken(s *server, _ string, c stream, o consumer) string {
-	behind := func(of *monitor.Stream, n *monitor.Consumer) bool {
-		return n.Delivered.Count > 0 && n.Delivered.Last+1 < of.State.First && n.Left > 0 && n.Left >= of.State.Messages
-	}
 	l, n := c.Config, o.now
-	drops := l != nil && l.Retention == "limits" && l.MaxMsgsPer <= 0 && (l.MaxMsgs > 0 || l.MaxBytes > 0 || l.MaxAge > 0)
-	return page.If(drops && n.Config.Durable != "" && behind(c.was, o.was) && behind(c.Stream, n) && (n.Cluster == nil || n.Cluster.Leader == s.name),
+	drops := l != nil && l.Retention == "limits" && l.MaxMsgsPer <= 0 && (l.MaxAge > 0 || full(l, c.State)) && !bool(l.Mirror || n.Config.Filter || n.Config.Filters)
+	behind := n.Delivered.Count > 0 && n.Left > 0 && n.Delivered.Last+1 < c.State.First && o.was.Delivered.Last+1 < c.was.State.First
+	return page.If(drops && behind && n.Config.Durable != "" && (n.Cluster == nil || n.Cluster.Leader == s.name),
 		"has delivered sequence %d, and its stream begins at %d", n.Delivered.Last, c.State.First)
 }
 
@@ -254,6 +251,7 @@ func origins(s *monitor.Stream) []monitor.Origin {
 // notCopying: a mirror or a source hears nothing of its origin, which speaks every second, or has more than that.
 func notCopying(s *server, _ string, c stream) string {
 	failed := func(o monitor.Origin) bool { return o.Error != nil || o.Active < 0 }
+	takesAll := c.Mirror == nil && c.Config != nil && cmp.Or(c.Config.Sources...) == monitor.Selection{}
 	for _, o := range origins(c.Stream) {
 		twice := failed(o) && slices.ContainsFunc(origins(c.was), func(was monitor.Origin) bool { return was.Name == o.Name && failed(was) })
 		switch {
@@ -270,12 +268,17 @@ func notCopying(s *server, _ string, c stream) string {
 			case !is || !at.leads(origin) || !at.apart():
 			case c.Mirror != nil && origin.State.Last < has:
 				return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), o.Name, measure.Grouped(int64(origin.State.Last)))
-			case c.Mirror == nil && !bool(o.Filter || o.Transforms) && origin.was.State.Messages > 0 && origin.Created.Sub(c.State.LastTime) > settled:
+			case takesAll && origin.was.State.Messages > 0 && origin.Created.Sub(c.State.LastTime) > settled:
 				return "has got no message since its source " + o.Name + " was made, which has some"
 			}
 		}
 	}
 	return ""
+}
+
+// full says whether a stream is at max_msgs, or near max_bytes.
+func full(l *monitor.StreamConfig, st monitor.StreamState) bool {
+	return l.MaxMsgs > 0 && st.Messages >= uint64(l.MaxMsgs) || l.MaxBytes > 0 && float64(st.Bytes) >= nearLimit*float64(l.MaxBytes)
 }
 
 // refuses: it is at a limit, and keeps its old messages.
@@ -284,42 +287,26 @@ func refuses(s *server, _ string, c stream) string {
 	if l == nil || l.Discard != "new" || l.Sealed || !s.leads(c) {
 		return ""
 	}
-	full := func(st monitor.StreamState) bool {
-		return l.MaxMsgs > 0 && st.Messages >= uint64(l.MaxMsgs) || l.MaxBytes > 0 && float64(st.Bytes) >= nearLimit*float64(l.MaxBytes)
-	}
-	return page.If(full(c.State) && full(c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
+	return page.If(full(l, c.State) && full(l, c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
 }
 
-// allConsumers counts those of a stream that the server leads: all, the ephemeral ones, and of these the ones that nobody
-// reads. Each server tells of its own.
-func (s *server) allConsumers(name string, c stream) (all, ephemeral, unread int) {
-	if !s.leads(c) {
-		return 0, 0, 0
+// crowded: consumers that are meant to come and go have filled it. Each server tells of its own. With more than the
+// server's default its account has a limit, which is not told.
+func crowded(s *server, name string, c stream) string {
+	if c.Config == nil || c.Config.MaxConsumers == 1 || !s.leads(c) {
+		return ""
 	}
-	seen := map[string]bool{}
+	names, ephemeral := map[string]bool{}, false
 	for _, of := range append([]*server{s}, s.others...) {
 		for n, o := range of.streams[name].consumers {
-			if !seen[n] && o.now.Config.Durable == "" {
-				if ephemeral++; !o.now.Bound && !bool(o.now.Asked || o.was.Asked) && o.now.Delivered == o.was.Delivered && (o.now.Cluster == nil || o.now.Cluster.Leader == of.name) {
-					unread++
-				}
-			}
-			seen[n] = true
+			names[n], ephemeral = true, ephemeral || o.now.Config.Durable == ""
 		}
 	}
-	return len(seen), ephemeral, unread
-}
-
-// crowded: consumers that are meant to come and go have filled it.
-func crowded(s *server, name string, c stream) string {
-	all, ephemeral, _ := s.allConsumers(name, c)
-	return page.If(ephemeral > 0 && c.Config != nil && c.Config.MaxConsumers > 1 && all >= c.Config.MaxConsumers, "has %d consumers, ephemeral ones too, and refuses more (max_consumers)", all)
-}
-
-// piledUp: it has many consumers, and most of them were left behind by their clients.
-func piledUp(s *server, name string, c stream) string {
-	all, _, unread := s.allConsumers(name, c)
-	return page.If(float64(all) >= finding.ManyAssets.Value && 2*unread > all && s.apart(), "has %d consumers, of which %d are ephemeral and not read", all, unread)
+	const text = "has %d consumers, ephemeral ones too, and refuses more (%s)"
+	if c.Config.MaxConsumers <= 0 {
+		return page.If(ephemeral && len(names) == s.After.Jsz.Limits.Consumers, text, len(names), "default_max_consumers, unless its account allows more")
+	}
+	return page.If(ephemeral && len(names) >= c.Config.MaxConsumers, text, len(names), "max_consumers")
 }
 
 // accountFull: an account may store no more, or little. For streams with a max_bytes it has kept room.
