@@ -129,3 +129,9 @@ func (d Defect) judge(running string, e serverlog.Event, facts map[Fact]bool) (m
 }
 
 func questions() map[Fact]string { return known().Questions }
+
+// MayHave says whether a version has the defect of this name; one that is not known may.
+func MayHave(name, version string) bool {
+	v, valid := parseVersion(version)
+	return !valid || slices.ContainsFunc(All(), func(d Defect) bool { return d.Name == name && d.Affected.has(v) })
+}

@@ -397,7 +397,7 @@ func (w *walk) assign() {
 		delete(of, name)
 		// One in the meta snapshot is not new.
 		if whole && s.Config != nil && s.Config.Replicas > 1 && (w.alone || s.Group == "" && s.Cipher == Plain && w.known.configs[name] != nil) {
-			w.unread("_js_", fmt.Errorf("%w: Raft's state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
+			w.unread(map[bool]string{false: "_js_", true: MetaGroupPath}[w.alone], fmt.Errorf("%w: Raft's state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
 		}
 		if s.Config == nil && s.Cipher != Plain {
 			s.Config = w.known.configs[name]
@@ -415,6 +415,9 @@ func (w *walk) assign() {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name))
 	})
 }
+
+// MetaGroupPath is the path in Unread of the meta group, where a store with replicated streams has none.
+const MetaGroupPath = "_js_/" + metaGroup
 
 // asset is how people write a stream or a consumer.
 func asset(names ...string) string { return strings.Join(names, " > ") }

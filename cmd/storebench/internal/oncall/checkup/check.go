@@ -28,6 +28,9 @@ func Check(seen *Seen) *Checkup {
 				o.confirm(f)
 			}
 		}
+		if f.Guessed() {
+			whyOff(f, others)
+		}
 	})...)
 	c.addOthers(others)
 	c.addFlushes()
@@ -106,6 +109,22 @@ func (o *other) confirm(f servers.Cause) {
 	}
 	if !o.Since.IsZero() && o.Since.Before(f.Since) {
 		f.Since = o.Since
+	}
+}
+
+// whyOff puts in the place of a guess what the logs of the same servers said last of why JetStream went off.
+func whyOff(f servers.Cause, others []*other) {
+	var last *other
+	for _, o := range others {
+		same := !slices.ContainsFunc(f.Nodes, func(name string) bool { return !slices.Contains(o.Nodes, name) })
+		if same && o.Is(finding.OutOfSpace, finding.Permission, finding.RemovedFromCluster) && (last == nil || o.Until.After(last.Until)) {
+			last = o
+		}
+	}
+	if last != nil {
+		last.Nodes, last.Cluster, last.told = f.Nodes, f.Cluster, true
+		*f.Finding = last.Finding
+		f.Status, f.For = results.Fail, append(slices.Clone(f.For), "JetStream is still off there")
 	}
 }
 

@@ -23,9 +23,10 @@ const (
 	pressureSource = "/proc/pressure (PSI); docs/measuring.md"
 
 	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
-	copyAgain   = "while a replica that has all leads: stop this server alone, move the stream's directory out of the store, and start it; it copies the stream, and its consumers of one replica begin anew"
 	NewConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all"
-	beforeStart = "if most servers of a cluster have it, copy their stores before any restart: up to 2.12.8, and in 2.14.0, they may then delete all streams (docs/on-call.md, Repairs)"
+	beforeStart = "in a cluster, before any restart: has each server its directory _meta_? Versions up to 2.12.8, and 2.14.0, lose it at this error. If most lack it, restart none: they may delete all streams (docs/on-call.md, Repairs): " + findMeta
+	findMeta    = "`find STORE_DIR -maxdepth 4 -name _meta_`"
+	compare     = "`storebench doctor HOST:8222 HOST:8222 HOST:8222`"
 	takeStore   = "stop the server and copy its store there first, or it begins empty"
 
 	// %p is what kubectl is told of the first pod, %n of its namespace.
@@ -33,6 +34,14 @@ const (
 	stateOfPod = "limits, restarts and events of %s: `kubectl describe pod %p`"
 	logOfPod   = "what %s logged before its last restart: `kubectl logs %p --previous`"
 )
+
+// copyAgain are the steps by which a replica is copied from its leader, behind those that come first.
+func copyAgain(first ...string) []string {
+	return append(first,
+		"a replica that has all must lead; if there is none, stop here. If the damaged one leads: `nats stream cluster step-down STREAM`",
+		"stop the damaged server alone. Move the stream's directory out of the store, and keep it. Start the server: it copies the stream, and its consumers of one replica begin anew: `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM ELSEWHERE`",
+		"compare the replicas before the next server. An interest stream may come back with too few messages, and still be called current (docs/on-call.md, Repairs): "+compare)
+}
 
 // What to do where a disk is slow, and where CPUs are short, whoever sees it.
 var (
@@ -59,10 +68,10 @@ var (
 	OutOfSpace = know(About{Name: "out-of-space", Status: results.Fail, What: "there is no space left for JetStream on %s",
 		Restart: "once there is room, restart it, as it does not turn JetStream on again by itself",
 		Now: []string{
-			"on %s: what takes the space? `df -h STORE_DIR`; `df -i STORE_DIR`",
-			"which streams are the largest? `nats stream report`",
-			"make room: a larger volume; or a limit for the largest stream, which deletes its oldest messages: `nats stream edit STREAM --max-bytes=SIZE`",
+			"on %s: is the volume full? If not, its log says why: `df -h STORE_DIR`; `df -i STORE_DIR`",
 			beforeStart,
+			"make room: enlarge the volume, or move away what is not the store's. Remove no file of the store",
+			"only where JetStream is still on, a limit for the largest stream makes room, too. It deletes the oldest messages on all replicas: `nats stream report`; `nats stream edit STREAM --max-bytes=SIZE`",
 		},
 		Pod:   []string{claimOfPod},
 		After: []string{"max_bytes or max_age on every stream, max_file_store below the size of the volume, and an alert at 80 % of it"}})
@@ -102,7 +111,8 @@ var (
 			"do not restart other nodes: its streams are copied from them",
 			"is the right volume mounted at store_dir? `findmnt -T STORE_DIR`; `kubectl get pvc`",
 		},
-		After: []string{"wait until `nats stream report` shows all replicas as current; streams with one replica on that node are lost unless you find the volume"}})
+		After: []string{"streams with one replica on that node are lost unless you find the volume. Wait until all replicas are current: `nats stream report`",
+			"then compare the replicas: an interest stream may come back with too few messages: " + compare}})
 	EncryptionKey = plain("encryption-key", results.Fail, "the store is encrypted and the key does not open it",
 		"was its key changed (jetstream.key, prev_key)? Start it with the one that it had. If it was not, a nats-server before 2.12.4 that had been killed wrote other key files: then only a replica that is current, or meta.key from a backup, has the stream", "check where the key comes from at each start")
 	Permission = know(About{Name: "permission", Status: results.Fail, What: "the server may not write its own files", Stops: true,
@@ -121,7 +131,7 @@ var (
 			"remove no replica and restart nothing yet: the one with more may be the only copy, also where it is outvoted",
 			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
 		},
-		After: []string{"on each server that lacks messages, one after the other, and " + copyAgain}})
+		After: copyAgain()})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers that are still ahead of them skip new ones",
 		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create the consumers that are ahead again, with the first sequence that they have skipped as their start", NewConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",

@@ -1,6 +1,7 @@
 package finding
 
 import (
+	"slices"
 	"strings"
 
 	"storebench/internal/defect"
@@ -33,6 +34,14 @@ func OfDefect(m defect.Match, node string) *Finding {
 		f.Against = m.Ask
 	}
 	return f
+}
+
+// Runs leaves out the step that guards against the loss of _meta_, where no server of the finding has a version that deletes it.
+func (f *Finding) Runs(versions map[string]string) {
+	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(node string) bool { return defect.MayHave("disk-full-drops-metadata", versions[node]) }) {
+		guards := func(step string) bool { return step == beforeStart }
+		f.Now, f.After = slices.DeleteFunc(slices.Clone(f.Now), guards), slices.DeleteFunc(slices.Clone(f.After), guards)
+	}
 }
 
 func upgradeTo(d defect.Defect) string {

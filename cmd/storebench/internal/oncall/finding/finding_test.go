@@ -54,6 +54,9 @@ func TestAdviceNamesLoss(t *testing.T) {
 		`cop(y|ies) (the stream|them|it)( again|,)`:             "out of the store",
 		`mount a volume`:                                        "copy its store",
 		`lower max_bytes|--max-bytes`:                           "deletes",
+		`out of the store`:                                      "step-down",
+		`copies the stream|all replicas are current`:            "interest stream may come back",
+		`--max-bytes`:                                           "JetStream is still on",
 		`(make room|fsGroup).*restart|make room: `:              "before any restart",
 	}
 	for step, need := range needs {

@@ -262,7 +262,7 @@ func (f *Finding) steps() (lines page.Lines) {
 var copied = regexp.MustCompile("(?:(?:^| |; )`[^`]+`)+$")
 
 // unixOnly finds commands that Windows does not have.
-var unixOnly = regexp.MustCompile("(?:; | )`(?:df|dmesg|iostat|findmnt|ls|grep|ps|top|journalctl|systemctl) [^`]*`")
+var unixOnly = regexp.MustCompile("(?:; | )`(?:df|dmesg|iostat|findmnt|find|ls|grep|ps|top|journalctl|systemctl) [^`]*`")
 
 // At puts the store's directory into commands, and leaves out those that its system does not have.
 func (f *Finding) At(storeDir string) {

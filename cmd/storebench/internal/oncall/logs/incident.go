@@ -193,8 +193,13 @@ func (in *incident) findingOn(nodes []string, about *finding.About, signs ...sig
 	return f
 }
 
-// locate puts the store's directory into the advice of a finding on one server.
+// locate puts the store's directory into the advice of a finding on one server, and fits it to the versions.
 func (in *incident) locate(f *finding.Finding) {
+	versions := map[string]string{}
+	for _, v := range in.servers {
+		versions[v.key] = v.version
+	}
+	f.Runs(versions)
 	for _, v := range in.servers {
 		if len(f.Nodes) == 1 && v.key == f.Nodes[0] && v.storeDir != "" {
 			f.At(strings.TrimSuffix(strings.TrimSuffix(v.storeDir, "jetstream"), "/"))

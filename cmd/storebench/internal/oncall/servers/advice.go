@@ -289,7 +289,18 @@ func ofPods(texts, nodes []string, servers []*server) (steps []string) {
 // AddStops says to findings how a server is stopped, and what that does to the Raft groups.
 func AddStops(found []*finding.Finding, clusters []*Cluster) {
 	for _, f := range found {
-		about := finding.Known(f.Name)
+		about, versions, off := finding.Known(f.Name), map[string]string{}, 0
+		for _, name := range f.Nodes {
+			for _, s := range clusterWith(name, f, clusters) {
+				if s.name == name && s.After.Varz != nil {
+					versions[name] = s.After.Varz.Version
+				}
+				if s.name == name && s.disabled() {
+					off++
+				}
+			}
+		}
+		f.Runs(versions)
 		relieve := about.Restart == finding.Relieve
 		nodes := f.Nodes
 		if len(nodes) == 0 { // it is about this machine
@@ -299,6 +310,10 @@ func AddStops(found []*finding.Finding, clusters []*Cluster) {
 			continue
 		}
 		f.Now = slices.DeleteFunc(slices.Clone(f.Now), func(text string) bool { return text == about.Restart }) // as logs have it
+		if len(nodes) > 1 && off == len(nodes) {                                                                // they serve no group, and none may become current before most are back
+			f.Now = append(f.Now, cmp.Or(about.Restart, "restart it")+". JetStream is off on "+page.Names(nodes)+": take one after the other, and do not wait for current replicas: "+stopCommand(nodes[0], clusterWith(nodes[0], f, clusters)))
+			continue
+		}
 		if len(nodes) > 1 {
 			f.Now = append(f.Now, "stop one server at a time, the next one when all replicas are current again (`nats stream report`)")
 		}

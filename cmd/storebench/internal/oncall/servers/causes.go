@@ -103,6 +103,12 @@ type Cause struct {
 	ByLogs bool             // it is the logs that say what to do
 }
 
+// Guessed says that JetStream is off on all servers of the cause, which do not show why.
+func (c Cause) Guessed() bool {
+	return (c.Is(finding.StreamsLost) || c.Is(finding.OutOfSpace) && c.Certainty == finding.Possible) &&
+		!slices.ContainsFunc(c.Of.servers, func(s *server) bool { return slices.Contains(c.Nodes, s.name) && !s.disabled() })
+}
+
 // Find finds the causes in each cluster, and why servers there are not healthy. To each cause others may add.
 func Find(clusters []*Cluster, at time.Time, add func(Cause)) (found []*finding.Finding) {
 	for _, r := range reasons {

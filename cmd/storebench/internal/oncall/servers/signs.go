@@ -275,8 +275,10 @@ func behindOthers(s *server) string {
 
 // off says whether JetStream is off on a server that others count on.
 func (s *server) off() bool {
-	return s.After.Jsz != nil && s.After.Jsz.Disabled && s.seenAs(after).groups > 0
+	return s.disabled() && s.seenAs(after).groups > 0
 }
+
+func (s *server) disabled() bool { return s.After.Jsz != nil && s.After.Jsz.Disabled }
 
 // outOfSpace: JetStream went off. /healthz says so unless the server stops, or is not to have it.
 func outOfSpace(s *server) string {

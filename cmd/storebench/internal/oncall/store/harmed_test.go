@@ -197,3 +197,13 @@ func TestNoProofOfLoss(t *testing.T) {
 		}
 	}
 }
+
+// TestNoMetaGroup: a start may delete every stream, so it is no warning among others.
+func TestNoMetaGroup(t *testing.T) {
+	store := &storedir.Store{}
+	store.Unread.Items = []storedir.Item{{Path: storedir.MetaGroupPath, Damaged: true}}
+	i := Inspect(store, Volume{})
+	if text := strings.Join(i.Page().Lines.Text(), "\n"); i.Status != results.Fail || len(i.Findings) != 1 || !strings.Contains(text, "start no server yet") {
+		t.Errorf("%s, %d findings:\n%s", i.Status, len(i.Findings), text)
+	}
+}

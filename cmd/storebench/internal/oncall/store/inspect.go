@@ -87,6 +87,7 @@ var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
 	streams(finding.MessagesGone, "whose last messages are gone", beforeConsumer), beforeSnapshot,
 	streams(finding.BlockGap, "with missing blocks: messages are lost, unless clients deleted or acknowledged them", blockGap),
 	unread(finding.DamagedMeta, "damaged or missing: the next start loses a stream, a consumer or a block"),
+	noMetaGroup,
 	unread(finding.DamagedFile, "damaged or missing: a consumer's state, Raft's, or an index"),
 	unread(finding.NotRead, "could not be read: what stands there is not known"),
 	streams(finding.KeyRewritten, "whose key was written anew after its configuration", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
@@ -256,6 +257,8 @@ func unread(about *finding.About, what string) func(*storedir.Store, Volume) *fi
 			switch {
 			case !i.Damaged:
 				return about != finding.NotRead
+			case i.Path == storedir.MetaGroupPath:
+				return true
 			case vitalFile.MatchString(i.Path):
 				return about != finding.DamagedMeta
 			}
@@ -263,6 +266,13 @@ func unread(about *finding.About, what string) func(*storedir.Store, Volume) *fi
 		}))
 		return about.In(where, "%s %s", measure.Counted(len(where), "file"), what)
 	}
+}
+
+func noMetaGroup(store *storedir.Store, _ Volume) *finding.Finding {
+	if !slices.ContainsFunc(store.Unread.Items, func(i storedir.Item) bool { return i.Path == storedir.MetaGroupPath }) {
+		return nil
+	}
+	return finding.NoMetaGroup.Says("_meta_ is gone: this server does not know which streams its cluster has")
 }
 
 func damagedState(_ *storedir.Store, s storedir.Stream) (int64, string) {

@@ -1,0 +1,48 @@
+package checkup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/cmd/storebench/internal/oncall/logs"
+	"storebench/internal/monitor"
+	"storebench/results"
+)
+
+// TestWhyOff: where JetStream is off, the log says why, however long ago; and the steps fit the version and the servers that are left.
+func TestWhyOff(t *testing.T) {
+	one, all := []string{"n2"}, []string{"n0", "n1", "n2"}
+	for _, test := range []struct {
+		version    string
+		off        []string
+		logged     *finding.About
+		of         []string
+		first      *finding.About
+		has, lacks string
+	}{
+		{"2.15.3", one, finding.Permission, one, finding.Permission, "fsGroup", "_meta_"},
+		{"2.12.4", one, finding.Permission, one, finding.Permission, "_meta_", "--max-bytes"},
+		{"2.10.29", one, finding.RemovedFromCluster, one, finding.RemovedFromCluster, "Copy its store", "--max-bytes"},
+		{"2.15.3", one, finding.Permission, []string{"n1"}, finding.OutOfSpace, "n2 may stop now", "_meta_"},
+		{"", one, finding.OutOfSpace, one, finding.OutOfSpace, "_meta_", "do not wait"},
+		{"2.14.0", all, finding.OutOfSpace, all, finding.OutOfSpace, "_meta_", "before you stop"},
+		{"2.14.1", all, finding.OutOfSpace, all, finding.OutOfSpace, "do not wait for current replicas", "_meta_"},
+	} {
+		seen := threeServers(3, func(name string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			if l.Varz.Version = test.version; slices.Contains(test.off, name) {
+				l.Jsz, l.Health = &monitor.Jsz{Disabled: true}, &monitor.Health{Status: "unavailable", Error: "JetStream not enabled (10076)"}
+			}
+		})
+		logged := test.logged.On("")
+		logged.Nodes, logged.Until = test.of, seen.At.Add(-time.Hour)
+		seen.Logs = &logs.Diagnosis{Findings: []*finding.Finding{logged}}
+		f := Check(seen).Findings[0]
+		steps := strings.Join(slices.Concat(f.Now, f.After), "\n")
+		if !f.Is(test.first) || f.Status != results.Fail || !strings.Contains(steps, test.has) || strings.Contains(steps, test.lacks) {
+			t.Errorf("%s, %s on %s: %s, %s:\n%s", test.version, test.logged.Name, test.of, f.Status, f.Name, steps)
+		}
+	}
+}
