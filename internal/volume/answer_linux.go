@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
-	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 )
 
@@ -29,21 +29,22 @@ func (f Facts) Ask() (time.Duration, error) {
 		return 0, fmt.Errorf("make room for a block: %w", err)
 	}
 	defer func() { _ = unix.Munmap(buffer) }()
-	mounts := map[string]bool{}
-	table, err := mountinfo.GetMounts(nil)
+	process, inner := seenBy(f.Path)
+	root, mounts := strings.TrimSuffix(f.Path, inner), map[string]bool{}
+	table, err := readMounts(process)
 	if err != nil {
-		return 0, fmt.Errorf("read the mount table: %w", err)
+		return 0, err
 	}
 	for _, m := range table {
-		mounts[m.Mountpoint] = true
+		mounts[root+m.Mountpoint] = true
 	}
-	for _, dir := range []string{f.Path, f.MountPoint} {
+	for _, dir := range []string{inner, f.MountPoint} {
 		var on unix.Stat_t
-		if dir == "" || unix.Stat(dir, &on) != nil {
+		if dir == "" || unix.Stat(root+dir, &on) != nil {
 			continue
 		}
 		s := blockSearch{buffer: buffer, device: on.Dev, mounts: mounts}
-		if took, err := s.below(dir); !errors.Is(err, ErrNotSupported) {
+		if took, err := s.below(root + dir); !errors.Is(err, ErrNotSupported) {
 			return took, err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
@@ -15,6 +14,10 @@ import (
 // empty and told in Notes; an error means that dir itself cannot be read.
 func Inspect(dir string) (Facts, error) {
 	path, err := resolve(dir)
+	process, _ := seenBy(dir)
+	if process != self { // the link to its root directory reads as ours
+		path, err = dir, nil
+	}
 	if err != nil {
 		return Facts{}, err
 	}
@@ -25,7 +28,7 @@ func Inspect(dir string) (Facts, error) {
 	if err := facts.addSpace(path); err != nil {
 		return Facts{}, err
 	}
-	mounts, err := readMounts()
+	mounts, err := readMounts(process, self) // what a loop device or an overlay stands on is in ours
 	if err != nil {
 		facts.Notes = append(facts.Notes, err.Error())
 		return facts, nil
@@ -46,13 +49,16 @@ func Glance(dir string) (Facts, error) {
 		}
 		path = filepath.Join(here, path)
 	}
-	mounts, err := mountsAbove(path)
+	process, inner := seenBy(path)
+	mounts, err := readMounts(process)
 	if err != nil {
-		return Facts{}, fmt.Errorf("read the mount table: %w", err)
+		return Facts{}, err
 	}
 	var on *mountinfo.Info
 	for _, m := range mounts {
-		on = longer(on, m)
+		if below(inner, m.Mountpoint) {
+			on = longer(on, m)
+		}
 	}
 	if on == nil {
 		return Facts{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
@@ -64,23 +70,6 @@ func Glance(dir string) (Facts, error) {
 		f.Device.Source = localSource(on)
 	}
 	return f, nil
-}
-
-// throughProcess is a path below the root directory of a process, which has a mount table of its own.
-var throughProcess = regexp.MustCompile(`^(/proc/\d+)/root(/.*)`)
-
-// mountsAbove are the mounts on the way to an absolute path.
-func mountsAbove(path string) ([]*mountinfo.Info, error) {
-	parts := throughProcess.FindStringSubmatch(path)
-	if parts == nil {
-		return mountinfo.GetMounts(mountinfo.ParentsFilter(path))
-	}
-	table, err := os.Open(parts[1] + "/mountinfo")
-	if err != nil {
-		return nil, err
-	}
-	defer table.Close()
-	return mountinfo.GetMountsFromReader(table, mountinfo.ParentsFilter(parts[2]))
 }
 
 func (f *Facts) setMount(m *mountinfo.Info) {

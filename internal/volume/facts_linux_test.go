@@ -358,10 +358,13 @@ func TestInodesThatAreNotTold(t *testing.T) {
 	}
 }
 
-// doctor reaches a server's store through /proc, and that is not the store's file system.
-func TestGlanceThroughAProcess(t *testing.T) {
-	f, err := Glance(fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid()))
-	if err != nil || f.FileSystem != "sysfs" {
-		t.Errorf("%q, %v; want sysfs", f.FileSystem, err)
+// doctor reaches a server's store through /proc. That is not the store's file system, and in a container
+// the rest of the path is not the same directory as here.
+func TestThroughAProcess(t *testing.T) {
+	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
+	for name, look := range map[string]func(string) (Facts, error){"Glance": Glance, "Inspect": Inspect} {
+		if f, err := look(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
+			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
+		}
 	}
 }

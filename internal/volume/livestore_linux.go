@@ -19,7 +19,7 @@ import (
 )
 
 func surroundingsOf(path string) (surroundings, error) {
-	mounts, err := readMounts()
+	mounts, err := readMounts(self)
 	if err != nil {
 		return surroundings{}, err
 	}
@@ -142,7 +142,7 @@ func (s *Scratch) Others(ctx context.Context) ([]Marker, error) {
 type fileSystem string
 
 func newFileSystem(path string) (fileSystem, error) {
-	mounts, err := readMounts()
+	mounts, err := readMounts(self)
 	if err != nil {
 		return "", err
 	}

@@ -1,8 +1,12 @@
 package volume
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -15,12 +19,34 @@ type mountTable []*mountinfo.Info
 
 var errNoMount = errors.New("no mount in this process's mount table fits")
 
-func readMounts() (mountTable, error) {
-	mounts, err := mountinfo.GetMounts(nil)
-	if err != nil {
-		return nil, fmt.Errorf("read the mount table: %w", err)
+// readMounts reads the mount tables of processes, by their names in /proc.
+func readMounts(processes ...string) (all mountTable, err error) {
+	for _, process := range slices.Compact(processes) {
+		text, err := os.ReadFile("/proc/" + process + "/mountinfo")
+		var mounts mountTable
+		if err == nil {
+			mounts, err = mountinfo.GetMountsFromReader(bytes.NewReader(text), nil)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the mount table: %w", err)
+		}
+		all = append(all, mounts...)
 	}
-	return mounts, nil
+	return all, nil
+}
+
+// self is this process in /proc.
+const self = "self"
+
+// throughProcess is a path below the root directory of a process, as that of a server's store in a container.
+var throughProcess = regexp.MustCompile(`^/proc/(\d+)/root(/.*)`)
+
+// seenBy is the process in whose mount table a path is, and the path as that one names it.
+func seenBy(path string) (process, inner string) {
+	if parts := throughProcess.FindStringSubmatch(path); parts != nil {
+		return parts[1], parts[2]
+	}
+	return self, path
 }
 
 // of returns the mount that path, absolute and without symbolic links, is on.
@@ -32,7 +58,8 @@ func (t mountTable) of(path string) (*mountinfo.Info, error) {
 	if m := t.byID(path); m != nil {
 		return m, nil
 	}
-	if m := t.longest(path, unix.Major(st.Dev), unix.Minor(st.Dev)); m != nil {
+	_, inner := seenBy(path)
+	if m := t.longest(inner, unix.Major(st.Dev), unix.Minor(st.Dev)); m != nil {
 		return m, nil
 	}
 	return nil, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
