@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -175,8 +176,6 @@ func TestThinPool(t *testing.T) {
 	k.plantDevice(t, "252:2", "virtual/block/dm-2", "dm/uuid", "LVM-abc", "slaves/dm-1/x", "")
 	k.plantDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc-tpool", "dm/name", "vg-pool-tpool", "slaves/dm-0/x", "")
 	k.plantDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "LVM-abc-tdata")
-	before := dmsetups
-	t.Cleanup(func() { dmsetups = before })
 	const nearlyFull = "0 409600 thin-pool 1 119/1024 3040/3200 - rw discard_passdown queue_if_no_space - 256"
 	for _, tt := range []struct {
 		name, disk, status string
@@ -189,15 +188,46 @@ func TestThinPool(t *testing.T) {
 		{"a pool that has failed", "dm-2", "0 409600 thin-pool Fail", 1 << 30, 1 << 30, "not known"},
 		{"no pool", "dm-0", nearlyFull, 1 << 30, 1 << 30, ""},
 	} {
-		dmsetups = []string{"/nowhere", filepath.Join(t.TempDir(), "dmsetup")}
-		if err := os.WriteFile(dmsetups[1], []byte("#!/bin/sh\n[ $4 = vg-pool-tpool ] && echo "+tt.status), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		plantDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
 		f := Facts{Device: Device{Disk: tt.disk}, SizeBytes: 4 << 30, AvailableBytes: tt.available}
 		f.addPool(k)
 		notes := strings.Join(f.Notes, "")
 		if f.AvailableBytes != tt.want || f.OfPool != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
 		}
+	}
+}
+
+// plantDmsetup puts a shell script in the place of dmsetup.
+func plantDmsetup(t *testing.T, script string) {
+	t.Helper()
+	programs, control, wait := dmsetups, dmControl, poolWait
+	t.Cleanup(func() { dmsetups, dmControl, poolWait = programs, control, wait })
+	dmsetups, dmControl = []string{"/nowhere", filepath.Join(t.TempDir(), "dmsetup")}, os.DevNull
+	if err := os.WriteFile(dmsetups[1], []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestDmsetupIsNotRunInVain(t *testing.T) {
+	plantDmsetup(t, "echo run")
+	dmControl = "/nowhere"
+	if status := statusOf("pool"); status != "" {
+		t.Errorf("without its device: %q", status)
+	}
+}
+
+// One that a signal does not end is not waited for, and no other is started beside it.
+func TestDmsetupThatHangs(t *testing.T) {
+	dir := t.TempDir()
+	plantDmsetup(t, "(echo >>"+dir+"/runs; while [ -e "+dir+"/runs ]; do /bin/sleep 0.05; done) & wait")
+	poolWait = 300 * time.Millisecond
+	for range 3 {
+		if status := statusOf("pool"); status != "" {
+			t.Errorf("it tells %q", status)
+		}
+	}
+	if runs, _ := os.ReadFile(dir + "/runs"); len(runs) > 1 {
+		t.Errorf("%d were started", len(runs))
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // FreeSpace asks how much room the volume of dir has left. That of a thin pool below it counts where
-// it is less. It is cheap enough to repeat during a run.
+// it is less. It is cheap enough to repeat during a run, though on a pool root starts a program each time.
 func FreeSpace(dir string) (Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
