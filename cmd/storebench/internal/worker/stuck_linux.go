@@ -59,7 +59,8 @@ func waits(pid int) (all []string) {
 }
 
 // waitOf tells a wait of a thread from its next one, by how often it has given up its CPU; empty where it does not wait.
-// One that waits for a dead NFS server runs every few seconds to connect anew, so there its system call tells.
+// One that waits for a dead NFS server runs every few seconds to connect anew, so there its system call tells,
+// and what it has read and written: the syncs of one file are all the same call.
 func waitOf(thread string) string {
 	read := func(name string) string {
 		text, _ := os.ReadFile(filepath.Join(thread, name)) // the thread may be gone
@@ -68,7 +69,7 @@ func waitOf(thread string) string {
 	status, where := read("status"), read("wchan")
 	if where == forNFS {
 		if call := read("syscall"); call != "" {
-			return call
+			return call + read("io")
 		}
 	}
 	if !strings.Contains(status, "\nState:\tD") && where != forFUSE {

@@ -3,14 +3,15 @@ package worker
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
 func TestWaitOf(t *testing.T) {
-	wait := func(state, where, call, switches string) string {
+	wait := func(state, where, call, switches string, io ...string) string {
 		thread := t.TempDir()
 		for name, text := range map[string]string{
-			"status": "Name:\tx\nState:\t" + state + "\nvoluntary_ctxt_switches:\t" + switches, "wchan": where, "syscall": call,
+			"status": "Name:\tx\nState:\t" + state + "\nvoluntary_ctxt_switches:\t" + switches, "wchan": where, "syscall": call, "io": strings.Join(io, ""),
 		} {
 			if err := os.WriteFile(filepath.Join(thread, name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
@@ -27,6 +28,7 @@ func TestWaitOf(t *testing.T) {
 		{"a dead FUSE server", wait("S", forFUSE, "0 0x3", "28"), wait("S", forFUSE, "0 0x3", "28"), false},
 		{"a dead NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x10", "30"), false},
 		{"a slow NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x20", "30"), true},
+		{"a slow NFS server, in the next sync of a file", wait("D", forNFS, "75 0x3", "28", "syscw: 4"), wait("D", forNFS, "75 0x3", "30", "syscw: 5"), true},
 		{"the same where calls are not shown", wait("D", forNFS, "", "28"), wait("D", forNFS, "", "30"), true},
 	} {
 		if tt.before == "" || (tt.before != tt.after) != tt.ended {
