@@ -35,8 +35,12 @@ func (run *Run) cpusNeeded(rounds []measure.Round) (most float64) {
 }
 
 // nearLimit is the share of a cgroup's limit that a device must do for the limit to hold requests back:
-// a round also has moments without any.
-const nearLimit = 0.5
+// a round also has moments without any. Of a limit below the device it must do atLimit: nothing else tells
+// that from a disk which can do no more.
+const (
+	nearLimit = 0.5
+	atLimit   = 0.9
+)
 
 // heldBack is the limit of a cgroup that some rounds came near to, in words; empty where there is none. It is
 // on the device that they watched, or on one below that: systemd sets it on the disk below a logical volume.
@@ -46,14 +50,16 @@ func (run *Run) heldBack(rounds []measure.Round) (words string, below bool) {
 		if d == nil {
 			continue
 		}
-		near := func(done uint64, most int64) bool {
-			return most > 0 && float64(done) >= nearLimit*float64(most)*r.Elapsed
-		}
 		names := []string{d.Name}
 		if d.Name == run.Volume.Device.Name {
 			names = run.Volume.Devices()
 		}
 		for _, name := range names {
+			share := nearLimit
+			if name != d.Name {
+				share = atLimit
+			}
+			near := func(done uint64, most int64) bool { return most > 0 && float64(done) >= share*float64(most)*r.Elapsed }
 			if l := run.Host.Limits.On(name); l != nil &&
 				(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
 				return fmt.Sprintf("a cgroup lets this run do no more on %s than %s", l.Name, Allowed(*l)), name != d.Name

@@ -59,7 +59,7 @@ func TestHeldBackBelow(t *testing.T) {
 	slow.Context.Device = &measure.Device{Name: "dm-0", Busy: .85, Writes: 30, WriteSeconds: .1}
 	slow.Context.Pressure = &measure.Pressure{IO: .5}
 	for limit, want := range map[host.IOLimit]cause.Name{
-		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 3000}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
+		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 50}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
 	} {
 		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
 		run.Volume.Device.Name, run.Volume.Below = "dm-0", []volume.Layer{{Details: &volume.Device{Name: "vda2", Disk: "vda"}}}
