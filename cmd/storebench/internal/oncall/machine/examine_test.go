@@ -113,12 +113,15 @@ func TestHints(t *testing.T) {
 		"memory.high": {func(_ *volume.Facts, _ *host.Facts, s *host.Server) {
 			s.Limits.MemoryHigh, s.Limits.MemoryUsed = 1<<30, 1<<30
 		}, "memory-high", ""},
-		"killed":                      {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Limits.OOMKills = 2 }, "killed-for-memory", "2 times"},
-		"GOMAXPROCS":                  {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.MaxProcs = "64" }, "gomaxprocs", "64 CPUs"},
-		"few slots":                   {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Slots = 8 }, "few-slots", "remove max_concurrent_io"},
-		"slots by cores":              {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Slots, s.Version = 8, "2.12.4" }, "few-slots", "nats-server 2.12.14 or 2.14.4"},
-		"open files":                  {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.OpenFiles = 900_000 }, "open-files!", "900,000 files open of 1,000,000"},
-		"no volume":                   {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Mount.Point, s.StoreDir = "/", "/srv/nats" }, "store-without-volume", "/srv/nats"},
+		"killed":         {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Limits.OOMKills = 2 }, "killed-for-memory", "2 times"},
+		"GOMAXPROCS":     {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.MaxProcs = "64" }, "gomaxprocs", "64 CPUs"},
+		"few slots":      {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Slots = 8 }, "few-slots", "remove max_concurrent_io"},
+		"slots by cores": {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Slots, s.Version = 8, "2.12.4" }, "few-slots", "nats-server 2.12.14 or 2.14.4"},
+		"open files":     {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.OpenFiles = 900_000 }, "open-files!", "900,000 files open of 1,000,000"},
+		"no volume":      {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Mount.Point, s.StoreDir = "/", "/srv/nats" }, "store-without-volume", "/srv/nats"},
+		"memory mounted below it": {func(_ *volume.Facts, _ *host.Facts, s *host.Server) {
+			s.Mount.Point, s.Mount.FileSystem, s.StoreDir = "/tmp/nats", "tmpfs", "/tmp/nats"
+		}, "store-without-volume", "tmpfs"},
 		"a directory that is emptied": {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Mount.Point, s.StoreDir = "/", "/tmp/nats" }, "temporary-store", "/tmp/nats"},
 		"two servers":                 {func(_ *volume.Facts, m *host.Facts, s *host.Server) { m.Servers = append(m.Servers, *s) }, "shared-volume", "2 servers"},
 		"max_file_store":              {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.MaxFileStore = 200 << 30 }, "max-file-store", "room for 90.0 GiB"},

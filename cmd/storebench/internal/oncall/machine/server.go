@@ -75,7 +75,7 @@ func openFiles(e *examining, s host.Server, pid string) {
 }
 
 func storeMounts(e *examining, s host.Server, pid string) {
-	if strings.HasPrefix(s.StoreDir+"/", "/tmp/") {
+	if own := s.Mount != nil && strings.HasPrefix(s.Mount.Point, "/tmp/"); strings.HasPrefix(s.StoreDir+"/", "/tmp/") && !own {
 		e.find(finding.TemporaryStore.Says("%s stores in %s, which is lost at the next reboot", nameOf(s), s.StoreDir))
 	} else if on := s.Mount; on != nil {
 		e.judge(on.Point != "/" && on.Point != "/tmp" && on.FileSystem != "tmpfs", fmt.Sprintf("%s (%s)", on.Point, on.FileSystem), pid,
