@@ -73,6 +73,14 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	filled := func(lacks, acked uint64) answers { // n2 is empty in the first look; acked between the looks
+		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			busy(lacks)(server, look, l, s)
+			if s.State.Messages -= acked * look; server == "n2" && look == 0 {
+				s.State = monitor.StreamState{}
+			}
+		}
+	}
 	expired := func(age time.Duration) answers {
 		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
 			if s.Config.MaxAge, s.State.FirstTime = time.Hour, l.At.Add(-age); server == "n2" {
@@ -178,6 +186,20 @@ func TestStreams(t *testing.T) {
 		{"another group catches up", 3, catchingUp("C"), "replicas-differ [n2]", fail},
 		{"busy", 3, busy(0), "", pass},
 		{"busy, and a replica lacks messages", 3, busy(40), "replicas-differ [n2]", fail},
+		{"a new replica is filled", 3, filled(0, 0), "", pass},
+		{"it is filled, and lacks messages", 3, filled(20, 0), "replicas-differ [n2]", fail},
+		{"it is filled, and is the first to remove what is acknowledged", 3, filled(1, 30), "", pass},
+		{"an idle queue gets a message, which one has removed already", 3, func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			if s.State = (monitor.StreamState{Messages: look, First: 101, Last: 100 + look}); server == "n2" {
+				s.State.Messages = 0
+			}
+		}, "", pass},
+		{"replicas were added between the looks, and hold nothing", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			if server != "n0" {
+				s.State, l.Jsz.Accounts = monitor.StreamState{}, l.Jsz.Accounts[:look]
+			}
+			s.Cluster.Replicas = s.Cluster.Replicas[:2*look]
+		}, "stream-degraded [n0]", warn},
 		{"messages expire a moment earlier on one", 3, expired(time.Hour), "", pass},
 		{"they are gone long before", 3, expired(time.Minute), "replicas-differ [n2]", fail},
 		{"answers of an archive", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {

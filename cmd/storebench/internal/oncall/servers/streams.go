@@ -109,7 +109,7 @@ func Uncompared(all []Watched) bool {
 func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
 
 // fewerMessages: another copy has messages that this one has not. Answers are not of one moment, so a figure counts
-// that stood still on both: the last sequence, or how many are removed.
+// that stood still on both: the last sequence, or how many are removed. A copy that was filled meanwhile has no earlier figure.
 func fewerMessages(s *server, name string, c stream) string {
 	for _, o := range s.others {
 		other, has := o.streams[name]
@@ -118,8 +118,9 @@ func fewerMessages(s *server, name string, c stream) string {
 		}
 		mine, theirs := c.State, other.State
 		expires := c.Config != nil && c.Config.MaxAge > 0 && s.After.Jsz.Now.Sub(theirs.FirstTime) > c.Config.MaxAge-clocksOff
+		still := removed(c.Stream) == removed(c.was) || c.was.State.Messages == 0 && other.was.State.Messages > 0
 		if mine.Last < theirs.Last && mine.Last == c.was.State.Last && theirs.Last == other.was.State.Last ||
-			removed(c.Stream) > removed(other.Stream) && removed(c.Stream) == removed(c.was) && removed(other.Stream) == removed(other.was) &&
+			removed(c.Stream) > removed(other.Stream) && still && removed(other.Stream) == removed(other.was) &&
 				!(expires && mine.First > theirs.First) && mine.Messages < theirs.Messages {
 			return page.If(!s.lagging(c), "has %s up to sequence %s, and on %s %s up to %s", measure.Counted(int64(mine.Messages), "message"),
 				measure.Grouped(int64(mine.Last)), o.name, measure.Grouped(int64(theirs.Messages)), measure.Grouped(int64(theirs.Last)))
@@ -232,13 +233,13 @@ func noMajority(s *server, _ string, c stream) string {
 	return fmt.Sprintf("has no leader, and %d of its %d replicas cannot be reached", gone, c.Config.Replicas)
 }
 
-// degraded: it has no leader, or fewer replicas than it is to have.
+// degraded: it has no leader, or in either look fewer replicas than it is to have: one that came since was not compared.
 func degraded(s *server, _ string, c stream) string {
 	if c.Cluster == nil || c.was.Cluster == nil || c.Config == nil {
 		return ""
 	}
-	has := 1 + max(len(c.Cluster.Replicas), len(c.was.Cluster.Replicas))
-	return cmp.Or(page.If(leaderless(c), "has no leader"), page.If(s.leads(c) && has < c.Config.Replicas, "has %d of %d replicas", has, c.Config.Replicas))
+	has := 1 + min(len(c.Cluster.Replicas), len(c.was.Cluster.Replicas))
+	return cmp.Or(page.If(leaderless(c), "has no leader"), page.If(s.leads(c) && has < c.Config.Replicas, "has, or seconds ago had, %d of %d replicas", has, c.Config.Replicas))
 }
 
 func origins(s *monitor.Stream) []monitor.Origin {
