@@ -35,6 +35,7 @@ var shown = map[string]struct {
 	"custom-first-sequence-purged":      {"2.10.25", "2.10.28", "", []Fact{"first-seq"}},
 	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size (10077)`, []Fact{"encrypted"}},
 	"record-taken-for-compressed":       {"2.12.15", "2.14.7", "", []Fact{"big-record"}},
+	"interest-stream-scaled-up":         {"2.15.3", "2.15.0", "[WRN] All consumers not online for 'SHOP > ORDERS': expected 3 but only have 0", nil},
 	"disk-full-drops-metadata":          {"2.12.8", "2.12.9", "[ERR] JetStream out of resources, will be DISABLED", nil},
 	"permission-drops-metadata":         {"2.10.25", "2.10.24", "[WRN] Filesystem permission denied while writing msg, disabling JetStream: open " + orders + "/msgs/3.blk: permission denied", []Fact{"clustered"}},
 	"damaged-metadata-snapshot":         {"2.12.15", "2.14.0", "[WRN] RAFT [aB3dE5fG - _meta_] Snapshot corrupt, checksums did not match", nil},

@@ -201,7 +201,7 @@ defects:
   mended: ""
   when: start
   before: Let the other servers be current and in the majority before it returns, or return it with an empty STORE_DIR, which empties its streams with one replica.
-  now: Compare the replicas' counts, make a good one the leader, as only that one stays, then scale the stream to one replica and back.
+  now: Copy the stream's directory on each server, as each version may hold messages of its own. Let the one that is to stay lead, and have the others copied from it, one by one (docs/on-call.md, Repairs).
   sources: [issues/7567]
   known: told
 - name: compaction-not-synced
@@ -224,6 +224,18 @@ defects:
   now: Compare the replicas' states.
   sources: [pull/7594]
   known: read
+- name: interest-stream-scaled-up
+  loses: messages that are published while an interest stream goes from one replica to three
+  what: The new replicas of an interest stream wait 10 s in vain for their consumers, and then skip what was published meanwhile as if nobody wanted it; they count as current, and once one of them leads, these messages cannot be read
+  affected: 2.15.1..2.15.3
+  mended: ""
+  lines: [{kind: harmless, text: All consumers not online}]
+  ask: Did this interest stream get more replicas just before, while messages were published?
+  when: change
+  before: Stop the publishers of an interest stream before it gets more replicas, until its consumers have them too. Then compare the replicas (storebench doctor).
+  now: Remove no replica. Let one that was there before lead, and have the new ones copied from it, one by one (docs/on-call.md, Repairs).
+  sources: [compare/v2.15.0...v2.15.1]
+  known: seen
 - name: disk-full-drops-metadata
   loses: the server's copy of which streams there are
   what: A server of a cluster whose disk is full deletes the files of the group _meta_ and turns JetStream off; if all do, the cluster knows no streams any more

@@ -1,6 +1,7 @@
 package finding
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/defect"
 	"storebench/results"
 )
 
@@ -49,15 +51,14 @@ func TestTable(t *testing.T) {
 func TestAdviceNamesLoss(t *testing.T) {
 	needs := map[string]string{
 		`[Rr]eplace the volume|peer-remove NAME|server_name of its own|it joins again`: "with one replica",
-		`to one replica and back`:                               "only what the leader has",
-		`[Cc]reate (these consumers|those|them|it) a(gain|new)`: "interest stream",
-		`cop(y|ies) (the stream|them|it)( again|,)`:             "out of the store",
-		`mount a volume`:                                        "copy its store",
-		`lower max_bytes|--max-bytes`:                           "deletes",
-		`out of the store`:                                      "step-down",
-		`copies the stream|all replicas are current`:            "interest stream may come back",
-		`--max-bytes`:                                           "JetStream is still on",
-		`(make room|fsGroup).*restart|make room: `:              "before any restart",
+		`[Cc]reate (these consumers|those|them|it) a(gain|new)`:                        "interest stream",
+		`cop(y|ies) (the stream|them|it)( again|,)`:                                    "out of the store",
+		`mount a volume`:                             "copy its store",
+		`lower max_bytes|--max-bytes`:                "deletes",
+		`out of the store`:                           "step-down",
+		`copies the stream|all replicas are current`: "interest stream may come back",
+		`--max-bytes`:                                "JetStream is still on",
+		`(make room|fsGroup).*restart|make room: `:   "before any restart",
 	}
 	for step, need := range needs {
 		found := false
@@ -73,6 +74,17 @@ func TestAdviceNamesLoss(t *testing.T) {
 		if !found {
 			t.Errorf("no advice has %s", step)
 		}
+	}
+}
+
+// TestNoScalingBack: no advice repairs by scaling to one replica and back, which lost messages on real servers.
+func TestNoScalingBack(t *testing.T) {
+	all := fmt.Sprint(meaningsText, defect.All())
+	for _, a := range table {
+		all += fmt.Sprint(a.Now, a.After)
+	}
+	if step := regexp.MustCompile(`.{0,40}(one|1) replica,? and back`).FindString(all); step != "" {
+		t.Error(step)
 	}
 }
 

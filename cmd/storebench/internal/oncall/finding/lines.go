@@ -78,7 +78,7 @@ var (
 	ReplicaReset = plain("replica-reset", results.Warn, "replicas drop their Raft state, and catch up from their leader",
 		"wait until they are current, and restart nothing meanwhile; as a rule they keep what they had stored: have all the same messages then? `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
 	SnapshotMissing = elsewhere(plain("snapshot-missing", results.Warn, "leaders have no snapshot for a follower that needs one, so they step down",
-		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "back the stream up; then scale it or the consumer to one replica and back, which keeps only what the leader has; use a newer nats-server"))
+		"which replica is not current? `nats stream report`; `nats consumer report STREAM`", "back the stream up, and use a newer nats-server; if a stream's replica stays behind, have it copied from one that has all (docs/on-call.md, Repairs)"))
 	CleanUpLate = elsewhere(plain("clean-up-late", results.Warn, "consumers that nobody uses are not removed in time: the meta leader is overloaded, or there is none",
 		"who creates that many, and is there a meta leader? `nats server report jetstream`", "fewer short-lived consumers, or a longer inactive_threshold"))
 	NoCluster = elsewhere(plain("no-cluster", results.Warn, "has reached no other server of its cluster since its start{why}",
