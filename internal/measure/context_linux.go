@@ -42,8 +42,12 @@ func (m machine) readDevices(names []string) []*deviceCounters {
 	if len(names) == 0 {
 		return nil
 	}
+	all := m.disks()
+	if all == nil {
+		return nil
+	}
 	counters := make([]*deviceCounters, len(names))
-	for _, d := range m.disks() {
+	for _, d := range all {
 		if i := slices.Index(names, d.DeviceName); i >= 0 {
 			counters[i] = &deviceCounters{
 				reads: d.ReadIOs, writes: d.WriteIOs, flushes: d.FlushRequestsCompleted,
