@@ -110,7 +110,7 @@ func (p consumerParams) consumerBytes() int64 {
 // and what it points to and, for each write, room for three varints; and as much again
 // until the garbage collector runs.
 func (p consumerParams) statesMemory() int64 {
-	const perPending = 2 * (45 + 3*10)
+	const perPending = 2 * (52 + 3*10)
 	return int64(p.Consumers) * int64(p.Pending) * perPending
 }
 

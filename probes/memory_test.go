@@ -48,6 +48,7 @@ func TestStatesAreWritten(t *testing.T) {
 func heapOf(t *testing.T, p Probe) (heap int64, measured []measure.Measurement) {
 	t.Helper()
 	runtime.GC()
+	runtime.GC() // what the round before left in a sync.Pool outlives one
 	done, largest := make(chan struct{}), make(chan int64)
 	go func() {
 		var stats runtime.MemStats
