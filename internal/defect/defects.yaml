@@ -348,14 +348,14 @@ defects:
   known: read
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
-  what: A start drops a consumer whose state is damaged, as by a power loss; from 2.11.12 and 2.12.4 up to 2.14.5 it deletes the files
+  what: A start drops a consumer whose state is damaged, as by a power loss
   affected: ..2.15.3
   mended: ""
   lines: [{kind: consumer-lost, text: corrupt state file}]
   ahead: [zeroed-consumer]
   facts: [single-server]
   when: start
-  before: Look for such files after a power loss, and copy the obs directories.
+  before: Look for such files after a power loss, and copy the obs directories. From 2.11.12 and 2.12.4 up to 2.14.5 the start deletes them.
   now: Create it again, with a start sequence from the application's own records. Of a consumer with replicas that does not come back, move the directory below obs away while this server is stopped.
   sources: [pull/7691]
   known: seen

@@ -272,7 +272,7 @@ func noMetaGroup(store *storedir.Store, _ Volume) *finding.Finding {
 	if !slices.ContainsFunc(store.Unread.Items, func(i storedir.Item) bool { return i.Path == storedir.MetaGroupPath }) {
 		return nil
 	}
-	return finding.NoMetaGroup.Says("_meta_ is gone: this server does not know which streams its cluster has")
+	return finding.NoMetaGroup.Says("the Raft directory _meta_ is gone: this server does not know which streams its cluster has")
 }
 
 func damagedState(_ *storedir.Store, s storedir.Stream) (int64, string) {
