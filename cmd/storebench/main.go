@@ -15,6 +15,9 @@ import (
 
 func main() {
 	slowvolume.ServeIfChild()
+	// A shell's name for the working directory may have links in it. With that name, ../FILE would be
+	// another file here than for every other program.
+	_ = os.Unsetenv("PWD")
 	worker.Waiting = tellWaiting
 	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
 	err := newRoot().ExecuteContext(ctx)

@@ -276,9 +276,9 @@ type Store struct {
 	Available  int64 `json:"available"`
 	VolumeSize int64 `json:"volume_size"`
 	// Inodes is how many more files fit, where the file system has a number of them.
-	Inodes      int64 `json:"inodes"`
-	InodesKnown bool  `json:"inodes_known"`
-	OfPool      bool  `json:"of_thin_pool,omitempty"` // the bytes are those of the thin pool below the volume
+	Inodes      int64  `json:"inodes"`
+	InodesKnown bool   `json:"inodes_known"`
+	Pool        string `json:"pool,omitempty"` // below the volume, where the bytes are of that
 	// Promised is the sum of max_bytes of its streams; Unbounded are the streams without.
 	Promised  int64 `json:"promised"`
 	Unbounded int   `json:"unbounded_streams"`

@@ -189,10 +189,12 @@ func TestThinPool(t *testing.T) {
 		{"no pool", "dm-0", nearlyFull, 1 << 30, 1 << 30, ""},
 	} {
 		plantDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
-		f := Facts{Device: Device{Disk: tt.disk}, SizeBytes: 4 << 30, AvailableBytes: tt.available}
-		f.addPool(k)
+		number, _ := k.numberOf(tt.disk)
+		g := descent{nil, k}.diskGround(k.describe(number), 0)
+		f := Facts{Below: g.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
+		f.addPools(g.pools)
 		notes := strings.Join(f.Notes, "")
-		if f.AvailableBytes != tt.want || f.OfPool != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
+		if f.AvailableBytes != tt.want || (f.Pool == ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
 		}
 	}

@@ -13,12 +13,8 @@ import (
 // nothing. What cannot be seen, for example from inside a container, is left
 // empty and told in Notes; an error means that dir itself cannot be read.
 func Inspect(dir string) (Facts, error) {
-	path, err := resolve(dir)
-	process, _ := seenBy(dir)
-	if process != self { // the link to its root directory reads as ours
-		path, err = dir, nil
-	}
-	if err != nil {
+	path, mounts, err := locate(dir)
+	if path == "" {
 		return Facts{}, err
 	}
 	facts := Facts{
@@ -28,14 +24,25 @@ func Inspect(dir string) (Facts, error) {
 	if err := facts.addSpace(path); err != nil {
 		return Facts{}, err
 	}
-	mounts, err := readMounts(process, self) // what a loop device or an overlay stands on is in ours
 	if err != nil {
 		facts.Notes = append(facts.Notes, err.Error())
 		return facts, nil
 	}
 	facts.addMount(mounts)
-	facts.addPool(thisKernel)
 	return facts, nil
+}
+
+// locate is the path of dir as mount tables have it, and the tables in which to look it up. With a
+// path, the error is that of the tables.
+func locate(dir string) (path string, mounts mountTable, err error) {
+	process, _ := seenBy(dir)
+	if process != self { // the link to its root directory reads as ours
+		path = dir
+	} else if path, err = resolve(dir); err != nil {
+		return "", nil, err
+	}
+	mounts, err = readMounts(process, self) // what a loop device or an overlay stands on is in ours
+	return path, mounts, err
 }
 
 // Glance tells what the mount table has of dir, by its name alone: it makes no system call
@@ -112,4 +119,5 @@ func (f *Facts) addMount(mounts mountTable) {
 	f.Below = ground.below
 	f.Persistence = ground.persistence
 	f.Notes = append(f.Notes, ground.notes...)
+	f.addPools(ground.pools)
 }

@@ -68,6 +68,32 @@ func checkLoopDevice(t *testing.T, facts Facts) {
 	}
 }
 
+// A volume in a sparse file has no more room than the one that holds the file, whatever lies on top of it.
+func TestSparseLoopFile(t *testing.T) {
+	needMounts(t)
+	ground := mountTmpfs(t, t.TempDir())
+	image := ext4Image(t, ground)
+	dir := mountAt(t, t.TempDir(), "-o", "loop", image)
+	dirs := []string{dir, mountOverlay(t, dir, "")}
+	gauges := []func() (Free, error){Gauge(dirs[0]), Gauge(dirs[1])}
+	require := func(when, pool string, least, most int64) {
+		t.Helper()
+		for i, room := range gauges {
+			free, err := room()
+			if facts := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < least || free.Bytes > most || facts.Pool != pool || facts.AvailableBytes > most {
+				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, facts.FileSystem, free, err, facts.AvailableBytes, facts.Room().Available())
+			}
+		}
+	}
+	require("with room for all holes", "", 8<<20, 16<<20)
+	neighbour := filepath.Join(ground, "neighbour")
+	command(t, "fallocate", "-l", "57M", neighbour)
+	require("beside a neighbour that has grown", LoopPool, 1<<20, 7<<20)
+	command(t, "truncate", "-s", "45M", neighbour)
+	command(t, "fallocate", "-l", "16M", image)
+	require("without holes", "", 8<<20, 16<<20)
+}
+
 func TestInspectFreeSpaceAgrees(t *testing.T) {
 	dir := t.TempDir()
 	facts := inspect(t, dir)
@@ -366,5 +392,25 @@ func TestThroughAProcess(t *testing.T) {
 		if f, err := look(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
 			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
 		}
+	}
+}
+
+// What is measured is the directory that the system opens by that name, or nothing.
+func TestNameLeadsElsewhere(t *testing.T) {
+	above := t.TempDir()
+	inner := filepath.Dir(plant(t, above, "inner", "file"))
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(inner, link); err != nil {
+		t.Fatal(err)
+	}
+	if got := inspect(t, link+"/..").Path; got != above {
+		t.Errorf("above a link is %s, want %s", got, above)
+	}
+
+	needMounts(t)
+	t.Chdir(inner)
+	mountTmpfs(t, inner) // the working directory lies below it now
+	if _, err := Leftovers(t.Context(), "/proc/self/cwd"); !errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), "in a container") {
+		t.Errorf("a directory without a name: %v", err)
 	}
 }

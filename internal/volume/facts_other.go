@@ -30,3 +30,6 @@ func Inspect(dir string) (Facts, error) {
 func Glance(dir string) (Facts, error) {
 	return Facts{}, fmt.Errorf("find the mount of %s: %w", dir, ErrNotSupported)
 }
+
+// poolsBelow are not seen here.
+func poolsBelow(string) []pool { return nil }

@@ -21,6 +21,7 @@ type ground struct {
 	below       []Layer
 	persistence Persistence
 	notes       []string
+	pools       []pool
 }
 
 func unknownGround(note string) ground {
@@ -134,6 +135,9 @@ func (t descent) diskGround(device Device, depth int) ground {
 	}
 	how := fmt.Sprintf("nothing known turns flushing of %s off; only a power cut can show that it keeps what it acknowledged", device.Name)
 	g.persistence = Persistence{PersistenceAssumed, how}
+	if device.Kind == ThinPool {
+		g.pools = []pool{thinPool(t.sysName(device.Disk))}
+	}
 	if numbered(device.Disk, "loop") {
 		t.addLoopFile(&g, depth)
 	}
@@ -143,10 +147,11 @@ func (t descent) diskGround(device Device, depth int) ground {
 
 // addLoopFile goes on with the file system of a loop device's file.
 func (t descent) addLoopFile(g *ground, depth int) {
-	file, err := os.ReadFile(filepath.Join(t.sysName(g.device.Disk), "loop/backing_file"))
+	line, err := os.ReadFile(filepath.Join(t.sysName(g.device.Disk), "loop/backing_file"))
+	file := strings.TrimSuffix(string(line), "\n")
 	var under *mountinfo.Info
 	if err == nil {
-		under, err = t.of(strings.TrimSuffix(string(file), "\n"))
+		under, err = t.of(file)
 	}
 	if err != nil {
 		note := fmt.Sprintf("the file behind %s cannot be seen from here", g.device.Disk)
@@ -154,6 +159,7 @@ func (t descent) addLoopFile(g *ground, depth int) {
 		g.notes = append(g.notes, note)
 		return
 	}
+	g.pools = append(g.pools, loopPool(file))
 	next := t.ground(under, depth+1)
 	g.addBelow(Layer{Via: "loop file of " + g.device.Disk, FileSystem: under.FSType, Number: numberOf(under)}, next)
 }
@@ -179,6 +185,7 @@ func (g *ground) addBelow(layer Layer, next ground) {
 	layer.setDevice(next.device)
 	g.below = append(append(g.below, layer), next.below...)
 	g.notes = append(g.notes, next.notes...)
+	g.pools = append(g.pools, next.pools...)
 	next.persistence.How = layer.Via + ": " + next.persistence.How
 	g.persistence = g.persistence.worse(next.persistence)
 }

@@ -41,7 +41,7 @@ func kindOf(dir string) string {
 	if uuid, err := os.ReadFile(filepath.Join(dir, "dm/uuid")); err == nil {
 		maker, _, _ := strings.Cut(string(uuid), "-")
 		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") {
-			return thinPool
+			return ThinPool
 		}
 		return cmp.Or(mapped[maker], "device mapper")
 	}

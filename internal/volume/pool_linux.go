@@ -3,7 +3,7 @@ package volume
 import (
 	"context"
 	"fmt"
-	"os"
+	"math"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -13,21 +13,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// poolBelow is the directory in /sys of the thin pool that the device with a directory stands on; empty for none.
-func (k kernel) poolBelow(dir string, depth int) string {
-	parts, _ := os.ReadDir(filepath.Join(dir, "slaves"))
-	for _, part := range parts {
-		below := k.sysName(part.Name())
-		if kindOf(below) == thinPool {
-			return below
-		}
-		if depth < maxLayers {
-			if pool := k.poolBelow(below, depth+1); pool != "" {
-				return pool
-			}
-		}
+// poolsBelow are those from which the volume of dir takes its blocks, as far as they can be seen.
+func poolsBelow(dir string) []pool {
+	path, mounts, err := locate(dir)
+	if err != nil {
+		return nil
 	}
-	return ""
+	m, err := mounts.of(path)
+	if err != nil {
+		return nil
+	}
+	return descent{mounts, thisKernel}.ground(m, 0).pools
+}
+
+// loopPool is the file system that holds the file of a loop device. It sets no bound while it has twice
+// the room that the file's holes can take, or tells no size.
+func loopPool(file string) pool {
+	return func() (Free, bool) {
+		var st unix.Stat_t
+		room, err := ownSpace(file)
+		if err != nil || unix.Stat(file, &st) != nil {
+			return Free{}, false
+		}
+		if holes := st.Size - 512*st.Blocks; holes <= room.Bytes/2 || room.Size == 0 {
+			room.Bytes = math.MaxInt64
+		}
+		room.Pool = LoopPool
+		return room, true
+	}
 }
 
 var (
@@ -69,27 +82,26 @@ func statusOf(name string) string {
 	}
 }
 
-// roomOfPool is the size and the free bytes of the thin pool with a directory in /sys. Only root is told.
-func roomOfPool(dir string) (size, free int64, known bool) {
-	// The kernel's Documentation/admin-guide/device-mapper/thin-provisioning.rst has the fields.
-	var sectors, used, blocks, other uint64
-	status := statusOf(readLine(filepath.Join(dir, "dm/name")))
-	if _, err := fmt.Sscanf(status, "0 %d thin-pool %d %d/%d %d/%d", &sectors, &other, &other, &other, &used, &blocks); err != nil || blocks == 0 {
-		return 0, 0, false
+// thinPool is the one with a directory in /sys. Only root is told its room.
+func thinPool(dir string) pool {
+	return func() (Free, bool) {
+		// The kernel's Documentation/admin-guide/device-mapper/thin-provisioning.rst has the fields.
+		var sectors, used, blocks, other uint64
+		status := statusOf(readLine(filepath.Join(dir, "dm/name")))
+		if _, err := fmt.Sscanf(status, "0 %d thin-pool %d %d/%d %d/%d", &sectors, &other, &other, &other, &used, &blocks); err != nil || blocks == 0 {
+			return Free{}, false
+		}
+		return Free{Bytes: times(blocks-min(used, blocks), sectors/blocks*512), Size: times(sectors, 512), Pool: ThinPool}, true
 	}
-	return times(sectors, 512), times(blocks-min(used, blocks), sectors/blocks*512), true
 }
 
-// addPool lets the room of a thin pool below the volume count where it is less than the file system's.
-func (f *Facts) addPool(k kernel) {
-	pool := k.poolBelow(k.sysName(f.Device.Disk), 0)
-	if pool == "" {
-		return
+// addPools lets the room of pools count where it is less than the file system's.
+func (f *Facts) addPools(pools []pool) {
+	room, known := f.Room().within(pools)
+	if room.Pool != "" {
+		f.SizeBytes, f.FreeBytes, f.AvailableBytes, f.Pool = room.Size, room.Bytes, room.Bytes, room.Pool
 	}
-	switch size, free, known := roomOfPool(pool); {
-	case !known:
+	if !known && f.Thin() {
 		f.Notes = append(f.Notes, "what its thin pool has left is not known without root and dmsetup; a full pool stops all of its volumes, and lvs shows it")
-	case free < f.AvailableBytes:
-		f.SizeBytes, f.FreeBytes, f.AvailableBytes, f.OfPool = min(f.SizeBytes, size), free, free, true
 	}
 }

@@ -6,9 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FreeSpace asks how much room the volume of dir has left. It is one system
-// call, cheap enough to repeat during a run.
-func FreeSpace(dir string) (Free, error) {
+// ownSpace is the room that the file system of dir tells.
+func ownSpace(dir string) (Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)

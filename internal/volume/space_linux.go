@@ -2,35 +2,22 @@ package volume
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
 
-// FreeSpace asks how much room the volume of dir has left. That of a thin pool below it counts where
-// it is less. It is cheap enough to repeat during a run, though on a pool root starts a program each time.
-func FreeSpace(dir string) (Free, error) {
+// ownSpace is the room that the file system of dir tells.
+func ownSpace(dir string) (Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
 	}
-	free := Free{
+	return Free{
 		Bytes:       times(st.Bavail, fragment(&st)),
 		Size:        times(st.Blocks, fragment(&st)),
 		Inodes:      times(st.Ffree, 1),
 		InodesKnown: inodes(&st) > 0,
-	}
-	var file unix.Stat_t
-	if unix.Stat(dir, &file) != nil {
-		return free, nil
-	}
-	device := filepath.Join(thisKernel.sys, "dev/block", deviceNumber{unix.Major(file.Dev), unix.Minor(file.Dev)}.String())
-	if pool := thisKernel.poolBelow(device, 0); pool != "" {
-		if size, left, known := roomOfPool(pool); known && left < free.Bytes {
-			free.Bytes, free.Size, free.OfPool = left, min(free.Size, size), true
-		}
-	}
-	return free, nil
+	}, nil
 }
 
 // inodes is how many a file system has; 0 where it has no fixed number, or does not tell how many are free, as some

@@ -7,8 +7,8 @@ import (
 	"runtime"
 )
 
-// FreeSpace is not known on this operating system.
-func FreeSpace(dir string) (Free, error) {
+// ownSpace is not known on this operating system.
+func ownSpace(dir string) (Free, error) {
 	return Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
 }
 

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// FreeSpace asks how much room the volume of dir has left. NTFS has no fixed
+// ownSpace is the room that the file system of dir tells. NTFS has no fixed
 // number of files, so Inodes is unknown.
-func FreeSpace(dir string) (Free, error) {
+func ownSpace(dir string) (Free, error) {
 	available, total, _, err := diskSpace(dir)
 	return Free{Bytes: times(available, 1), Size: times(total, 1)}, err
 }

@@ -58,8 +58,8 @@ type Facts struct {
 	FreeBytes      int64 `json:"free_bytes"`
 	AvailableBytes int64 `json:"available_bytes"`
 	BlockSizeBytes int64 `json:"block_size_bytes"`
-	// OfPool is Free.OfPool.
-	OfPool bool `json:"of_thin_pool,omitempty"`
+	// Pool is Free.Pool.
+	Pool string `json:"pool,omitempty"`
 	// Inodes is 0 when the file system has no fixed number of them (btrfs).
 	Inodes     int64 `json:"inodes"`
 	InodesFree int64 `json:"inodes_free"`
@@ -102,16 +102,12 @@ func (f Facts) Devices() (names []string) {
 
 // Room is what the volume had left when it was looked at.
 func (f Facts) Room() Free {
-	return Free{Bytes: f.AvailableBytes, Size: f.SizeBytes, OfPool: f.OfPool, Inodes: f.InodesFree, InodesKnown: f.Inodes > 0}
+	return Free{Bytes: f.AvailableBytes, Size: f.SizeBytes, Pool: f.Pool, Inodes: f.InodesFree, InodesKnown: f.Inodes > 0}
 }
-
-// thinPool is the kind of the device from which LVM's thin volumes take their blocks. They can promise more than
-// it has, and when it is full the writes of all of them wait, and then fail.
-const thinPool = "thin pool"
 
 // Thin says whether the volume stands on a thin pool of LVM.
 func (f Facts) Thin() bool {
-	return slices.ContainsFunc(f.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == thinPool })
+	return slices.ContainsFunc(f.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == ThinPool })
 }
 
 // simulated is the type of file system of internal/slowvolume, which serves storebench simulate.

@@ -254,8 +254,8 @@ func (e *engine) roomBeside(g *ground, others []volume.Marker) error {
 		}
 	}
 	if need := e.needOn(g).Bytes; theirs > 0 && g.Facts.AvailableBytes-theirs-need < g.reserve {
-		return fmt.Errorf("%s has %s available; this run needs up to %s of it, others that write there up to %s (%s), and %s stays free: wait for their end, free some space, or ask for less (%s)",
-			g.Facts.Path, size(g.Facts.AvailableBytes), size(need), size(theirs), strings.Join(who, "; "), size(g.reserve), e.less())
+		return fmt.Errorf("%s has %s %s; this run needs up to %s of it, others that write there up to %s (%s), and %s stays free: wait for their end, free some space, or ask for less (%s)",
+			g.Facts.Path, size(g.Facts.AvailableBytes), g.Facts.Room().Available(), size(need), size(theirs), strings.Join(who, "; "), size(g.reserve), e.less())
 	}
 	return nil
 }

@@ -225,7 +225,7 @@ func (w *worker) store(ctx context.Context, t storeTask) error {
 	if err != nil {
 		return err
 	}
-	found := &host.Store{Available: free.Bytes, VolumeSize: free.Size, OfPool: free.OfPool, Inodes: free.Inodes, InodesKnown: free.InodesKnown}
+	found := &host.Store{Available: free.Bytes, VolumeSize: free.Size, Pool: free.Pool, Inodes: free.Inodes, InodesKnown: free.InodesKnown}
 	dir, err := storedir.Find(t.Dir)
 	if _, empty := errors.AsType[*storedir.NotStoreError](err); empty {
 		w.send(event{Store: found}) // no stream yet

@@ -94,11 +94,12 @@ func (w *worker) writeRandom(ctx context.Context, f *os.File, t touchTask) error
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], t.Seed)
 	source, piece := rand.NewChaCha8(seed), make([]byte, min(t.Bytes, touchPiece))
+	room := volume.Gauge(".")
 	for left := t.Bytes; left > 0; left -= int64(len(piece)) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := keepsReserve(int64(len(piece)), t.Reserve); err != nil {
+		if err := keepsReserve(room, int64(len(piece)), t.Reserve); err != nil {
 			return err
 		}
 		_, _ = source.Read(piece) // never fails
@@ -114,10 +115,10 @@ func (w *worker) writeRandom(ctx context.Context, f *os.File, t touchTask) error
 }
 
 // keepsReserve looks before each piece: another run may write to the same volume.
-func keepsReserve(piece, reserve int64) error {
-	free, err := volume.FreeSpace(".")
+func keepsReserve(room func() (volume.Free, error), piece, reserve int64) error {
+	free, err := room()
 	if err == nil && free.Bytes-piece < reserve {
-		err = fmt.Errorf("%w: %s are available, %s are kept", errReserve, size(free.Bytes), size(reserve))
+		err = fmt.Errorf("%w: %s are %s, %s are kept", errReserve, size(free.Bytes), free.Available(), size(reserve))
 	}
 	return err
 }

@@ -46,8 +46,9 @@ func (w *worker) watch(ctx context.Context, t watchTask) (err error) {
 	}()
 	tick := time.NewTicker(t.Every)
 	defer tick.Stop()
+	room := volume.Gauge(facts.Path)
 	for {
-		free, err := volume.FreeSpace(facts.Path)
+		free, err := room()
 		if err != nil {
 			return err
 		}

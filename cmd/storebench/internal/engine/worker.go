@@ -262,8 +262,9 @@ func (w *worker) guard(ctx context.Context, t keepTask, scratch *volume.Scratch)
 		return err
 	}
 	w.send(event{Kept: &kept{Scratch: scratch.Place, Lockless: scratch.Lockless, Others: others}})
+	room := volume.Gauge(".")
 	for {
-		free, err := volume.FreeSpace(".")
+		free, err := room()
 		if err != nil {
 			return err
 		}

@@ -158,8 +158,11 @@ func Full(free volume.Free) *Finding {
 		what += "; " + measure.Counted(free.Inodes, "inode") + " free"
 	}
 	f := VolumeFull.Says("the volume is nearly full: %s", what)
-	if free.OfPool {
+	switch free.Pool {
+	case volume.ThinPool:
 		f.After = []string{"a larger thin pool (lvs shows it, lvextend enlarges it); deleted files give nothing back to it before fstrim"}
+	case volume.LoopPool:
+		f.After = []string{"more room on the volume that holds the loop file (losetup names it); deleted files give nothing back to it before fstrim"}
 	}
 	return f
 }

@@ -111,7 +111,7 @@ func littleRoom(s *server) string {
 	room := s.Process.Store
 	full := finding.Full(volume.Free{
 		Bytes: room.Available, Size: cmp.Or(room.VolumeSize, room.Used+room.Available), // older bundles do not tell it
-		OfPool: room.OfPool, Inodes: room.Inodes, InodesKnown: room.InodesKnown,
+		Pool: room.Pool, Inodes: room.Inodes, InodesKnown: room.InodesKnown,
 	})
 	if full == nil {
 		return ""
