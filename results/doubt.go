@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"slices"
 
 	"storebench/internal/cause"
 	"storebench/internal/measure"
@@ -41,8 +42,8 @@ func doubts(run *Run) []Finding {
 	case run.Volume.Persistence.State == volume.NotPersistent: // it is known, and fails
 		return nil
 	case files != "": // and no fail: it may have a way to its storage that the kernel does not count
-		f.Status, f.Change = Inconclusive, advice[cause.FileSystem]
-		f.because("%s: this file system does not seem to pass them on", files)
+		f.Status, f.Change = Inconclusive, advice[cause.FileSystem]+", and let no container suppress syncs"
+		f.because("%s: the file system, or a container around this process, does not seem to pass them on", files)
 	case directories != "":
 		f.Change = advice[cause.FileSystem]
 		f.because("%s: the sync of directories does nothing", directories)
@@ -63,15 +64,30 @@ func doubts(run *Run) []Finding {
 func (run *Run) wentNowhere(kind measure.Kind, what string) string {
 	for _, m := range run.Measurements() {
 		for _, r := range m.Rounds {
-			if m.Kind != kind || r.Distribution == nil || r.Context.Onward == nil {
+			if m.Kind != kind || r.Distribution == nil {
 				continue
 			}
-			if syncs, onward := r.Distribution.Count(), int64(*r.Context.Onward); syncs >= leastSyncs && 2*onward < syncs {
-				return fmt.Sprintf("during %s the whole machine made %s to a disk or a network", measure.Counted(syncs, what), measure.Counted(onward, "request"))
+			requests, sentence := run.onward(r)
+			if syncs := r.Distribution.Count(); sentence != "" && syncs >= leastSyncs && 2*requests < syncs {
+				return "during " + measure.Counted(syncs, what) + " " + fmt.Sprintf(sentence, measure.Counted(requests, "request"))
 			}
 		}
 	}
 	return ""
+}
+
+// onward is how many requests can have carried the syncs of a round, and a sentence with a place for them; empty where
+// that is not known. The count of one device proves it only of instant syncs, since a file system may have other
+// devices. Persistent memory (dax) takes no requests.
+func (run *Run) onward(r measure.Round) (requests int64, sentence string) {
+	dax := slices.Contains(run.Volume.MountOptions, "dax") || slices.Contains(run.Volume.MountOptions, "dax=always")
+	switch d := r.Context.Device; {
+	case r.Context.Onward != nil:
+		return int64(*r.Context.Onward), "the whole machine made %s to a disk or a network"
+	case d != nil && !dax && r.Distribution.Quantile(0.5) < instant:
+		return int64(d.Writes + d.Flushes), "the volume's device got %s"
+	}
+	return 0, ""
 }
 
 // median is half way through all operations of a kind, in seconds.

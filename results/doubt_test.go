@@ -92,3 +92,26 @@ func TestSyncsThatGoNowhere(t *testing.T) {
 		})
 	}
 }
+
+// A container can answer all syncs by itself. Any disk is fast then.
+func TestSuppressedSyncs(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		took     time.Duration
+		requests uint64 // beside the 1,000 syncs of a round
+		option   string
+		want     Status
+	}{
+		{"suppressed", time.Microsecond, 30, "rw", Inconclusive},
+		{"others keep the device busy", time.Microsecond, 2000, "rw", Warn},
+		{"persistent memory", time.Microsecond, 0, "dax=always", Warn},
+		{"another device of the file system takes them", 200 * time.Microsecond, 0, "rw", Pass},
+	} {
+		run := synced(t, tt.took, 250*time.Microsecond)
+		run.Volume.MountOptions = []string{tt.option}
+		run.Steps[0].Measurements[0].Rounds[0].Context.Device = &measure.Device{Writes: tt.requests}
+		if got := Judge(run).Status; got != tt.want {
+			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}
