@@ -27,6 +27,7 @@ var ruleAdvice = map[string]string{
 	cliffRule:                       "take a volume whose lasting figures are enough, or one whose credit is larger than what your workload needs before it refills",
 	incidentRules[Stalled].name:     "find out why it stopped answering before anything else: the kernel's log of this machine (dmesg), and the state of the storage behind the volume",
 	incidentRules[VolumeError].name: "find out what went wrong before anything else: the kernel's log of this machine (dmesg) tells I/O errors, and whether the file system turned read-only",
+	incidentRules[ToolError].name:   "remove what the reason names, and run it again",
 	incidentRules[Full].name:        "free space on the volume, or take a larger one, and run it again",
 	incidentRules[Hurting].name:     "run it on a volume of the same kind without live data, or in a quiet hour",
 	incidentRules[Regressed].name:   "look at all figures with storebench compare BASELINE RUN; where only this machine was busy, run it again, and where the change is meant, take this run as the new baseline",

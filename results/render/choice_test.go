@@ -33,7 +33,7 @@ func TestChoice(t *testing.T) {
 		"no answers":                 {[]Candidate{candidate("a", nil), candidate("b", nil)}, results.Inconclusive, "NONE none is known to carry raft/1. No answer from a and b."},
 		"a limit of one's own":       {[]Candidate{candidate("slow", own)}, results.Fail, "NONE none carries raft/1. Not slow: raw-sync.fdatasync rate > 500/s, measured 400/s."},
 		"judged in part":             {[]Candidate{candidate("a", partial(t))}, results.Inconclusive, "NONE none is known to carry raft/1. a is undecided: 1 limit was not judged."},
-		"undecided beside one":       {[]Candidate{candidate("a", unclear(t)), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a is undecided: raw-sync.fdatasync rate > 500/s."},
+		"undecided beside one":       {[]Candidate{candidate("a", unclear(t)), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a is undecided: the run was interrupted."},
 		"less room":                  {[]Candidate{candidate("a", less), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a works with less room (1.25×)."},
 	} {
 		c := Choose(test.all)

@@ -61,14 +61,13 @@ func byHeadroom(a, b results.Finding) int {
 	return cmp.Compare(of(a), of(b))
 }
 
-// severity sorts findings with the worst status first, of failures those that no limit
-// asks, and then by headroom.
+// severity sorts findings with the worst status first; then failures that no limit asks, and what would leave
+// another run inconclusive as well; and then by headroom.
 func severity(a, b results.Finding) int {
-	order := cmp.Compare(b.Status, a.Status)
-	if order == 0 && a.Status == results.Fail {
-		order = cmp.Compare(btoi(a.Limit != nil), btoi(b.Limit != nil))
+	leads := func(f results.Finding) int {
+		return btoi(f.Status == results.Fail && f.Limit == nil || f.Status == results.Inconclusive && f.OwnAdvice())
 	}
-	return cmp.Or(order, byHeadroom(a, b))
+	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(leads(b), leads(a)), byHeadroom(a, b))
 }
 
 // troubles groups what does not hold by cause and advice. A round that was stopped, or
