@@ -83,7 +83,7 @@ func Seen(rounds ...measure.Round) []measure.Measurement {
 // Watched is a volume as a canary sees it. That of a test may exist in virtual time alone.
 type Watched struct {
 	Write     func() (waited time.Duration, err error) // a small durable write, and how long its thread had no CPU
-	Completed func() (requests uint64, more bool)      // measure.Completed of its device
+	Completed func() (requests uint64, more bool)      // measure.Completions of its device
 	Sample    func() (stop func() measure.Context)
 }
 
@@ -111,22 +111,44 @@ type Watching struct {
 // Watch begins to write to a file, whose volume has these devices. It goes on until End or an error, and
 // tells each of its rounds at once: a sick volume shows here long before a step is through.
 func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) *Watching {
-	return p.WatchVolume(Watched{
+	return p.WatchVolume(realVolume(devices, func() error {
+		_, _, err := WriteDurably(file, int64(p.Size))
+		return err
+	}), tell)
+}
+
+// Await runs what must be done on a volume before a canary can write there, and returns its error. A stall that began
+// while no canary was at work is waited out in it, so it is told as a round where the volume stood still for a
+// second or more. A shorter time says nothing: it is not that of one write.
+func (p *Canary) Await(prepare func() error, devices []string, tell func(measure.Round)) error {
+	w := &Watching{probe: *p, volume: realVolume(devices, prepare)}
+	start, sampled := time.Now(), w.volume.Sample()
+	took, _, err := w.write(start)
+	if took >= silent {
+		recorder, looked := measure.NewRecorder(1, lap), time.Since(start)
+		recorder.Shard(0).RecordSpan(looked, took, p.Every)
+		tell(measure.Round{Start: start, Elapsed: looked.Seconds(), Context: sampled(), Distribution: recorder.Distribution()})
+	}
+	return err
+}
+
+// realVolume is one with these devices, to which write is done.
+func realVolume(devices []string, write func() error) Watched {
+	completed := func() (uint64, bool) { return 0, false }
+	if len(devices) > 0 {
+		completed = measure.Completions(devices[0])
+	}
+	return Watched{
 		Write: func() (time.Duration, error) {
 			runtime.LockOSThread() // whose figures are read
 			defer runtime.UnlockOSThread()
 			before := measure.ThreadWaited()
-			_, _, err := WriteDurably(file, int64(p.Size))
+			err := write()
 			return measure.ThreadWaited() - before, err
 		},
-		Completed: func() (uint64, bool) {
-			if len(devices) == 0 {
-				return 0, false
-			}
-			return measure.Completed(devices[0])
-		},
-		Sample: func() func() measure.Context { return measure.StartContext(devices).Stop },
-	}, tell)
+		Completed: completed,
+		Sample:    func() func() measure.Context { return measure.StartContext(devices).Stop },
+	}
 }
 
 // WatchVolume is Watch with any volume.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/procfs"
 	"github.com/prometheus/procfs/blockdevice"
@@ -123,15 +124,29 @@ func (m machine) computes(name string) bool {
 	return len(below) == 0 || slices.ContainsFunc(below, func(entry os.DirEntry) bool { return m.computes(entry.Name()) })
 }
 
-// Completed is how many requests a device has completed since the machine began, of all who
-// use it, and whether others are under way; 0 where it is not seen.
-func Completed(device string) (requests uint64, more bool) {
-	for _, d := range (machine{Kernel: linux.Running}).readDevices([]string{device}) {
-		if d != nil {
-			requests, more = d.reads+d.writes+d.flushes, d.inFlight > 0
+// Completions returns a function that tells how many requests a device has completed that a write may have waited
+// behind, of all who use it, and whether others are under way; 0 where it is not seen. Reads count only where they took half
+// of the time since the last call: a few of them go on while a file system is frozen, or waits for its journal.
+func Completions(device string) func() (requests uint64, more bool) {
+	return machine{Kernel: linux.Running}.completions(device)
+}
+
+func (m machine) completions(device string) func() (uint64, bool) {
+	var last deviceCounters
+	var at time.Time
+	var reads uint64
+	return func() (uint64, bool) {
+		all, now := m.readDevices([]string{device}), time.Now()
+		if len(all) == 0 || all[0] == nil {
+			return 0, false
 		}
+		d := *all[0]
+		if reading := time.Duration(since(last.readMs, d.readMs)) * time.Millisecond; at.IsZero() || reading >= now.Sub(at)/2 {
+			reads += since(last.reads, d.reads)
+		}
+		last, at = d, now
+		return reads + d.writes + d.flushes, d.inFlight > 0
 	}
-	return requests, more
 }
 
 func (m machine) readPressure() *pressureCounters {

@@ -1,9 +1,11 @@
 package measure
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -192,4 +194,34 @@ func TestOnward(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
+}
+
+func TestCompletions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel := fakeMachine(t, nil)
+		completed := machine{Kernel: kernel}.completions("sda")
+		if n, _ := completed(); n != 0 {
+			t.Errorf("%d of a device that is not seen", n)
+		}
+		for _, look := range []struct {
+			name                  string
+			reads, readMs, writes int
+			want                  uint64
+		}{
+			{"all so far", 10, 5, 100, 110},
+			{"quick reads", 13, 6, 100, 110},
+			{"a write", 14, 6, 101, 111},
+			{"reads that keep it busy", 34, 25, 101, 131},
+			{"one that stood still", 35, 3000, 101, 132},
+		} {
+			line := fmt.Sprintf(" 8 0 sda %d 0 80 %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", look.reads, look.readMs, look.writes)
+			if err := os.WriteFile(filepath.Join(kernel.Proc, "diskstats"), []byte(line), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Millisecond)
+			if got, _ := completed(); got != look.want {
+				t.Errorf("%s: %d, want %d", look.name, got, look.want)
+			}
+		}
+	})
 }

@@ -18,9 +18,8 @@ func (machine) onward(*serving) *uint64 { return nil }
 
 func (machine) read([]string, []int, *sample) {}
 
-// Completed is how many requests a device has completed, and whether others are under way; only
-// Linux shows it.
-func Completed(string) (uint64, bool) { return 0, false }
+// Completions tells of none: only Linux shows what a device has completed.
+func Completions(string) func() (uint64, bool) { return func() (uint64, bool) { return 0, false } }
 
 // ThreadWaited is 0: only Linux tells for how long a thread had no CPU.
 func ThreadWaited() time.Duration { return 0 }

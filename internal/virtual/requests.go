@@ -30,7 +30,7 @@ func (d *Disk) asked(t float64) bool {
 	return slices.ContainsFunc(d.requests[d.ended(t):], func(r request) bool { return r.begin < t })
 }
 
-// Completed is how many requests the kernel counts at a moment, as measure.Completed does.
+// Completed is how many requests the kernel counts at a moment, as measure.Completions does.
 func (d *Disk) Completed(t float64) (requests uint64, more bool) {
 	if !d.Machine.Shown.Device {
 		return 0, false

@@ -1,16 +1,23 @@
 package engine
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"storebench/cmd/storebench/internal/programtest"
+	processes "storebench/cmd/storebench/internal/worker"
+	"storebench/internal/measure"
 	"storebench/internal/slowvolume"
 	"storebench/internal/slowvolume/slowtest"
+	"storebench/internal/volume"
+	"storebench/probes"
 )
 
 // hung is a volume that answers nothing more until the test ends.
@@ -157,4 +164,39 @@ func TestPreconditionWaits(t *testing.T) {
 			return err == nil
 		})
 	})
+}
+
+// A stall that begins between two rounds holds the next one before it has a canary.
+func TestStallBetweenRounds(t *testing.T) {
+	t.Chdir(".") // the round enters its scratch directory
+	v := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: v.Path()}, volume.Marker{RunID: "run"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Release()
+	defer os.Chdir("/") // or the volume stays busy
+	if err := v.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	const stall = 2500 * time.Millisecond
+	defer time.AfterFunc(stall, func() { _ = v.Continue() }).Stop()
+	var told bytes.Buffer
+	w, idle := &worker{out: processes.NewOut(&told)}, &fakeProbe{run: func(*probes.Env) error { return nil }}
+	if err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "20ms"}}, idle); err != nil {
+		t.Fatal(err)
+	}
+	longest := 0.0
+	for line := range bytes.Lines(told.Bytes()) {
+		var m message
+		if err := json.Unmarshal(line, &m); err != nil {
+			t.Fatal(err)
+		}
+		for _, seen := range m.Event.Beside {
+			longest = max(longest, measure.MergedRounds(seen.Rounds).Max())
+		}
+	}
+	if longest < stall.Seconds()/2 {
+		t.Errorf("the volume stood still for %v, and %.3f s were seen", stall, longest)
+	}
 }

@@ -24,12 +24,13 @@ import (
 type fakeProbe struct {
 	info probes.Info
 	run  func(env *probes.Env) error
+	gave []measure.Measurement
 }
 
 func (p *fakeProbe) Info() probes.Info { return p.info }
 
 func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measurement, error) {
-	return nil, p.run(env)
+	return p.gave, p.run(env)
 }
 
 // placeAll puts all servers of a Raft group on the volume.

@@ -21,18 +21,19 @@ type site struct {
 // sites are those of one round.
 type sites []site
 
-// prepare makes a round's directories. What it made before an error is in the
-// list.
-func (all *sites) prepare(ctx context.Context, t roundTask) (*probes.Env, error) {
-	env := &probes.Env{Duration: t.Duration, Warmup: t.Warmup, Devices: t.Devices, Rand: rand.New(rand.NewPCG(t.Seed, 0)), FreeMemory: freeMemory}
+// begin makes a round's directory on the volume, and the scratch directory this process's working directory.
+func (all *sites) begin(ctx context.Context, t roundTask) error {
 	main, err := all.enter(ctx, t.Scratch, t.Name)
-	if err == nil {
-		err = main.scratch.Enter()
-	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	env.Dir = t.Name // in the scratch directory, which is this process's working directory now
+	return main.scratch.Enter()
+}
+
+// prepare makes the other directories of a round that has begun. What it made before an error is in the
+// list.
+func (all *sites) prepare(ctx context.Context, t roundTask) (env *probes.Env, err error) {
+	env = &probes.Env{Dir: t.Name, Duration: t.Duration, Warmup: t.Warmup, Devices: t.Devices, Rand: rand.New(rand.NewPCG(t.Seed, 0)), FreeMemory: freeMemory}
 	if t.Raft != nil {
 		if env.Raft, err = all.prepareRaft(ctx, *t.Raft, t.Name); err != nil {
 			return nil, err

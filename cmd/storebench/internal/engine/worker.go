@@ -137,20 +137,24 @@ func (w *worker) round(ctx context.Context, t roundTask) error {
 func (w *worker) exercise(ctx context.Context, t roundTask, probe probes.Probe) error {
 	var entered sites
 	defer entered.release()
-	env, err := entered.prepare(ctx, t)
+	canary, err := w.watched(t, func() error { return entered.begin(ctx, t) })
 	if err != nil {
 		return err
 	}
-	env.Probe = probe.Info()
-	if env.Canary, err = w.canary(t); err != nil {
-		return err
+	env, err := entered.prepare(ctx, t)
+	if err != nil {
+		return errors.Join(err, canary.End(false))
 	}
+	env.Probe, env.Canary = probe.Info(), canary
 	if t.Left != "" {
 		if err := entered.removeLeft(t.Left); err != nil {
 			return err
 		}
 	}
 	measured, err := probe.Run(ctx, env)
+	if notOfVolume(err) { // the operations that failed for it would count against the volume
+		measured = nil
+	}
 	if t.Slice > 0 {
 		measure.Coarsen(measured, t.Slice)
 	}
@@ -167,17 +171,21 @@ func (w *worker) exercise(ctx context.Context, t roundTask, probe probes.Probe) 
 	return errors.Join(err, env.Canary.End(cut))
 }
 
-// canary begins that of a round, in the scratch directory: it goes on while the round's own
-// directory is removed.
-func (w *worker) canary(t roundTask) (*probes.Watching, error) {
+// watched begins a round, and its canary where it has one. That writes in the scratch directory, and so goes on
+// while the round's own directory is removed.
+func (w *worker) watched(t roundTask, begin func() error) (*probes.Watching, error) {
 	if t.Canary == nil {
-		return nil, nil
+		return nil, begin()
 	}
-	canary, err := probes.With("canary", t.Canary)
+	probe, err := probes.With("canary", t.Canary)
 	if err != nil {
 		return nil, err
 	}
-	return canary.(*probes.Canary).Watch(canaryFile, t.Devices, func(r measure.Round) { w.send(event{Beside: probes.Seen(r)}) }), nil
+	canary, tell := probe.(*probes.Canary), func(r measure.Round) { w.send(event{Beside: probes.Seen(r)}) }
+	if err := canary.Await(begin, t.Devices, tell); err != nil {
+		return nil, err
+	}
+	return canary.Watch(canaryFile, t.Devices, tell), nil
 }
 
 // kindOf says who is to blame for an error.
@@ -197,6 +205,13 @@ func kindOf(err error) errorKind {
 
 // full says whether an error is that of a volume without room.
 func full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// notOfVolume says whether an error is one that any volume can give: a lack of room, a file that somebody removed, or
+// a limit on this process's open files, memory or size of a file.
+func notOfVolume(err error) bool {
+	is := func(other error) bool { return errors.Is(err, other) }
+	return kindOf(err) != kindVolume && (full(err) || slices.ContainsFunc([]error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}, is))
+}
 
 // faults are the errors of a disk, or of the server behind it. systemFaults are
 // those that mean this on one system alone.

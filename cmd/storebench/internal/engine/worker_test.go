@@ -6,9 +6,12 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 
+	processes "storebench/cmd/storebench/internal/worker"
+	"storebench/internal/measure"
 	"storebench/internal/volume"
 	"storebench/probes"
 )
@@ -40,6 +43,24 @@ func TestKindOf(t *testing.T) {
 	for _, test := range tests {
 		if got := kindOf(test.err); got != test.want {
 			t.Errorf("%s: %v is of kind %q, want %q", test.name, test.err, got, test.want)
+		}
+	}
+}
+
+// Operations that failed count against a volume. So none are told of that failed by no fault of its own.
+func TestFailuresThatDoNotCount(t *testing.T) {
+	t.Chdir(".") // the round enters its scratch directory
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Release()
+	for ends, counts := range map[error]bool{syscall.EMFILE: false, syscall.EFBIG: false, syscall.ENOSPC: false, syscall.ENOENT: false, syscall.EIO: true, syscall.ENOTSUP: true} {
+		probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return fmt.Errorf("19 of 48 groups failed: %w", ends) }}
+		var told strings.Builder
+		w := &worker{out: processes.NewOut(&told)}
+		if err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round"}, probe); !errors.Is(err, ends) || strings.Contains(told.String(), "election") != counts {
+			t.Errorf("%v: it ended with %v and told %s; want its figures: %v", ends, err, &told, counts)
 		}
 	}
 }
