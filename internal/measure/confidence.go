@@ -1,8 +1,6 @@
 package measure
 
 import (
-	"encoding/json"
-	"fmt"
 	"math"
 	"slices"
 
@@ -25,45 +23,8 @@ const (
 )
 
 // Interval is what a figure lies in with 95 % confidence (97.5 % on each side).
-// An end that is not known is infinite, and null in JSON. Its unit is the figure's.
+// An end that is not known is infinite. Its unit is the figure's.
 type Interval struct{ Low, High float64 }
-
-type intervalWire struct {
-	Low  *float64 `json:"low"`
-	High *float64 `json:"high"`
-}
-
-// MarshalJSON writes {"low": …, "high": …} with null for an infinite end.
-func (i Interval) MarshalJSON() ([]byte, error) {
-	var w intervalWire
-	if !math.IsInf(i.Low, 0) && !math.IsNaN(i.Low) {
-		w.Low = &i.Low
-	}
-	if !math.IsInf(i.High, 0) && !math.IsNaN(i.High) {
-		w.High = &i.High
-	}
-	return json.Marshal(w)
-}
-
-// UnmarshalJSON reads what MarshalJSON wrote.
-func (i *Interval) UnmarshalJSON(text []byte) error {
-	var w intervalWire
-	if err := json.Unmarshal(text, &w); err != nil {
-		return fmt.Errorf("read interval: %w", err)
-	}
-	read := Interval{math.Inf(-1), math.Inf(1)}
-	if w.Low != nil {
-		read.Low = *w.Low
-	}
-	if w.High != nil {
-		read.High = *w.High
-	}
-	if read.Low > read.High {
-		return fmt.Errorf("read interval: low %v is above high %v", read.Low, read.High)
-	}
-	*i = read
-	return nil
-}
 
 // EffectiveNeeded returns how many independent operations, none of them beyond,
 // show that at most the share 1-q lies beyond a bound: the least n with

@@ -1,13 +1,10 @@
 package measure
 
 import (
-	"encoding/json"
 	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // The rounds that are simulated: 1000 operations a second for 1.5 s.
@@ -193,26 +190,6 @@ func TestMeanInterval(t *testing.T) {
 		if got := MeanInterval(values, Final); !math.IsInf(got.Low, -1) || !math.IsInf(got.High, 1) {
 			t.Errorf("mean of %v is in %v, want anywhere", values, got)
 		}
-	}
-}
-
-func TestIntervalRoundTrip(t *testing.T) {
-	for text, i := range map[string]Interval{
-		`{"low":1,"high":2.5}`:     {1, 2.5},
-		`{"low":null,"high":3}`:    {math.Inf(-1), 3},
-		`{"low":null,"high":null}`: {math.Inf(-1), math.Inf(1)},
-	} {
-		got, err := json.Marshal(i)
-		if err != nil || string(got) != text {
-			t.Errorf("%v is written as %s, %v", i, got, err)
-		}
-		var back Interval
-		if err := json.Unmarshal([]byte(text), &back); err != nil || !cmp.Equal(back, i) {
-			t.Errorf("%s is read as %v, %v", text, back, err)
-		}
-	}
-	if err := json.Unmarshal([]byte(`{"low":2,"high":1}`), &Interval{}); err == nil {
-		t.Error("an interval that ends before it begins was taken")
 	}
 }
 
