@@ -26,6 +26,9 @@ const (
 // An end that is not known is infinite. Its unit is the figure's.
 type Interval struct{ Low, High float64 }
 
+// unbounded is the interval of a figure that nothing is known of.
+var unbounded = Interval{math.Inf(-1), math.Inf(1)}
+
 // EffectiveNeeded returns how many independent operations, none of them beyond,
 // show that at most the share 1-q lies beyond a bound: the least n with
 // qⁿ ≤ 0.025. It is 368 for p99 and 3688 for p99.9, and 1 for q ≤ 0.025.
@@ -122,16 +125,23 @@ func BinomialInterval(k, n float64, sure Confidence) Interval {
 // for display. It is read off the observed quantiles at the ends of the
 // interval of the share; an end that too few operations support is infinite.
 func QuantileInterval(rounds []*Distribution, q float64) Interval {
-	unknown := Interval{math.Inf(-1), math.Inf(1)}
-	all, total := pool(rounds)
+	all := Merged(rounds)
+	total := float64(all.Count() + all.Lost())
 	if total == 0 || !(q > 0 && q < 1) {
-		return unknown
+		return unbounded
 	}
-	effective, burst := evidence(rounds, all.quantile(q))
+	quantile := func(q float64) float64 { // the lost operations are infinitely slow
+		value, lost := all.QuantileOfAll(q)
+		if lost {
+			return math.Inf(1)
+		}
+		return value
+	}
+	effective, burst := evidence(rounds, quantile(q))
 	share := shareInterval(1-q, 1-q, burst/total, effective, Final)
-	i := Interval{all.quantile(1 - share.High), all.quantile(1 - share.Low)}
+	i := Interval{quantile(1 - share.High), quantile(1 - share.Low)}
 	if effective < float64(EffectiveNeeded(q)) {
-		i.High = unknown.High
+		i.High = unbounded.High
 	}
 	if effective < float64(EffectiveNeeded(1-q)) {
 		i.Low = 0 // no operation takes less
@@ -162,15 +172,11 @@ func LeastMean(rates []float64, sure Confidence) float64 {
 // Student's t. A single value says nothing of the spread: its interval is
 // infinite.
 func MeanInterval(values []float64, sure Confidence) Interval {
-	mean, err := stats.Mean(values)
-	if err != nil || len(values) < 2 {
-		return Interval{math.Inf(-1), math.Inf(1)}
-	}
 	deviation, err := stats.StandardDeviationSample(values)
-	if err != nil {
-		return Interval{math.Inf(-1), math.Inf(1)}
+	if err != nil || len(values) < 2 {
+		return unbounded
 	}
-	n := float64(len(values))
+	mean, n := Mean(values), float64(len(values))
 	half := studentT(n-1, sure) * deviation / math.Sqrt(n)
 	return Interval{mean - half, mean + half}
 }
@@ -180,40 +186,15 @@ func MeanInterval(values []float64, sure Confidence) Interval {
 // infinite for less than two values. It is the prediction interval of a normal
 // distribution (Hahn and Meeker, Statistical Intervals, 1991).
 func NextInterval(values []float64) Interval {
-	mean, err := stats.Mean(values)
-	if err != nil || len(values) < 2 {
-		return Interval{math.Inf(-1), math.Inf(1)}
-	}
 	deviation, err := stats.StandardDeviationSample(values)
-	if err != nil {
-		return Interval{math.Inf(-1), math.Inf(1)}
+	if err != nil || len(values) < 2 {
+		return unbounded
 	}
-	n := float64(len(values))
-	t := distuv.StudentsT{Mu: 0, Sigma: 1, Nu: n - 1}.Quantile(0.999)
-	half := t * deviation * math.Sqrt(1+1/n)
+	mean, n := Mean(values), float64(len(values))
+	half := studentT(n-1, 0.999) * deviation * math.Sqrt(1+1/n)
 	return Interval{mean - half, mean + half}
 }
 
 func studentT(freedom float64, sure Confidence) float64 {
 	return distuv.StudentsT{Mu: 0, Sigma: 1, Nu: freedom}.Quantile(float64(sure))
-}
-
-// pooled is the operations of all rounds, the lost ones as infinitely slow.
-type pooled struct {
-	*Distribution
-	total float64
-}
-
-func pool(rounds []*Distribution) (pooled, float64) {
-	all := Merged(rounds)
-	p := pooled{all, float64(all.Count() + all.Lost())}
-	return p, p.total
-}
-
-func (p pooled) quantile(q float64) float64 {
-	rank := q * p.total
-	if rank > float64(p.Count()) {
-		return math.Inf(1)
-	}
-	return p.Quantile(rank / float64(p.Count()))
 }

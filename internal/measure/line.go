@@ -55,7 +55,7 @@ func weightsOf(x, y []float64) []float64 {
 func (l Line) At(x float64, sure Confidence) (y float64, next Interval) {
 	y = l.start + l.slope*x
 	if l.points <= 2 {
-		return y, Interval{math.Inf(-1), math.Inf(1)}
+		return y, unbounded
 	}
 	half := studentT(l.points-2, sure) * l.scatter * math.Sqrt(y*y+1/l.weight+(x-l.middle)*(x-l.middle)/l.spread)
 	return y, Interval{y - half, y + half}

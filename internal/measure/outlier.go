@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"gonum.org/v1/gonum/stat"
-	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // LeastForOutliers is how many values it takes to call one of them an outlier.
@@ -58,6 +57,6 @@ func furthest(values []float64, of []int) (at int, deviate float64) {
 // criticalDeviate is what the furthest of n values exceeds by chance with that probability.
 func criticalDeviate(n int, level float64) float64 {
 	free := float64(n - 2)
-	t := distuv.StudentsT{Mu: 0, Sigma: 1, Nu: free}.Quantile(1 - level/float64(2*n))
+	t := studentT(free, Confidence(1-level/float64(2*n)))
 	return float64(n-1) * t / math.Sqrt((free+t*t)*float64(n))
 }
