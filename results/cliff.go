@@ -131,8 +131,6 @@ func sign(x float64) int {
 	return 0
 }
 
-// middle is the median, or of two the larger.
-
 // place finds the moment of a change to within a slice, where the ranks of rounds tell it
 // roughly: the one that parts slices best by a latency between those before and after.
 func (d *drop) place(moments []moment, between float64) {

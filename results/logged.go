@@ -44,9 +44,8 @@ func (d Document) Logged() ([]byte, error) {
 
 // Collected is a run document found in a log, or why it could not be read.
 type Collected struct {
-	Line int   // of the log, where it begins
-	Run  *Run  // nil where it could not be read
-	Err  error // why it could not; nil where Run is there
+	Run *Run  // nil where it could not be read
+	Err error // why it could not; nil where Run is there
 }
 
 // FromLog returns every run document in a log, among whatever else is in it.
@@ -82,7 +81,7 @@ func FromLog(name string, in io.Reader) ([]Collected, error) {
 	var all []Collected
 	for _, b := range found {
 		run, err := b.run(fmt.Sprintf("%s, line %d", name, b.line))
-		all = append(all, Collected{b.line, run, err})
+		all = append(all, Collected{run, err})
 	}
 	return all, nil
 }

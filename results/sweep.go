@@ -179,9 +179,6 @@ const sweptRule = "every cell was measured"
 // swept says whether a sweep has data of all its cells.
 func swept(run *Run) []Finding {
 	m := Evaluate(run)
-	if m == nil {
-		return nil
-	}
 	var without []string
 	for _, c := range m.Cells {
 		if c.Rate.Value == nil && c.P99.Value == nil {

@@ -1,7 +1,6 @@
 package results
 
 import (
-	"math"
 	"slices"
 
 	"storebench/internal/measure"
@@ -20,7 +19,6 @@ type Stretch struct {
 	At      float64    // seconds since the start of the run
 	Figures []*Carried // as those of the whole run; nil where nothing was measured
 	Stalled float64
-	Longest float64 // time in which operations stood still, in seconds
 }
 
 // even are the lengths that a stretch may have, in seconds, so that a reader can add them up.
@@ -48,7 +46,7 @@ func TimelineOf(run *Run, most int) *Timeline {
 	if i := slices.IndexFunc(even, func(w float64) bool { return w >= width }); i >= 0 {
 		width = even[i]
 	}
-	line.Stalled, _ = standing(run)
+	line.Stalled = standing(run)
 	for at := 0.0; at <= last; at += width {
 		part := run.during(at, at+width)
 		s := Stretch{At: at, Figures: make([]*Carried, len(line.Figures))}
@@ -57,7 +55,7 @@ func TimelineOf(run *Run, most int) *Timeline {
 				s.Figures[i] = &c
 			}
 		}
-		s.Stalled, s.Longest = standing(part)
+		s.Stalled = standing(part)
 		line.Stretches = append(line.Stretches, s)
 	}
 	return line
@@ -87,10 +85,10 @@ func (run *Run) during(from, to float64) *Run {
 	return &part
 }
 
-// standing is the share of the measured time in which operations stood still, and the longest
-// such time in seconds. Operations that all begin together wait for each other, and marks
+// standing is the share of the measured time in which operations stood still.
+// Operations that all begin together wait for each other, and marks
 // are what others wait for: neither tells of a volume that stands still.
-func standing(run *Run) (share, longest float64) {
+func standing(run *Run) float64 {
 	stood, measured := 0.0, 0.0
 	for _, step := range run.Steps {
 		byRound := map[int64][]measure.Stall{}
@@ -110,12 +108,12 @@ func standing(run *Run) (share, longest float64) {
 		for at, stalls := range byRound {
 			measured += lasted[at]
 			for _, s := range measure.Standstills(stalls) {
-				stood, longest = stood+s.Seconds, max(longest, s.Seconds)
+				stood += s.Seconds
 			}
 		}
 	}
 	if measured <= 0 {
-		return 0, 0
+		return 0
 	}
-	return math.Min(1, stood/measured), longest
+	return min(1, stood/measured)
 }

@@ -62,7 +62,7 @@ func TestTimelineStalled(t *testing.T) {
 	for _, s := range line.Stretches {
 		if s.Stalled > 0 {
 			stalled++
-			if s.At != 30*60 || s.Stalled < 0.4 || s.Longest < 2 {
+			if s.At != 30*60 || s.Stalled < 0.4 {
 				t.Errorf("%+v", s)
 			}
 		}

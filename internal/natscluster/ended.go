@@ -18,7 +18,7 @@ func (n *Node) ended(r *run) error {
 		state = cmp.Or(r.state, r.cmd.ProcessState.String())
 	case <-time.After(requestWait):
 	}
-	last := n.lastLines(toldLines)
+	last := n.lastLines()
 	if strings.Contains(last, "address already in use") {
 		return fmt.Errorf("%s: %w: %s", n.Name, errPortTaken, last)
 	}

@@ -61,7 +61,7 @@ func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 			missing = c.missing(context.WithoutCancel(ctx))
 			e := &FormError{After: time.Since(c.began), Missing: missing}
 			if len(missing) > 0 {
-				e.Last = c.nodes[missing[0]].lastLines(toldLines)
+				e.Last = c.nodes[missing[0]].lastLines()
 			}
 			return e.After, e
 		case <-time.After(pollInterval):

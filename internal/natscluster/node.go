@@ -258,14 +258,14 @@ func (n *Node) CatchupsDone(since time.Time) (done int) {
 
 // lastLines are the newest warnings and errors of the server's log, or its newest
 // lines where it has none.
-func (n *Node) lastLines(most int) string {
+func (n *Node) lastLines() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	lines := n.grave
 	if len(lines) == 0 {
 		lines = n.lines
 	}
-	return strings.Join(lines[max(0, len(lines)-most):], "; ")
+	return strings.Join(lines[max(0, len(lines)-toldLines):], "; ")
 }
 
 // Died returns an EndedError when the server is not running though nobody killed

@@ -33,7 +33,6 @@ type Work struct{ Seconds, Commits, Writes, Bytes, Reads float64 }
 // commits of the journal, one after the other.
 const (
 	commitWrites = 3.0 // of a file's flush
-	voteCommits  = 2   // of a term and vote: the file, and the rename in its directory
 	// A periodic sync of a stream: commits before the stream's lock is held, and while it is.
 	syncBefore, syncLocked = 1, 2
 	stateCommits           = 4 // of a state file that meets a sync

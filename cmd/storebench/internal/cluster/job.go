@@ -55,7 +55,6 @@ type object struct {
 type condition struct{ Type, Status, Reason, Message string }
 
 type container struct {
-	Name  string
 	State struct {
 		Waiting    *struct{ Reason, Message string }
 		Running    *struct{ StartedAt time.Time }

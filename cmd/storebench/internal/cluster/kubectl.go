@@ -142,7 +142,6 @@ type Metadata struct {
 	Name        string            `json:"name"`
 	Labels      map[string]string `json:"labels"`
 	Annotations map[string]string `json:"annotations"`
-	Created     time.Time         `json:"creationTimestamp"`
 }
 
 // Default says whether claims that name no class get this one.
