@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/monitor"
 	"storebench/internal/natscluster/natstest"
 	"storebench/internal/natsfs"
 	"storebench/internal/serverlog"
@@ -365,4 +366,13 @@ func TestHold(t *testing.T) {
 			t.Error("one that was started again does not hold it")
 		}
 	})
+}
+
+// Version is what the server says of itself.
+func (n *Node) Version(ctx context.Context) (string, error) {
+	v, err := asked(ctx, n, (*monitor.Server).Varz)
+	if err != nil {
+		return "", err
+	}
+	return v.Version, nil
 }

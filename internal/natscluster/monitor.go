@@ -74,15 +74,6 @@ func (n *Node) MetaLeader(ctx context.Context) (string, error) {
 	return m.Leader, err
 }
 
-// Version is what the server says of itself.
-func (n *Node) Version(ctx context.Context) (string, error) {
-	v, err := asked(ctx, n, (*monitor.Server).Varz)
-	if err != nil {
-		return "", err
-	}
-	return v.Version, nil
-}
-
 // StreamState is what a server itself holds of a stream.
 type StreamState = monitor.StreamState
 

@@ -3,7 +3,6 @@ package volumetype
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"storebench/internal/measure"
 )
@@ -23,24 +22,6 @@ type Rate struct {
 	Burst     float64 // 0 without a credit
 	Credit    float64 // operations or bytes in a full bucket
 }
-
-// Lasts returns for how long a full credit carries the burst; 0 without one.
-func (r Rate) Lasts() time.Duration {
-	if r.Credit == 0 {
-		return 0
-	}
-	return seconds(r.Credit / (r.Burst - r.Sustained))
-}
-
-// Refills returns after how long without any load an empty credit is full; 0 without one.
-func (r Rate) Refills() time.Duration {
-	if r.Credit == 0 {
-		return 0
-	}
-	return seconds(r.Credit / r.Sustained)
-}
-
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // minute returns how much a second the volume does for a minute, with a full credit.
 func (r Rate) minute() float64 {

@@ -3,6 +3,7 @@ package volumetype
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -108,3 +109,21 @@ func TestSmallest(t *testing.T) {
 		})
 	}
 }
+
+// Lasts returns for how long a full credit carries the burst; 0 without one.
+func (r Rate) Lasts() time.Duration {
+	if r.Credit == 0 {
+		return 0
+	}
+	return seconds(r.Credit / (r.Burst - r.Sustained))
+}
+
+// Refills returns after how long without any load an empty credit is full; 0 without one.
+func (r Rate) Refills() time.Duration {
+	if r.Credit == 0 {
+		return 0
+	}
+	return seconds(r.Credit / r.Sustained)
+}
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
