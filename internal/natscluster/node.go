@@ -110,7 +110,7 @@ func (n *Node) spawn() (*run, io.Reader, error) {
 	}
 	c := n.cluster
 	cmd := exec.Command(path, Command)
-	cmd.SysProcAttr = ownGroup()
+	cmd.SysProcAttr = self.OwnGroup()
 	cmd.ExtraFiles = append(slices.Clone(c.opts.Inherit), n.dir)
 	cmd.Env = append(os.Environ(), c.opts.Environment...)
 	stdin, err := cmd.StdinPipe()

@@ -1,4 +1,5 @@
-// Package self finds the file of this program, for processes that start it once more.
+// Package self is for processes that start this program once more: its file, and a process group
+// of their own.
 package self
 
 import (

@@ -55,7 +55,7 @@ func Start[E any](name, work string, task any, handed ...*os.File) (*Process[E],
 	}
 	p := &Process[E]{name: name, stderr: &tail{limit: 16 << 10}}
 	p.cmd = exec.Command(path, Command, work)
-	p.cmd.SysProcAttr, p.cmd.ExtraFiles = ownGroup(), handed
+	p.cmd.SysProcAttr, p.cmd.ExtraFiles = self.OwnGroup(), handed
 	read, write, err := p.pipes()
 	if err == nil {
 		err = startWithin(p.cmd, startWait)
