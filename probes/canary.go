@@ -64,10 +64,7 @@ func (p *Canary) Info() Info {
 func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	var rounds []measure.Round
 	w := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
-	select {
-	case <-ctx.Done():
-	case <-time.After(env.Warmup + env.Duration):
-	}
+	_ = wait(ctx, env.Warmup+env.Duration) // an early end is returned below
 	err := w.End(false)
 	return Seen(rounds...), errors.Join(context.Cause(ctx), err)
 }

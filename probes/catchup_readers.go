@@ -103,10 +103,7 @@ func (r *readers) pull(ctx context.Context, consumer jetstream.Consumer, batch i
 	for taken := 0; ctx.Err() == nil; {
 		messages, err := consumer.Fetch(batch, jetstream.FetchMaxWait(time.Second))
 		if err != nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(100 * time.Millisecond):
-			}
+			_ = wait(ctx, 100*time.Millisecond) // the loop ends with ctx
 			continue
 		}
 		for m := range messages.Messages() {

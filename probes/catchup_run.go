@@ -281,10 +281,8 @@ func (c *catchup) untilCurrent(ctx context.Context) (took time.Duration, state n
 		if died := c.died(ctx); died != nil {
 			return time.Since(c.began), state, died
 		}
-		select {
-		case <-ctx.Done():
-			return time.Since(c.began), state, context.Cause(ctx)
-		case <-time.After(lookInterval):
+		if err := wait(ctx, lookInterval); err != nil {
+			return time.Since(c.began), state, err
 		}
 	}
 }
@@ -324,13 +322,8 @@ func (c *catchup) lacking(ctx context.Context, n *natscluster.Node) uint64 {
 		if state, err := n.Stream(ctx, c.names[0]); err == nil {
 			missing = lacks(state, last)
 		}
-		if missing == 0 || time.Now().After(end) {
+		if missing == 0 || time.Now().After(end) || wait(ctx, lookInterval) != nil {
 			return missing
-		}
-		select {
-		case <-ctx.Done():
-			return missing
-		case <-time.After(lookInterval):
 		}
 	}
 }

@@ -104,12 +104,3 @@ func (c *catchup) tellMemory(metric string) {
 		}
 	}
 }
-
-func wait(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}

@@ -205,10 +205,7 @@ func (g *raftGroup) idle(ctx context.Context) (use, error) {
 		return use{}, err
 	}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()
-	select {
-	case <-ctx.Done():
-	case <-time.After(quietFor):
-	}
+	_ = wait(ctx, quietFor) // an early end is returned below
 	return use{start: start, took: time.Since(start), around: sampler.Stop()}, ctx.Err()
 }
 

@@ -131,3 +131,13 @@ func addWarning(warnings []string, line string) []string {
 	}
 	return append(warnings, line)
 }
+
+// wait waits for a time. Its error is the cause of a ctx that ends before.
+func wait(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}

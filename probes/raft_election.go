@@ -103,10 +103,8 @@ type elections struct {
 
 // afterCalm waits for a time in which nobody takes a leader away, and then does so.
 func (e *elections) afterCalm(ctx context.Context, undisturbed time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(undisturbed):
+	if err := wait(ctx, undisturbed); err != nil {
+		return err
 	}
 	if lost, known := e.g.leadersLost(ctx); known {
 		e.found = append(e.found, single("leaders_lost", measure.Count, e.start, time.Since(e.start), measure.Context{}, lost))
@@ -207,10 +205,8 @@ func (g *raftGroup) untilAcknowledged(ctx context.Context, i int) error {
 		if err == nil && len(reply.Data) > 0 && acknowledged(reply.Data) { // without data: no responders
 			return nil
 		}
-		select {
-		case <-bounded.Done():
-			return context.Cause(bounded)
-		case <-time.After(10 * time.Millisecond):
+		if err := wait(bounded, 10*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

@@ -116,10 +116,8 @@ func (g *raftGroup) watchLag(ctx context.Context, start time.Time) *lagWatch {
 	w := &lagWatch{cancel: cancel, ended: make(chan struct{})}
 	go func() {
 		defer close(w.ended)
-		select {
-		case <-ctx.Done():
+		if wait(ctx, time.Until(start)) != nil {
 			return
-		case <-time.After(time.Until(start)):
 		}
 		tick := time.NewTicker(lagInterval)
 		defer tick.Stop()
@@ -246,10 +244,7 @@ func (g *raftGroup) drain(ctx context.Context) (time.Duration, bool) {
 		if s, err := g.lag(ctx); err == nil && s.lag == 0 {
 			return time.Since(begin), true
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(lagInterval / 5):
-		}
+		_ = wait(ctx, lagInterval/5) // the loop ends with ctx
 	}
 	return time.Since(begin), false
 }

@@ -152,15 +152,8 @@ func (s *maintenance) stop() { s.cancel(); <-s.ended }
 // every does something again and again, with a pause in between, from the start of
 // measuring on.
 func (s *maintenance) every(ctx context.Context, pause time.Duration, do func(context.Context)) {
-	wait := time.Until(s.start)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for next := time.Until(s.start); wait(ctx, next) == nil; next = pause {
 		do(ctx)
-		wait = pause
 	}
 }
 

@@ -110,10 +110,7 @@ func untilLed(ctx context.Context, ask func() error) error {
 		if err == nil || ctx.Err() != nil || errors.As(err, &refused) && refused.Code != http.StatusServiceUnavailable && refused.ErrorCode != noPeers {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
+		_ = wait(ctx, 100*time.Millisecond) // the next answer says that ctx has ended
 	}
 }
 
