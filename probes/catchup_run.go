@@ -243,9 +243,7 @@ func (c *catchup) during(ctx context.Context, readers *readers, had uint64) erro
 	c.tell(leader.Bytes-min(had, leader.Bytes), caught, err == nil)
 	c.tellReads(read, caught)
 	c.found = append(c.found, timed("ack", c.began, out.Elapsed, c.around, out.Response), timed("ack_sched_delay", c.began, out.Elapsed, c.around, out.Late))
-	if lost, known := c.leadersLost(ctx); known {
-		c.found = append(c.found, single("leaders_lost", measure.Count, c.began, took, c.around, lost))
-	}
+	c.found = append(c.found, c.losses(ctx, c.began, took, c.around)...)
 	if c.Consumers > 0 {
 		c.found = append(c.found, single("consumed", measure.PerSecond, c.began, took, c.around, consumed))
 	}

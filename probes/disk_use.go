@@ -114,7 +114,7 @@ func (p *DiskUse) Run(ctx context.Context, env *Env) ([]measure.Measurement, err
 		}
 		return slices.Concat(
 			together.demands(alone, more, others),
-			g.files(together, float64(1+p.Streams+p.Consumers)/float64(1+p.Streams+reading)), g.losses(ctx, together),
+			g.files(together, float64(1+p.Streams+p.Consumers)/float64(1+p.Streams+reading)), g.losses(ctx, together.start, together.took, together.around),
 		), nil
 	})
 }
@@ -228,15 +228,6 @@ func (g *raftGroup) files(u use, times float64) []measure.Measurement {
 	m := single("files", measure.Count, u.start, u.took, u.around, times*count)
 	m.Labels = map[string]string{measure.DemandLabel: measure.Files}
 	return []measure.Measurement{m}
-}
-
-// losses are the leaders that were lost by its end, as in all probes of a group.
-func (g *raftGroup) losses(ctx context.Context, u use) []measure.Measurement {
-	lost, known := g.leadersLost(ctx)
-	if !known {
-		return nil
-	}
-	return []measure.Measurement{single("leaders_lost", measure.Count, u.start, u.took, u.around, lost)}
 }
 
 // second is what the device does for a second of the workload, by measure.DemandLabel; nil where that is not known.

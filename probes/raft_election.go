@@ -106,9 +106,7 @@ func (e *elections) afterCalm(ctx context.Context, undisturbed time.Duration) er
 	if err := wait(ctx, undisturbed); err != nil {
 		return err
 	}
-	if lost, known := e.g.leadersLost(ctx); known {
-		e.found = append(e.found, single("leaders_lost", measure.Count, e.start, time.Since(e.start), measure.Context{}, lost))
-	}
+	e.found = append(e.found, e.g.losses(ctx, e.start, time.Since(e.start), measure.Context{})...)
 	if err := e.killAndReturn(ctx); err != nil {
 		return err
 	}

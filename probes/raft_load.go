@@ -97,8 +97,5 @@ func (g *raftGroup) published(ctx context.Context, metric string, start time.Tim
 	if o.Late != nil {
 		measured = append(measured, timed(metric+"_sched_delay", start, o.Elapsed, around, o.Late))
 	}
-	if lost, known := g.leadersLost(ctx); known {
-		measured = append(measured, single("leaders_lost", measure.Count, start, o.Elapsed, around, lost))
-	}
-	return measured
+	return append(measured, g.losses(ctx, start, o.Elapsed, around)...)
 }

@@ -173,12 +173,14 @@ func (g *raftGroup) leaders(ctx context.Context) (map[string]term, error) {
 	return all, context.Cause(ctx)
 }
 
-// leadersLost counts the elections since the leaders were in place.
-func (g *raftGroup) leadersLost(ctx context.Context) (lost float64, known bool) {
+// losses counts the elections since the leaders were in place, for a round. There is no
+// measurement where the servers do not tell.
+func (g *raftGroup) losses(ctx context.Context, start time.Time, elapsed time.Duration, around measure.Context) []measure.Measurement {
 	now, err := g.terms(ctx)
 	if err != nil {
-		return 0, false
+		return nil
 	}
+	lost := 0.0
 	for name, was := range g.settled {
 		is, there := now[name]
 		switch {
@@ -189,7 +191,7 @@ func (g *raftGroup) leadersLost(ctx context.Context) (lost float64, known bool) 
 			lost++
 		}
 	}
-	return lost, true
+	return []measure.Measurement{single("leaders_lost", measure.Count, start, elapsed, around, lost)}
 }
 
 // changer gives a stream, which it makes where there is none, one description after
