@@ -91,12 +91,8 @@ func (p *Catchup) group() raftParams {
 	return g
 }
 
-// record is what a message takes in a block: its header, subject and checksum besides
-// what was published (writeMsgRecordLocked in nats-server's filestore.go).
-func (p *Catchup) record() int64 {
-	const header, checksum = 22, 8
-	return int64(p.MessageSize) + header + checksum + int64(len(streamSubject(0)))
-}
+// record is what a message takes in a block.
+func (p *Catchup) record() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
 
 // Info describes the probe.
 func (p *Catchup) Info() Info {

@@ -74,7 +74,7 @@ func (c *catchup) makeConsumer(ctx context.Context, r *readers, i int) (read fun
 	if err != nil {
 		return nil, err
 	}
-	config := jetstream.ConsumerConfig{Durable: fmt.Sprintf("consumer-%d", i), AckPolicy: r.policy}
+	config := jetstream.ConsumerConfig{Durable: consumerName(i), AckPolicy: r.policy}
 	if c.Delivery == "push" {
 		config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = nats.NewInbox(), true, 5*time.Second
 	}

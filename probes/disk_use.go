@@ -288,7 +288,7 @@ func (g *raftGroup) consume(ctx context.Context, consumers int) (*readers, error
 			return inTime(ctx, func(ctx context.Context) error {
 				return untilLed(ctx, func() (err error) {
 					all[i], err = js.CreateOrUpdateConsumer(ctx, g.names[i%len(g.names)], jetstream.ConsumerConfig{
-						Durable: fmt.Sprintf("consumer-%d", i), AckPolicy: r.policy, DeliverPolicy: jetstream.DeliverNewPolicy,
+						Durable: consumerName(i), AckPolicy: r.policy, DeliverPolicy: jetstream.DeliverNewPolicy,
 					})
 					return err
 				})

@@ -110,7 +110,7 @@ func (g *raftGroup) makeConsumers(ctx context.Context, n int, wait time.Duration
 	group.SetLimit(consumersAtOnce)
 	for i := range n {
 		group.Go(func() error {
-			name := fmt.Sprintf("consumer-%d", i)
+			name := consumerName(i)
 			err := untilLed(bounded, func() error {
 				_, err := js.CreateConsumer(bounded, g.names[i%len(g.names)], jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
 				return err

@@ -38,7 +38,7 @@ func loadPart(metric string, workers int, rate float64, op func(worker int, n in
 	}}
 }
 
-// writers is the part that stores messages in the streams at a rate.
+// writersPart is the part that stores messages in the streams at a rate.
 func (p streamParams) writersPart(s *streams, rate float64) part {
 	return part{metric: "store", due: true, run: func(ctx context.Context, warmup, duration time.Duration) (load.Outcome, error) {
 		outcomes, runErr := s.run(ctx, func(i int) load.Config {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"storebench/internal/measure"
 	"storebench/internal/natsfs"
 )
 
@@ -19,7 +20,7 @@ func fillStore(ctx context.Context, server *natsfs.Server, dir string, cfg natsf
 	if len(cfg.Subjects) > 0 {
 		subject = cfg.Subjects[0]
 	}
-	record := int64(len(message) + len(subject) + 30)
+	record := recordBytes(subject, measure.Size(len(message)))
 	for range max(1, bytes/record) {
 		if err = context.Cause(ctx); err != nil {
 			break
@@ -29,6 +30,13 @@ func fillStore(ctx context.Context, server *natsfs.Server, dir string, cfg natsf
 		}
 	}
 	return errors.Join(err, store.Close())
+}
+
+// recordBytes is what a message takes in a block: its header, subject and checksum besides
+// what was published (writeMsgRecordLocked in nats-server's filestore.go).
+func recordBytes(subject string, payload measure.Size) int64 {
+	const header, checksum = 22, 8
+	return header + int64(len(subject)) + int64(payload) + checksum
 }
 
 // deleteWithin deletes messages of a store that holds so many, evenly spread and neither

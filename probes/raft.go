@@ -44,7 +44,7 @@ const target, witness = 0, 1
 // stream that is made, a leader that is moved.
 const raftWait = 15 * time.Second
 
-// need is the room that one server takes: its streams, their Raft logs until a
+// oneServer is the room that one server takes: its streams, their Raft logs until a
 // snapshot compacts them (8 MB), a block being written in each.
 func (p raftParams) oneServer() Need {
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + 16<<20

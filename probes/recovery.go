@@ -79,7 +79,7 @@ func (p *Recovery) groups() int {
 }
 
 // record is what a message takes in a block.
-func (p *Recovery) record() int64 { return int64(len(streamSubject(0))) + int64(p.MessageSize) + 30 }
+func (p *Recovery) record() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
 
 // need is the room for the streams, each with a block that is being compressed (8 MB at most),
 // and a few small files a block and a consumer.

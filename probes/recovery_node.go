@@ -79,7 +79,7 @@ func (n *node) makeStreams(ctx context.Context) error {
 		n.stores = append(n.stores, store)
 	}
 	for i := range p.Consumers {
-		if err := n.server.CreateConsumer(ctx, streamName(i%p.Streams), fmt.Sprintf("consumer-%d", i)); err != nil {
+		if err := n.server.CreateConsumer(ctx, streamName(i%p.Streams), consumerName(i)); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -49,14 +50,7 @@ func With(name string, set map[string]string) (Probe, error) {
 }
 
 // Names returns the names of all probes in order.
-func Names() []string {
-	names := make([]string, 0, len(registry))
-	for name := range registry {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func Names() []string { return slices.Sorted(maps.Keys(registry)) }
 
 // Parameter is one parameter of a probe with the value it holds.
 type Parameter struct {
