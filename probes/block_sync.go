@@ -240,17 +240,11 @@ type syncRound struct {
 func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	sampler, start := env.Measure(), time.Now()
 	origin := r.clock.Now() + env.Warmup
-	finished := make(chan struct{})
-	go func() {
-		defer close(finished)
+	go func() { // a sync may still be under way after the writers were given up
 		r.syncAll(ctx, origin, env.Duration)
 		r.end.Store(int64(env.Warmup + max(env.Duration, r.clock.Now()-origin)))
 	}()
 	outcomes, runErr := r.streams.run(ctx, func(i int) load.Config { return r.config(env, i) })
-	select {
-	case <-finished:
-	default: // a sync is still under way after the writers were given up
-	}
 	around := sampler.Stop()
 	around.Slots = r.streams.slotWaits()
 	all, err := merge(outcomes)
