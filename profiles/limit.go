@@ -108,15 +108,10 @@ func matchValue(pattern, value string) bool {
 	return err == nil && ok
 }
 
-// CheckUnit says whether the bound can be compared with a metric in a unit. A
-// rate counts operations per second of any metric; every other statistic has
-// the metric's unit. A bound without a unit is a count or a ratio, for a rate
-// operations per second.
+// CheckUnit says whether the bound can be compared with a metric in a unit. A bound
+// without a unit is a count or a ratio, for a rate operations per second.
 func (l Limit) CheckUnit(metric measure.Unit) error {
-	want := metric
-	if l.Stat.Name == StatRate {
-		want = measure.PerSecond
-	}
+	want := l.Stat.Unit(metric)
 	if l.Unit == want || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
 		return nil
 	}

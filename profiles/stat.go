@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"storebench/internal/measure"
 )
 
 // The names that a Stat can have.
@@ -114,4 +116,13 @@ func shifted(f float64, places int) string {
 	default:
 		return digits[:dot] + "." + digits[dot:]
 	}
+}
+
+// Unit is that of the statistic of a metric in a unit: a rate counts operations a second, and
+// every other one has the metric's.
+func (s Stat) Unit(metric measure.Unit) measure.Unit {
+	if s.Name == StatRate {
+		return measure.PerSecond
+	}
+	return metric
 }

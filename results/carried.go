@@ -29,10 +29,7 @@ func carried(run *Run, findings []Finding) []Carried {
 			if step.Informative || !wanted.Of.Matches(step.subject(m)) {
 				continue
 			}
-			f := Carried{Title: filled(wanted.Title, step), Unit: m.Unit}
-			if wanted.Of.Stat.Name == profiles.StatRate {
-				f.Unit = measure.PerSecond
-			}
+			f := Carried{Title: filled(wanted.Title, step), Unit: wanted.Of.Stat.Unit(m.Unit)}
 			if asked, ok := run.Profile.Workload.Wanted(wanted.Asked); ok {
 				f.Asked = &asked
 			}

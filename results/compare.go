@@ -227,10 +227,7 @@ func (all *figures) add(run *Run, step Step, m measure.Measurement, stat profile
 	key := strings.Join([]string{step.Name, step.Probe, m.Metric, stat.String(), identity(labels)}, "\x00")
 	f := all.byKey[key]
 	if f == nil {
-		f = &figure{key: key, change: Change{Step: step.Title(), Asked: step.Asked, Metric: m.Metric, Labels: labels, Stat: stat, Unit: m.Unit}}
-		if stat.Name == profiles.StatRate {
-			f.change.Unit = measure.PerSecond
-		}
+		f = &figure{key: key, change: Change{Step: step.Title(), Asked: step.Asked, Metric: m.Metric, Labels: labels, Stat: stat, Unit: stat.Unit(m.Unit)}}
 		f.lower, f.higher = run.direction(step, m, stat, f.change.Unit)
 		f.limited = !step.Informative && slices.ContainsFunc(run.Profile.Limits, func(l profiles.Limit) bool { return l.Matches(step.subject(m)) })
 		all.byKey[key] = f

@@ -21,11 +21,8 @@ func newFinding(limit *profiles.Limit, step Step) Finding {
 // newFindingOf is what a limit says of one of a step's measurements before anything is known.
 func newFindingOf(limit *profiles.Limit, step Step, m measure.Measurement) Finding {
 	f := newFinding(limit, step)
-	f.Labels, f.Unit, f.OfMemory, f.Measured = step.LabelsOf(m), m.Unit, m.Kind == measure.Memory, measure.Elapsed(m.Rounds)
+	f.Labels, f.Unit, f.OfMemory, f.Measured = step.LabelsOf(m), limit.Stat.Unit(m.Unit), m.Kind == measure.Memory, measure.Elapsed(m.Rounds)
 	f.Watched = m.Kind == measure.Watch
-	if limit.Stat.Name == profiles.StatRate {
-		f.Unit = measure.PerSecond
-	}
 	if f.Title != "" && step.several(m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(m.Labels)), ", ") + ")"
 	}
