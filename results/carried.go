@@ -67,12 +67,7 @@ func judged(findings []Finding, stat profiles.Stat, step Step, m measure.Measure
 // the longest, of the middle round for a value, and of all rounds on average for the
 // rest.
 func (f *Carried) take(stat profiles.Stat, rounds []measure.Round) (found bool) {
-	var values []float64
-	for _, r := range rounds {
-		if x, ok := statOf(stat, r); ok && finite(x) != nil {
-			values = append(values, x)
-		}
-	}
+	values := finiteStats(stat, rounds)
 	if len(values) == 0 {
 		return false
 	}
@@ -83,7 +78,7 @@ func (f *Carried) take(stat profiles.Stat, rounds []measure.Round) (found bool) 
 	case profiles.StatMax:
 		f.Value, f.AtLeast = slices.Max(values), whole.Lost() > 0
 	case profiles.StatValue:
-		f.Value = slices.Sorted(slices.Values(values))[len(values)/2]
+		f.Value = measure.Median(values)
 	default:
 		f.Value = measure.Mean(values)
 	}

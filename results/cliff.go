@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -60,7 +61,7 @@ func cliffOf(run *Run) *drop {
 	if len(all) == 0 {
 		return nil
 	}
-	most := slices.MaxFunc(all, func(a, b drop) int { return sign(a.After/a.Before - b.After/b.Before) })
+	most := slices.MaxFunc(all, func(a, b drop) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) })
 	for _, d := range all {
 		if d.At >= most.fast {
 			most.At = min(most.At, d.At)
@@ -108,7 +109,7 @@ func pettitt(values []float64) (at int, p float64) {
 	n, most, sum := len(values), 0, 0
 	for t, x := range values {
 		for _, y := range values { // U(t) = U(t-1) + the signs of x(t) - x(j) over all j
-			sum += sign(y - x)
+			sum += cmp.Compare(y, x)
 		}
 		if sum > most {
 			most, at = sum, t+1
@@ -119,16 +120,6 @@ func pettitt(values []float64) (at int, p float64) {
 	}
 	k, size := float64(most), float64(n)
 	return at, min(1, math.Exp(-6*k*k/(size*size*size+size*size)))
-}
-
-func sign(x float64) int {
-	switch {
-	case x > 0:
-		return 1
-	case x < 0:
-		return -1
-	}
-	return 0
 }
 
 // place finds the moment of a change to within a slice, where the ranks of rounds tell it

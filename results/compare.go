@@ -214,12 +214,7 @@ func figuresOf(runs []*Run, undisturbed bool) figures {
 }
 
 func (all *figures) add(run *Run, step Step, m measure.Measurement, stat profiles.Stat) {
-	var values []float64
-	for _, r := range m.Rounds {
-		if x, ok := statOf(stat, r); ok && finite(x) != nil {
-			values = append(values, x)
-		}
-	}
+	values := finiteStats(stat, m.Rounds)
 	if len(values) == 0 {
 		return
 	}
@@ -236,12 +231,15 @@ func (all *figures) add(run *Run, step Step, m measure.Measurement, stat profile
 	f.values, f.rounds, f.runs = append(f.values, values...), append(f.rounds, m.Rounds...), f.runs+1
 }
 
-func identity(labels map[string]string) string {
-	var all []string
+// identity is equal for equal labels.
+func identity(labels map[string]string) string { return strings.Join(labelPairs(labels), "\x01") }
+
+// labelPairs are labels as name=value, in the order of the names.
+func labelPairs(labels map[string]string) (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		all = append(all, name+"="+labels[name])
 	}
-	return strings.Join(all, "\x01")
+	return all
 }
 
 // statsOf are the statistics of a measurement that are worth comparing: the

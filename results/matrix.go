@@ -1,6 +1,7 @@
 package results
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -245,7 +246,7 @@ func (g *grid) lines(parameter string) [][]gridCell {
 		if c.Rate.Value == nil {
 			continue
 		}
-		i := slices.IndexFunc(lines, func(line []gridCell) bool { return sameBut(parameter, line[0].At, c.At) })
+		i := slices.IndexFunc(lines, func(line []gridCell) bool { return maps.Equal(others(parameter, line[0].At), others(parameter, c.At)) })
 		if i < 0 {
 			i, lines = len(lines), append(lines, nil)
 		}
@@ -257,26 +258,12 @@ func (g *grid) lines(parameter string) [][]gridCell {
 	return lines
 }
 
-// sameBut says whether two places differ at most in one parameter.
-func sameBut(parameter string, a, b map[string]string) bool {
-	for name, value := range a {
-		if name != parameter && b[name] != value {
-			return false
-		}
-	}
-	return true
-}
-
 // others are coordinates without one parameter, nil where there is no other.
 func others(parameter string, at map[string]string) map[string]string {
-	var rest map[string]string
-	for name, value := range at {
-		if name != parameter {
-			if rest == nil {
-				rest = map[string]string{}
-			}
-			rest[name] = value
-		}
+	rest := maps.Clone(at)
+	delete(rest, parameter)
+	if len(rest) == 0 {
+		return nil
 	}
 	return rest
 }

@@ -37,6 +37,16 @@ func statOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
 	return 0, false
 }
 
+// finiteStats are a statistic of each round that has a finite one.
+func finiteStats(stat profiles.Stat, rounds []measure.Round) (values []float64) {
+	for _, r := range rounds {
+		if x, ok := statOf(stat, r); ok && finite(x) != nil {
+			values = append(values, x)
+		}
+	}
+	return values
+}
+
 // finite keeps what JSON can carry and a reader can use.
 func finite(x float64) *float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
