@@ -40,24 +40,16 @@ var asked = []struct {
 // with the level shared among all quantiles that are asked, since each is another chance.
 func outliers(label string, volumes []Volume) []Outlier {
 	var all []Outlier
-	classes := map[string][]Volume{}
-	var order []string
-	for _, v := range volumes {
-		class := v.Labels[label]
+	for _, alike := range GroupBy(volumes, func(v Volume) string { return v.Labels[label] }) {
+		class := alike[0].Labels[label]
 		if class == "" {
 			continue // nothing says that these are alike
 		}
-		if classes[class] == nil {
-			order = append(order, class)
-		}
-		classes[class] = append(classes[class], v)
-	}
-	for _, class := range order {
-		names := latencyNames(classes[class])
+		names := latencyNames(alike)
 		for _, name := range names {
 			for _, q := range asked {
 				of := Outlier{Class: class, Latency: name, Stat: q.stat}
-				all = append(all, of.among(classes[class], q.of, outlierLevel/float64(len(names)*len(asked)))...)
+				all = append(all, of.among(alike, q.of, outlierLevel/float64(len(names)*len(asked)))...)
 			}
 		}
 	}

@@ -99,11 +99,11 @@ func NewSurvey(tool Tool, sources []Source, by []string) (*Survey, error) {
 	}
 	var work errgroup.Group
 	work.SetLimit(runtime.GOMAXPROCS(0))
-	for _, asked := range grouped(sources, workloadOf) {
+	for _, asked := range GroupBy(sources, func(src Source) string { return workloadOf(src.Run) }) {
 		first := asked[0].Run
 		s.noteVersions(asked)
 		s.Workloads = append(s.Workloads, Surveyed{Profile: first.Profile.Name, Workload: first.Profile.Workload, Slots: first.Slots.Judged})
-		volumes := grouped(asked, s.volumeOf)
+		volumes := GroupBy(asked, func(src Source) string { return s.volumeOf(src.Run) })
 		all := make([]Volume, len(volumes))
 		s.Workloads[len(s.Workloads)-1].Volumes = all
 		for i, runs := range volumes {
@@ -163,22 +163,6 @@ func (s *Survey) apart(runs []*Run, by []string) error {
 		help = "the runs differ by --by " + strings.Join(would, ",")
 	}
 	return fmt.Errorf("%w: the labels %s do not tell the volumes of %s apart; %s", ErrSurvey, strings.Join(by, ", "), measure.Counted(len(runs), "run"), help)
-}
-
-// grouped puts runs with the same key together, in the order in which they come first.
-func grouped(sources []Source, key func(*Run) string) [][]Source {
-	var groups [][]Source
-	at := map[string]int{}
-	for _, src := range sources {
-		k := key(src.Run)
-		i, known := at[k]
-		if !known {
-			i, at[k] = len(groups), len(groups)
-			groups = append(groups, nil)
-		}
-		groups[i] = append(groups[i], src)
-	}
-	return groups
 }
 
 // workloadOf is equal for runs that asked for the same.

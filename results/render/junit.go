@@ -20,7 +20,7 @@ var _ = register(Format{Name: "junit", Ext: ".xml", Summary: "a test case a limi
 // A warning is what it is for the exit code: it passes and says so in its output, or fails.
 func renderJUnit(w io.Writer, r Report) error {
 	all := junit.Testsuites{Name: "storebench " + r.Run.Profile.Name}
-	for _, group := range byStep(r.Verdict.Findings) {
+	for _, group := range results.GroupBy(r.Verdict.Findings, func(f results.Finding) string { return f.Step }) {
 		all.AddSuite(junitSuite(r, group))
 	}
 	if len(r.Verdict.Skipped) > 0 {

@@ -1,24 +1,9 @@
 package render
 
 import (
-	"slices"
-
 	"storebench/internal/measure"
 	"storebench/results"
 )
-
-// byStep groups findings by their step, in the order in which steps come first.
-func byStep(findings []results.Finding) [][]results.Finding {
-	var groups [][]results.Finding
-	for _, f := range findings {
-		at := slices.IndexFunc(groups, func(g []results.Finding) bool { return g[0].Step == f.Step })
-		if at < 0 {
-			at, groups = len(groups), append(groups, nil)
-		}
-		groups[at] = append(groups[at], f)
-	}
-	return groups
-}
 
 // heading is what a step asked; what went wrong at it does not say so.
 func heading(group []results.Finding) string {

@@ -234,16 +234,10 @@ func decided(v results.Verdict) bool { return v.Status == results.Fail }
 // topics groups findings by what of a server they are about.
 func topics(findings []results.Finding) []topic {
 	var all []topic
-	for _, f := range findings {
-		name := cmp.Or(f.Topic, "the run")
-		i := slices.IndexFunc(all, func(t topic) bool { return t.name == name })
-		if i < 0 {
-			i, all = len(all), append(all, topic{name: name})
-		}
-		all[i].findings = append(all[i].findings, f)
-	}
-	for _, t := range all {
-		slices.SortStableFunc(t.findings, byHeadroom)
+	name := func(f results.Finding) string { return cmp.Or(f.Topic, "the run") }
+	for _, group := range results.GroupBy(findings, name) {
+		slices.SortStableFunc(group, byHeadroom)
+		all = append(all, topic{name(group[0]), group})
 	}
 	return all
 }

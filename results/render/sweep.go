@@ -120,17 +120,12 @@ func predicted(p results.Prediction) found {
 // alike groups knees that say the same of different values of the other axis,
 // the one where most is known first.
 func alike(knees []results.Knee) [][]results.Knee {
-	var groups [][]results.Knee
-	for _, k := range knees {
-		i := slices.IndexFunc(groups, func(g []results.Knee) bool {
-			return g[0].Parameter == k.Parameter && g[0].State == k.State && (k.State == results.KneeUnclear || g[0].Value == k.Value)
-		})
-		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
+	return results.GroupBy(knees, func(k results.Knee) [3]string {
+		if k.State == results.KneeUnclear {
+			k.Value = "" // which says nothing then
 		}
-		groups[i] = append(groups[i], k)
-	}
-	return groups
+		return [3]string{k.Parameter, string(k.State), k.Value}
+	})
 }
 
 // kneeWords says where a knee is; first says that it is at the axis's first value.
