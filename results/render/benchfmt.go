@@ -49,19 +49,23 @@ func renderBenchfmt(w io.Writer, r Report) error {
 // benchConfig is what benchstat keeps tables apart by: the environment, and not
 // when the run was made.
 func benchConfig(run *results.Run) []benchfmt.Config {
-	keys := []line{
-		{"goos", run.Host.OS}, {"goarch", run.Host.Arch}, {"pkg", "storebench"}, {"profile", run.Profile.Name},
-		{"file-system", run.Volume.FileSystem}, {"nats-server", run.Tool.NATSServer},
+	var config []benchfmt.Config
+	add := func(key, value string) {
+		if value != "" {
+			config = append(config, benchfmt.Config{Key: key, Value: []byte(strings.Join(strings.Fields(clean(value)), " ")), File: true})
+		}
 	}
+	add("goos", run.Host.OS)
+	add("goarch", run.Host.Arch)
+	add("pkg", "storebench")
+	add("profile", run.Profile.Name)
+	add("file-system", run.Volume.FileSystem)
+	add("nats-server", run.Tool.NATSServer)
 	if run.Raft != nil {
-		keys = append(keys, line{"raft-nats-server", run.Raft.Server})
+		add("raft-nats-server", run.Raft.Server)
 	}
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
-		keys = append(keys, line{"label-" + strings.ToLower(benchWord(name)), run.Labels[name]})
-	}
-	var config []benchfmt.Config
-	for _, key := range filled(keys) {
-		config = append(config, benchfmt.Config{Key: key.name, Value: []byte(strings.Join(strings.Fields(clean(key.value)), " ")), File: true})
+		add("label-"+strings.ToLower(benchWord(name)), run.Labels[name])
 	}
 	return config
 }

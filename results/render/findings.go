@@ -2,19 +2,11 @@ package render
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"storebench/results"
+	"storebench/results/page"
 )
-
-// line is something with a name for a person.
-type line struct{ name, value string }
-
-// filled leaves out lines without a value.
-func filled(lines []line) []line {
-	return slices.DeleteFunc(lines, func(l line) bool { return l.value == "" })
-}
 
 // withStatus are the findings of some statuses, in the order of these.
 func withStatus(findings []results.Finding, statuses ...results.Status) []results.Finding {
@@ -30,7 +22,7 @@ func withStatus(findings []results.Finding, statuses ...results.Status) []result
 }
 
 // findingLines is all that is known of a finding.
-func findingLines(f results.Finding) []line {
+func findingLines(f results.Finding) (lines page.Lines) {
 	seen := ""
 	if f.Observed != nil {
 		seen = strings.TrimSpace(observed(f) + " " + bracketed(interval(f)))
@@ -38,10 +30,15 @@ func findingLines(f results.Finding) []line {
 			seen += fmt.Sprintf(", in %.3g s of measuring", f.Measured)
 		}
 	}
-	return filled([]line{
-		{"limit", limitText(f)}, {"at", where(f)}, {"observed", seen}, {"reason", f.Reason()},
-		{"cause", causeOf(f)}, {"log", strings.Join(f.Log, "; ")}, {"for NATS", f.Meaning}, {"to do", f.Advice()},
-	})
+	lines.Add("limit", limitText(f))
+	lines.Add("at", where(f))
+	lines.Add("observed", seen)
+	lines.Add("reason", f.Reason())
+	lines.Add("cause", causeOf(f))
+	lines.Add("log", strings.Join(f.Log, "; "))
+	lines.Add("for NATS", f.Meaning)
+	lines.Add("to do", f.Advice())
+	return lines
 }
 
 // causeOf is what is to blame, with the evidence; empty when nothing is.

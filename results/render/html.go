@@ -83,7 +83,7 @@ func marksOf(c chart) []htmlMark {
 // htmlComparison is the page of a comparison.
 type htmlComparison struct {
 	html.Shell
-	Sides             []html.Line
+	Sides             page.Lines
 	Differences       *html.Table
 	Warnings          []string
 	Note              string
@@ -108,20 +108,20 @@ func compareHTML(w io.Writer, c Comparison) error {
 		return err
 	}
 	base, changed := c.sides()
-	page := &htmlComparison{
-		Shell: shell, Sides: []html.Line{{Name: base, Value: sideWords(c.Base)}, {Name: changed, Value: sideWords(c.New)}},
+	p := &htmlComparison{
+		Shell: shell, Sides: page.Lines{{Name: base, Value: sideWords(c.Base)}, {Name: changed, Value: sideWords(c.New)}},
 		Warnings: c.Warnings, Note: comparisonNote, Header: c.header(), OnlyBase: c.OnlyBase, OnlyNew: c.OnlyNew,
 	}
 	if len(c.Differences) > 0 {
-		page.Differences = &html.Table{Caption: "What differs besides the figures", Header: []string{"what", "base", "new"}}
+		p.Differences = &html.Table{Caption: "What differs besides the figures", Header: []string{"what", "base", "new"}}
 		for _, d := range c.Differences {
-			page.Differences.Rows = append(page.Differences.Rows, []string{d.What, d.Base, d.New})
+			p.Differences.Rows = append(p.Differences.Rows, []string{d.What, d.Base, d.New})
 		}
 	}
 	for _, x := range c.Changes {
-		page.Changes = append(page.Changes, htmlChange{changeClass(x), comparedName(x), changeCells(x)})
+		p.Changes = append(p.Changes, htmlChange{changeClass(x), comparedName(x), changeCells(x)})
 	}
-	return html.Write(w, "comparison.html.tmpl", page)
+	return html.Write(w, "comparison.html.tmpl", p)
 }
 
 // changeClass is how a change looks on the page.

@@ -141,7 +141,7 @@ func explained(f results.Finding) string {
 	var out strings.Builder
 	fmt.Fprintln(&out, titleOf(f))
 	for _, line := range findingLines(f) {
-		fmt.Fprintf(&out, "%s: %s\n", line.name, line.value)
+		fmt.Fprintf(&out, "%s: %s\n", line.Name, line.Value)
 	}
 	return out.String()
 }

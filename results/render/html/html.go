@@ -80,9 +80,6 @@ type Shell struct {
 // Verdict is the first thing on a page. Class is a results.Status as text.
 type Verdict struct{ Class, Word, Sentence string }
 
-// Line is a name and what it stands for.
-type Line struct{ Name, Value string }
-
 // Table is a table whose first column names the rows. Words are the numbers of other
 // columns, from 0, that hold text; all others are set to the right.
 type Table struct {
