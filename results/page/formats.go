@@ -118,9 +118,6 @@ func (p Page) HTML(w io.Writer) error {
 	return html.Write(w, "parts.html.tmpl", htmlPage{shell, p})
 }
 
-// Caption names the table for who does not see the title above it.
-func (p Part) Caption() string { return p.Title }
-
 // paper is how many signs a row of a table has on paper.
 const paper = 125
 

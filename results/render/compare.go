@@ -152,7 +152,7 @@ func comparedName(x results.Change) string { return x.Step + " " + figureName(x)
 func compareText(w io.Writer, c Comparison) error {
 	var out bytes.Buffer
 	base, changed := c.sides()
-	paragraph(&out, "", "RESULT    ", outcomeHead(c)+": "+outcomeSentence(c))
+	paragraph(&out, "RESULT    ", outcomeHead(c)+": "+outcomeSentence(c))
 	fmt.Fprintln(&out)
 	head(&out, base, sideWords(c.Base))
 	head(&out, changed, sideWords(c.New))
@@ -161,7 +161,7 @@ func compareText(w io.Writer, c Comparison) error {
 	list(&out, "only in base", c.OnlyBase)
 	list(&out, "only in new", c.OnlyNew)
 	fmt.Fprintln(&out)
-	paragraph(&out, "", "", comparisonNote)
+	paragraph(&out, "", comparisonNote)
 	plain := bytes.Map(html.Printable, out.Bytes())
 	if c.Colour {
 		plain = paint(plain)

@@ -51,7 +51,7 @@ type Comparison struct {
 type Format struct {
 	Name    string
 	Ext     string // of a file in this format, with its dot
-	Summary string // one line for --help
+	Summary string // what it is for, in a line
 	Render  func(w io.Writer, r Report) error
 	Compare func(w io.Writer, c Comparison) error
 	Survey  func(w io.Writer, s Survey) error

@@ -12,29 +12,18 @@ import (
 )
 
 // sheet is a table of text.
-type sheet struct {
-	table table.Writer
-	head  bool
-}
+type sheet struct{ table table.Writer }
 
-// newSheet returns a sheet with the heads of its columns; without any it has none.
+// newSheet returns a sheet with the heads of its columns.
 func newSheet(header ...any) *sheet {
 	t := page.NewTable()
-	s := &sheet{table: t}
-	if len(header) > 0 {
-		t.AppendHeader(header)
-		s.head = true
-	}
-	return s
+	t.AppendHeader(header)
+	return &sheet{t}
 }
 
-// alignRight aligns columns to the right; the first is number 1.
-func (s *sheet) alignRight(columns ...int) {
-	var configs []table.ColumnConfig
-	for _, n := range columns {
-		configs = append(configs, table.ColumnConfig{Number: n, Align: text.AlignRight, AlignHeader: text.AlignRight})
-	}
-	s.table.SetColumnConfigs(configs)
+// alignRight aligns a column to the right; the first is number 1.
+func (s *sheet) alignRight(column int) {
+	s.table.SetColumnConfigs([]table.ColumnConfig{{Number: column, Align: text.AlignRight, AlignHeader: text.AlignRight}})
 }
 
 // row adds a row of the table. A line break would make two rows of one.
@@ -46,11 +35,9 @@ func (s *sheet) row(cells ...string) {
 	s.table.AppendRow(row)
 }
 
-// write writes the sheet, one with a head after an empty line.
+// write writes the sheet after an empty line.
 func (s *sheet) write(w io.Writer) {
-	if s.head {
-		fmt.Fprintln(w)
-	}
+	fmt.Fprintln(w)
 	for line := range strings.SplitSeq(s.table.Render(), "\n") {
 		fmt.Fprintln(w, strings.TrimRight(line, " "))
 	}

@@ -32,16 +32,16 @@ func renderText(w io.Writer, r Report) error {
 const textWidth = 100
 
 func head(w io.Writer, name, value string) {
-	paragraph(w, "", fmt.Sprintf("%-10s  ", name), value)
+	paragraph(w, fmt.Sprintf("%-10s  ", name), value)
 }
 
 // paragraph folds a text behind a first word, the lines below indented to it.
-func paragraph(w io.Writer, before, first, body string) {
+func paragraph(w io.Writer, first, body string) {
 	indent := text.RuneWidthWithoutEscSequences(first)
 	lines := strings.Split(text.WrapSoft(clean(body), textWidth-indent), "\n")
 	for i, line := range lines {
 		if i == 0 {
-			fmt.Fprintf(w, "%s%s%s\n", before, first, strings.TrimRight(line, " "))
+			fmt.Fprintf(w, "%s%s\n", first, strings.TrimRight(line, " "))
 			continue
 		}
 		fmt.Fprintf(w, "%s%s\n", strings.Repeat(" ", indent), strings.TrimSpace(line))
@@ -54,6 +54,6 @@ func list(w io.Writer, title string, items []string) {
 	}
 	fmt.Fprintf(w, "\n%s\n", title)
 	for _, item := range items {
-		paragraph(w, "", "  - ", item)
+		paragraph(w, "  - ", item)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"html/template"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -80,17 +79,12 @@ type Shell struct {
 // Verdict is the first thing on a page. Class is a results.Status as text.
 type Verdict struct{ Class, Word, Sentence string }
 
-// Table is a table whose first column names the rows. Words are the numbers of other
-// columns, from 0, that hold text; all others are set to the right.
+// Table is a table whose first column names the rows; all others are set to the right.
 type Table struct {
 	Caption string
 	Header  []string
 	Rows    [][]string
-	Words   []int
 }
-
-// Word says whether a column holds text.
-func (t Table) Word(column int) bool { return slices.Contains(t.Words, column) }
 
 // NewShell returns the shell of a page, its style behind those of the names.
 func NewShell(title string, v Verdict, styles ...string) (Shell, error) {
