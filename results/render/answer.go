@@ -182,9 +182,9 @@ func verdictSentence(r Report) string {
 		}
 		return text
 	case v.Partial && v.Status == results.Warn:
-		return fmt.Sprintf("what was judged is met, with warnings, and %s not judged", wereCounted(len(v.Skipped), "limit"))
+		return "what was judged is met, with warnings, and " + notJudged(v)
 	case v.Partial:
-		return fmt.Sprintf("what was judged is met, and %s not judged", wereCounted(len(v.Skipped), "limit"))
+		return "what was judged is met, and " + notJudged(v)
 	case v.Status == results.Warn && !slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		n := len(withStatus(v.Findings, results.Warn))
 		return fmt.Sprintf("qualified for %s; %s could not be decided", asked, measure.Counted(n, "warning limit"))
@@ -202,11 +202,12 @@ func onlyMemory(v results.Verdict) bool {
 	return !slices.ContainsFunc(withStatus(v.Findings, results.Fail), func(f results.Finding) bool { return !f.OfMemory })
 }
 
-func wereCounted(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing + " was"
+// notJudged counts the limits whose steps were left out.
+func notJudged(v results.Verdict) string {
+	if len(v.Skipped) == 1 {
+		return "1 limit was not judged"
 	}
-	return measure.Counted(n, thing) + " were"
+	return measure.Counted(len(v.Skipped), "limit") + " were not judged"
 }
 
 // fileStoreAlone counts the limits of steps without a Raft group, and those of them that are

@@ -42,7 +42,7 @@ type latencyLine struct {
 func latencyLines(step results.Step) []latencyLine {
 	var all []latencyLine
 	for _, m := range step.Measurements {
-		whole := measure.Merged(summarise(m).distributions)
+		whole := measure.MergedRounds(m.Rounds)
 		if whole.Count() > 0 && m.Unit == measure.Seconds {
 			all = append(all, latencyLine{metricName(m), m, whole})
 		}

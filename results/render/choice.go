@@ -67,7 +67,7 @@ func against(f results.Finding) string {
 func (c Candidate) trouble() string {
 	v := c.Report.Verdict
 	if v.Partial && v.Status <= results.Warn {
-		return wereCounted(len(v.Skipped), "limit") + " not judged"
+		return notJudged(v)
 	}
 	worst := troubles(v)[0].worst()
 	switch {

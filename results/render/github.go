@@ -3,7 +3,6 @@ package render
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"storebench/results"
@@ -45,9 +44,7 @@ func renderGitHub(w io.Writer, r Report) error {
 	}
 	title := "storebench " + verdictWord(r.Verdict)
 	var all []annotation
-	broken := slices.DeleteFunc(slices.Clone(r.Verdict.Findings), func(f results.Finding) bool { return f.Status == results.Pass })
-	slices.SortStableFunc(broken, severity)
-	for _, f := range broken {
+	for _, f := range notMet(r.Verdict) {
 		all = append(all, annotation{levelOf(r, f), title, place + ": " + titleOf(f) + ": " + shortly(f)})
 	}
 	if len(all) == 0 {

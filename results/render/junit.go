@@ -9,6 +9,7 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/render/html"
 )
@@ -67,11 +68,7 @@ func junitTime(seconds float64) string { return fmt.Sprintf("%.3f", seconds) }
 func stepSeconds(step results.Step) float64 {
 	most := 0.0
 	for _, m := range step.Measurements {
-		sum := 0.0
-		for _, round := range m.Rounds {
-			sum += round.Elapsed
-		}
-		most = max(most, sum)
+		most = max(most, measure.Elapsed(m.Rounds))
 	}
 	return most
 }

@@ -22,7 +22,7 @@ func (s story) measured() page.Part {
 		p.Lines.Add(step.Title(), strings.TrimPrefix(stepLine(step), step.Title()+": "))
 		for _, m := range figuresOf(step) {
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
-			if gone := measure.Merged(summarise(m).distributions).LostWords(); gone != "" {
+			if gone := measure.MergedRounds(m.Rounds).LostWords(); gone != "" {
 				p.Lines.Add(step.Title(), "besides these "+gone)
 			}
 		}

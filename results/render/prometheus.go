@@ -67,7 +67,7 @@ func (e *exposition) run(r Report) {
 	if r.Verdict.Headroom != nil {
 		e.gauge("storebench_verdict_headroom_ratio", "How far the tightest limit at level fail is from its bound, as a factor; below 1 it is not met.", *r.Verdict.Headroom)
 	}
-	e.gauge("storebench_verdict_partial", "1 when a limit was not judged because its step was left out.", oneIf(r.Verdict.Partial))
+	e.gauge("storebench_verdict_partial", "1 when a limit was not judged because its step was left out.", float64(btoi(r.Verdict.Partial)))
 }
 
 // finding tells of a limit, or of a rule that no profile changes.
@@ -139,7 +139,7 @@ func (e *exposition) gauge(name, help string, value float64, labels ...string) {
 // status is a series a status, of which one is 1.
 func (e *exposition) status(name, help string, is results.Status, labels ...string) {
 	for _, s := range []results.Status{results.Pass, results.Warn, results.Fail, results.Inconclusive} {
-		e.gauge(name+"_status", help, oneIf(s == is), append(slices.Clone(labels), "status", s.String())...)
+		e.gauge(name+"_status", help, float64(btoi(s == is)), append(slices.Clone(labels), "status", s.String())...)
 	}
 }
 
@@ -193,11 +193,4 @@ func labelName(name string) string {
 		safe = "_" + safe
 	}
 	return safe
-}
-
-func oneIf(is bool) float64 {
-	if is {
-		return 1
-	}
-	return 0
 }

@@ -5,6 +5,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -71,14 +72,7 @@ func register(f Format) struct{} {
 func Names() []string { return namesOf(func(f Format) bool { return f.Render != nil }) }
 
 func namesOf(tells func(Format) bool) []string {
-	var names []string
-	for name, f := range formats {
-		if tells(f) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(formats)), func(name string) bool { return !tells(formats[name]) })
 }
 
 // ComparisonNames returns the names of the formats that tell a comparison.

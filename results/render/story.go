@@ -70,20 +70,20 @@ func severity(a, b results.Finding) int {
 	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(leads(b), leads(a)), byHeadroom(a, b))
 }
 
+// notMet are the findings that are no pass, the worst first.
+func notMet(v results.Verdict) []results.Finding {
+	all := slices.DeleteFunc(slices.Clone(v.Findings), func(f results.Finding) bool { return f.Status == results.Pass })
+	slices.SortStableFunc(all, severity)
+	return all
+}
+
 // troubles groups what does not hold by cause and advice. A round that was stopped, or
 // another trouble of the run itself without advice of its own, goes with what is wrong at the same step.
 func troubles(v results.Verdict) []trouble {
-	var all []results.Finding
-	for _, f := range v.Findings {
-		if f.Status != results.Pass {
-			all = append(all, f)
-		}
-	}
-	slices.SortStableFunc(all, severity)
 	var groups []trouble
 	at := map[string]int{}
 	stepAt := map[string]int{}
-	for _, f := range sortedByCause(all) {
+	for _, f := range sortedByCause(notMet(v)) {
 		key := groupKey(v, f)
 		i, known := at[key]
 		if same, ok := stepAt[f.Step]; !known && ok && f.Limit == nil && f.Cause == nil && f.Step != "" && !f.OwnAdvice() {
@@ -110,11 +110,9 @@ func troubles(v results.Verdict) []trouble {
 // sortedByCause puts findings without a cause behind the others, so that they find those
 // that they go with.
 func sortedByCause(all []results.Finding) []results.Finding {
-	sorted := slices.Clone(all)
-	slices.SortStableFunc(sorted, func(a, b results.Finding) int {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b results.Finding) int {
 		return cmp.Compare(btoi(a.Cause == nil), btoi(b.Cause == nil))
 	})
-	return sorted
 }
 
 func btoi(b bool) int {

@@ -153,7 +153,7 @@ func failsWords(v results.Volume) string {
 	case v.Carries():
 		return ""
 	case v.Verdict.Status <= results.Warn:
-		return wereCounted(len(v.Verdict.Skipped), "limit") + " not judged"
+		return notJudged(v.Verdict)
 	}
 	worst := troubles(v.Verdict)[0].worst()
 	words := statusWord(worst) + ": " + titleOf(worst)
