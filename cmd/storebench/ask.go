@@ -78,3 +78,49 @@ func looks[T any](do func(context.Context, T, *worker.Out) error) worker.Work {
 		return err
 	}
 }
+
+// news is how far a worker is, or what it found in the end.
+type news[A any] struct {
+	Progress string `json:"progress,omitempty"`
+	Found    *A     `json:"found,omitempty"`
+}
+
+// askAtLength is ask for what takes long: say hears how far it is. A volume that hangs is an
+// ErrNoAnswer of the worker's, which has grace to end.
+func askAtLength[A any](ctx context.Context, name, work string, task any, grace time.Duration, say func(string, ...any)) (found *A, err error) {
+	p, err := worker.Start[news[A]](name, work, task)
+	if err != nil {
+		return nil, err
+	}
+	err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[news[A]]) {
+		if m.Event.Found == nil {
+			say("%s", m.Event.Progress)
+			return
+		}
+		found = m.Event.Found
+	})
+	p.Stop(grace)
+	return found, ofWorker(ctx, err)
+}
+
+// progressEvery is how often a person and the waiting process hear of a store that is read.
+const progressEvery = 200 * time.Millisecond
+
+// reporter is the worker's side of askAtLength.
+type reporter struct {
+	out  *worker.Out
+	last time.Time
+}
+
+// say tells how far the worker is, unless it has just done so.
+func (r *reporter) say(progress string) {
+	if time.Since(r.last) >= progressEvery {
+		r.last = time.Now()
+		r.out.Say(news[any]{Progress: progress})
+	}
+}
+
+// seen tells how much of a store was read.
+func (r *reporter) seen(files, bytes int64) {
+	r.say(fmt.Sprintf("%d files, %d MiB seen", files, bytes>>20))
+}

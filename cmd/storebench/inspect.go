@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"os"
@@ -79,7 +78,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 				return err
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
-			i, err := storeTask{args[0], flags.Options, on}.inspect(cmd.Context(), func(progress string) { show.say("%s", progress) })
+			i, err := storeTask{args[0], flags.Options, on}.inspect(cmd.Context(), show.say)
 			show.end()
 			if err == nil {
 				err = flags.rehearse(cmd.Context(), i, rehearse)
@@ -206,34 +205,12 @@ type storeTask struct {
 	Volume  store.Volume     `json:"volume"`
 }
 
-// storeEvent is how far that is, or its end.
-type storeEvent struct {
-	Progress   string            `json:"progress,omitempty"`
-	Inspection *store.Inspection `json:"inspection,omitempty"`
-}
-
 // inspectStore is the name of the work.
 const inspectStore = "inspect"
 
-// progressEvery is how often a person and the waiting process hear of a store that is read.
-const progressEvery = 200 * time.Millisecond
-
-// inspect has a worker read the store, and tells how far it is. A volume that hangs is an
-// ErrNoAnswer of the worker's.
-func (t storeTask) inspect(ctx context.Context, tell func(progress string)) (found *store.Inspection, err error) {
-	p, err := worker.Start[storeEvent](t.Dir, inspectStore, t)
-	if err != nil {
-		return nil, err
-	}
-	err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[storeEvent]) {
-		if m.Event.Inspection == nil {
-			tell(m.Event.Progress)
-			return
-		}
-		found = m.Event.Inspection
-	})
-	p.Stop(0)
-	return found, ofWorker(ctx, err)
+// inspect has a worker read the store, and says how far it is.
+func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*store.Inspection, error) {
+	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
 }
 
 // sendStore is the worker's side.
@@ -244,23 +221,17 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 	if free, err := volume.FreeSpace(t.Dir); err == nil {
 		t.Volume.Free = &free
 	}
-	var last time.Time
-	t.Options.Progress = func(files, bytes int64) {
-		if time.Since(last) >= progressEvery {
-			last = time.Now()
-			out.Say(storeEvent{Progress: fmt.Sprintf("%d files, %d MiB seen", files, bytes>>20)})
-		}
-	}
+	t.Options.Progress = (&reporter{out: out}).seen
 	found, err := readStore(ctx, t.Dir, t.Options)
 	if err != nil {
 		return err
 	}
 	go func() { // what follows does not touch the volume, and may take its time
 		for range time.Tick(time.Second) {
-			out.Say(storeEvent{Progress: "all of it is read"})
+			out.Say(news[any]{Progress: "all of it is read"})
 		}
 	}()
-	out.Say(storeEvent{Inspection: store.Inspect(found, t.Volume)})
+	out.Say(news[store.Inspection]{Found: store.Inspect(found, t.Volume)})
 	return nil
 }
 

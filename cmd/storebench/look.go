@@ -256,7 +256,7 @@ func (l *looking) inspect(ctx context.Context) error {
 			task.Options.User = p.User
 		}
 	}
-	store, err := task.inspect(within, func(string) {})
+	store, err := task.inspect(within, func(string, ...any) {})
 	if err != nil {
 		l.miss("the store "+l.dir, err, l.store != "")
 		return nil

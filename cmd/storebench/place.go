@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -186,25 +185,12 @@ func lookAtStreams(ctx context.Context, client *monitor.System, missing func(wor
 // storeWorkload is the name of the work.
 const storeWorkload = "store-workload"
 
-// storeAnswer is how far a worker is that looks at a store, or what it found.
-type storeAnswer struct {
-	Progress string
-	Found    *workload.Found
-}
-
-func lookAtStore(ctx context.Context, dir string, say func(string, ...any)) (found workload.Found, err error) {
-	p, err := worker.Start[storeAnswer](dir, storeWorkload, dir)
-	if err != nil {
-		return found, err
+func lookAtStore(ctx context.Context, dir string, say func(string, ...any)) (workload.Found, error) {
+	found, err := askAtLength[workload.Found](ctx, dir, storeWorkload, dir, 0, say)
+	if found == nil {
+		return workload.Found{}, err
 	}
-	err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[storeAnswer]) {
-		if m.Event.Found != nil {
-			found = *m.Event.Found
-		}
-		say("%s", m.Event.Progress)
-	})
-	p.Stop(0)
-	return found, ofWorker(ctx, err)
+	return *found, err
 }
 
 // sendStoreWorkload is the worker's side.
@@ -216,18 +202,12 @@ func sendStoreWorkload(ctx context.Context, dir string, out *worker.Out) error {
 	if whole, err := filepath.EvalSymlinks(store); err == nil {
 		store = whole
 	}
-	var last time.Time
-	server, peak, err := workload.ReadStore(ctx, store, busiestTime, storeMaxRead, func(files, bytes int64) {
-		if time.Since(last) >= progressEvery {
-			last = time.Now()
-			out.Say(storeAnswer{Progress: fmt.Sprintf("%d files, %d MiB seen", files, bytes>>20)})
-		}
-	})
+	server, peak, err := workload.ReadStore(ctx, store, busiestTime, storeMaxRead, (&reporter{out: out}).seen)
 	if err != nil {
 		return err
 	}
 	server.Name = dir
-	out.Say(storeAnswer{Found: &workload.Found{Server: server, Of: 1, At: time.Now(), Peak: peak}})
+	out.Say(news[workload.Found]{Found: &workload.Found{Server: server, Of: 1, At: time.Now(), Peak: peak}})
 	return nil
 }
 

@@ -104,44 +104,17 @@ type rehearsalTask struct {
 	Options rehearsal.Options `json:"options"`
 }
 
-// rehearsalEvent is how far that is, or its end.
-type rehearsalEvent struct {
-	Progress string            `json:"progress,omitempty"`
-	Report   *rehearsal.Report `json:"report,omitempty"`
-}
-
 // rehearseRestart is the name of the work.
 const rehearseRestart = "rehearse"
 
-// run has a worker rehearse, and tells how far it is. A volume that hangs is an ErrNoAnswer of the worker's.
-func (t rehearsalTask) run(ctx context.Context, tell func(string)) (report *rehearsal.Report, err error) {
-	p, err := worker.Start[rehearsalEvent](t.Dir, rehearseRestart, t)
-	if err != nil {
-		return nil, err
-	}
-	err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[rehearsalEvent]) {
-		if report = m.Event.Report; report == nil {
-			tell(m.Event.Progress)
-		}
-	})
-	p.Stop(2 * endsWithin) // its view goes with it
-	return report, ofWorker(ctx, err)
-}
-
 // sendRehearsal is the worker's side.
 func sendRehearsal(ctx context.Context, t rehearsalTask, out *worker.Out) error {
-	var last time.Time
-	report, err := rehearsal.Run(ctx, t.Dir, t.Options, func(progress string) {
-		if time.Since(last) >= progressEvery {
-			last = time.Now()
-			out.Say(rehearsalEvent{Progress: progress})
-		}
-	})
+	report, err := rehearsal.Run(ctx, t.Dir, t.Options, (&reporter{out: out}).say)
 	if errors.Is(err, rehearsal.ErrKey) {
 		return usagef("%w", err)
 	}
 	if err == nil {
-		out.Say(rehearsalEvent{Report: report})
+		out.Say(news[rehearsal.Report]{Found: report})
 	}
 	return err
 }
@@ -152,7 +125,8 @@ func (f *inspectFlags) rehearse(ctx context.Context, i *store.Inspection, opts r
 		return nil
 	}
 	show := newProgress(os.Stderr, false, "rehearsing a restart")
-	report, err := rehearsalTask{i.Store.Dir, opts}.run(ctx, func(progress string) { show.say("%s", progress) })
+	const grace = 2 * endsWithin // its view goes with the worker
+	report, err := askAtLength[rehearsal.Report](ctx, i.Store.Dir, rehearseRestart, rehearsalTask{i.Store.Dir, opts}, grace, show.say)
 	show.end()
 	if err != nil {
 		return err
