@@ -182,11 +182,5 @@ func gateCode(c *results.Comparison) error {
 	if c.Threshold == nil {
 		return nil
 	}
-	switch c.Status() {
-	case results.Fail:
-		return codeError(exitFail)
-	case results.Inconclusive:
-		return codeError(exitInconclusive)
-	}
-	return nil
+	return diagnosisCode(c.Status(), false)
 }

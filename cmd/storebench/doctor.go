@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/cmd/storebench/internal/oncall/checkup"
+	"storebench/cmd/storebench/internal/oncall/servers"
 	"storebench/internal/monitor"
 )
 
@@ -73,7 +74,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 				return err
 			}
 			if alone == aProfile {
-				return showHeap(cmd, &out, args[0])
+				return showHeap(cmd, &out, &servers.Heap{}, args[0], false, nil)
 			}
 			// What large clusters answer stays in memory: half as much garbage is enough beside it.
 			defer debug.SetGCPercent(debug.SetGCPercent(50))
@@ -97,7 +98,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 			return ending(unwritten, diagnosisCode(c.Verdict, f.failOn == "warn"))
 		},
 	}
-	out.addTo(cmd, []string{"text", "json", "html", "markdown"})
+	out.addTo(cmd, pageFormats)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.monitors, "monitor", nil, "a server's monitoring port, such as http://nats-0:8222 (repeatable)")
 	flags.StringVar(&f.context, "context", "", "a context of the nats CLI that logs in to the system account")

@@ -123,3 +123,14 @@ func verdictCode(run *results.Run, v results.Verdict, failOn string) error {
 	}
 	return nil
 }
+
+// diagnosisCode is the exit code of a diagnosis.
+func diagnosisCode(s results.Status, failOnWarn bool) error {
+	switch {
+	case s == results.Fail, s == results.Warn && failOnWarn:
+		return codeError(exitFail)
+	case s == results.Inconclusive:
+		return codeError(exitInconclusive)
+	}
+	return nil
+}

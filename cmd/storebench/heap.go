@@ -67,21 +67,10 @@ profile of a nats-server.`,
 			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}
-			err := interruptible(cmd.Context(), func() error {
-				err := readHeap(cmd.Context(), h, args[0], collect)
-				if err == nil && server != nil {
-					err = askVarz(cmd.Context(), h, server)
-				}
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			h.Parts = h.Profile.Resident(h.Resident, h.Stats)
-			return out.write(cmd.Context(), cmd.OutOrStdout(), tells(h))
+			return showHeap(cmd, &out, h, args[0], collect, server)
 		},
 	}
-	out.addTo(cmd, []string{"text", "json", "html", "markdown"})
+	out.addTo(cmd, pageFormats)
 	f := cmd.Flags()
 	f.StringVar(&rss, "rss", "", "the server's resident memory at that time, such as 77GB")
 	f.StringVar(&port, "monitor", "", "the server's monitoring port, such as http://127.0.0.1:8222, for its resident memory and version")
@@ -89,13 +78,19 @@ profile of a nats-server.`,
 	return cmd
 }
 
-// showHeap shows a profile alone.
-func showHeap(cmd *cobra.Command, out *outputs, name string) error {
-	h := &servers.Heap{}
-	if err := interruptible(cmd.Context(), func() error { return readHeap(cmd.Context(), h, name, false) }); err != nil {
+// showHeap reads a profile into h, with what a server says of itself where there is one, and shows it.
+func showHeap(cmd *cobra.Command, out *outputs, h *servers.Heap, name string, collect bool, server *monitor.Server) error {
+	err := interruptible(cmd.Context(), func() error {
+		err := readHeap(cmd.Context(), h, name, collect)
+		if err == nil && server != nil {
+			err = askVarz(cmd.Context(), h, server)
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	h.Parts = h.Profile.Resident(0, h.Stats)
+	h.Parts = h.Profile.Resident(h.Resident, h.Stats)
 	return out.write(cmd.Context(), cmd.OutOrStdout(), tells(h))
 }
 

@@ -55,7 +55,7 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
 			return ending(unwritten, diagnosisCode(e.Status, failOn == "warn"))
 		},
 	}
-	out.addTo(cmd, []string{"text", "json", "html", "markdown"})
+	out.addTo(cmd, pageFormats)
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also show what is fine")
 	cmd.Flags().StringVar(&failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
 	return cmd

@@ -75,7 +75,7 @@ Exit codes: 0 a class can be taken, 1 the tool, kubectl or the cluster failed, 2
 	flags.BoolVar(&f.together, "together", false, "check each volume alone, one after the other, and then all at the same time")
 	flags.StringVar(&f.startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
 	flags.StringVar(&f.dir, "dir", "", "where the runs are saved (default: a directory beside the runs of storebench check)")
-	f.out.addTo(cmd, []string{"text", "json", "html", "markdown"})
+	f.out.addTo(cmd, pageFormats)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "show no progress")
 	return cmd
 }

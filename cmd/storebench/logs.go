@@ -24,7 +24,6 @@ import (
 	"storebench/cmd/storebench/internal/worker"
 	"storebench/internal/measure"
 	"storebench/internal/serverlog"
-	"storebench/results"
 	"storebench/results/page"
 )
 
@@ -80,7 +79,7 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 			return ending(unwritten, diagnosisCode(d.Verdict, failOn == "warn"))
 		},
 	}
-	out.addTo(cmd, []string{"text", "json", "html", "markdown"})
+	out.addTo(cmd, pageFormats)
 	flags := cmd.Flags()
 	flags.StringVar(&since, "since", "", "leave out what came before: a time (2026-11-22T06:30:00Z, \"2026-11-22 06:30\" in UTC), or how long ago (2h)")
 	flags.StringVar(&until, "until", "", "leave out what came after")
@@ -88,17 +87,6 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 	flags.BoolVarP(&follow, "follow", "f", false, "keep reading, and show the diagnosis again when it changes")
 	flags.StringVar(&failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
 	return cmd
-}
-
-// diagnosisCode is the exit code of a diagnosis.
-func diagnosisCode(s results.Status, failOnWarn bool) error {
-	switch {
-	case s == results.Fail, s == results.Warn && failOnWarn:
-		return codeError(exitFail)
-	case s == results.Inconclusive:
-		return codeError(exitInconclusive)
-	}
-	return nil
 }
 
 // boundLogs makes the logs of a time and of nodes.
@@ -148,7 +136,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 
 // readLogs reads every file until the user ends it. One that hangs is a finding.
 func readLogs(ctx context.Context, lines *logs.Lines, names []string, stdin io.Reader) error {
-	files := logFiles{names: names, stdin: stdin, hung: func(_ string, err error) { lines.Hung(err.Error()) }}
+	files := logFiles{names: names, stdin: stdin, hung: func(err error) { lines.Hung(err.Error()) }}
 	if err := files.read(ctx, lines); err != nil {
 		return err
 	}
@@ -160,7 +148,7 @@ type logFiles struct {
 	names []string
 	stdin io.Reader
 	// hung is told of each whose volume gives no answer.
-	hung func(name string, err error)
+	hung func(error)
 }
 
 // read reads every file. After one that hangs the others, which may lie beside it, have to
@@ -172,7 +160,7 @@ func (l logFiles) read(ctx context.Context, lines *logs.Lines) error {
 			of := logFile{name: name, stdin: l.stdin, wait: wait}
 			err := of.read(ctx, lines.Source(labels[i]).Add)
 			if errors.Is(err, worker.ErrNoAnswer) {
-				l.hung(name, err)
+				l.hung(err)
 				wait = time.Second
 			} else if err != nil {
 				return err

@@ -115,7 +115,7 @@ func (l *looking) read(ctx context.Context) error {
 	lines := &logs.Lines{Discreet: true}
 	if len(l.logs) > 0 {
 		silent := false
-		files := logFiles{names: l.logs, stdin: os.Stdin, hung: func(name string, err error) {
+		files := logFiles{names: l.logs, stdin: os.Stdin, hung: func(err error) {
 			silent = true
 			l.miss("a log", err, true)
 		}}

@@ -39,6 +39,9 @@ type output struct {
 // teller writes what there is to tell in a format.
 type teller func(f render.Format, w io.Writer, colour bool) error
 
+// pageFormats are those in which a document is told.
+var pageFormats = []string{"text", "json", "html", "markdown"}
+
 // tells is the teller of a document.
 func tells(d page.Document) teller {
 	return func(f render.Format, w io.Writer, _ bool) error { return page.Write(w, f.Name, d) }

@@ -32,11 +32,7 @@ func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	if f.natsServer == "" {
 		return nil
 	}
-	path, err := filepath.Abs(f.natsServer)
-	if err != nil {
-		return usagef("--nats-server %s: %w", f.natsServer, err)
-	}
-	version, err := ask[string](cmd.Context(), path, askVersion, path)
+	path, version, err := findProgram(cmd.Context(), f.natsServer)
 	if err != nil {
 		return err
 	}
@@ -45,6 +41,15 @@ func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 		o.Server.Slots, _, err = natsfs.SlotsOf(version, o.CPUs)
 	}
 	return asUsage(err)
+}
+
+// findProgram is where the program of a --nats-server lies, and its version.
+func findProgram(ctx context.Context, program string) (path, version string, err error) {
+	if path, err = filepath.Abs(program); err != nil {
+		return "", "", usagef("--nats-server %s: %w", program, err)
+	}
+	version, err = ask[string](ctx, path, askVersion, path)
+	return path, version, err
 }
 
 // askVersion is the name of the work.

@@ -55,11 +55,7 @@ func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehe
 	}
 	var servers []rehearsal.Server
 	for _, program := range f.servers {
-		path, err := filepath.Abs(program)
-		if err != nil {
-			return o, usagef("--nats-server %s: %w", program, err)
-		}
-		version, err := ask[string](cmd.Context(), path, askVersion, path)
+		path, version, err := findProgram(cmd.Context(), program)
 		if err != nil {
 			return o, err
 		}
