@@ -3,15 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"os/signal"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,7 +15,6 @@ import (
 	"storebench/internal/measure"
 	"storebench/internal/natsfs"
 	"storebench/profiles"
-	"storebench/results"
 	"storebench/results/render"
 )
 
@@ -29,20 +23,19 @@ type checkFlags struct {
 	profile, natsConfig, serverVersion string
 	want                               string
 	from                               place // of a workload
-	only, skip, set, labels, limits    []string
+	only, skip, set, limits            []string
 	targets                            []string
 	place                              string
 	concurrency, slots                 string
 	cipher, compression, sync          string
 	budget                             time.Duration
 	startAt, powercut                  string
-	reserve, failOn, memoryLimit       string
+	failOn, memoryLimit                string
 	besideLiveData, precondition       bool
 	failFast                           bool
-	seed                               uint64
-	raft                               raftFlags
-	baseline                           baselineFlags
-	out                                outputs
+	runFlags
+	baseline baselineFlags
+	out      outputs
 }
 
 func newCheck() *cobra.Command {
@@ -126,33 +119,6 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	return runAndReport(cmd, *req, &f.out, f.failOn)
 }
 
-// runAndReport runs what was asked for, writes the report and saves the run; its
-// error is the exit code of the verdict.
-func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs, failOn string) error {
-	if err := out.check(cmd.Context()); err != nil {
-		return err
-	}
-	// A reader that goes, as head and less do, must not end a run: what it wrote on the
-	// volume would stay there, and what it measured be lost.
-	signal.Ignore(syscall.SIGPIPE)
-	show := newProgress(os.Stderr, out.quiet, "looking at the volume")
-	req.Observe = show.observe
-	run, err := engine.Run(cmd.Context(), req)
-	show.end()
-	if err != nil {
-		if cmd.Context().Err() != nil {
-			return codeError(exitInterrupted)
-		}
-		return err
-	}
-	report := render.NewReport(run)
-	unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report, failOn))
-	if unwritten != nil || !out.saves() {
-		sayWhereKept(cmd.Context(), report.Document)
-	}
-	return ending(unwritten, verdictCode(run, report.Verdict, failOn))
-}
-
 // checkGlobs refuses an empty glob, as an unset variable of a script gives: it
 // would choose every step.
 func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
@@ -162,20 +128,6 @@ func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 		}
 	}
 	return nil
-}
-
-// sayWhereKept saves the run where the user did not or could not; that it cannot be saved
-// changes nothing in the verdict.
-func sayWhereKept(ctx context.Context, d results.Document) {
-	path, err := keep(ctx, d)
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "storebench: the run is not saved: %s\n", errorText(err))
-		return
-	}
-	fmt.Fprintf(os.Stderr, "saved; render it again with: storebench report %s\n", path)
-	if d.Plan != nil && d.Interrupted {
-		fmt.Fprintf(os.Stderr, "to go on from here, give the same flags again and --resume %s\n", path)
-	}
 }
 
 // request turns flags into what the engine runs.
@@ -191,7 +143,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	written := *profile
-	req := &engine.Request{Tool: tool(), Host: engine.Host(), Seed: f.seed}
+	req := &engine.Request{Tool: tool(), Host: engine.Host()}
 	req.Written = &written
 	req.Profile, req.Only, req.Skip, req.Budget = profile, f.only, f.skip, f.budget
 	req.FailFast = f.failFast
@@ -204,13 +156,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if f.precondition && f.besideLiveData {
 		return nil, usagef("--precondition writes as fast as possible, which would slow down live data: leave one of the two flags out")
 	}
-	if req.Seed == 0 {
-		req.Seed = rand.Uint64()
-	}
-	if req.Reserve, err = parseReserve(f.reserve); err != nil {
-		return nil, err
-	}
-	if req.Labels, err = parseLabels(f.labels); err != nil {
+	if err := f.putInto(req); err != nil {
 		return nil, err
 	}
 	config, err := f.readConfig(cmd.Context())
@@ -243,36 +189,38 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.override(req, config); err != nil {
 		return nil, err
 	}
+	return req, f.setLimits(req)
+}
+
+// setLimits makes the profile's limits those that are judged: for the server, for the workload that is
+// wanted, and with the user's own.
+func (f *checkFlags) setLimits(req *engine.Request) (err error) {
+	profile := req.Profile
 	limits, notes := engine.Judgeable(profile.Limits, req.Server)
 	req.Notes = append(req.Notes, notes...)
 	if profile.Limits, err = withLimits(limits, nil); err == nil && f.want != "" {
 		req.Wanted, err = engine.Wish(profile, f.want)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	asked := f.limits // they are what the user says, and do not grow with the workload
 	if f.memoryLimit != "" {
 		var size measure.Size
 		if err := size.UnmarshalText([]byte(f.memoryLimit)); err != nil || size <= 0 {
-			return nil, usagef("--memory-limit %q: it takes a size such as 8GiB", f.memoryLimit)
+			return usagef("--memory-limit %q: it takes a size such as 8GiB", f.memoryLimit)
 		}
 		asked = append(slices.Clone(asked), "catchup.peak value < "+size.String())
 	}
 	profile.Limits, err = withLimits(profile.Limits, asked)
-	return req, err
+	return err
 }
 
-// addWorkload adds the flags that say what is asked of a volume and by which server, and those that every run of
-// its kind has.
+// addWorkload adds the flags that say what is asked of a volume and by which server, and those that every run has.
 func (f *checkFlags) addWorkload(cmd *cobra.Command, want string) {
 	f.addWant(cmd, want)
 	f.addServer(cmd)
-	f.raft.addTo(cmd)
-	flags := cmd.Flags()
-	flags.StringVar(&f.reserve, "reserve", "5%", "free space to leave on the volume: a size or a share")
-	flags.StringArrayVar(&f.labels, "label", nil, "label of the run, KEY=VALUE (repeatable)")
-	flags.Uint64Var(&f.seed, "seed", 0, "seed of all randomness (default: a new one, shown in the report)")
+	f.addRun(cmd)
 }
 
 // readConfig is the name of the work.
@@ -387,35 +335,4 @@ func (f *checkFlags) override(req *engine.Request, config *natsfs.Config) error 
 		req.Set = append(req.Set, engine.Override{Probe: probe, Parameter: parameter, Value: value})
 	}
 	return nil
-}
-
-// parseReserve reads a size or a share of the volume.
-func parseReserve(text string) (engine.Reserve, error) {
-	if share, isShare := strings.CutSuffix(text, "%"); isShare {
-		x, err := strconv.ParseFloat(share, 64)
-		if err != nil || !(x > 0 && x < 100) {
-			return engine.Reserve{}, usagef("--reserve %q: a share lies between 0%% and 100%%", text)
-		}
-		return engine.Reserve{Share: x / 100}, nil
-	}
-	var size measure.Size
-	if err := size.UnmarshalText([]byte(text)); err != nil || size <= 0 {
-		return engine.Reserve{}, usagef("--reserve %q: it takes a size above zero such as 1GiB, or a share such as 5%%", text)
-	}
-	return engine.Reserve{Bytes: int64(size)}, nil
-}
-
-func parseLabels(texts []string) (map[string]string, error) {
-	labels := map[string]string{}
-	for _, text := range texts {
-		key, value, ok := strings.Cut(text, "=")
-		if !ok || key == "" {
-			return nil, usagef("--label %q: write KEY=VALUE", text)
-		}
-		if _, twice := labels[key]; twice {
-			return nil, usagef("--label %q: %s is given twice", text, key)
-		}
-		labels[key] = value
-	}
-	return labels, nil
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"math/rand/v2"
 	"runtime"
 	"strings"
 	"time"
@@ -19,13 +18,11 @@ import (
 type sweepFlags struct {
 	probe, metric, profile string
 	predict                string
-	vary, set, labels      []string
+	vary, set              []string
 	duration, budget       time.Duration
 	rounds                 int
-	reserve                string
-	seed                   uint64
-	raft                   raftFlags
-	out                    outputs
+	runFlags
+	out outputs
 }
 
 func newSweep() *cobra.Command {
@@ -76,10 +73,7 @@ error, or does not persist data, 4 a cell has no data, 130 interrupted.`,
 	flags.DurationVar(&f.duration, "duration", 0, "how long a cell is measured in each round (default: what the budget leaves, at most 2s)")
 	flags.IntVar(&f.rounds, "rounds", 5, "how often each cell is measured; the differences between rounds show the noise")
 	flags.DurationVar(&f.budget, "budget", 3*time.Minute, "how long the sweep may take at most; a matrix that cannot fit is refused")
-	flags.StringVar(&f.reserve, "reserve", "5%", "free space to leave on the volume: a size or a share")
-	f.raft.addTo(cmd)
-	flags.StringArrayVar(&f.labels, "label", nil, "label of the run, KEY=VALUE (repeatable)")
-	flags.Uint64Var(&f.seed, "seed", 0, "seed of all randomness (default: a new one, shown in the report)")
+	f.addRun(cmd)
 	f.out.addTo(cmd, render.Names())
 	f.out.addDetail(cmd)
 	return cmd
@@ -100,15 +94,9 @@ func (f *sweepFlags) request(ctx context.Context, dir string) (*engine.Request, 
 	if err != nil {
 		return nil, err
 	}
-	req := &engine.Request{Dir: dir, Tool: tool(), Host: engine.Host(), Seed: f.seed}
+	req := &engine.Request{Dir: dir, Tool: tool(), Host: engine.Host()}
 	req.Profile, req.Budget, req.CPUs = profile, f.budget, runtime.NumCPU()
-	if req.Seed == 0 {
-		req.Seed = rand.Uint64()
-	}
-	if req.Reserve, err = parseReserve(f.reserve); err != nil {
-		return nil, err
-	}
-	if req.Labels, err = parseLabels(f.labels); err != nil {
+	if err := f.putInto(req); err != nil {
 		return nil, err
 	}
 	req.Sweep = &engine.Sweep{Probe: f.probe, Metric: f.metric, Duration: f.duration, Rounds: f.rounds}
