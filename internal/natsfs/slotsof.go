@@ -137,39 +137,33 @@ func ValidVersion(version string) error {
 	return err
 }
 
-// SharesFlushes says whether messages of a replicated stream share flushes on a nats-server of this
-// version with sync_interval: always. Before 2.15.0 the stream's own file store flushes each of them.
-func SharesFlushes(version string) bool {
-	major, minor, _, err := parseServerVersion(version)
-	return err == nil && (major > 2 || major == 2 && minor >= 15)
+// since says whether a version is 2.minor.patch or newer. One without a patch means the newest patch.
+func since(version string, minor, patch int) bool {
+	itsMajor, itsMinor, itsPatch, err := parseServerVersion(version)
+	if itsPatch < 0 {
+		itsPatch = newestPatch
+	}
+	return err == nil && slices.Compare([]int{itsMajor, itsMinor, itsPatch}, []int{2, minor, patch}) >= 0
 }
 
+// SharesFlushes says whether messages of a replicated stream share flushes on a nats-server of this
+// version with sync_interval: always. Before 2.15.0 the stream's own file store flushes each of them.
+func SharesFlushes(version string) bool { return since(version, 15, 0) }
+
 // TooOld says whether a nats-server of this version is older than 2.10, the first one whose log is known here.
-func TooOld(version string) bool {
-	major, minor, _, err := parseServerVersion(version)
-	return err == nil && (major < 2 || major == 2 && minor < 10)
-}
+func TooOld(version string) bool { return ValidVersion(version) == nil && !since(version, 10, 0) }
 
 // LogsFailedSync says whether a nats-server of this version logs that a block could not be synced; before 2.14.0
 // it does not.
-func LogsFailedSync(version string) bool {
-	major, minor, _, err := parseServerVersion(version)
-	return err == nil && (major > 2 || major == 2 && minor >= 14)
-}
+func LogsFailedSync(version string) bool { return since(version, 14, 0) }
 
 // PrefersLeader says whether a leader of a nats-server of this version that steps down
 // hands over to the server that the request names; before 2.11 it chooses by itself.
-func PrefersLeader(version string) bool {
-	major, minor, _, err := parseServerVersion(version)
-	return err == nil && (major > 2 || major == 2 && minor >= 11)
-}
+func PrefersLeader(version string) bool { return since(version, 11, 0) }
 
 // HasRaftz says whether a nats-server of this version tells of its Raft groups at the
 // endpoint /raftz; before 2.10.18 it does not.
-func HasRaftz(version string) bool {
-	major, minor, patch, err := parseServerVersion(version)
-	return err == nil && (major > 2 || major == 2 && (minor > 10 || minor == 10 && (patch < 0 || patch >= 18)))
-}
+func HasRaftz(version string) bool { return since(version, 10, 18) }
 
 // TakesSlots says whether a nats-server of this version knows max_concurrent_io;
 // one that does not refuses a configuration that names it. Versions newer than
