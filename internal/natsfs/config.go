@@ -61,7 +61,7 @@ type Config struct {
 // of a file that could not be read: any of them may be a secret. They name the
 // file, the line and the position instead.
 func ReadConfig(path string) (Config, error) {
-	return ConfigSource{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}.Read(path)
+	return namedByUser.Read(path)
 }
 
 // ConfigSource is where a configuration comes from.
@@ -339,8 +339,7 @@ func (r *configReader) readSync(s setting) error {
 			return s.wants(wanted)
 		}
 		r.setSyncInterval(time.Duration(v) * time.Second)
-		r.cfg.Notes = append(r.cfg.Notes, fmt.Sprintf(
-			"%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key))
+		r.note("%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key)
 	default:
 		return s.wants(wanted)
 	}

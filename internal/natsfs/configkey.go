@@ -3,7 +3,6 @@ package natsfs
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -70,7 +69,7 @@ var storeKeys = []string{"key", "ek", "encryption_key", "prev_key", "prev_ek", "
 // trusted platform module has. Errors hold no value of the file.
 func ReadStoreSettings(path string) (StoreSettings, error) {
 	var s StoreSettings
-	tree := configTree{ConfigSource: ConfigSource{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}}
+	tree := configTree{ConfigSource: namedByUser}
 	whole, err := tree.file(path)
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)

@@ -10,9 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/conf"
 )
@@ -80,6 +78,9 @@ type unreadableError struct{ reason error }
 func (e unreadableError) Error() string { return "read configuration: " + e.reason.Error() }
 func (e unreadableError) Unwrap() error { return e.reason }
 
+// namedByUser is the source of a configuration that the user names.
+var namedByUser = ConfigSource{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
+
 // openRegular opens a file that the user names, and no pipe, which may never end.
 func openRegular(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
@@ -118,6 +119,8 @@ type fileReader struct {
 }
 
 func (f *fileReader) top() *unclosed { return f.open[len(f.open)-1] }
+
+func (f *fileReader) position(it confItem) string { return positionOf(f.path, it.line, it.pos) }
 
 // read walks over the items of a file's text. nats-server's lexer panics on some texts.
 func (f *fileReader) read(text string) (err error) {
@@ -168,7 +171,7 @@ func (e invalidError) Is(target error) bool { return target == errConfigInvalid 
 // item takes one item of the file.
 func (f *fileReader) item(it confItem) error {
 	if len(f.open) > maxConfigDepth {
-		return fmt.Errorf("%s: over %d blocks and lists within each other", positionOf(f.path, it.line, it.pos), maxConfigDepth)
+		return fmt.Errorf("%s: over %d blocks and lists within each other", f.position(it), maxConfigDepth)
 	}
 	switch it.typ {
 	case itemText, itemCommentStart:
@@ -176,7 +179,7 @@ func (f *fileReader) item(it confItem) error {
 		if f.top().key != nil {
 			return noValue(*f.top().key)
 		}
-		f.top().key = &setting{key: it.val, position: positionOf(f.path, it.line, it.pos)}
+		f.top().key = &setting{key: it.val, position: f.position(it)}
 	case itemMapStart:
 		f.open = append(f.open, &unclosed{block: &block{settings: map[string]setting{}}})
 	case itemArrayStart:
@@ -189,11 +192,11 @@ func (f *fileReader) item(it confItem) error {
 		return f.set(it, f.variable(it))
 	default:
 		if it.typ == itemInteger && unknownUnit.MatchString(it.val) {
-			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", positionOf(f.path, it.line, it.pos))
+			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", f.position(it))
 		}
 		value, ok := scalar(it)
 		if !ok {
-			return fmt.Errorf("%s: a number or date here is out of its range; put it in quotes if it is text", positionOf(f.path, it.line, it.pos))
+			return fmt.Errorf("%s: a number or date here is out of its range; put it in quotes if it is text", f.position(it))
 		}
 		return f.set(it, value)
 	}
@@ -264,7 +267,7 @@ func (b *block) put(s setting) {
 
 // include reads a file into the block in which it is included.
 func (f *fileReader) include(it confItem) error {
-	at := positionOf(f.path, it.line, it.pos)
+	at := f.position(it)
 	// nats-server joins, so that even an absolute name is below the directory.
 	file := filepath.Join(filepath.Dir(f.path), it.val)
 	if slices.Contains(f.tree.reading, file) {
@@ -325,68 +328,14 @@ func (f *fileReader) variable(it confItem) any {
 	}
 	text, set := f.tree.Variable(it.val)
 	if !set {
-		return f.hole(hole{positionOf(f.path, it.line, it.pos), reason})
+		return f.hole(hole{f.position(it), reason})
 	}
 	const key = "value"
 	values, err := conf.Parse(key + "=" + text) // as nats-server reads one of the environment
 	if err != nil {
-		return f.hole(hole{positionOf(f.path, it.line, it.pos), "a variable of the environment that nats-server cannot read: put quotes into it"})
+		return f.hole(hole{f.position(it), "a variable of the environment that nats-server cannot read: put quotes into it"})
 	}
 	return values[key]
-}
-
-// scalar converts an item as nats-server's parser does.
-func scalar(it confItem) (value any, ok bool) {
-	var err error
-	switch it.typ {
-	case itemString:
-		value = it.val
-	case itemBool:
-		switch strings.ToLower(it.val) {
-		case "true", "yes", "on":
-			value = true
-		default:
-			value = false
-		}
-	case itemInteger:
-		value, err = integer(it.val)
-	case itemFloat:
-		value, err = strconv.ParseFloat(it.val, 64)
-	case itemDatetime:
-		value, err = time.Parse("2006-01-02T15:04:05Z", it.val)
-	default:
-		return nil, false
-	}
-	return value, err == nil
-}
-
-// suffixes multiply a whole number; with a b or an i they are powers of 1024.
-const suffixes = "kmgtpe"
-
-// unknownUnit finds what nats-server's lexer takes for a suffix, and its parser does not: any b's and i's but b, i and ib.
-var unknownUnit = regexp.MustCompile(`(?i)(?:b[bi]|ii)`)
-
-// integer reads a whole number with its suffix. One that is too large wraps around, as for
-// nats-server.
-func integer(text string) (int64, error) {
-	digits := strings.TrimRightFunc(text, func(r rune) bool { return r < '0' || r > '9' })
-	n, err := strconv.ParseInt(digits, 10, 64)
-	suffix := strings.ToLower(strings.TrimSpace(text[len(digits):]))
-	if err != nil || suffix == "" {
-		return n, err
-	}
-	base := int64(1000)
-	if len(suffix) > 1 {
-		base = 1024
-	}
-	power := strings.IndexByte(suffixes, suffix[0]) + 1
-	if power == 0 { // digits of other scripts, which nats-server does not read either
-		return 0, strconv.ErrSyntax
-	}
-	for range power {
-		n *= base
-	}
-	return n, nil
 }
 
 // lexerReason says what is wrong without the text that is.
