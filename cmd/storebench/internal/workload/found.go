@@ -87,10 +87,7 @@ func (f Found) load() (rate, size float64) {
 
 // rounded has three digits.
 func rounded(x float64) float64 {
-	unit := math.Pow(10, math.Floor(math.Log10(x))-2)
-	if unit < 1 {
-		unit = 1
-	}
+	unit := max(1, math.Pow(10, math.Floor(math.Log10(x))-2))
 	return math.Round(x/unit) * unit
 }
 
@@ -129,7 +126,7 @@ func (f Found) Lines() []string {
 
 // stores says what the server stores.
 func (f Found) stores() string {
-	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.streams(), counted(f.consumers(), "consumer"), counted(f.Groups, "Raft group"))
+	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.streams(), measure.Counted(f.consumers(), "consumer"), measure.Counted(f.Groups, "Raft group"))
 	if f.Of > 1 {
 		text += fmt.Sprintf(", and writes the most of %d servers", f.Of)
 	}
@@ -145,21 +142,14 @@ func (f Found) streams() string {
 	var parts []string
 	for n := 5; n > 0; n-- {
 		if by[n] > 0 {
-			parts = append(parts, fmt.Sprintf("%d with %s", by[n], counted(n, "replica")))
+			parts = append(parts, fmt.Sprintf("%d with %s", by[n], measure.Counted(n, "replica")))
 		}
 	}
-	text := counted(len(f.Streams), "stream")
+	text := measure.Counted(len(f.Streams), "stream")
 	if len(parts) > 1 {
 		return text + " (" + strings.Join(parts, ", ") + ")"
 	}
 	return text + strings.TrimPrefix(strings.Join(parts, ""), strconv.Itoa(len(f.Streams)))
-}
-
-func counted(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return measure.Grouped(int64(n)) + " " + what
 }
 
 // rates say how many messages a second came when.
