@@ -11,11 +11,7 @@ import (
 // PeakMemory is the largest resident memory of the server so far in bytes, 0 if
 // unknown.
 func (n *Node) PeakMemory() int64 {
-	proc, err := procfs.NewProc(n.PID())
-	if err != nil {
-		return 0
-	}
-	status, err := proc.NewStatus()
+	status, err := fromProc(n, procfs.Proc.NewStatus)
 	if err != nil {
 		return 0
 	}
@@ -24,11 +20,7 @@ func (n *Node) PeakMemory() int64 {
 
 // Memory is what memory the server has now, zero if unknown.
 func (n *Node) Memory() Memory {
-	proc, err := procfs.NewProc(n.PID())
-	if err != nil {
-		return Memory{}
-	}
-	status, err := proc.NewStatus()
+	status, err := fromProc(n, procfs.Proc.NewStatus)
 	if err != nil {
 		return Memory{}
 	}
@@ -39,11 +31,7 @@ func (n *Node) Memory() Memory {
 // bytes: pages that it made dirty, as /proc/PID/io counts them. It is 0 if unknown, and on
 // a file system in memory.
 func (n *Node) WrittenBytes() int64 {
-	proc, err := procfs.NewProc(n.PID())
-	if err != nil {
-		return 0
-	}
-	io, err := proc.IO()
+	io, err := fromProc(n, procfs.Proc.IO)
 	if err != nil {
 		return 0
 	}
@@ -54,11 +42,7 @@ func (n *Node) WrittenBytes() int64 {
 // files and connections together (rchar in /proc/PID/io), and the server what messages came
 // over connections; what the protocol adds to these counts as read from files.
 func (n *Node) ReadBytes(ctx context.Context) Reads {
-	proc, err := procfs.NewProc(n.PID())
-	if err != nil {
-		return Reads{}
-	}
-	io, err := proc.IO()
+	io, err := fromProc(n, procfs.Proc.IO)
 	if err != nil {
 		return Reads{}
 	}
@@ -67,4 +51,13 @@ func (n *Node) ReadBytes(ctx context.Context) Reads {
 		return Reads{}
 	}
 	return Reads{Files: int64(io.RChar) - server.InBytes, Device: int64(io.ReadBytes)}
+}
+
+// fromProc reads a file of the server's process in /proc.
+func fromProc[T any](n *Node, read func(procfs.Proc) (T, error)) (none T, err error) {
+	proc, err := procfs.NewProc(n.PID())
+	if err != nil {
+		return none, err
+	}
+	return read(proc)
 }
