@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -88,12 +89,7 @@ func bytesBound(text string, unit measure.Unit) (float64, measure.Unit, *faulty)
 }
 
 func isSizeUnit(name string) bool {
-	for _, u := range sizeUnits {
-		if strings.EqualFold(name, u) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(sizeUnits, func(unit string) bool { return strings.EqualFold(name, unit) })
 }
 
 func unitHint(unit string) string {

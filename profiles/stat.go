@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,10 +61,8 @@ func (s *Stat) UnmarshalText(text []byte) error {
 
 // parseStat reads a statistic; reason and hint say what is wrong with it.
 func parseStat(text string) (s Stat, reason, hint string) {
-	for _, name := range namedStats {
-		if text == name {
-			return Stat{Name: name}, "", ""
-		}
+	if slices.Contains(namedStats, text) {
+		return Stat{Name: text}, "", ""
 	}
 	percent, isQuantile := strings.CutPrefix(text, "p")
 	if !isQuantile || !isDecimal(percent) {
