@@ -199,13 +199,15 @@ func sidecarFlags(flags *pflag.FlagSet, s *manifest.Sidecar) {
 
 // eitherManifest refuses flags that say nothing of what is to be written.
 func eitherManifest(flags *pflag.FlagSet, watch bool) error {
+	relation := "without"
 	others := []string{"statefulset", "volume", "user", "ready"}
 	if watch {
+		relation = "with"
 		others = []string{"storage-class", "size", "node", "zone", "profile", "peer-memory", "keep", "deadline", "together", "start-at"}
 	}
 	for _, name := range others {
 		if flags.Changed(name) {
-			return usagef("--%s does not go %s --watch", name, map[bool]string{true: "with", false: "without"}[watch])
+			return usagef("--%s does not go %s --watch", name, relation)
 		}
 	}
 	return nil

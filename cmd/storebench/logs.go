@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -285,8 +286,9 @@ func logLabels(names []string) []string {
 			names[i] = name
 		}
 		base := filepath.Base(name)
-		if labels[i] = rotation.ReplaceAllString(base, ""); labels[i] == "" || name == "-" {
-			labels[i] = map[bool]string{true: "stdin", false: base}[name == "-"]
+		labels[i] = cmp.Or(rotation.ReplaceAllString(base, ""), base)
+		if name == "-" {
+			labels[i] = "stdin"
 		}
 		if dirs[labels[i]] == nil {
 			dirs[labels[i]] = map[string]bool{}

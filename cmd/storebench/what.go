@@ -48,7 +48,10 @@ var port = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
 // kindOf says what an argument is. Files may lie on a dead volume, so a worker looks at them.
 func kindOf(ctx context.Context, name string) (kind, error) {
 	if _, ok := serverURL(name); ok {
-		return map[bool]kind{true: aProfile, false: aServer}[strings.Contains(name, "/debug/pprof")], nil
+		if strings.Contains(name, "/debug/pprof") {
+			return aProfile, nil
+		}
+		return aServer, nil
 	}
 	if strings.HasPrefix(name, "nats://") || strings.HasPrefix(name, "tls://") {
 		return "", usagef("%s is for clients: name the server's monitoring port, such as nats-0:8222, or log in to the system account: --server %[1]s --creds FILE", name)

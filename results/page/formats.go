@@ -71,7 +71,10 @@ func (p Part) code() (lines []string) {
 func (p Part) markdownTable() string {
 	rules := make([]string, len(p.Columns))
 	for c := range rules {
-		rules[c] = map[bool]string{true: "---", false: "--:"}[p.Word(c)]
+		rules[c] = "--:"
+		if p.Word(c) {
+			rules[c] = "---"
+		}
 	}
 	var out strings.Builder
 	for _, row := range append([][]string{p.Header(), rules}, p.Rows...) {
