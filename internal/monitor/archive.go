@@ -87,7 +87,8 @@ func readPage(file *zip.File) (map[string]json.RawMessage, error) {
 	}
 	if page["data"] != nil && page["server"] != nil {
 		var data map[string]json.RawMessage
-		return data, json.Unmarshal(page["data"], &data)
+		err := json.Unmarshal(page["data"], &data)
+		return data, err
 	}
 	return page, nil
 }
