@@ -61,7 +61,8 @@ func parseLine(text []byte) (l Line, whole bool) {
 	if err != nil || uint32(want) != crc32.ChecksumIEEE(rest) {
 		return l, false
 	}
-	return l, json.Unmarshal(rest, &l) == nil && l.Test != ""
+	err = json.Unmarshal(rest, &l)
+	return l, err == nil && l.Test != ""
 }
 
 // maxLine is the length in bytes of the longest line that can be one of the log's.
