@@ -51,7 +51,7 @@ var lesser = []refusal{
 func fromLines(in *incident) (found []*finding.Finding) {
 	for _, r := range lineRefusals {
 		f := r.find(in)
-		if f == nil || r.about == finding.MetaReset && in.lately(unreachable).count > 0 { // which tells why
+		if f == nil || r.about == finding.MetaReset && in.awayAt(in.sum(serverlog.RaftLogReset).last).count > 0 { // which tells why
 			continue
 		}
 		switch {
@@ -64,6 +64,8 @@ func fromLines(in *incident) (found []*finding.Finding) {
 			in.naming(f, in.sum(r.signs...).subjects).What += ", on " + portOf(f.Line)
 		case r.about == finding.NotStarted:
 			f.What += ": " + in.sum(r.signs...).example
+		case r.about == finding.StreamsLost && !slices.ContainsFunc(in.servers, (*view).staysUnloaded):
+			in.naming(f, in.sum(r.signs...).subjects).Status = results.Warn
 		default:
 			in.naming(f, in.sum(r.signs...).subjects)
 		}
@@ -74,6 +76,14 @@ func fromLines(in *incident) (found []*finding.Finding) {
 	}
 	found = append(found, copiedAgain(in), newReplica(in), killedInStart(in), longStarts(in), overrun(in))
 	return slices.DeleteFunc(found, func(f *finding.Finding) bool { return f == nil })
+}
+
+// staysUnloaded says whether check after check finds a stream's directory without the stream, or an excerpt tells of it. A single
+// check does so, too, while the stream is created or deleted.
+func (v *view) staysUnloaded() bool {
+	t := healthLines{tally: v.signs[notRecovered]}
+	again := !t.more && t.count >= manyChecks*int64(len(t.subjects)) && t.apart() <= scrapeEvery
+	return t.count > 0 && (again || len(v.lives) == 0 && v.last.Sub(v.first) < rareCheck)
 }
 
 // oldTurnedOff says whether JetStream was turned off for a damaged Raft log, as only old servers do.
@@ -89,8 +99,8 @@ func (in *incident) removedGroup() bool {
 
 // copiedAgain finds replicas that drop their Raft log, and tells why by the lines that come with it.
 func copiedAgain(in *incident) *finding.Finding {
-	f := in.told(finding.RaftLogReset, serverlog.RaftLogReset)
-	if f == nil || in.count(metaReset) == in.count(serverlog.RaftLogReset) && in.lately(unreachable).count == 0 {
+	f, away := in.told(finding.RaftLogReset, serverlog.RaftLogReset), in.awayAt(in.sum(serverlog.RaftLogReset).last)
+	if f == nil || in.count(metaReset) == in.count(serverlog.RaftLogReset) && away.count == 0 {
 		return nil
 	}
 	f.Against = []string{"no line says that a log is damaged; the server copies it again by itself"}
@@ -103,9 +113,9 @@ func copiedAgain(in *incident) *finding.Finding {
 		f.What = "this server's replicas are too slow, and copy their Raft log again"
 		f.Storage = true
 		f.Now = []string{"on " + page.Names(f.Nodes) + ": is the disk slow, or the CPU busy? Restart nothing while the replica catches up: `iostat -x 5`"}
-	case in.lately(unreachable).count > 0:
+	case away.count > 0:
 		f.What = "another server is down or cannot be reached, and Raft groups begin anew without it"
-		f.For = append(f.For, in.lately(unreachable).example)
+		f.For = append(f.For, away.example)
 		f.Now = []string{"look at the servers that the routes lead to: does their process run?"}
 	case strings.Contains(f.Line, "Got an error loading"): // applyCommit in nats-server's raft.go
 		f.What = "a replica did not find a committed entry in its own Raft log, and copies the log again; these lines do not say why"

@@ -190,7 +190,7 @@ const longStart = 10 * time.Second
 // uncleanStop finds starts that read every block.
 func uncleanStop(in *incident) *finding.Finding {
 	t := in.sum(serverlog.StateOutdated)
-	if t.count == 0 {
+	if in.those(func(v *view) bool { return v.has(serverlog.StateOutdated) && !v.updated() }) == nil {
 		return nil
 	}
 	f := in.finding(finding.UncleanStop, serverlog.StateOutdated)
@@ -221,6 +221,15 @@ func uncleanStop(in *incident) *finding.Finding {
 		f.Told, f.Now = quote(f.Line, 0), []string{"are its messages there, and is no consumer ahead of it? `nats stream info STREAM`"}
 	}
 	return f
+}
+
+// updated says whether a server made indexes of TTLs, schedules or sources alone, and while it ran: it does when a stream is
+// updated to have them (UpdateConfig in nats-server's filestore.go).
+func (v *view) updated() bool {
+	t := v.signs[sideIndex]
+	starts := func(s start) bool { return !s.at.After(t.last) && (!s.ready || s.at.Add(s.took).After(t.first)) }
+	ran := len(v.lives) > 0 && v.lives[0].at.Before(t.first) || t.first.Sub(v.first) > quiet
+	return t.count == v.signs[serverlog.StateOutdated].count && ran && !slices.ContainsFunc(v.lives, starts)
 }
 
 // rebuilding says whether a store had an outdated index, and neither its stream was restored since nor the server ready.

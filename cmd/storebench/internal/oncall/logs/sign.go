@@ -64,6 +64,7 @@ const (
 	groupBehind   sign = "debug: a group is behind"        // what only debuggers are told of replicas
 	emptyLog      sign = "debug: a group's log is empty"   // of groupBehind those of a replica that has nothing
 	notRecovered  sign = "healthcheck-failed: not loaded"  // of HealthcheckFailed those of streams that a start could not load
+	sideIndex     sign = "state-outdated: another index"   // of StateOutdated those of TTLs, schedules and sources
 	noOrigin      sign = "source-failed: no such stream"   // of SourceFailed those whose other stream is not there
 	hubLeft       sign = "hub closed the connection"
 	loginWaited   sign = "login-waited" // of ReadLoopSlow those of a connection whose login was refused
@@ -143,6 +144,8 @@ func sortOf(e serverlog.Event) sign {
 		return unreachable
 	case k == serverlog.HealthcheckFailed && strings.Contains(e.Text, "could not be recovered") && !strings.Contains(e.Text, " > ."): // a dot marks what is being deleted
 		return notRecovered
+	case k == serverlog.StateOutdated && strings.Contains(e.Text, " scan (seq "):
+		return sideIndex
 	case k == serverlog.RaftLogReset && e.Subject == "_meta_":
 		return metaReset
 	case k == serverlog.DataDamaged && strings.HasPrefix(e.Text, "Received an error looking up message"):

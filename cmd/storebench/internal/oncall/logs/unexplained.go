@@ -79,8 +79,8 @@ func (in *incident) before(t tally) (why, now string) {
 		led := in.count(serverlog.NoQuorum) > 0 && in.ledAgain(tally{last: o.last, subjects: t.subjects}) // they had a quorum after it
 		return o.count > 0 && !led && !o.first.After(t.last) && t.began.Sub(o.last) <= backAfter
 	}
-	switch away, left := in.lately(unreachable), in.lately(routeLeft); {
-	case away.count > 0 && !in.routedBetween(away.last, t.last):
+	switch away, left := in.awayAt(t.last), in.lately(routeLeft); {
+	case away.count > 0:
 		return ", while another server cannot be reached: " + away.example, "does that server run, and is its name known to DNS? `nats server list`"
 	case near(left) && left.last.Sub(in.lately(serverlog.Ready).last).Abs() > spareRoute: // every start closes spare ones
 		return ", after another server closed its route: " + quote(left.example, 0), "did that server stop, and is it back? Its own log says it: `nats server list`"
@@ -90,10 +90,14 @@ func (in *incident) before(t tally) (why, now string) {
 	return "", ""
 }
 
-// routedBetween says whether a route was made between two times, and no server is dialled in vain at the end.
-func (in *incident) routedBetween(from, to time.Time) bool {
+// awayAt are the attempts at a route that failed, unless one was made between them and a time, and none fails at the end.
+func (in *incident) awayAt(at time.Time) tally {
+	away := in.lately(unreachable)
 	routed := func(l link) bool { return l.isRoute() && !l.ends }
-	return slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(span(v.links, from.Add(1), to.Add(-1)), routed) }) && !in.missed
+	if !in.missed && slices.ContainsFunc(in.servers, func(v *view) bool { return slices.ContainsFunc(span(v.links, away.last.Add(1), at.Add(-1)), routed) }) {
+		return tally{}
+	}
+	return away
 }
 
 // notCurrentAtStart counts the lines of replicas that were not current within a second of their server's start, as none is,
