@@ -60,13 +60,13 @@ func (l *Log) add(b block, maxMessage int64) {
 	if b.index >= l.LastBlock {
 		l.LastBlock, l.LastBlockBytes, l.LastWrite = b.index, b.size, b.write
 	}
-	if b.size == 0 {
+	if b.size < minRecord {
 		l.Empty++
 	}
 	if l.small(b.size) {
 		l.Small++
 	}
-	if l.BlockSize > 0 && b.size > l.BlockSize+maxMessage {
+	if b.size > largeBlock+maxMessage { // an update leaves blocks of the size before it
 		l.Oversized++
 	}
 }
@@ -78,7 +78,7 @@ func (l *Log) small(size int64) bool { return size < l.BlockSize/10 }
 
 // finish leaves the last block, which is still being filled, out of the small and the empty ones.
 func (l *Log) finish() {
-	if l.Blocks > 0 && l.LastBlockBytes == 0 {
+	if l.Blocks > 0 && l.LastBlockBytes < minRecord {
 		l.Empty--
 	}
 	if l.Blocks > 0 && l.small(l.LastBlockBytes) {

@@ -59,7 +59,18 @@ func (w *walk) group(d folder, account, name string) Group {
 	if g.Meta() {
 		g.Log.BlockSize = metaBlock
 	}
-	w.within(d, "msgs", func(d folder) { w.log(d, &g.Log, store{name: name, encrypted: encrypted, maxMessage: maxRecord}) })
+	w.msgs(d, &g.Log, store{name: name, encrypted: encrypted, maxMessage: maxRecord})
+	if s := g.Log.State; (g.Log.Empty > 0 || s != nil && s.Lost > 0) && !d.lacks("meta.inf") {
+		w.unread(d.below("msgs"), fmt.Errorf("%w: blocks are missing, empty or cut short", errDamaged))
+	}
+	if g.Log.Current() && g.Log.State.First > 1 { // only a snapshot takes the first entries away
+		_ = w.settled(d.below("snapshots"), func() error {
+			if all, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); g.Snapshot == nil && all == nil && !d.lacks("meta.inf") {
+				return fmt.Errorf("%w: a snapshot, although the log begins at entry %d", errMissing, g.Log.State.First)
+			}
+			return nil
+		})
+	}
 	if holds := g.Log.Holds(); holds != nil {
 		g.Entries = &holds.Msgs
 	}

@@ -33,6 +33,9 @@ func TestWorkUnderWay(t *testing.T) {
 		dir := t.TempDir()
 		large := string(bytes.Repeat([]byte("x"), 5000))
 		plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/" + test.file: large})
+		if err := os.MkdirAll(filepath.Join(dir, "A", "streams", "S", "msgs"), 0o700); err != nil {
+			t.Fatal(err)
+		}
 		done := false
 		store := read(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
 			if !done && bytes >= int64(len(large)) {

@@ -20,6 +20,14 @@ type store struct {
 	open func(sealed []byte) ([]byte, error)
 }
 
+// msgs reads the log of a stream or a Raft group. Its directory is made before meta.inf, and only a purge moves it away.
+func (w *walk) msgs(d folder, l *Log, of store) {
+	if d.lacks("__msgs__") && d.lacks("__new_msgs__") {
+		w.needs(d, "msgs", "meta.inf")
+	}
+	w.within(d, "msgs", func(d folder) { w.log(d, l, of) })
+}
+
 // log reads a directory of blocks.
 func (w *walk) log(d folder, l *Log, of store) {
 	var keys, state bool
@@ -181,7 +189,7 @@ func (w *walk) cutShort(d folder, b held) (cut bool) {
 		notAhead(in.File)
 		var head [len(compressed) + maxVarint]byte
 		if _, err := in.ReadAt(head[:min(size, int64(len(head)))], 0); err != nil || string(head[:len(compressed)]) != compressed {
-			cut = size > 0 && uint64(size) < b.bytes // empty ones are counted as such
+			cut = size >= minRecord && uint64(size) < b.bytes // empty ones are counted as such
 			return err
 		}
 		_, n := binary.Uvarint(head[len(compressed):])

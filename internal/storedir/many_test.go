@@ -96,7 +96,7 @@ func TestLargeFiles(t *testing.T) {
 // TestManyStreams: what is kept of a store is bounded, and what is left out is told.
 func TestManyStreams(t *testing.T) {
 	dir := t.TempDir()
-	plant(t, dir, map[string]string{"streams/A/meta.inf": "{}", "streams/A/obs/C/meta.inf": "{}", "streams/A/obs/D/meta.inf": "{}", "_js_/S-1/meta.inf": "{}"})
+	plant(t, dir, map[string]string{"streams/A/meta.inf": "{}", "streams/A/msgs/1.blk": "", "streams/A/obs/C/meta.inf": "{}", "streams/A/obs/D/meta.inf": "{}", "_js_/S-1/meta.inf": "{}"})
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 type State struct {
 	Bytes   int64     `json:"bytes"`
 	Written time.Time `json:"written"`
-	// Intact says that its checksum is right.
+	// Intact says that its checksum is right, and nothing in it is found wrong.
 	Intact  bool `json:"intact"`
 	Version int  `json:"version,omitempty"`
 	// Outdated says why a start would not use it, and read every block; empty when it would.
@@ -116,7 +116,7 @@ func readState(in io.Reader, size int64, name string, encrypted bool, lost func(
 		return State{Bytes: size}, err
 	}
 	if malformed != nil {
-		return State{Bytes: size, Intact: true, Version: s.Version}, malformed
+		return State{Bytes: size, Intact: errors.Is(malformed, errNewer), Version: s.Version}, malformed
 	}
 	s.Intact, s.Known = true, !encrypted
 	return s, nil

@@ -131,10 +131,10 @@ type Log struct {
 	// BlockSize is the size at which this log starts a new block, 0 when unknown.
 	BlockSize int64 `json:"block_size"`
 	// Small are blocks under a tenth of BlockSize but for the last, Oversized those
-	// larger than a block and a message together can be.
+	// larger than any block and a message together can be.
 	Small     int64 `json:"small_blocks"`
 	Oversized int64 `json:"oversized_blocks"`
-	// Empty are blocks without a byte, or compressed and cut short, that are not the last one: what stood there is lost.
+	// Empty are blocks too small for a record, or compressed and cut short, that are not the last one: what stood there is lost.
 	Empty int64 `json:"empty_blocks,omitempty"`
 	// LikeCompressed are blocks that begin as a compressed one does, and are none: the length of their first record
 	// makes it so. It is known where every block was read.

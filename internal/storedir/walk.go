@@ -78,11 +78,11 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 	top := folder{root: root}
 	defer top.close()
 	w.each(top, func(name string, info fs.FileInfo) {
-		if !info.IsDir() {
+		if info.IsDir() {
+			w.within(top, name, func(d folder) { w.account(d, name) })
+		} else if name != "peers.idx" { // of a leaf node with a domain of its own (addLeafNodeConnection in leafnode.go)
 			w.store.Leftovers.add(name, "no version writes this file here", info.Size())
-			return
 		}
-		w.within(top, name, func(d folder) { w.account(d, name) })
 	})
 	w.assign()
 	return w.store, ctx.Err()
@@ -231,7 +231,7 @@ func (w *walk) stream(d folder, account, name string) {
 		s.Log.BlockSize, maxMessage = s.Config.blockSize(key), s.Config.messageSize()
 	}
 	w.within(d, "obs", func(d folder) { w.consumers(d, &s) }) // first: so they know no message that the log does not
-	w.within(d, "msgs", func(d folder) { w.log(d, &s.Log, store{name, key, maxMessage, s.Config, metaWritten, open}) })
+	w.msgs(d, &s.Log, store{name, key, maxMessage, s.Config, metaWritten, open})
 	s.Files, s.Bytes = seen()
 	w.store.Streams = append(w.store.Streams, s)
 }

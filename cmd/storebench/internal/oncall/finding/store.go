@@ -76,9 +76,9 @@ var (
 	SmallBlocks = change("small-blocks", results.Warn, FewBlocks.String()+", "+TinyBlocks.String(),
 		"each block is a file to open at a start and to sync every 2 minutes, and an entry in the state file", "autoTuneFileStorageBlockSize in stream.go: max_bytes (or max_msgs × message size) under 128,000 gives blocks of 32,000 bytes",
 		"set a larger max_bytes, which counts from the next start; use one max_age for all messages of a stream instead of TTLs and purges by subject")
-	OversizedBlocks = change("oversized-blocks", results.Warn, "block size + the largest message (max_msg_size, else 1 MiB)",
-		"the blocks come from another configuration, or max_payload was raised; each of them is read into memory as a whole", "newMsgBlockForWrite and writeMsgRecord in filestore.go",
-		"nothing, if the stream's limits were changed")
+	OversizedBlocks = change("oversized-blocks", results.Warn, "8 MiB + the largest message (max_msg_size, else 1 MiB)",
+		"max_payload was raised, or max_msg_size lowered; each of them is read into memory as a whole", "newMsgBlockForWrite and writeMsgRecord in filestore.go",
+		"nothing, if such messages are wanted")
 	EncryptedBlocks = change("encrypted-blocks", results.Warn, ManyEncrypted.String(),
 		"each block has a key file; a start reads and decrypts all of each stream's last block, after a kill all of every block", "lastChecksum in filestore.go; maximumEncryptedBlockSize (2 MiB) makes four times the files",
 		"for a new store encrypt the volume instead, if that is allowed: this one needs its key; with max_bytes a stream gets blocks of 4 or 8 MiB")

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/highwayhash"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
@@ -58,10 +61,22 @@ func threeBlocks(js nats.JetStreamContext) error {
 	return err
 }
 
+// unusual makes ONE, with a message in each block, and P, which has lost its first message to a limit that made its blocks smaller.
+func unusual(js nats.JetStreamContext) error {
+	_, err := js.AddStream(&nats.StreamConfig{Name: "ONE", MaxBytes: 120_000})
+	_, other := js.AddStream(&nats.StreamConfig{Name: "P", MaxMsgSize: 30_000})
+	err = errors.Join(err, other)
+	for i := 0; i < 6 && err == nil; i++ {
+		_, err = js.Publish([]string{"ONE", "P"}[i/3], make([]byte, 30_000))
+	}
+	_, other = js.UpdateStream(&nats.StreamConfig{Name: "P", MaxMsgSize: 30_000, MaxBytes: 70_000})
+	return errors.Join(err, other)
+}
+
 // TestHarmedStores: what is done to the files of a real store is found, and is never good news.
 func TestHarmedStores(t *testing.T) {
 	made := map[bool]string{false: t.TempDir(), true: t.TempDir()}
-	served(t, made[false], "", threeBlocks)
+	served(t, made[false], "", func(js nats.JetStreamContext) error { return errors.Join(threeBlocks(js), unusual(js)) })
 	served(t, made[true], "the key of a test", threeBlocks)
 	cut := func(size int64) func(string) error { return func(path string) error { return os.Truncate(path, size) } }
 	change := func(to func([]byte) []byte) func(string) error {
@@ -91,6 +106,25 @@ func TestHarmedStores(t *testing.T) {
 		{name: "the last block is zeros", file: "msgs/3.blk", harm: change(func(b []byte) []byte { clear(b); return b }), want: "messages-gone", status: results.Fail},
 		{name: "the last block is damaged within", file: "msgs/3.blk", harm: turn, deep: true, want: "block-damaged", status: results.Fail},
 		{name: "all blocks are gone, and a consumer tells", file: "msgs", harm: os.RemoveAll, want: "messages-gone", status: results.Fail},
+		{name: "the same without a consumer", file: "../Z/msgs", harm: os.RemoveAll, want: "meta-damaged", status: results.Fail},
+		{name: "a kill in the middle of a purge", file: "../Z/msgs", harm: func(dir string) error {
+			return os.Rename(dir, filepath.Join(dir, "../__msgs__"))
+		}, want: "leftovers", status: results.Warn},
+		{name: "Raft's log is gone", file: "../../_js_/S-R3F-A", harm: func(dir string) error {
+			return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "meta.inf"), []byte("{}"), 0o600))
+		}, want: "file-damaged", status: results.Warn},
+		{name: "Raft's snapshot is gone", file: "../..", harm: func(account string) error { // P has the files of a log that was compacted
+			return errors.Join(os.Mkdir(filepath.Join(account, "_js_"), 0o700), os.Rename(filepath.Join(account, "streams/P"), filepath.Join(account, "_js_/P")))
+		}, want: "file-damaged", status: results.Warn},
+		{name: "Raft's log is cut", file: "../..", harm: func(account string) error {
+			group := filepath.Join(account, "_js_/ONE")
+			return errors.Join(os.Mkdir(filepath.Dir(group), 0o700), os.Rename(filepath.Join(account, "streams/ONE"), group), os.Truncate(filepath.Join(group, "msgs/3.blk"), 500))
+		}, want: "file-damaged", status: results.Warn},
+		{name: "a block is too small for a record after a kill", file: "msgs/2.blk", harm: func(path string) error {
+			return errors.Join(os.Truncate(path, 5), os.Remove(filepath.Join(path, "../index.db")))
+		}, want: "messages-gone", status: results.Fail},
+		{name: "a block of one message is gone", file: "../ONE/msgs/2.blk", harm: os.Remove, want: "block-gap", status: results.Warn},
+		{name: "a leaf node's peers", file: "../../../peers.idx", harm: func(path string) error { return os.WriteFile(path, make([]byte, 10), 0o600) }, status: results.Pass},
 		{name: "a middle block is gone after a kill", file: "msgs", harm: func(dir string) error {
 			return errors.Join(os.Remove(filepath.Join(dir, "2.blk")), os.Remove(filepath.Join(dir, "index.db")))
 		}, want: "block-gap", status: results.Warn},
@@ -123,6 +157,10 @@ func TestHarmedStores(t *testing.T) {
 		{name: "a compressed stream after a kill", file: "../Z/msgs/index.db", harm: os.Remove, status: results.Pass},
 		{name: "a compressed block is zeros", file: "../Z/msgs/1.blk", harm: change(func(b []byte) []byte { clear(b); return b }), want: "messages-gone", status: results.Fail},
 		{name: "a stop left Raft's old log", file: "../../_js_/S-R3F-A/__msgs__", harm: func(dir string) error { return os.MkdirAll(dir, 0o700) }, status: results.Pass},
+		{name: "the state file is nonsense with a checksum", file: "msgs/index.db", harm: change(func([]byte) []byte {
+			key, body := sha256.Sum256([]byte("S")), make([]byte, 40)
+			return binary.LittleEndian.AppendUint64(body, highwayhash.Sum64(body, key[:]))
+		}), want: "state-damaged", status: results.Warn},
 		{name: "the state file is damaged", file: "msgs/index.db", harm: turn, want: "state-damaged", status: results.Warn},
 	} {
 		t.Run(test.name, func(t *testing.T) {

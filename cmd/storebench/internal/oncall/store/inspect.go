@@ -101,7 +101,7 @@ var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
 	streams(finding.StateBehind, "whose state file is an hour or more older than the blocks", staleState),
 	streams(finding.StateTooBig, "with more than 1,000,000 subjects or interior deletes", manySubjects),
 	streams(finding.SmallBlocks, "with many small blocks", smallBlocks),
-	streams(finding.OversizedBlocks, "with blocks that are larger than the configured size", oversizedBlocks),
+	streams(finding.OversizedBlocks, "with blocks that are larger than a block and a message", oversizedBlocks),
 	manyEncryptedBlocks, manyConsumers,
 	streams(finding.ConsumerState, "with a consumer whose state is over 1 MiB", largeConsumer),
 	shrinkingLimit, leftovers,
@@ -191,7 +191,7 @@ func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	if l.State != nil && l.State.Absent > 0 {
 		return l.State.Absent, measure.Counted(l.State.Absent, "block") + " of its state file missing or cut short"
 	}
-	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Current() ||
+	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Current() && uint64(l.Blocks) >= l.State.Blocks ||
 		l.State != nil && l.State.Intact && (!l.State.Known || l.State.Deleted > 0 || l.State.Lost > 0) {
 		return 0, ""
 	}
@@ -246,7 +246,7 @@ func lastSequence(store *storedir.Store, s storedir.Stream) (last uint64, sure b
 
 // Files of a store by their paths: those that a start cannot do without, and those of which other rules tell.
 var (
-	vitalFile  = regexp.MustCompile(`^[^/]+/streams/.*(/meta\.\w+|\.key)$`)
+	vitalFile  = regexp.MustCompile(`^[^/]+/streams/.*(/meta\.\w+|\.key|/msgs)$`)
 	judgedFile = regexp.MustCompile(`^[^/]+/(streams/.*/index\.db|_js_/.*/snap\.[\d.]+)$`)
 )
 
