@@ -378,6 +378,10 @@ func TestHalfAReplica(t *testing.T) {
 	plant(t, dir, map[string]string{"A/streams/S/meta.inf": `{"num_replicas":3}`})
 	requireItem(t, "unread", read(t, dir, Options{}).Unread, MetaGroupPath)
 
+	dir = t.TempDir()
+	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "encrypted", "A/streams/S/meta.key": "k", "SYS/_js_/S-R3F-a/msgs/1.blk": ""})
+	requireItem(t, "unread", read(t, dir, Options{}).Unread, MetaGroupPath)
+
 	groups := []Group{{Account: "SYS", Name: "S-R3F-a", Kind: "stream", Log: Log{Blocks: 1}}, {Name: "S-R3M-b", Kind: "stream"}, {Name: "S-R3F-old", Kind: "stream", Asset: "A > OLD", Log: Log{Blocks: 1}}}
 	w := &walk{store: &Store{Groups: groups}, known: assignments{assets: map[string]string{"S-R3F-a": "A > S", "S-R3M-b": "A > MEMORY"}}}
 	w.assign()

@@ -395,9 +395,10 @@ func (w *walk) assign() {
 		name := asset(s.Account, s.Name)
 		s.Group = of[name]
 		delete(of, name)
-		// One in the meta snapshot is not new.
-		if whole && s.Config != nil && s.Config.Replicas > 1 && (w.alone || s.Group == "" && s.Cipher == Plain && w.known.configs[name] != nil) {
-			w.unread(map[bool]string{false: "_js_", true: MetaGroupPath}[w.alone], fmt.Errorf("%w: Raft's state, although %s has %d replicas", errMissing, name, s.Config.Replicas))
+		// An encrypted one does not tell its replicas, but Raft groups tell of a cluster. One in the meta snapshot is not new.
+		replicated := s.Config != nil && s.Config.Replicas > 1 || s.Cipher != Plain && len(w.store.Groups) > 0
+		if whole && replicated && (w.alone || s.Group == "" && s.Cipher == Plain && w.known.configs[name] != nil) {
+			w.unread(map[bool]string{false: "_js_", true: MetaGroupPath}[w.alone], fmt.Errorf("%w: Raft's state, although %s is of a cluster", errMissing, name))
 		}
 		if s.Config == nil && s.Cipher != Plain {
 			s.Config = w.known.configs[name]
