@@ -433,7 +433,7 @@ defects:
   mended: 2.12.5
   when: start
   before: Make sure that the server reaches the others before it starts.
-  now: Stop it, move its STORE_DIR away, and return it with an empty one; its streams with one replica are then empty.
+  now: Stop it, move its STORE_DIR away, and return it with an empty one, as after a lost volume (docs/on-call.md, Repairs); its streams and consumers with one replica are then empty.
   sources: [pull/7850]
   known: read
 

@@ -16,15 +16,17 @@ const (
 	EndsServer = "this ends the server, and a supervisor such as Kubernetes or systemd starts it again on the same volume"
 
 	doctorThere    = "look at the disk, the processors and the network on %s itself: `storebench doctor`"
-	newVolume      = "copy what can be read, as streams with one replica are only there; then replace the volume, and let the server catch up from the others"
+	newVolume      = "copy what can be read, as streams and consumers with one replica are only there; then replace the volume, and let the server catch up from the others. " + quietFirst
 	localVolume    = "a volume with ext4 or xfs on a local disk, or on a block device of the cloud"
 	kernelLog      = "the kernel's log (/dev/kmsg)"
 	whilePressed   = "meanwhile the server holds locks and I/O slots"
 	pressureSource = "/proc/pressure (PSI); docs/measuring.md"
 
 	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
-	NewConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all"
+	NewConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all. Elsewhere a copy keeps the filter and settings: `nats consumer copy STREAM OLD NEW --deliver SEQUENCE`"
 	beforeStart = "in a cluster, before any restart: has each server its directory _meta_? Versions up to 2.12.8, and 2.14.0, lose it at this error. If most lack it, restart none: they may delete all streams (docs/on-call.md, Repairs): " + findMeta
+	quietFirst  = "Before the start, stop the publishers of interest streams and change no stream for 3 minutes, or new replicas may lack messages"
+	wholeLeads  = "a replica that has all must lead at once: a damaged leader may delete on all what it lacks. While one leads: `nats stream cluster step-down STREAM`"
 	findMeta    = "`find STORE_DIR -maxdepth 4 -name _meta_`"
 	compare     = "`storebench doctor HOST:8222 HOST:8222 HOST:8222`"
 	takeStore   = "stop the server and copy its store there first, or it begins empty"
@@ -35,12 +37,18 @@ const (
 	logOfPod   = "what %s logged before its last restart: `kubectl logs %p --previous`"
 )
 
+// What of a stream is moved away. Its consumers stay if they can: a replica of an interest stream drops what comes before them.
+const (
+	itsMessages  = ": `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM/msgs STORE_DIR/jetstream/*/_js_/GROUP ELSEWHERE`"
+	itsDirectory = ". " + quietFirst + ": `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM STORE_DIR/jetstream/*/_js_/GROUP ELSEWHERE`"
+)
+
 // copyAgain are the steps by which a replica is copied from its leader, behind those that come first.
-func copyAgain(first ...string) []string {
+func copyAgain(move string, first ...string) []string {
 	return append(first,
-		"a replica that has all must lead; if there is none, stop here. If the damaged one leads: `nats stream cluster step-down STREAM`",
-		"stop the damaged server alone. Move the stream's directory out of the store, and keep it. Start the server: it copies the stream, and its consumers of one replica begin anew: `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM ELSEWHERE`",
-		"compare the replicas before the next server. An interest stream may come back with too few messages, and still be called current (docs/on-call.md, Repairs): "+compare)
+		wholeLeads,
+		"only while such a one leads and all servers run, stop the damaged server alone: it forgets its memory streams of one replica. Move the stream's files and its Cluster Group (nats stream info) out of the store, and keep them"+move,
+		"start it: it copies the stream, whose consumers of one replica there may lose their place. Compare the replicas before the next server: "+compare)
 }
 
 // What to do where a disk is slow, and where CPUs are short, whoever sees it.
@@ -105,14 +113,14 @@ var (
 var (
 	StoreRemoved = know(About{Name: "store-removed", Status: results.Fail, What: "files of the store are gone while the server runs: a cleaner, a moved directory, a lost mount", Stops: true,
 		Now:   []string{"does STORE_DIR still exist, and is it mounted? `findmnt -T STORE_DIR`", "stop whatever deletes its files"},
-		After: []string{"then restart that server: it catches up from the others; streams with one replica there are lost unless the files come back"}})
+		After: []string{"then restart that server: it catches up from the others; streams and consumers with one replica there are lost unless the files come back. " + quietFirst}})
 	EmptyVolume = know(About{Name: "empty-volume", Status: results.Fail, What: "a server came back with an empty store: its volume is lost, not mounted, or it uses another directory",
 		Now: []string{
 			"do not restart other nodes: its streams are copied from them",
 			"is the right volume mounted at store_dir? `findmnt -T STORE_DIR`; `kubectl get pvc`",
 		},
-		After: []string{"streams with one replica on that node are lost unless you find the volume. Wait until all replicas are current: `nats stream report`",
-			"then compare the replicas: an interest stream may come back with too few messages: " + compare}})
+		After: []string{"streams and consumers with one replica on that node are lost unless you find the volume. Wait until all replicas are current: `nats stream report`",
+			"then compare the replicas: one of an interest stream, or of a stream that was just changed, may lack messages and be called current: " + compare}})
 	EncryptionKey = plain("encryption-key", results.Fail, "the store is encrypted and the key does not open it",
 		"was its key changed (jetstream.key, prev_key)? Start it with the one that it had. If it was not, a nats-server before 2.12.4 that had been killed wrote other key files: then only a replica that is current, or meta.key from a backup, has the stream", "check where the key comes from at each start")
 	Permission = know(About{Name: "permission", Status: results.Fail, What: "the server may not write its own files", Stops: true,
@@ -129,9 +137,10 @@ var (
 	ReplicasDiffer = know(About{Name: "replicas-differ", Status: results.Fail, What: "replicas on %s lack messages that others have: what clients read depends on who leads",
 		Now: []string{
 			"remove no replica and restart nothing yet: the one with more may be the only copy, also where it is outvoted",
+			wholeLeads,
 			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
 		},
-		After: copyAgain()})
+		After: copyAgain(itsMessages)[1:]})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers that are still ahead of them skip new ones",
 		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create the consumers that are ahead again, with the first sequence that they have skipped as their start", NewConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",

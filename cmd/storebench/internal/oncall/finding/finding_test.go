@@ -50,15 +50,19 @@ func TestTable(t *testing.T) {
 // TestAdviceNamesLoss: a step that lost data on real servers says so, and one that has a way names it.
 func TestAdviceNamesLoss(t *testing.T) {
 	needs := map[string]string{
-		`[Rr]eplace the volume|peer-remove NAME|server_name of its own|it joins again`: "with one replica",
+		`[Rr]eplace the volume|peer-remove NAME|server_name of its own|it joins again`: "consumers with one replica",
 		`[Cc]reate (these consumers|those|them|it) a(gain|new)`:                        "interest stream",
 		`cop(y|ies) (the stream|them|it)( again|,)`:                                    "out of the store",
-		`mount a volume`:                             "copy its store",
-		`lower max_bytes|--max-bytes`:                "deletes",
-		`out of the store`:                           "step-down",
-		`copies the stream|all replicas are current`: "interest stream may come back",
-		`--max-bytes`:                                "JetStream is still on",
-		`(make room|fsGroup).*restart|make room: `:   "before any restart",
+		`mount a volume`:                                 "copy its store",
+		`lower max_bytes|--max-bytes`:                    "deletes",
+		`out of the store`:                               "step-down",
+		`STREAM STORE_DIR|catch(es)? up from the others`: "stop the publishers of interest streams",
+		`all replicas are current`:                       "may lack messages",
+		`mv STORE_DIR`:                                   "_js_/GROUP",
+		`stop the damaged server`:                        "memory streams",
+		`a work queue takes`:                             "consumer copy",
+		`--max-bytes`:                                    "JetStream is still on",
+		`(make room|fsGroup).*restart|make room: `:       "before any restart",
 	}
 	for step, need := range needs {
 		found := false
@@ -74,6 +78,13 @@ func TestAdviceNamesLoss(t *testing.T) {
 		if !found {
 			t.Errorf("no advice has %s", step)
 		}
+	}
+}
+
+// TestLeaderFirst: the damaged leader of an interest stream deleted messages on sound replicas, so that step does not wait.
+func TestLeaderFirst(t *testing.T) {
+	if !slices.Contains(ReplicasDiffer.Now, wholeLeads) || slices.Contains(ReplicasDiffer.After, wholeLeads) {
+		t.Errorf("now %q, then %q", ReplicasDiffer.Now, ReplicasDiffer.After)
 	}
 }
 

@@ -11,7 +11,7 @@ var (
 	ConsumersLost = plain("consumers-lost", results.Fail, "consumers were not loaded at a start: their files could not be used",
 		"copy the stream's obs directory; one with replicas may have come back from the others: `nats consumer info STREAM CONSUMER`", "create those again that are gone or back at their beginning, with a start sequence from the application's own records; look for I/O errors in `dmesg`, and for a power loss before that start", NewConsumer)
 	UnreadableMessages = plain("unreadable-messages", results.Fail, "stored messages cannot be read",
-		"are other replicas current, and what is damaged? `nats stream info STREAM`; `storebench inspect STORE_DIR --deep`", copyAgain()...)
+		"are other replicas current, and what is damaged? `nats stream info STREAM`; `storebench inspect STORE_DIR --deep`", copyAgain(itsMessages)...)
 	ConsumersNotWritten = plain("consumers-not-written", results.Fail, "the state of consumers cannot be written",
 		"on that server: no space, or errors? `df -h STORE_DIR`; `dmesg -T`", "consumers that lose their state deliver messages again")
 	RecordTooLong = elsewhere(plain("record-too-long", results.Fail, "a stored message is larger than the 32 MiB that nats-server can read back, and what reads it stops there: nothing is damaged on the disk",
@@ -70,9 +70,9 @@ var (
 	Offline = plain("offline", results.Fail, "streams or consumers are offline, as a newer nats-server made them",
 		"start the newer version again, and delete nothing", "before a downgrade: `storebench inspect STORE_DIR --rehearse --nats-server PROGRAM`")
 	DuplicateName = elsewhere(plain("duplicate-name", results.Fail, "two servers have one name, and refuse each other, or JetStream takes them for one",
-		"give the one that was added last a server_name of its own, and restart it; a change of name deletes its streams with one replica: `nats server list`", "in Kubernetes: the pod's name, behind the cluster's where several clusters are joined"))
+		"give the one that was added last a server_name of its own, and restart it; a change of name deletes its streams and consumers with one replica: `nats server list`", "in Kubernetes: the pod's name, behind the cluster's where several clusters are joined"))
 	RemovedFromCluster = plain("removed-from-cluster", results.Fail, "the server was removed from the cluster, and JetStream is off there",
-		"was that on purpose (nats server cluster peer-remove)? Copy its store before you restart it: it then deletes its streams, and those with one replica were made anew elsewhere, empty", "to have it back, restart it 5 minutes or more after its removal; are all streams back at their number of replicas? `nats stream report`")
+		"was that on purpose (nats server cluster peer-remove)? Copy its store before you restart it: it then deletes its streams, and streams and consumers with one replica were made anew elsewhere, empty", "to have it back, restart it 5 minutes or more after its removal; are all streams back at their number of replicas? `nats stream report`")
 	ApplyFailed = plain("apply-failed", results.Warn, "a replica could not apply what its group had agreed on",
 		"is it current? Then the server has set it right: `nats stream report`", "if it repeats: which version of nats-server is it? (docs/known-defects.md)")
 	ReplicaReset = plain("replica-reset", results.Warn, "replicas drop their Raft state, and catch up from their leader",
@@ -88,10 +88,10 @@ var (
 			"how does its log end? Restart no other server until it is back: `nats server list`",
 			"start it again, with its name and its store",
 		},
-		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream, which makes its streams with one replica anew, empty: `nats server cluster peer-remove NAME`"}})
+		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream, which makes its streams and consumers with one replica anew, empty: `nats server cluster peer-remove NAME`"}})
 	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
 		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
-		"give it its old name again, and rename no other server: groups wait for the old names, and each change deletes the server's streams with one replica",
+		"give it its old name again, and rename no other server: groups wait for the old names, and each change deletes the server's streams and consumers with one replica",
 		"then remove the name that it had in between, which still counts for the majority: `nats server cluster peer-remove NAME # system account`"))
 	OlderCopy = plain("older-copy", results.Warn, "replicas that stopped together started with different messages, so some lag, or are an older copy",
 		"copy the store of %s now: it alone may have the others; then compare the replicas: `nats stream info STREAM`", "where most replicas are the older ones, what they lack is lost: publish it again from that copy")

@@ -57,7 +57,7 @@ var (
 	ReadOnly = know(About{Name: "read-only", Status: results.Fail, What: "the volume has turned read-only", Stops: true,
 		Reason: "JetStream stores nothing there; a file system that became read-only by itself met an error of its disk", Source: "ext4(5), errors=remount-ro",
 		Now:   []string{"take the node out; `dmesg -T` shows why the kernel remounted it"},
-		After: []string{"copy what can be read, as streams with one replica are only there; fsck or replace the volume before the server starts again"}})
+		After: []string{"fsck before the server starts again; if that does not mend it, " + newVolume}})
 	NetworkDevice = change("network-device", results.Warn, "",
 		"each flush goes over a network, and Raft groups notice each of its delays", "Red Hat, recommended etcd practices (docs/storage.md)",
 		"use a local disk, or put more replicas on local disks; `storebench check --budget 10m DIR` shows how it behaves over time")
@@ -103,7 +103,7 @@ var (
 		"`smartctl -a DEVICE`, and the provider's events of this machine", newVolume)
 	FileSystemErrors = change("file-system-errors", results.Warn, "",
 		"the file system found damage, or its server does not answer: writes fail or hang", kernelLog,
-		"stop the server, check the file system, and let the replica catch up from the others")
+		"stop the server, and check the file system; if that does not mend it, "+newVolume)
 	DeviceWarnings = change("device-warnings", results.Warn, "",
 		"the kernel warns of the device that the store lies on", kernelLog,
 		"read all of them: `dmesg -T`")

@@ -23,22 +23,22 @@ var (
 var (
 	DamagedBlock = change("block-damaged", results.Warn, "the checksum of each record, read twice; in a last block that is newer than its state file it is a warning, since an unfinished write looks the same",
 		"when nats-server reads the block, it drops everything from the first damaged record on", "rebuildStateFromBufLocked and msgFromBufEx in filestore.go",
-		copyAgain("look for I/O errors (`dmesg`), and whether other replicas are current; if none is, restore a backup")...)
+		copyAgain(itsMessages, "look for I/O errors (`dmesg`), and whether other replicas are current; if none is, restore a backup")...)
 	MessagesGone = change("messages-gone", results.Fail, "none",
 		"a start takes what is left; some versions go on counting the lost messages until somebody reads them", "recoverFullState and recoverMsgBlock in filestore.go; seen with 2.10.25, 2.12.4 and 2.15.3",
-		copyAgain("before this server restarts, copy the store (`cp -a`), and compare the replicas, as a damaged one is called current, too; if none has all, restore a backup: "+compare)...)
+		copyAgain(itsMessages, "before this server restarts, copy the store (`cp -a`), and compare the replicas, as a damaged one is called current, too; if none has all, restore a backup: "+compare)...)
 	BlockGap = change("block-gap", results.Warn, "none",
 		"a start takes what is left, and says nothing", "newMsgBlockForWrite in filestore.go numbers blocks one by one",
 		"remove nothing: it is normal for minutes after deletes, purges and acknowledgements, and in a catch-up; else copy the store (`cp -a`), and compare the replicas: "+compare)
 	DamagedMeta = change("meta-damaged", results.Fail, "none; read three times",
 		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, and cannot read what has lost its key", "EnableJetStream in jetstream.go",
-		copyAgain("copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; put the file back from a backup")...)
+		copyAgain(itsDirectory, "copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; put the file back from a backup")...)
 	DamagedFile = change("file-damaged", results.Warn, "none; read three times",
 		"a consumer without its state delivers its messages again; Raft's state must come from other servers; an index is made anew", "decodeConsumerState in filestore.go; initRaftNode in raft.go",
 		"before this server restarts, write down `nats consumer info`, and check that the other replicas are current; look for I/O errors (`dmesg`)")
 	NoMetaGroup = change("meta-group-missing", results.Fail, "streams with several replicas, and no directory _meta_",
 		"if most servers lack it, a start may delete all streams", "checkForOrphans in jetstream_cluster.go; seen with 2.10.29, 2.12.4 and 2.15.3",
-		"start no server yet; copy each store; which servers still have it? "+findMeta,
+		"start no server yet, and stop none that has it; copy each store; which servers still have it? "+findMeta,
 		"start those that have it first, then the others one by one, a minute apart. If none has it, start none: docs/on-call.md, Repairs")
 	NotRead = change("not-read", results.Inconclusive, "none",
 		"a damage there would not be seen", "the table of what was not read",
@@ -48,7 +48,7 @@ var (
 		"unless the server runs as root or as their owner, give these files to its user before it restarts (chown, chmod); copy the store first (`cp -a`)")
 	KeyRewritten = change("key-rewritten", results.Fail, "meta.key over 1 s newer than meta.inf",
 		"nats-server before 2.11.12 and 2.12.4 writes another key after a start that follows a kill; the next start cannot open the stream, and no jetstream.key helps", "nats-server pull request 7678",
-		"do not stop this server yet: change the description of the stream, which makes the files fit again. If it is stopped: put meta.key back from a backup, or see that another replica is current")
+		"do not stop this server yet: change the description of the stream (of a bucket: nats kv edit), which makes the files fit again, and inspect once more. If it is stopped: put meta.key back from a backup, or see that another replica is current")
 	LikeCompressed = change("block-like-compressed", results.Fail, "a first record of 7,368,035 bytes",
 		"nats-server before 2.14.7 takes such a block for a compressed one at its start, and restores none of its messages", "nats-server, changes from 2.14.6 to 2.14.7",
 		"start 2.14.7 or later, which reads these blocks; keep the files")
@@ -106,13 +106,13 @@ var (
 		"do not restart the server before the reason is mended, and keep applications from creating the streams again; copy the store first (`cp -a`); where the reason is \"unable to recover keys\", is --nats-config the file that the server runs with?")
 	RestartLosesMessages = change("restart-loses-messages", results.Fail, "",
 		"blocks of these streams are missing or damaged, and a start takes what is left", ofStart,
-		copyAgain("copy the store first (`cp -a`); if the streams have replicas, see that another has all; if not, restore a backup: "+compare)...)
+		copyAgain(itsMessages, "copy the store first (`cp -a`); if the streams have replicas, see that another has all; if not, restore a backup: "+compare)...)
 	RestartFindsFewer = change("restart-finds-fewer-messages", results.Warn, "",
 		"no limit drops messages of these streams: unless a client deleted them within minutes before, they are lost", ofStart,
 		"find out whether somebody deleted or purged messages; if not, treat it as restart-loses-messages")
 	MessagesUnreadable = change("messages-unreadable", results.Fail, "",
 		"the server passes over them when somebody reads", ofStart,
-		copyAgain("see with `nats stream info` whether other replicas are current; if none is, restore a backup")...)
+		copyAgain(itsMessages, "see with `nats stream info` whether other replicas are current; if none is, restore a backup")...)
 	RestartLosesConsumers = change("restart-loses-consumers", results.Fail, "",
 		"the server could not restore them: who reads by them begins anew", ofStart,
 		"write down what `nats consumer info` says of them before the restart, and create them again with the start sequence from there", NewConsumer)

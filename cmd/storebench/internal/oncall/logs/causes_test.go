@@ -79,9 +79,9 @@ func TestOtherCauses(t *testing.T) {
 	}
 	const failed = "[ERR] Filestore [ORDERS] Critical write error: write " + dir + "/msgs/1.blk: "
 	for line, want := range map[string]string{
-		failed + "input/output error":    "streams with one replica",
-		failed + "read-only file system": "streams with one replica",
-		failed + "bad message":           "streams with one replica",
+		failed + "input/output error":    "streams and consumers with one replica",
+		failed + "read-only file system": "streams and consumers with one replica",
+		failed + "bad message":           "streams and consumers with one replica",
 		group + "Error sending snapshot to follower [kL9mN1pQ]: raft: no snapshot available": "back the stream up",
 	} {
 		if d := diagnoseFiles(t, []file{{"n0", line + "\n"}}, time.Time{}); !has(d.ranked()[0].After, want) {
