@@ -21,11 +21,14 @@ type sentinel struct {
 	last   withheldCounters
 	// ended is the last slice whose counters were read.
 	ended WithheldSlice
+	stood time.Duration // the longest stop of this process
 }
 
 // withheldCounters are seconds since boot or since a thread began; a negative one
 // cannot be read here.
 type withheldCounters struct {
+	at           time.Time
+	own          float64 // that this process computed
 	steal, quota float64
 	busy, served float64            // of all CPUs together; served by the volumes' servers
 	threads      map[string]float64 // by the thread's number; nil where it cannot be read
@@ -37,6 +40,8 @@ const (
 	napping = 5 * time.Millisecond
 	// punctual is how late it is woken on an idle machine, at most.
 	punctual = 500 * time.Microsecond
+	// leastStop is the shortest one that is told: from then on nats-server warns of a stall.
+	leastStop = 2 * time.Second
 )
 
 func newSentinel(source machine, start time.Time) *sentinel {
@@ -110,11 +115,8 @@ func (s *sentinel) read(index int) {
 	one := s.slice(index)
 	one.Steal += grown(s.last.steal, now.steal)
 	one.Quota += grown(s.last.quota, now.quota)
-	for thread, waited := range now.threads {
-		if before, known := s.last.threads[thread]; known {
-			one.Threads = max(one.Threads, grown(before, waited))
-		}
-	}
+	one.Threads = max(one.Threads, s.waited(now))
+	s.stood = s.stopped(now)
 	volume := ratio(grown(s.last.served, now.served), grown(s.last.busy, now.busy))
 	request := slowest(s.last.devices, now.devices, s.ended.Request+s.width.Seconds())
 	for i := len(s.slices) - 1; i >= 0 && s.slices[i].Index >= index; i-- { // a delay may reach over several
@@ -122,6 +124,41 @@ func (s *sentinel) read(index int) {
 	}
 	s.last, s.ended = now, *one
 	s.forget()
+}
+
+// waited is how long that thread which waited most could run and did not since the last reading, in seconds.
+func (s *sentinel) waited(now withheldCounters) (most float64) {
+	for thread, waited := range now.threads {
+		if before, known := s.last.threads[thread]; known {
+			most = max(most, grown(before, waited))
+		}
+	}
+	return most
+}
+
+// stopped is the longest stop up to a reading: a long time since the one before, in most of which the process neither
+// computed nor waited for a CPU. A wait in the middle of a reading may be counted in the slice before.
+func (s *sentinel) stopped(now withheldCounters) time.Duration {
+	gap := now.at.Sub(s.last.at)
+	if gap < leastStop || now.threads == nil || s.last.threads == nil || grown(s.last.own, now.own)+s.waited(now)+s.ended.Threads > gap.Seconds()/2 {
+		return s.stood
+	}
+	return max(s.stood, gap)
+}
+
+// Stopped is the longest time for which this process was stopped since StartSentinel, as in a container or a virtual machine
+// that was paused; 0 where it was not for 2 s, or nobody can tell. Operations took that long whatever the volume did.
+func Stopped() time.Duration {
+	s := theSentinel.Load()
+	if s == nil {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.last.at) < leastStop {
+		return s.stood
+	}
+	return s.stopped(s.source.withheld()) // the sentinel has not run again yet
 }
 
 // underWay is a slice that has not ended, so that its counters are not read yet: they are taken to be as in the one

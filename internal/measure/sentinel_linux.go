@@ -22,7 +22,7 @@ func nap(d time.Duration) {
 
 // withheld reads the counters; what cannot be read is negative, or nil.
 func (m machine) withheld() withheldCounters {
-	w := withheldCounters{quota: m.throttled(), threads: m.runnable(), devices: m.readDevices(m.devices)}
+	w := withheldCounters{at: time.Now(), own: m.secondsOf([]int{os.Getpid()}), quota: m.throttled(), threads: m.runnable(), devices: m.readDevices(m.devices)}
 	w.steal, w.busy = m.stolen()
 	return w
 }

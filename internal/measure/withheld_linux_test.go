@@ -125,3 +125,39 @@ func TestSlowDeviceOnAQuietMachine(t *testing.T) {
 		t.Errorf("a request that began in the slice took %v s, and one from before %v s; want 0 and 0.1", begun, all)
 	}
 }
+
+// A process was stopped where a long time has passed in which it neither computed nor waited for a CPU.
+func TestStopped(t *testing.T) {
+	for name, row := range map[string]struct {
+		gap          time.Duration
+		waited, own  float64
+		before       float64 // waited in the slice before
+		unseen, want bool
+	}{
+		"paused":                 {gap: 5 * time.Second, waited: .3, own: .1, want: true},
+		"for a moment":           {gap: time.Second},
+		"without a CPU":          {gap: 5 * time.Second, waited: 4},
+		"the same, in a reading": {gap: 5 * time.Second, before: 4},
+		"computing":              {gap: 5 * time.Second, own: 4},
+		"threads are not seen":   {gap: 5 * time.Second, unseen: true},
+	} {
+		s := newSentinel(machineAt(fakeMachine(t, idle)), time.Now())
+		s.ended.Threads = row.before
+		now := withheldCounters{at: s.last.at.Add(row.gap), own: row.own, threads: map[string]float64{"7": 1 + row.waited}}
+		if row.unseen {
+			now.threads = nil
+		}
+		if got := s.stopped(now); (got == row.gap) != row.want {
+			t.Errorf("%s: stopped for %v", name, got)
+		}
+	}
+	s := newSentinel(machineAt(fakeMachine(t, idle)), time.Now())
+	theSentinel.Store(s)
+	defer theSentinel.Store(nil)
+	s.last.at = s.last.at.Add(-time.Hour)
+	first := Stopped()
+	s.read(0)
+	if first < time.Hour || Stopped() < time.Hour {
+		t.Errorf("stopped for %v before the sentinel has run again, and for %v after it", first, Stopped())
+	}
+}

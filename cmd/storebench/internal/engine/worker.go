@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/signal"
@@ -152,7 +153,7 @@ func (w *worker) exercise(ctx context.Context, t roundTask, probe probes.Probe) 
 		}
 	}
 	measured, err := probe.Run(ctx, env)
-	if notOfVolume(err) { // the operations that failed for it would count against the volume
+	if notOfVolume(err) || stopped() != nil { // the operations that failed or waited for it would count against the volume
 		measured = nil
 	}
 	if t.Slice > 0 {
@@ -168,7 +169,17 @@ func (w *worker) exercise(ctx context.Context, t roundTask, probe probes.Probe) 
 	} else {
 		err = errors.Join(err, entered.remove())
 	}
-	return errors.Join(err, env.Canary.End(cut))
+	return errors.Join(err, env.Canary.End(cut), stopped())
+}
+
+var stoppedFor = measure.Stopped // a test has its own
+
+// stopped is the error of a round whose process somebody has stopped for a while.
+func stopped() error {
+	if took := stoppedFor(); took > 0 {
+		return fmt.Errorf("storebench itself was stopped for %.1f s, as when its container or its machine is paused", took.Seconds())
+	}
+	return nil
 }
 
 // watched begins a round, and its canary where it has one. That writes in the scratch directory, and so goes on
@@ -181,7 +192,11 @@ func (w *worker) watched(t roundTask, begin func() error) (*probes.Watching, err
 	if err != nil {
 		return nil, err
 	}
-	canary, tell := probe.(*probes.Canary), func(r measure.Round) { w.send(event{Beside: probes.Seen(r)}) }
+	canary, tell := probe.(*probes.Canary), func(r measure.Round) {
+		if stopped() == nil {
+			w.send(event{Beside: probes.Seen(r)})
+		}
+	}
 	if err := canary.Await(begin, t.Devices, tell); err != nil {
 		return nil, err
 	}

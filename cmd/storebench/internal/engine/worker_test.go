@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	processes "storebench/cmd/storebench/internal/worker"
 	"storebench/internal/measure"
@@ -62,5 +63,24 @@ func TestFailuresThatDoNotCount(t *testing.T) {
 		if err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round"}, probe); !errors.Is(err, ends) || strings.Contains(told.String(), "election") != counts {
 			t.Errorf("%v: it ended with %v and told %s; want its figures: %v", ends, err, &told, counts)
 		}
+	}
+}
+
+// Nor is anything told of a round whose process was stopped, by its step or by its canary.
+func TestStoppedRound(t *testing.T) {
+	t.Chdir(".")
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Release()
+	stoppedFor = func() time.Duration { return 5 * time.Second }
+	defer func() { stoppedFor = measure.Stopped }()
+	probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrCut }}
+	var told strings.Builder
+	w := &worker{out: processes.NewOut(&told)}
+	err = w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe)
+	if err == nil || kindOf(err) != kindTool || !strings.Contains(err.Error(), "stopped for 5.0 s") || strings.Contains(told.String(), "metric") {
+		t.Errorf("it ended with %v and told %s", err, &told)
 	}
 }

@@ -164,10 +164,11 @@ const waitingAfter = 2 * time.Second
 // Await hands each message to each until the last one, the end of the patience, or that of
 // ctx. A message that ends the task leaves the process to end by itself.
 func (p *Process[E]) Await(ctx context.Context, wait Patience, each func(Message[E])) error {
-	whole, look := timer(wait.Whole), timer(wait.Silence/10)
-	defer whole.Stop()
+	const parts = 20
+	part, partsLeft := time.Tick(wait.Whole/parts), parts // nil for 0
+	look := timer(wait.Silence / 10)
 	defer look.Stop()
-	// Counted in looks and not by the clock: while this process itself is stopped, as by Ctrl-Z,
+	// Counted in parts and looks, and not by the clock: while this process itself is stopped, as by Ctrl-Z,
 	// it hears nothing.
 	silent, told := time.Duration(0), false
 	var before []string
@@ -201,8 +202,10 @@ func (p *Process[E]) Await(ctx context.Context, wait Patience, each func(Message
 				Waiting(p.name)
 			}
 			look.Reset(wait.Silence / 10)
-		case <-whole.C:
-			return p.noAnswer(wait.Whole, silent >= wait.Silence/2 && len(before) > 0)
+		case <-part:
+			if partsLeft--; partsLeft == 0 {
+				return p.noAnswer(wait.Whole, silent >= wait.Silence/2 && len(before) > 0)
+			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

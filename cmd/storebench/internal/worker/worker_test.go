@@ -22,8 +22,8 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	if len(os.Args) == 2 && os.Args[1] == listenCommand {
-		if err := listen(); err != nil {
+	if len(os.Args) == 2 && listeners[os.Args[1]] != nil {
+		if err := listeners[os.Args[1]](); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -65,8 +65,23 @@ var works = map[string]worker.Work{
 	"panic": func(context.Context, json.RawMessage, *worker.Out) error { panic("on purpose") },
 }
 
-// listenCommand makes the test binary a process that waits for a worker.
-const listenCommand = "listen"
+// listeners make the test binary a process that waits for a worker.
+var listeners = map[string]func() error{"listen": listen, "doze": doze}
+
+// doze waits a second for a worker that never ends, and tells when it has begun to.
+func doze() error {
+	p, err := worker.Start[int]("it", "sleep", nil)
+	if err != nil {
+		return err
+	}
+	defer p.Stop(0)
+	messages := make(chan worker.Message[int], 1)
+	messages <- worker.Message[int]{}
+	p.Messages = messages
+	defer close(messages)
+	_ = p.Await(context.Background(), worker.Patience{Whole: time.Second}, func(worker.Message[int]) { fmt.Println() })
+	return nil
+}
 
 // listen hears a worker that speaks for five seconds, and whose silence may last one.
 func listen() error {
