@@ -571,3 +571,18 @@ func TestRaftLagStall(t *testing.T) {
 		t.Errorf("the lag is %v", lag)
 	}
 }
+
+// A limit of a server's process is named as the error, so that the publishes that failed for it do not count against the volume.
+func TestRaftServerAtItsLimit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it forms a group")
+	}
+	p := propose(t, "20s")
+	around := env(t, p, roundDir(t), 200*time.Millisecond)
+	line := "[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"
+	around.Raft.Program, around.Raft.Version = saying(t, "server-0", line), "2.15.2"
+	if _, err := p.Run(t.Context(), around); !errors.Is(err, syscall.EFBIG) {
+		t.Errorf("%v, want the limit", err)
+	}
+}

@@ -126,7 +126,7 @@ func refusal(e serverlog.Event) syscall.Errno {
 func errnoIn(text string) syscall.Errno {
 	for _, errno := range []syscall.Errno{
 		syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT,
-		syscall.EACCES, syscall.EPERM,
+		syscall.EACCES, syscall.EPERM, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG,
 	} {
 		if strings.Contains(text, errno.Error()) {
 			return errno

@@ -37,9 +37,9 @@ func (e *EndedError) Error() string {
 }
 
 // Crashed says whether it failed by itself. A signal comes from outside, and one that
-// was asked to stop ends well.
+// was asked to stop ends well. Go's runtime ends one that gets no more threads or memory with a fatal error.
 func (e *EndedError) Crashed() bool {
-	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0"
+	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0" && !strings.Contains(e.Last, "fatal error: ")
 }
 
 func lastWords(lines string) string {

@@ -198,3 +198,11 @@ func TestCloseLeaves(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashed(t *testing.T) {
+	for last, want := range map[string]bool{"": true, "[unknown] panic: no block": true, "[warning] Waiting; [unknown] fatal error: newosproc": false} {
+		if got := (&EndedError{State: "exit status 2", Last: last}).Crashed(); got != want {
+			t.Errorf("after %q it has crashed: %v", last, got)
+		}
+	}
+}
