@@ -17,7 +17,7 @@ import (
 // cached. An error is one of the volume; that the system cannot empty its cache,
 // or cannot tell whether it is empty, stands in the answer.
 func chill(dir string) (*measure.Cache, error) {
-	if err := settle(dir); err != nil {
+	if err := Settle(dir); err != nil {
 		return nil, err
 	}
 	return forget(dir)

@@ -142,7 +142,7 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 		return use{}, err
 	}
 	defer read.stop()
-	if err := settle(g.env.Dir); err != nil {
+	if err := Settle(g.env.Dir); err != nil {
 		return use{}, err
 	}
 	logs := g.logBlocks()
@@ -161,7 +161,7 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.done)
 	}
 	writeOut := measure.StartContext(g.env.Devices) // the canary is kept away already, and stays so
-	err = errors.Join(err, settle(g.env.Dir))
+	err = errors.Join(err, Settle(g.env.Dir))
 	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
 		u.writtenOut = float64(d.Writes)
 		u.sparedWrites = u.writtenOut * max(-1, min(1, u.spared/float64(d.WrittenBytes)))
@@ -201,7 +201,7 @@ func (g *raftGroup) upkeep(ctx context.Context) (map[string]float64, error) {
 
 // idle watches the device while the group has nothing to do: what it does then is for others.
 func (g *raftGroup) idle(ctx context.Context) (use, error) {
-	if err := settle(g.env.Dir); err != nil {
+	if err := Settle(g.env.Dir); err != nil {
 		return use{}, err
 	}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()

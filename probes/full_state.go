@@ -195,7 +195,7 @@ func reopen(s *streams, syncAlways bool) error {
 			return err
 		}
 	}
-	if err := settle(s.dir); err != nil {
+	if err := Settle(s.dir); err != nil {
 		return err
 	}
 	for i, store := range s.stores {

@@ -101,7 +101,7 @@ func (p *LastChecksum) build(ctx context.Context, env *Env, s *streams) error {
 		}
 		s.stores = append(s.stores, store)
 	}
-	return settle(env.Dir)
+	return Settle(env.Dir)
 }
 
 // waves are reads of all stores at once, again and again.

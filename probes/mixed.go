@@ -104,7 +104,7 @@ func (p *Mixed) background(ctx context.Context, env *Env, s *streams) (part, err
 	if err := fillStore(ctx, s.server, dir, cfg, int64(p.Stored), s.payload); err != nil {
 		return part{}, fmt.Errorf("make the store that is read in the background: %w", err)
 	}
-	if err := settle(dir); err != nil {
+	if err := Settle(dir); err != nil {
 		return part{}, err
 	}
 	return loadPart("recovery", 1, p.Reopens, func(int, int64) error {

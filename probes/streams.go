@@ -138,7 +138,7 @@ func (p streamParams) open(ctx context.Context, env *Env) (*streams, error) {
 	if first.Sync == p.Sync {
 		return s, nil
 	}
-	if err := errors.Join(s.close(ctx), settle(env.Dir)); err != nil {
+	if err := errors.Join(s.close(ctx), Settle(env.Dir)); err != nil {
 		return nil, err
 	}
 	again, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {

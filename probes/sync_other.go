@@ -2,6 +2,6 @@
 
 package probes
 
-// settle does nothing: syncfs is Linux only, so a round may pay for a part of
+// Settle does nothing: syncfs is Linux only, so a round may pay for a part of
 // its own preparation here.
-func settle(string) error { return nil }
+func Settle(string) error { return nil }

@@ -130,7 +130,7 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 			return nil, fmt.Errorf("make the file of a group: %w", err)
 		}
 	}
-	return dirs, settle(dir)
+	return dirs, Settle(dir)
 }
 
 // storm is one election of all groups at once.

@@ -114,6 +114,7 @@ func Run(ctx context.Context, req Request) (*results.Run, error) {
 	switch {
 	case err == nil:
 		e.measure(ctx)
+		e.settle(ctx)
 		if e.done == 0 {
 			err = context.Cause(ctx)
 		}

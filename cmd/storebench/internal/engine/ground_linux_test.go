@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"storebench/cmd/storebench/internal/programtest"
 	processes "storebench/cmd/storebench/internal/worker"
 	"storebench/internal/measure"
@@ -18,6 +20,7 @@ import (
 	"storebench/internal/slowvolume/slowtest"
 	"storebench/internal/volume"
 	"storebench/probes"
+	"storebench/results"
 )
 
 // hung is a volume that answers nothing more until the test ends.
@@ -198,5 +201,31 @@ func TestStallBetweenRounds(t *testing.T) {
 	}
 	if longest < stall.Seconds()/2 {
 		t.Errorf("the volume stood still for %v, and %.3f s were seen", stall, longest)
+	}
+}
+
+// A write that fails in the background is an error of the volume, though no system call of a step has failed.
+func TestErrorInTheBackground(t *testing.T) {
+	t.Parallel()
+	v := slowtest.Block(t, slowvolume.BlockConfig{Size: 32 << 20, Dir: t.TempDir()})
+	e := engineOf(t, Options{}, v.Path())
+	e.main().Facts.Path = v.Path()
+	f, err := os.Create(v.Path() + "/state")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if e.settle(t.Context()); len(e.run.Incidents) > 0 {
+		t.Fatalf("%+v of a healthy volume", e.run.Incidents)
+	}
+	if _, err = f.Write(make([]byte, 4096)); err == nil {
+		err = v.SetFaults(slowtest.Faults(t, "error EIO on write")...)
+	}
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT) // as the kernel does by itself
+	if err = errors.Join(err, v.SetFaults()); err != nil {
+		t.Fatal(err)
+	}
+	if e.settle(t.Context()); len(e.run.Incidents) != 1 || e.run.Incidents[0].Kind != results.VolumeError {
+		t.Errorf("incidents %+v, want an error of the volume", e.run.Incidents)
 	}
 }

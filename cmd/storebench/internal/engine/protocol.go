@@ -27,6 +27,7 @@ type task struct {
 	Leftovers *leftoversTask `json:"leftovers,omitempty"`
 	Touch     *touchTask     `json:"touch,omitempty"`
 	Output    *outputTask    `json:"output,omitempty"`
+	Settle    string         `json:"settle,omitempty"` // a directory, for probes.Settle
 
 	Facts  *factsTask  `json:"facts,omitempty"`
 	Host   *hostTask   `json:"host,omitempty"`

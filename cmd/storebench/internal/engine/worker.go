@@ -26,6 +26,8 @@ func (w *worker) do(ctx context.Context, t task) error {
 		return w.round(ctx, *t.Round)
 	case t.Touch != nil:
 		return w.touch(ctx, *t.Touch)
+	case t.Settle != "":
+		return probes.Settle(t.Settle)
 	case t.Clear != nil:
 		ctx, cancel := context.WithTimeout(ctx, t.Clear.Wait)
 		defer cancel()
