@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -125,8 +126,8 @@ func (m machine) computes(name string) bool {
 }
 
 // Completions returns a function that tells how many requests a device has completed that a write may have waited
-// behind, of all who use it, and whether others are under way; 0 where it is not seen. Reads count only where they took half
-// of the time since the last call: a few of them go on while a file system is frozen, or waits for its journal.
+// behind, of all who use it, and whether others are under way; 0 where it is not seen. Reads go on while a file system is frozen,
+// or waits for its journal. So they count only where they took half of the time since the last call, and this process waits for some.
 func Completions(device string) func() (requests uint64, more bool) {
 	return machine{Kernel: linux.Running}.completions(device)
 }
@@ -134,19 +135,31 @@ func Completions(device string) func() (requests uint64, more bool) {
 func (m machine) completions(device string) func() (uint64, bool) {
 	var last deviceCounters
 	var at time.Time
-	var reads uint64
+	var reads, asked, due uint64 // the last two in bytes, of this process
 	return func() (uint64, bool) {
 		all, now := m.readDevices([]string{device}), time.Now()
 		if len(all) == 0 || all[0] == nil {
 			return 0, false
 		}
 		d := *all[0]
-		if reading := time.Duration(since(last.readMs, d.readMs)) * time.Millisecond; at.IsZero() || reading >= now.Sub(at)/2 {
-			reads += since(last.reads, d.reads)
+		own, known := m.bytesRead()
+		due += since(asked, own)
+		reading, ended := time.Duration(since(last.readMs, d.readMs))*time.Millisecond, since(last.reads, d.reads)
+		counts := at.IsZero() || reading >= now.Sub(at)/2 && (due > 0 || !known)
+		if counts {
+			reads += ended
 		}
-		last, at = d, now
-		return reads + d.writes + d.flushes, d.inFlight > 0
+		last, at, asked, due = d, now, own, since(sectorBytes*since(last.readSectors, d.readSectors), due)
+		return reads + d.writes + d.flushes, d.inFlight > 0 && (counts || ended == 0)
 	}
+}
+
+// bytesRead is how many this process has asked of block devices.
+func (m machine) bytesRead() (bytes uint64, known bool) {
+	text, _ := os.ReadFile(filepath.Join(m.Proc, "self", "io"))
+	_, figure, _ := strings.Cut(string(text), "\nread_bytes:")
+	_, err := fmt.Sscan(figure, &bytes)
+	return bytes, err == nil
 }
 
 func (m machine) readPressure() *pressureCounters {

@@ -198,7 +198,7 @@ func TestOnward(t *testing.T) {
 
 func TestCompletions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		kernel := fakeMachine(t, nil)
+		kernel := fakeMachine(t, map[string]string{"proc/self/io": ""})
 		completed := machine{Kernel: kernel}.completions("sda")
 		if n, _ := completed(); n != 0 {
 			t.Errorf("%d of a device that is not seen", n)
@@ -206,17 +206,24 @@ func TestCompletions(t *testing.T) {
 		for _, look := range []struct {
 			name                  string
 			reads, readMs, writes int
+			own                   string // bytes that this process has asked for; a read has 4096
 			want                  uint64
 		}{
-			{"all so far", 10, 5, 100, 110},
-			{"quick reads", 13, 6, 100, 110},
-			{"a write", 14, 6, 101, 111},
-			{"reads that keep it busy", 34, 25, 101, 131},
-			{"one that stood still", 35, 3000, 101, 132},
+			{"all so far", 10, 5, 100, "", 110},
+			{"quick reads", 13, 6, 100, "", 110},
+			{"a write", 14, 6, 101, "", 111},
+			{"reads that keep it busy", 34, 25, 101, "", 131},
+			{"one that stood still", 35, 3000, 101, "", 132},
+			{"a backup", 55, 3020, 101, "0", 132},
+			{"the first of two of its own", 56, 3040, 101, "8192", 133},
+			{"the second", 57, 3060, 101, "8192", 134},
+			{"the backup again", 77, 3080, 101, "8192", 134},
 		} {
-			line := fmt.Sprintf(" 8 0 sda %d 0 80 %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", look.reads, look.readMs, look.writes)
-			if err := os.WriteFile(filepath.Join(kernel.Proc, "diskstats"), []byte(line), 0o600); err != nil {
-				t.Fatal(err)
+			line := fmt.Sprintf(" 8 0 sda %d 0 %d %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", look.reads, 8*look.reads, look.readMs, look.writes)
+			for name, text := range map[string]string{"diskstats": line, "self/io": "syscw: 1\nread_bytes: " + look.own + "\nwrite_bytes: 0\n"} {
+				if err := os.WriteFile(filepath.Join(kernel.Proc, name), []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
 			}
 			time.Sleep(20 * time.Millisecond)
 			if got, _ := completed(); got != look.want {
