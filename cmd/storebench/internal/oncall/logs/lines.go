@@ -78,11 +78,11 @@ func fromLines(in *incident) (found []*finding.Finding) {
 	return slices.DeleteFunc(found, func(f *finding.Finding) bool { return f == nil })
 }
 
-// staysUnloaded says whether check after check finds a stream's directory without the stream, or an excerpt tells of it. A single
+// staysUnloaded says whether a second check finds a stream's directory without the stream, or an excerpt tells of it. A single
 // check does so, too, while the stream is created or deleted.
 func (v *view) staysUnloaded() bool {
-	t := healthLines{tally: v.signs[notRecovered]}
-	again := !t.more && t.count >= manyChecks*int64(len(t.subjects)) && t.apart() <= scrapeEvery
+	t := v.signs[notRecovered]
+	again := !t.more && t.count >= 2*int64(len(t.subjects))
 	return t.count > 0 && (again || len(v.lives) == 0 && v.last.Sub(v.first) < rareCheck)
 }
 

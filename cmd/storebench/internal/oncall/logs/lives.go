@@ -227,8 +227,8 @@ func uncleanStop(in *incident) *finding.Finding {
 // updated to have them (UpdateConfig in nats-server's filestore.go).
 func (v *view) updated() bool {
 	t := v.signs[sideIndex]
-	starts := func(s start) bool { return !s.at.After(t.last) && (!s.ready || s.at.Add(s.took).After(t.first)) }
-	ran := len(v.lives) > 0 && v.lives[0].at.Before(t.first) || t.first.Sub(v.first) > quiet
+	starts := func(s start) bool { return !s.at.After(t.last) && (!s.ready || !s.at.Add(s.took).Before(t.first)) }
+	ran := len(v.lives) > 0 && v.lives[0].at.Before(t.first) // a log without a start may be one that shows none
 	return t.count == v.signs[serverlog.StateOutdated].count && ran && !slices.ContainsFunc(v.lives, starts)
 }
 

@@ -11,6 +11,7 @@ func TestAlsoInOrderlyWork(t *testing.T) {
 		starting = "[INF] Starting nats-server\n"
 		ready    = "[INF] Server is ready\n"
 		goesOn   = "[INF] Reloaded server configuration\n"
+		advice   = "[WRN] Plaintext passwords detected, use nkeys or bcrypt\n"
 		index    = "[WRN] Filestore [ORDERS] TTL state is outdated; attempting to recover using linear scan (seq 1 to 9)\n"
 		unloaded = "[WRN] Healthcheck failed: \"JetStream stream 'SHOP > ORDERS' could not be recovered\"\n"
 		dial     = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: connect: connection refused\n"
@@ -22,6 +23,8 @@ func TestAlsoInOrderlyWork(t *testing.T) {
 		{"a start makes that index", starting + index + ready + goesOn, "WARNING", ""},
 		{"a stream is created during a check", starting + ready + unloaded + goesOn, "WARNING", ""},
 		{"a stream fails every check", starting + ready + strings.Repeat(unloaded, 3), "FAILING", ""},
+		{"it fails two checks, minutes apart", starting + ready + unloaded + strings.Repeat(goesOn, 12) + unloaded, "FAILING", ""},
+		{"a log of warnings, which shows no start", strings.Repeat(advice, 200) + index, "WARNING", ""},
 		{"a peer came later, and is there", starting + ready + dial + route + reset, "WARNING", "is down"},
 		{"a peer did not come", starting + ready + dial + reset, "is down", ""},
 		{"a snapshot is damaged", "[WRN] RAFT [aB3dE5fG - _meta_] Snapshot corrupt, too short", "snapshot of the meta group", "copied again"},
