@@ -1,12 +1,14 @@
 package storedir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"strconv"
 	"strings"
+	"time"
 )
 
 func (w *walk) groups(d folder, account string) {
@@ -55,27 +57,41 @@ func (w *walk) group(d folder, account, name string) Group {
 		return err
 	})
 	w.within(d, "snapshots", func(d folder) { w.snapshots(d, &g) })
-	g.Log.BlockSize = mediumBlock
-	if g.Meta() {
-		g.Log.BlockSize = metaBlock
-	}
-	w.msgs(d, &g.Log, store{name: name, encrypted: encrypted, maxMessage: maxRecord})
-	if s := g.Log.State; (g.Log.Empty > 0 || s != nil && s.Lost > 0) && !d.lacks("meta.inf") {
-		w.unread(d.below("msgs"), fmt.Errorf("%w: blocks are missing, empty or cut short", errDamaged))
-	}
-	if g.Log.Current() && g.Log.State.First > 1 { // only a snapshot takes the first entries away
-		_ = w.settled(d.below("snapshots"), func() error {
-			if all, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); g.Snapshot == nil && all == nil && !d.lacks("meta.inf") {
-				return fmt.Errorf("%w: a snapshot, although the log begins at entry %d", errMissing, g.Log.State.First)
-			}
-			return nil
-		})
-	}
+	w.steady(d, "msgs", func() bool { // a snapshot of all entries purges the log
+		g.Log = Log{BlockSize: map[bool]int64{false: mediumBlock, true: metaBlock}[g.Meta()]}
+		w.msgs(d, &g.Log, store{name: name, encrypted: encrypted, maxMessage: maxRecord})
+		w.lostOf(d, g)
+		return false
+	})
 	if holds := g.Log.Holds(); holds != nil {
 		g.Entries = &holds.Msgs
 	}
 	g.Files, g.Bytes = seen()
 	return g
+}
+
+// lostOf notes what a group lacks of its log, and the snapshot before it: only a snapshot takes the first entries away.
+func (w *walk) lostOf(d folder, g Group) {
+	l, s := g.Log, cmp.Or(g.Log.State, &State{})
+	var first record
+	if g.Snapshot == nil || s.Lost > 0 {
+		_ = w.tryRead(d, "msgs/"+blockName(l.FirstBlock), func(in opened, size int64) error {
+			_, err := checkBlock(in, size, fmt.Sprint(g.Name, "-", l.FirstBlock), func(r record) bool { first = r; return false })
+			return err
+		})
+	}
+	anew := time.Unix(0, first.written).After(s.LastTime) && first.seq == 1 // a reset leaves the state file of the log before
+	if (l.Empty > 0 || s.Lost > 0 && !anew) && !d.lacks("meta.inf") {
+		w.unread(d.below("msgs"), fmt.Errorf("%w: blocks are missing, empty or cut short", errDamaged))
+	}
+	if g.Snapshot == nil && (first.seq&^notSequence > 1 || s.First > 1 && (l.Current() || first.seq > 0 && !anew)) {
+		_ = w.settled(d.below("snapshots"), func() error {
+			if all, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); all == nil && !d.lacks("meta.inf") {
+				return fmt.Errorf("%w: the snapshot of the entries before its log", errMissing)
+			}
+			return nil
+		})
+	}
 }
 
 // kindOf tells a group's kind by its name.

@@ -31,7 +31,7 @@ var (
 		"a start takes what is left, and says nothing", "newMsgBlockForWrite in filestore.go numbers blocks one by one",
 		"remove nothing: it is normal for minutes after deletes, purges and acknowledgements, and in a catch-up; else copy the store (`cp -a`), and compare the replicas: "+compare)
 	DamagedMeta = change("meta-damaged", results.Fail, "none; read three times",
-		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, and cannot read what has lost its key", "EnableJetStream in jetstream.go",
+		"a start passes over a stream or a consumer without a sound meta.inf and meta.sum, cannot read what has lost its key, and begins a stream without msgs anew, empty", "EnableJetStream in jetstream.go",
 		copyAgain(itsDirectory, "copy the store (`cp -a`) before this server restarts, and keep applications from creating the stream again; put the file back from a backup")...)
 	DamagedFile = change("file-damaged", results.Warn, "none; read three times",
 		"a consumer without its state delivers its messages again; Raft's state must come from other servers; an index is made anew", "decodeConsumerState in filestore.go; initRaftNode in raft.go",
@@ -39,7 +39,12 @@ var (
 	NoMetaGroup = change("meta-group-missing", results.Fail, "streams with several replicas, and no directory _meta_",
 		"if most servers lack it, a start may delete all streams", "checkForOrphans in jetstream_cluster.go; seen with 2.10.29, 2.12.4 and 2.15.3",
 		"start no server yet, and stop none that has it; copy each store; which servers still have it? "+findMeta,
-		"start those that have it first, then the others one by one, a minute apart. If none has it, start none: docs/on-call.md, Repairs")
+		"start those that have it first, then the others one by one, a minute apart. If none has it, start none: docs/on-call.md, Repairs",
+		"a server in no cluster keeps the files: do not create the streams again there, but bring them back with one replica: docs/on-call.md, Repairs")
+	NoMetaSnapshot = change("meta-snapshot-lost", results.Fail, "a wrong checksum, or no snapshot before a log that does not begin at entry 1",
+		"2.10.29 and 2.12.4 start with the later entries alone, and delete the older streams after 30 s", "setupLastSnapshot in raft.go; checkForOrphans in jetstream_cluster.go",
+		"do not start or restart this server yet; copy its store (`cp -a`). Do the others have a meta leader? If not, stop here: `nats server report jetstream`",
+		"stop this server, and no other. Move its _meta_ away, and keep it. Start it: it takes the assignments from the leader: `mv STORE_DIR/jetstream/SYSTEM_ACCOUNT/_js_/_meta_ ELSEWHERE`")
 	NotRead = change("not-read", results.Inconclusive, "none",
 		"a damage there would not be seen", "the table of what was not read",
 		"run it as the user of nats-server, and on a store without links; after an input/output error: `dmesg`")

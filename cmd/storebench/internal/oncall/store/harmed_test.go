@@ -238,10 +238,99 @@ func TestNoProofOfLoss(t *testing.T) {
 
 // TestNoMetaGroup: a start may delete every stream, so it is no warning among others.
 func TestNoMetaGroup(t *testing.T) {
-	store := &storedir.Store{}
+	store := &storedir.Store{Groups: []storedir.Group{{Name: "_meta_", Snapshot: &storedir.Snapshot{}}}}
+	if i := Inspect(store, Volume{}); i.Status != results.Fail || len(i.Findings) != 1 || i.Findings[0].Name != "meta-snapshot-lost" {
+		t.Errorf("a damaged snapshot: %+v", i.Findings)
+	}
+	store = &storedir.Store{}
 	store.Unread.Items = []storedir.Item{{Path: storedir.MetaGroupPath, Damaged: true}}
 	i := Inspect(store, Volume{})
-	if text := strings.Join(i.Page().Lines.Text(), "\n"); i.Status != results.Fail || len(i.Findings) != 1 || !strings.Contains(text, "start no server yet") {
+	if text := strings.Join(i.Page().Lines.Text(), "\n"); i.Status != results.Fail || len(i.Findings) != 1 || !strings.Contains(text, "start no server yet") || !strings.Contains(text, "in no cluster") {
 		t.Errorf("%s, %d findings:\n%s", i.Status, len(i.Findings), text)
+	}
+}
+
+// TestRaftLogs: the first record tells what a state file cannot that is older than the log. A stream has the files of a Raft log.
+func TestRaftLogs(t *testing.T) {
+	for name, test := range map[string]struct {
+		group        string
+		before, then []int // sizes of entries up to the state file, and behind it
+		want         string
+	}{
+		"a snapshot is gone after a kill":          {"S-R3F-A", []int{9, purge}, []int{9}, "file-damaged"},
+		"that of the meta group":                   {"_meta_", []int{9, purge}, []int{9}, "meta-snapshot-lost"},
+		"the state file is older than the purge":   {"_meta_", []int{9, 9}, []int{purge, 9}, "meta-snapshot-lost"},
+		"a reset left the state file":              {"_meta_", []int{9, purge, 900}, []int{reset, 9}, ""},
+		"the same, and it knows a longer 1.blk":    {"_meta_", []int{900}, []int{reset, 9}, ""},
+		"a log without a snapshot is written into": {"_meta_", []int{9}, []int{9}, ""},
+	} {
+		dir := t.TempDir()
+		account := filepath.Join(dir, "jetstream", "$G")
+		state := filepath.Join(account, "streams", test.group, "msgs", "index.db")
+		served(t, dir, "", entries(test.group, test.before))
+		old, err := os.ReadFile(state)
+		served(t, dir, "", entries(test.group, test.then))
+		if err = errors.Join(err, os.WriteFile(state, old, 0o600), os.Rename(filepath.Join(account, "streams"), filepath.Join(account, "_js_"))); err != nil {
+			t.Fatal(err)
+		}
+		store, err := storedir.Read(t.Context(), filepath.Dir(account), storedir.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, f := range Inspect(store, Volume{}).Findings {
+			got += f.Name
+		}
+		if got != test.want {
+			t.Errorf("%s: %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// What entries takes besides sizes.
+const purge, reset = -1, -2
+
+// entries writes messages of some sizes to a stream.
+func entries(stream string, sizes []int) func(nats.JetStreamContext) error {
+	return func(js nats.JetStreamContext) error {
+		config := &nats.StreamConfig{Name: stream}
+		_, err := js.AddStream(config)
+		for _, size := range sizes {
+			var other error
+			switch size {
+			case purge:
+				other = js.PurgeStream(stream)
+			case reset:
+				err = errors.Join(err, js.DeleteStream(stream))
+				_, other = js.AddStream(config)
+			default:
+				_, other = js.Publish(stream, make([]byte, size))
+			}
+			err = errors.Join(err, other)
+		}
+		return err
+	}
+}
+
+// TestPurgeOfRaftLog: a log that a snapshot takes away while it is read is not lost.
+func TestPurgeOfRaftLog(t *testing.T) {
+	dir := t.TempDir()
+	served(t, dir, "", entries("S-R3F-A", []int{5000}))
+	account := filepath.Join(dir, "jetstream", "$G")
+	msgs := filepath.Join(account, "_js_", "S-R3F-A", "msgs")
+	if err := os.Rename(filepath.Join(account, "streams"), filepath.Join(account, "_js_")); err != nil {
+		t.Fatal(err)
+	}
+	done := false
+	store, err := storedir.Read(t.Context(), filepath.Dir(account), storedir.Options{Progress: func(_, bytes int64) {
+		if old := filepath.Join(dir, "old"); !done && bytes > 5000 {
+			done = true
+			if err := errors.Join(os.Rename(msgs, old), os.Mkdir(msgs, 0o700), os.Remove(filepath.Join(old, "1.blk"))); err != nil {
+				t.Skip(err) // Windows moves no open directory
+			}
+		}
+	}})
+	if err != nil || !done || store.Unread.Count > 0 {
+		t.Errorf("%v, done %v, %+v", err, done, store)
 	}
 }

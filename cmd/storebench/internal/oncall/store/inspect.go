@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
@@ -87,7 +88,7 @@ var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
 	streams(finding.MessagesGone, "whose last messages are gone", beforeConsumer), beforeSnapshot,
 	streams(finding.BlockGap, "with missing blocks: messages are lost, unless clients deleted or acknowledged them", blockGap),
 	unread(finding.DamagedMeta, "damaged or missing: the next start loses a stream, a consumer or a block"),
-	noMetaGroup,
+	noMetaGroup, lostMetaSnapshot,
 	unread(finding.DamagedFile, "damaged or missing: a consumer's state, Raft's, or an index"),
 	unread(finding.NotRead, "could not be read: what stands there is not known"),
 	streams(finding.KeyRewritten, "whose key was written anew after its configuration", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
@@ -247,7 +248,7 @@ func lastSequence(store *storedir.Store, s storedir.Stream) (last uint64, sure b
 // Files of a store by their paths: those that a start cannot do without, and those of which other rules tell.
 var (
 	vitalFile  = regexp.MustCompile(`^[^/]+/streams/.*(/meta\.\w+|\.key|/msgs)$`)
-	judgedFile = regexp.MustCompile(`^[^/]+/(streams/.*/index\.db|_js_/.*/snap\.[\d.]+)$`)
+	judgedFile = regexp.MustCompile(`^[^/]+/(streams/.*/index\.db|_js_/.*/snap\.[\d.]+|_js_/_meta_/snapshots)$`)
 )
 
 // unread is the rule that finds the files which were not read and mean this.
@@ -272,7 +273,7 @@ func noMetaGroup(store *storedir.Store, _ Volume) *finding.Finding {
 	if !slices.ContainsFunc(store.Unread.Items, func(i storedir.Item) bool { return i.Path == storedir.MetaGroupPath }) {
 		return nil
 	}
-	return finding.NoMetaGroup.Says("the Raft directory _meta_ is gone: this server does not know which streams its cluster has")
+	return finding.NoMetaGroup.Says("streams have several replicas, and there is no Raft directory _meta_: it is gone, or this server is in no cluster and does not load them")
 }
 
 func damagedState(_ *storedir.Store, s storedir.Stream) (int64, string) {
@@ -423,11 +424,22 @@ func damagedBlocks(store *storedir.Store, _ Volume) *finding.Finding {
 func damagedSnapshots(store *storedir.Store, _ Volume) *finding.Finding {
 	var where []string
 	for _, g := range store.Groups {
-		if s := g.Snapshot; s != nil && !s.Intact {
+		if s := g.Snapshot; s != nil && !s.Intact && !g.Meta() {
 			where = append(where, g.Name+" "+g.Asset)
 		}
 	}
 	return finding.DamagedSnapshot.In(where, "%s with a wrong checksum", measure.Counted(len(where), "Raft snapshot"))
+}
+
+func lostMetaSnapshot(store *storedir.Store, _ Volume) *finding.Finding {
+	damaged := func(g storedir.Group) bool { return g.Meta() && g.Snapshot != nil && !g.Snapshot.Intact }
+	missing := func(i storedir.Item) bool {
+		return i.Damaged && strings.HasSuffix(i.Path, storedir.MetaGroupPath+"/snapshots")
+	}
+	if !slices.ContainsFunc(store.Groups, damaged) && !slices.ContainsFunc(store.Unread.Items, missing) {
+		return nil
+	}
+	return finding.NoMetaSnapshot.Says("the Raft snapshot of _meta_ is damaged or missing: the next start may delete this server's streams")
 }
 
 func stoppedReading(store *storedir.Store, _ Volume) *finding.Finding {
