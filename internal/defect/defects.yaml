@@ -236,6 +236,26 @@ defects:
   now: Remove no replica. Let one that was there before lead, and have the new ones copied from it, one by one (docs/on-call.md, Repairs).
   sources: [compare/v2.15.0...v2.15.1]
   known: seen
+- name: interest-replica-starts-empty
+  loses: messages of an interest stream, on one replica
+  what: A server that starts without its files applies the messages of an interest stream before it has their consumers, and drops them; the replica counts as current
+  affected: ..2.15.3
+  mended: ""
+  when: start
+  before: Stop the publishers of interest streams 3 minutes before such a start. Then compare the replicas (storebench doctor).
+  now: Stop the stream's readers, and have that replica copied again (docs/on-call.md, Repairs).
+  sources: [blob/v2.15.3/server/jetstream_cluster.go]
+  known: seen
+- name: damaged-leader-deletes-on-all
+  loses: messages that another consumer waits for, on all replicas
+  what: The leader of an interest stream with a wildcard or several subjects takes a message that it lacks for one that nobody wants, and deletes it on all replicas when one consumer acknowledges it
+  affected: 2.14.0..2.15.3
+  mended: ""
+  when: run
+  before: Where replicas differ, stop the stream's readers, and let a replica lead that has all (docs/on-call.md, Repairs).
+  now: Publish them again, or restore a backup.
+  sources: [blob/v2.15.3/server/stream.go]
+  known: seen
 - name: disk-full-drops-metadata
   loses: the server's copy of which streams there are
   what: A server of a cluster whose disk is full deletes the files of the group _meta_ and turns JetStream off; if all do, the cluster knows no streams any more
