@@ -23,10 +23,11 @@ const (
 	pressureSource = "/proc/pressure (PSI); docs/measuring.md"
 
 	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
-	NewConsumer = "on an interest stream add the new consumer first, under another name: the messages go with the old one; a work queue takes only --deliver all. Elsewhere a copy keeps the filter and settings: `nats consumer copy STREAM OLD NEW --deliver SEQUENCE`"
+	NewConsumer = "on an interest stream the messages go with the old consumer: remove it only when a new one, under another name, shows them as unprocessed. A work queue takes only --deliver all"
 	beforeStart = "in a cluster, before any restart: has each server its directory _meta_? Versions up to 2.12.8, and 2.14.0, lose it at this error. If most lack it, restart none: they may delete all streams (docs/on-call.md, Repairs): " + findMeta
 	quietFirst  = "Before the start, stop the publishers of interest streams and change no stream for 3 minutes, or new replicas may lack messages"
-	wholeLeads  = "a replica that has all must lead at once: a damaged leader may delete on all what it lacks. While one leads: `nats stream cluster step-down STREAM`"
+	stopReaders = "at once, stop the applications that read the stream: they skip what a damaged replica lacks, and it may be deleted on all"
+	wholeLeads  = "a replica that has all must lead; if none has, go no further. Repeat while a damaged one leads: `nats stream cluster step-down STREAM`"
 	findMeta    = "`find STORE_DIR -maxdepth 4 -name _meta_`"
 	compare     = "`storebench doctor HOST:8222 HOST:8222 HOST:8222`"
 	takeStore   = "stop the server and copy its store there first, or it begins empty"
@@ -38,17 +39,17 @@ const (
 )
 
 // What of a stream is moved away. Its consumers stay if they can: a replica of an interest stream drops what comes before them.
+// The directory is a new one, as mv leaves msgs where it is if that of another stream is there.
 const (
-	itsMessages  = ": `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM/msgs STORE_DIR/jetstream/*/_js_/GROUP ELSEWHERE`"
-	itsDirectory = ". " + quietFirst + ": `mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM STORE_DIR/jetstream/*/_js_/GROUP ELSEWHERE`"
+	itsMessages  = ": `mkdir NEW_DIR && mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM/msgs STORE_DIR/jetstream/*/_js_/GROUP NEW_DIR`"
+	itsDirectory = ". " + quietFirst + ": `mkdir NEW_DIR && mv STORE_DIR/jetstream/ACCOUNT/streams/STREAM STORE_DIR/jetstream/*/_js_/GROUP NEW_DIR`"
 )
 
 // copyAgain are the steps by which a replica is copied from its leader, behind those that come first.
 func copyAgain(move string, first ...string) []string {
-	return append(first,
-		wholeLeads,
-		"only while such a one leads and all servers run, stop the damaged server alone: it forgets its memory streams of one replica. Move the stream's files and its Cluster Group (nats stream info) out of the store, and keep them"+move,
-		"start it: it copies the stream, whose consumers of one replica there may lose their place. Compare the replicas before the next server: "+compare)
+	return append(first, stopReaders, wholeLeads,
+		"only while the other replicas are current, stop the damaged server. Move the stream's files and its Cluster Group (nats stream info) out of the store"+move,
+		"start it: it copies the stream, and its consumers of one replica may lose their place. Compare the replicas before the next server, and before the readers start: "+compare)
 }
 
 // What to do where a disk is slow, and where CPUs are short, whoever sees it.
@@ -137,10 +138,11 @@ var (
 	ReplicasDiffer = know(About{Name: "replicas-differ", Status: results.Fail, What: "replicas on %s lack messages that others have: what clients read depends on who leads",
 		Now: []string{
 			"remove no replica and restart nothing yet: the one with more may be the only copy, also where it is outvoted",
+			stopReaders,
 			wholeLeads,
 			"copy the stream's directory on each server; which one is damaged? `storebench inspect STORE_DIR --deep`",
 		},
-		After: copyAgain(itsMessages)[1:]})
+		After: copyAgain(itsMessages)[2:]})
 	ConsumerAhead = plain("consumer-ahead", results.Fail, "streams on %s have lost their last messages: consumers that are still ahead of them skip new ones",
 		"copy the store; are blocks missing or damaged? `storebench inspect STORE_DIR --deep`", "create the consumers that are ahead again, with the first sequence that they have skipped as their start", NewConsumer)
 	ConsumersDiffer = plain("consumers-differ", results.Warn, "replicas of consumers on %s are not where their leaders are: the next leader skips messages, or delivers them again",

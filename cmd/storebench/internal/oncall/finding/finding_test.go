@@ -60,8 +60,11 @@ func TestAdviceNamesLoss(t *testing.T) {
 		`all replicas are current`:                       "may lack messages",
 		`mv \S+/_meta_`:                                  "have a meta leader",
 		`mv STORE_DIR/jetstream/ACCOUNT`:                 "_js_/GROUP",
-		`stop the damaged server`:                        "memory streams",
-		`a work queue takes`:                             "consumer copy",
+		`_js_/GROUP`:                                     "mkdir NEW_DIR && mv",
+		`step-down STREAM`:                               "stop the applications that read",
+		`stop the damaged server`:                        "other replicas are current",
+		`work queue takes`:                               "remove it only when",
+		`a minute apart`:                                 "were away is deleted",
 		`--max-bytes`:                                    "JetStream is still on",
 		`(make room|fsGroup).*restart|make room: `:       "before any restart",
 	}
@@ -82,10 +85,31 @@ func TestAdviceNamesLoss(t *testing.T) {
 	}
 }
 
-// TestLeaderFirst: the damaged leader of an interest stream deleted messages on sound replicas, so that step does not wait.
+// TestLeaderFirst: a damaged replica that led a stream or a consumer had messages deleted on sound ones, so these steps do not wait.
 func TestLeaderFirst(t *testing.T) {
-	if !slices.Contains(ReplicasDiffer.Now, wholeLeads) || slices.Contains(ReplicasDiffer.After, wholeLeads) {
-		t.Errorf("now %q, then %q", ReplicasDiffer.Now, ReplicasDiffer.After)
+	for _, step := range []string{stopReaders, wholeLeads} {
+		if !slices.Contains(ReplicasDiffer.Now, step) || slices.Contains(ReplicasDiffer.After, step) {
+			t.Errorf("now %q, then %q", ReplicasDiffer.Now, ReplicasDiffer.After)
+		}
+	}
+}
+
+// TestMemoryStreams: an answer says once what a stop does to them, if a step of any finding stops a server.
+func TestMemoryStreams(t *testing.T) {
+	for _, c := range []struct {
+		of   []*About
+		want int
+	}{
+		{[]*About{IOError}, 1}, {[]*About{ReadOnly}, 1}, {[]*About{ReplicasDiffer}, 1}, {[]*About{StreamDeleted}, 1}, {[]*About{Permission, Descriptors}, 1},
+		{[]*About{Throttle, NotApplying}, 1}, {[]*About{Slots, Crash, EmptyVolume, SlowStorage, Throttle}, 0},
+	} {
+		var found []*Finding
+		for _, a := range c.of {
+			found = append(found, a.On("nats-0"))
+		}
+		if text := fmt.Sprint(Answer(results.Fail, found)); strings.Count(text, "memory streams") != c.want {
+			t.Errorf("want it %d times in %s", c.want, text)
+		}
 	}
 }
 

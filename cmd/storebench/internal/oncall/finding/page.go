@@ -103,7 +103,24 @@ func Answer(s results.Status, found []*Finding) (page.Lines, []page.Part) {
 		why.Lines = slices.DeleteFunc(why.Lines, func(l page.Line) bool { return l.Name == "reason" })
 		why.Lines.Add("source", f.Source)
 	}
-	return lines, append([]page.Part{{Title: "Further steps", Lines: layOut(steps[n:])}, why}, Parts(found[1:])...)
+	var further page.Lines
+	if slices.ContainsFunc(found, (*Finding).stopsServer) {
+		further.Add("note", forgets)
+	}
+	return lines, append([]page.Part{{Title: "Further steps", Lines: append(further, layOut(steps[n:])...)}, why}, Parts(found[1:])...)
+}
+
+// forgets stands once in each answer that has a step which stops a server.
+const forgets = "a server that stops loses its memory streams, unless another replica runs meanwhile"
+
+// A step stops a server if it says so, other than in a warning, as a noun, or of something else.
+var (
+	saysStop = regexp.MustCompile(`(?i)\b(restart|stop)\b|--signal ldm|replace the volume`)
+	noStop   = regexp.MustCompile(`(?i)\b(not|an?|any|each|the|last|clean|to) (restart|stop)|(restart|stop) (no|whatever|the (applications|publishers))`)
+)
+
+func (f *Finding) stopsServer() bool {
+	return saysStop.MatchString(noStop.ReplaceAllString(strings.Join(slices.Concat(f.Now, f.After), "\n"), ""))
 }
 
 // firstStep is how many lines the first of some steps has, with its commands.

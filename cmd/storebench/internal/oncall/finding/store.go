@@ -39,7 +39,7 @@ var (
 	NoMetaGroup = change("meta-group-missing", results.Fail, "streams with several replicas, and no directory _meta_",
 		"if most servers lack it, a start may delete all streams", "checkForOrphans in jetstream_cluster.go; seen with 2.10.29, 2.12.4 and 2.15.3",
 		"start no server yet, and stop none that has it; copy each store; which servers still have it? "+findMeta,
-		"start those that have it first, then the others one by one, a minute apart. If none has it, start none: docs/on-call.md, Repairs",
+		"start those that have it first, then the others one by one, a minute apart; what was made while those were away is deleted. If none has it, start none: docs/on-call.md, Repairs",
 		"a server in no cluster keeps the files: do not create the streams again there, but bring them back with one replica: docs/on-call.md, Repairs")
 	NoMetaSnapshot = change("meta-snapshot-lost", results.Fail, "a wrong checksum, or no snapshot before a log that does not begin at entry 1",
 		"2.10.29 and 2.12.4 start with the later entries alone, and delete the older streams after 30 s", "setupLastSnapshot in raft.go; checkForOrphans in jetstream_cluster.go",
