@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/cmd/storebench/internal/engine"
 	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/cmd/storebench/internal/worker"
 	"storebench/internal/measure"
@@ -78,6 +79,8 @@ failed, 2 usage, or STOREDIR is no store.`,
 				return err
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
+			here, _ := engine.Machine(cmd.Context(), "")
+			flags.Options.User = userOf(args[0], here.Servers)
 			i, err := storeTask{args[0], flags.Options, on}.inspect(cmd.Context(), show.say)
 			show.end()
 			if err == nil {

@@ -251,11 +251,7 @@ func (l *looking) inspect(ctx context.Context) error {
 	within, stop := context.WithTimeoutCause(ctx, storeWait, large)
 	defer stop()
 	task := storeTask{Dir: l.dir}
-	for _, p := range l.processes {
-		if l.root != "" || p.StoreDir == strings.TrimSuffix(filepath.Clean(l.dir), "/jetstream") {
-			task.Options.User = p.User
-		}
-	}
+	task.Options.User = userOf(strings.TrimPrefix(l.dir, l.root), l.processes)
 	store, err := task.inspect(within, func(string, ...any) {})
 	if err != nil {
 		l.miss("the store "+l.dir, err, l.store != "")
@@ -263,6 +259,17 @@ func (l *looking) inspect(ctx context.Context) error {
 	}
 	store.Store.Dir = strings.TrimPrefix(store.Store.Dir, l.root)
 	l.seen.Store = store
+	return nil
+}
+
+// userOf is the user of the server that runs on a store; nil where none is seen.
+func userOf(dir string, processes []host.Server) *uint32 {
+	dir, _ = filepath.Abs(dir) // else none fits
+	for _, p := range processes {
+		if p.StoreDir != "" && filepath.Clean(p.StoreDir) == strings.TrimSuffix(dir, "/jetstream") {
+			return p.User
+		}
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package storedir
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -25,7 +26,7 @@ func TestDenied(t *testing.T) {
 		{nil, 0, 0, 0o600}: "read", {nil, 1000, 1000, 0o066}: "read", {nil, 0, 0, fs.ModeDir | 0o766}: "read",
 		{nil, 0, 0, 0o644}: "write", {nil, 0, 1000, fs.ModeDir | 0o750}: "write",
 	} {
-		if got := (user{1000, 1000}).denied(file); (got == "") != (want == "") || !strings.Contains(got, want) || (user{}).denied(file) != "" {
+		if got := (&user{uid: 1000, gid: 1000}).denied(file); (got == "") != (want == "") || !strings.Contains(got, want) || new(user).denied(file) != "" {
 			t.Errorf("%+v: %q, want %q", file, got, want)
 		}
 	}
@@ -52,6 +53,26 @@ func TestForeignFiles(t *testing.T) {
 	for _, uid := range []*uint32{nil, new(uint32(1000)), new(uint32(7))} { // NFS maps the last one to the owner
 		if got := read(t, dir, Options{User: uid}).Foreign; got.Count != 1 || got.Items[0].Why != "user 1000 may not read it (owner 0, mode 0600)" {
 			t.Errorf("%+v", got)
+		}
+	}
+}
+
+// TestNewUser: with fsGroup a server may run as another user than made the store. Files of two users alone, or of root, stay foreign.
+func TestNewUser(t *testing.T) {
+	for owners, want := range map[[2]int]int{{2000, 2000}: 0, {1000, 1000}: 0, {1000, 2000}: 1, {2000, 0}: 1, {0, 0}: 2} {
+		dir := t.TempDir()
+		plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/msgs/1.blk": "x", "A/streams/S/msgs/2.blk": "x"})
+		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, _ error) error {
+			if strings.HasSuffix(path, ".blk") {
+				return errors.Join(os.Chown(path, owners[d.Name()[0]-'1'], 500), os.Chmod(path, 0o600))
+			}
+			return errors.Join(os.Chown(path, 1000, 500), os.Chmod(path, 0o770|fs.ModeSetgid))
+		})
+		if err != nil {
+			t.Skip(err)
+		}
+		if got := read(t, dir, Options{}).Foreign; int(got.Count) != want {
+			t.Errorf("blocks of %v: %+v", owners, got)
 		}
 	}
 }

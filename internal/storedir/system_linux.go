@@ -39,7 +39,10 @@ func mounted(d, parent folder) string {
 }
 
 // user is as whom a server opens its files; root, unless it is known.
-type user struct{ uid, gid uint32 }
+type user struct {
+	uid, gid uint32
+	member   bool // any one of the group: the first file that is closed to it shows who
+}
 
 // userOf is a user, or else the owner of a store. Either is a member of the store's group where that may write, as with
 // Kubernetes' fsGroup. A server that runs on the store of a third user does so with rights that modes do not show, as where NFS
@@ -52,16 +55,20 @@ func userOf(store *os.Root, uid *uint32) user {
 	top := info.Sys().(*syscall.Stat_t)
 	switch {
 	case uid != nil && (*uid == 0 || top.Mode&unix.S_IWGRP != 0):
-		return user{*uid, top.Gid}
+		return user{uid: *uid, gid: top.Gid}
 	case uid != nil && top.Uid == 0:
-		return user{*uid, *uid}
+		return user{uid: *uid, gid: *uid}
 	}
-	return user{top.Uid, top.Gid}
+	const fsGroup = unix.S_ISGID | unix.S_IWGRP // as the kubelet leaves it; a server's new files are its own alone
+	return user{top.Uid, top.Gid, uid == nil && top.Uid != 0 && top.Mode&fsGroup == fsGroup}
 }
 
 // denied says what the user may not do with a file. Access control lists are not read.
-func (u user) denied(info fs.FileInfo) string {
+func (u *user) denied(info fs.FileInfo) string {
 	file, may, verb := info.Sys().(*syscall.Stat_t), info.Mode(), "write"
+	if u.member && file.Uid != 0 && may&unix.S_IWGRP == 0 { // what is root's may be of a restore
+		u.uid, u.member = file.Uid, false
+	}
 	if file.Uid == u.uid {
 		may >>= 6
 	} else if file.Gid == u.gid {

@@ -48,7 +48,7 @@ var (
 	NotRead = change("not-read", results.Inconclusive, "none",
 		"a damage there would not be seen", "the table of what was not read",
 		"run it as the user of nats-server, and on a store without links; after an input/output error: `dmesg`")
-	ForeignFiles = change("foreign-files", results.Warn, "owners and modes, for the user of the server's process where doctor sees it, else for the owner of the store",
+	ForeignFiles = change("foreign-files", results.Warn, "owners and modes, for the user of the server's process where that is seen, else for the owner of the store",
 		"a start does not load a stream that it cannot open, and 2.11.9 to 2.15.2 may delete it", "nats-server pull request 7158",
 		"unless the server runs as root or as their owner, give these files to its user before it restarts (chown, chmod); copy the store first (`cp -a`)")
 	KeyRewritten = change("key-rewritten", results.Fail, "meta.key over 1 s newer than meta.inf",
