@@ -162,7 +162,11 @@ func (l *looking) empty() error {
 // miss keeps what could not be looked at; named says that somebody asked for it.
 func (l *looking) miss(what string, err error, named bool) {
 	as := func(text string) string { return strings.ReplaceAll(text, l.root+"/", "/") } // a server sees it
-	l.seen.Missed = append(l.seen.Missed, checkup.Missed{What: as(what), Why: as(errorText(err)), Named: named, Hangs: errors.Is(err, worker.ErrNoAnswer)})
+	why := errorText(err)
+	if name, rest, has := strings.Cut(why, ": "); has && strings.HasSuffix(what, " "+name) { // it is said once
+		why = rest
+	}
+	l.seen.Missed = append(l.seen.Missed, checkup.Missed{What: as(what), Why: as(why), Named: named, Hangs: errors.Is(err, worker.ErrNoAnswer)})
 }
 
 // servers are those to be asked.

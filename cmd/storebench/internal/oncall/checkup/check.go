@@ -3,6 +3,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -51,7 +52,7 @@ func Check(seen *Seen) *Checkup {
 		}
 		return 1
 	}
-	slices.SortStableFunc(c.Findings, func(a, b *finding.Finding) int { return decides(a) - decides(b) })
+	slices.SortStableFunc(c.Findings, func(a, b *finding.Finding) int { return cmp.Or(decides(a)-decides(b), finding.Leading(a, b)) })
 	if len(c.Findings) == 0 && len(seen.Servers) == 0 && (seen.Logs == nil || seen.Logs.Verdict == results.Inconclusive) && seen.Flushes == nil {
 		c.Status = results.Inconclusive // a store alone tells nothing of what happens now
 	}
@@ -69,7 +70,7 @@ type other struct {
 	told bool   // a cause has taken it up
 }
 
-// others are what was found beside the servers. A store and a machine tell of now.
+// others are what was found beside the servers. A store and a machine tell of now, unless they know since when.
 func (s *Seen) others() (all []*other) {
 	if s.Logs != nil {
 		failing := slices.DeleteFunc(slices.Clone(s.Logs.NotStorage), func(f *finding.Finding) bool { return f.Status != results.Fail })
@@ -80,7 +81,7 @@ func (s *Seen) others() (all []*other) {
 	add := func(from string, found []*finding.Finding) {
 		for _, f := range found {
 			now := *f
-			now.Since, now.Certainty = s.At, finding.Certain
+			now.Since, now.Certainty = cmp.Or(f.Since, s.At), finding.Certain
 			all = append(all, &other{now, from, false})
 		}
 	}
@@ -99,6 +100,12 @@ const ofStore, ofMachine = "the store", "this machine"
 func (o *other) confirm(f servers.Cause) {
 	o.told = true
 	f.For = append(f.For, o.from+": "+o.What)
+	if !o.Since.IsZero() && o.Since.Before(f.Since) {
+		f.Since = o.Since
+	}
+	if o.Leads {
+		f.Leads, f.Told = true, o.What
+	}
 	if o.from == ofMachine {
 		f.After = append(f.After, o.After...)
 		return
@@ -106,9 +113,6 @@ func (o *other) confirm(f servers.Cause) {
 	f.Certainty = finding.Likely
 	if f.ByLogs {
 		f.Now = slices.Concat(o.Now, f.Now)
-	}
-	if !o.Since.IsZero() && o.Since.Before(f.Since) {
-		f.Since = o.Since
 	}
 }
 

@@ -32,6 +32,7 @@ type Finding struct {
 	Line      string    `json:"line,omitempty"`   // of a log: the one that tells it best, in the server's own words
 	Before    string    `json:"before,omitempty"` // of a crash: the last warning before it
 	Lasts     bool      `json:"lasts,omitempty"`  // it was still so when the log ended
+	Leads     bool      `json:"leads,omitempty"`  // what else fails there follows from it
 	Stop      string    `json:"-"`                // that the log ends with a stop which somebody asked for, in words
 	Against   []string  `json:"against,omitempty"`
 	Now       []string  `json:"now,omitempty"`   // what to do in the next five minutes

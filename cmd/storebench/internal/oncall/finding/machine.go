@@ -160,6 +160,7 @@ func Full(free volume.Free) *Finding {
 	f := VolumeFull.Says("the volume is nearly full: %s", what)
 	switch free.Pool {
 	case volume.ThinPool:
+		f.Leads = true // a full one makes writes wait
 		f.After = []string{"a larger thin pool (lvs shows it, lvextend enlarges it); deleted files give nothing back to it before fstrim"}
 	case volume.LoopPool:
 		f.After = []string{"more room on the volume that holds the loop file (losetup names it); deleted files give nothing back to it before fstrim"}

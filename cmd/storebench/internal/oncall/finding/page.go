@@ -29,6 +29,16 @@ func Verdict(least results.Status, found []*Finding) results.Status {
 	return least
 }
 
+// Leading orders findings: first one from which the others follow.
+func Leading(a, b *Finding) int {
+	if a.Leads == b.Leads {
+		return 0
+	} else if a.Leads {
+		return -1
+	}
+	return 1
+}
+
 // failingFirst puts what fails before the others, where the word FAILING is not storage's doing: else it would stand before
 // the sentence of a warning. Of storage, findings come in the order of cause and effect.
 func failingFirst(found []*Finding) []*Finding {

@@ -125,7 +125,7 @@ func Examine(on volume.Facts, machine host.Facts) *Examination {
 		}
 	}
 	e.Findings = look.found
-	slices.SortStableFunc(e.Findings, func(a, b *finding.Finding) int { return cmp.Compare(b.Status, a.Status) })
+	slices.SortStableFunc(e.Findings, func(a, b *finding.Finding) int { return cmp.Or(cmp.Compare(b.Status, a.Status), finding.Leading(a, b)) })
 	switch {
 	case len(e.Findings) > 0:
 		e.Status = e.Findings[0].Status

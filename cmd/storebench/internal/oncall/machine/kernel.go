@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,6 +39,7 @@ func kernelMessages(e *examining) {
 			continue
 		}
 		f := kernelFindings[said.Kind].Says("logged by the kernel: %s: %s", at, said.Text)
+		f.Since, f.Until = cmp.Or(said.First, said.Last), said.Last
 		if e.machine.At.Sub(said.Last) < recent && said.Kind != host.DeviceNotice {
 			f.Status = results.Fail
 		}
