@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +10,9 @@ import (
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/cmd/storebench/internal/oncall/logs"
 	"storebench/internal/monitor"
+	"storebench/internal/serverlog"
 	"storebench/results"
+	"storebench/results/page"
 )
 
 // TestWhyOff: where JetStream is off, the log says why, however long ago; and the steps fit the version and the servers that are left.
@@ -43,6 +46,30 @@ func TestWhyOff(t *testing.T) {
 		steps := strings.Join(slices.Concat(f.Now, f.After), "\n")
 		if !f.Is(test.first) || f.Status != results.Fail || !strings.Contains(steps, test.has) || strings.Contains(steps, test.lacks) {
 			t.Errorf("%s, %s on %s: %s, %s:\n%s", test.version, test.logged.Name, test.of, f.Status, f.Name, steps)
+		}
+	}
+}
+
+// TestAlone: a server without a cluster is told nothing of other servers, by its answers or by its log.
+func TestAlone(t *testing.T) {
+	for _, cluster := range []string{"", "C"} {
+		asked := threeServers(1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			if l.Varz.Cluster.Name, l.Health.Error = cluster, "JetStream stream 'A > S' write error: broken"; cluster == "" {
+				l.Jsz = &monitor.Jsz{}
+			}
+		})
+		var lines logs.Lines
+		source := lines.Source("n0")
+		for i, line := range []string{
+			"[INF] Starting nats-server", `[INF]   Store Directory: "/data/jetstream"`, page.If(cluster != "", "[INF] Cluster name is C"), "[INF] Server is ready",
+			"[ERR] JetStream failed to store a msg on stream 'A > S': write /data/jetstream/A/streams/S/msgs/1.blk: broken",
+		} {
+			source.Add(serverlog.Parse(fmt.Sprintf("[7] 2026/12/01 00:00:0%d.000000 %s", i, line)))
+		}
+		for _, f := range []*finding.Finding{Check(asked).Findings[0], lines.Diagnose().Findings[0]} {
+			if steps := strings.Join(f.Now, "\n"); !f.Is(finding.WriteFailed) || strings.Contains(steps, "other servers") != (cluster != "") {
+				t.Errorf("cluster %q, %s:\n%s", cluster, f.Name, steps)
+			}
 		}
 	}
 }

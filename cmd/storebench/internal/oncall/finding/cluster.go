@@ -15,8 +15,11 @@ const (
 	// EndsServer is what a command that stops a server does besides.
 	EndsServer = "this ends the server, and a supervisor such as Kubernetes or systemd starts it again on the same volume"
 
+	// inCluster begins a step that a server without one is not told.
+	inCluster = "in a cluster, "
+
 	doctorThere    = "look at the disk, the processors and the network on %s itself: `storebench doctor`"
-	newVolume      = "copy what can be read, as streams and consumers with one replica are only there; then replace the volume, and let the server catch up from the others. " + quietFirst
+	newVolume      = "copy what can be read, as streams and consumers with one replica are only there; then replace the volume: in a cluster the server catches up from the others. " + quietFirst
 	localVolume    = "a volume with ext4 or xfs on a local disk, or on a block device of the cloud"
 	kernelLog      = "the kernel's log (/dev/kmsg)"
 	whilePressed   = "meanwhile the server holds locks and I/O slots"
@@ -24,7 +27,7 @@ const (
 
 	// Repairs, with what each loses; docs/on-call.md tells how they went on real servers.
 	NewConsumer = "on an interest stream the messages go with the old consumer: remove it only when a new one, under another name, shows them as unprocessed. A work queue takes only --deliver all"
-	beforeStart = "in a cluster, before any restart: has each server its directory _meta_? Versions up to 2.12.8, and 2.14.0, lose it at this error. If most lack it, restart none: they may delete all streams (docs/on-call.md, Repairs): " + findMeta
+	beforeStart = inCluster + "before any restart: has each server its directory _meta_? Versions up to 2.12.8, and 2.14.0, lose it at this error. If most lack it, restart none: they may delete all streams (docs/on-call.md, Repairs): " + findMeta
 	quietFirst  = "Before the start, stop the publishers of interest streams and change no stream for 3 minutes, or new replicas may lack messages"
 	stopReaders = "at once, stop the applications that read the stream: they skip what a damaged replica lacks, and it may be deleted on all"
 	wholeLeads  = "a replica that has all must lead; if none has, go no further. Repeat while a damaged one leads: `nats stream cluster step-down STREAM`"
@@ -94,7 +97,7 @@ var (
 		Restart: "once the cause is gone, restart it, as what met a write error stands still until then",
 		Now: []string{
 			"on %s: are there errors of the device, a file system that became read-only, no space? `dmesg -T`; `df -h STORE_DIR`",
-			"leave the other servers running: they have the other replicas",
+			inCluster + "leave the other servers running: they have the other replicas",
 		},
 		Pod:   []string{claimOfPod},
 		After: []string{"only if the kernel tells of errors of the device: " + newVolume}})
@@ -114,10 +117,10 @@ var (
 var (
 	StoreRemoved = know(About{Name: "store-removed", Status: results.Fail, What: "files of the store are gone while the server runs: a cleaner, a moved directory, a lost mount", Stops: true,
 		Now:   []string{"does STORE_DIR still exist, and is it mounted? `findmnt -T STORE_DIR`", "stop whatever deletes its files"},
-		After: []string{"then restart that server: it catches up from the others; streams and consumers with one replica there are lost unless the files come back. " + quietFirst}})
+		After: []string{"then restart that server: in a cluster it catches up from the others; streams and consumers with one replica there are lost unless the files come back. " + quietFirst}})
 	EmptyVolume = know(About{Name: "empty-volume", Status: results.Fail, What: "a server came back with an empty store: its volume is lost, not mounted, or it uses another directory",
 		Now: []string{
-			"do not restart other nodes: its streams are copied from them",
+			inCluster + "do not restart other nodes: its streams are copied from them",
 			"is the right volume mounted at store_dir? `findmnt -T STORE_DIR`; `kubectl get pvc`",
 		},
 		After: []string{"streams and consumers with one replica on that node are lost unless you find the volume. Wait until all replicas are current: `nats stream report`",

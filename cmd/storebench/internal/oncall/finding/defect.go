@@ -36,12 +36,15 @@ func OfDefect(m defect.Match, node string) *Finding {
 	return f
 }
 
-// Runs leaves out the step that guards against the loss of _meta_, where no server of the finding has a version that deletes it.
-func (f *Finding) Runs(versions map[string]string) {
-	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(node string) bool { return defect.MayHave("disk-full-drops-metadata", versions[node]) }) {
-		guards := func(step string) bool { return step == beforeStart }
-		f.Now, f.After = slices.DeleteFunc(slices.Clone(f.Now), guards), slices.DeleteFunc(slices.Clone(f.After), guards)
+// Runs leaves out the steps that are for no server of the finding: those for a cluster where it is known to be alone, and the
+// one that guards against the loss of _meta_ where no version deletes it.
+func (f *Finding) Runs(versions map[string]string, alone map[string]bool) {
+	idle := func(step string) bool {
+		return len(f.Nodes) > 0 && strings.HasPrefix(step, inCluster) && !slices.ContainsFunc(f.Nodes, func(node string) bool {
+			return !alone[node] && (step != beforeStart || defect.MayHave("disk-full-drops-metadata", versions[node]))
+		})
 	}
+	f.Now, f.After = slices.DeleteFunc(slices.Clone(f.Now), idle), slices.DeleteFunc(slices.Clone(f.After), idle)
 }
 
 func upgradeTo(d defect.Defect) string {

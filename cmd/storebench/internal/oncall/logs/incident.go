@@ -195,11 +195,12 @@ func (in *incident) findingOn(nodes []string, about *finding.About, signs ...sig
 
 // locate puts the store's directory into the advice of a finding on one server, and fits it to the versions.
 func (in *incident) locate(f *finding.Finding) {
-	versions := map[string]string{}
+	versions, alone := map[string]string{}, map[string]bool{}
 	for _, v := range in.servers {
-		versions[v.key] = v.version
+		s := v.lastStart()
+		versions[v.key], alone[v.key] = v.version, s.ready && s.stores && !s.recovered && !s.empty && v.cluster == "" && !v.routed
 	}
-	f.Runs(versions)
+	f.Runs(versions, alone)
 	for _, v := range in.servers {
 		if len(f.Nodes) == 1 && v.key == f.Nodes[0] && v.storeDir != "" {
 			f.At(strings.TrimSuffix(strings.TrimSuffix(v.storeDir, "jetstream"), "/"))

@@ -289,18 +289,18 @@ func ofPods(texts, nodes []string, servers []*server) (steps []string) {
 // AddStops says to findings how a server is stopped, and what that does to the Raft groups.
 func AddStops(found []*finding.Finding, clusters []*Cluster) {
 	for _, f := range found {
-		about, versions, off := finding.Known(f.Name), map[string]string{}, 0
+		about, versions, alone, off := finding.Known(f.Name), map[string]string{}, map[string]bool{}, 0
 		for _, name := range f.Nodes {
 			for _, s := range clusterWith(name, f, clusters) {
 				if s.name == name && s.After.Varz != nil {
-					versions[name] = s.After.Varz.Version
+					versions[name], alone[name] = s.After.Varz.Version, s.inNone() && s.After.Jsz != nil && s.After.Jsz.Meta == nil
 				}
 				if s.name == name && s.disabled() {
 					off++
 				}
 			}
 		}
-		f.Runs(versions)
+		f.Runs(versions, alone)
 		relieve := about.Restart == finding.Relieve
 		nodes := f.Nodes
 		if len(nodes) == 0 { // it is about this machine
