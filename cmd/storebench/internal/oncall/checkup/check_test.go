@@ -51,7 +51,7 @@ var clusters = []recordedCluster{
 	{name: "slow-all-2.12.4", status: results.Fail, first: "device", nodes: allNodes},
 	{name: "throttle-2.12.4", status: results.Fail, first: "throttle", nodes: node0},
 	{name: "slots", status: results.Fail, first: "slots", nodes: allNodes},
-	{name: "full", status: results.Fail, first: "out-of-space", nodes: node0},
+	{name: "full", status: results.Fail, first: "went-off", nodes: node0}, // monitoring alone does not tell it from a permission error
 	{name: "cpu", status: results.Pass, first: "cpu", nodes: allNodes},
 	{name: "route", status: results.Pass, first: "network", nodes: allNodes[:2]},
 	{name: "stream", status: results.Pass, first: "stream-load", nodes: []string{"nats-1"}},

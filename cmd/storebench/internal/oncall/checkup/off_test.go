@@ -29,7 +29,7 @@ func TestWhyOff(t *testing.T) {
 		{"2.15.3", one, finding.Permission, one, finding.Permission, "fsGroup", "_meta_"},
 		{"2.12.4", one, finding.Permission, one, finding.Permission, "_meta_", "--max-bytes"},
 		{"2.10.29", one, finding.RemovedFromCluster, one, finding.RemovedFromCluster, "Copy its store", "--max-bytes"},
-		{"2.15.3", one, finding.Permission, []string{"n1"}, finding.OutOfSpace, "n2 may stop now", "_meta_"},
+		{"2.15.3", one, finding.Permission, []string{"n1"}, finding.WentOff, "n2 may stop now", "_meta_"},
 		{"", one, finding.OutOfSpace, one, finding.OutOfSpace, "_meta_", "do not wait"},
 		{"2.14.0", all, finding.OutOfSpace, all, finding.OutOfSpace, "_meta_", "before you stop"},
 		{"2.14.1", all, finding.OutOfSpace, all, finding.OutOfSpace, "do not wait for current replicas", "_meta_"},

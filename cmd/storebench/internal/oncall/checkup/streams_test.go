@@ -292,7 +292,7 @@ func TestStreams(t *testing.T) {
 		{"max_memory_store", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Jsz.Memory, l.Jsz.Config.MaxMemory = 1000, 1000
 		}, "limit-reached [n0]", fail},
-		{"JetStream went off", 3, off(monitor.Health{Error: "JetStream not enabled (10076)"}), "out-of-space [n2]", fail},
+		{"JetStream went off", 3, off(monitor.Health{Error: "JetStream not enabled (10076)"}), "went-off [n2]", fail},
 		{"JetStream is not configured", 3, off(monitor.Health{Status: "ok"}), "streams-lost [n2]", fail},
 		{"lame duck mode", 3, off(monitor.Health{Error: "failed to be ready for connections after 1ms: server"}), "not-ready [n2]", results.Inconclusive},
 	} {

@@ -87,6 +87,10 @@ var (
 		},
 		Pod:   []string{claimOfPod},
 		After: []string{"max_bytes or max_age on every stream, max_file_store below the size of the volume, and an alert at 80 % of it"}})
+	WentOff = know(About{Name: "went-off", Status: results.Fail, What: "JetStream went off on %s: a full volume, a file that it may not write, or the server was removed from the cluster",
+		Restart: "once the cause is gone, restart it, as it does not turn JetStream on again by itself; if it was removed, copy its store first",
+		Now:     []string{"on %s: which is it? Its log says it: `storebench logs FILE`; `df -h STORE_DIR`", beforeStart},
+		Pod:     []string{claimOfPod}})
 	LimitReached = know(About{Name: "limit-reached", Status: results.Fail, What: "the storage limit of JetStream is used up on %s (max_file_store, or max_memory_store): it stores nothing more, and leads nothing",
 		Now: []string{
 			"which streams take the space? `nats stream report`",

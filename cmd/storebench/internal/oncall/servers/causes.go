@@ -33,17 +33,15 @@ type reason struct {
 // looks slow; the disk before the processor, which a slow disk leaves idle; what follows from
 // the others comes last.
 var reasons = []reason{
-	{
-		about: finding.OutOfSpace, proofs: []evidence{outOfSpace, littleRoom},
-		alike: []*finding.About{finding.OutOfSpace, finding.VolumeFull},
-	},
+	{about: finding.OutOfSpace, proofs: []evidence{littleRoom}, beside: []evidence{wentOff}, alike: []*finding.About{finding.OutOfSpace, finding.VolumeFull}},
+	{about: finding.WentOff, certain: true, proofs: []evidence{wentOff}, excuses: []evidence{littleRoom}, alike: []*finding.About{finding.OutOfSpace}},
 	{about: finding.LimitReached, proofs: []evidence{limitReached}, alike: []*finding.About{finding.LimitReached, finding.MaxFileStore, finding.PromisedMore}},
 	{
 		about: finding.WriteFailed, certain: true, proofs: []evidence{failedWrites, says(finding.WriteFailed)},
 		alike: []*finding.About{finding.WriteFailed, finding.IOError, finding.ReadOnly, finding.StaleHandle, finding.Corruption},
 	},
 	{
-		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost), turnedOff}, excuses: []evidence{outOfSpace}, byLogs: true,
+		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost), turnedOff}, excuses: []evidence{wentOff}, byLogs: true,
 		alike: []*finding.About{finding.Corruption, finding.EncryptionKey, finding.Permission, finding.StoreRemoved, finding.EmptyVolume, finding.IOError, finding.ReadOnly, finding.StaleHandle},
 	},
 	{
@@ -105,8 +103,7 @@ type Cause struct {
 
 // Guessed says that JetStream is off on all servers of the cause, which do not show why.
 func (c Cause) Guessed() bool {
-	return (c.Is(finding.StreamsLost) || c.Is(finding.OutOfSpace) && c.Certainty == finding.Possible) &&
-		!slices.ContainsFunc(c.Of.servers, func(s *server) bool { return slices.Contains(c.Nodes, s.name) && !s.disabled() })
+	return c.Is(finding.StreamsLost, finding.WentOff) && !slices.ContainsFunc(c.Of.servers, func(s *server) bool { return slices.Contains(c.Nodes, s.name) && !s.disabled() })
 }
 
 // Find finds the causes in each cluster, and why servers there are not healthy. To each cause others may add.

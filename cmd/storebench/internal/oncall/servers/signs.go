@@ -280,10 +280,10 @@ func (s *server) off() bool {
 
 func (s *server) disabled() bool { return s.After.Jsz != nil && s.After.Jsz.Disabled }
 
-// outOfSpace: JetStream went off. /healthz says so unless the server stops, or is not to have it.
-func outOfSpace(s *server) string {
+// wentOff: JetStream turned itself off. /healthz says so unless the server stops, or is not to have it.
+func wentOff(s *server) string {
 	h := s.After.Health
-	return page.If(s.off() && (h == nil || slices.ContainsFunc(h.Reasons(), lostStream.MatchString)), "JetStream is disabled on it, as after a write that found no space, and other servers count on its replicas")
+	return page.If(s.off() && (h == nil || slices.ContainsFunc(h.Reasons(), lostStream.MatchString)), "JetStream is disabled on it, and other servers count on its replicas")
 }
 
 // turnedOff: it is healthy without JetStream.
