@@ -170,6 +170,15 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	renamed := func(members int, up time.Duration) answers { // of n2, an hour after "old" fell silent
+		return func(server string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Accounts, l.Jsz.Meta.Size, l.Varz.Now = nil, members, l.At
+			l.Jsz.Meta.Replicas = []monitor.Replica{{Name: "old", Offline: true, Active: time.Hour}}
+			if server == "n2" {
+				l.Varz.Start, l.Jsz.Meta.Replicas[0] = l.At.Add(-up), monitor.Replica{Name: "Server name unknown at this time (peerID: x)", Offline: true}
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -258,6 +267,10 @@ func TestStreams(t *testing.T) {
 			l.Jsz.Accounts[0].Streams = append(l.Jsz.Accounts[0].Streams, monitor.Stream{Name: "M", Config: &monitor.StreamConfig{Storage: "memory"}})
 		}, "", pass},
 		{"a server went a moment ago", 2, lost(1, "n0"), "server-gone [n0 n1]", warn},
+		{"one came back under a new name", 3, renamed(4, time.Hour-time.Minute), "renamed [n2]", warn},
+		{"another one was added before", 3, renamed(4, 2*time.Hour), "server-gone [n0 n1]", warn},
+		{"or long after", 3, renamed(4, time.Minute), "server-gone [n0 n1]", warn},
+		{"or restarted, one of five", 3, renamed(5, time.Hour-time.Minute), "server-gone [n0 n1]", warn},
 		{"two went", 1, lost(2, ""), "no-majority [n0]", fail},
 		{"two went, and are called current", 1, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) {
 			l.Routes.Routes, s.Cluster.Leader = nil, ""

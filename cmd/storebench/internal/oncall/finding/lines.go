@@ -89,7 +89,7 @@ var (
 			"start it again, with its name and its store",
 		},
 		After: []string{"if it is meant to stay away, take it out of the routes, and out of JetStream, which makes its streams and consumers with one replica anew, empty: `nats server cluster peer-remove NAME`"}})
-	Renamed = elsewhere(plain("renamed", results.Warn, "a server came back under another name",
+	Renamed = elsewhere(plain("renamed", results.Warn, "%s is %o under a new name: JetStream takes it for a new server, and misses the old one",
 		"was server_name changed, or does it follow the host's name? Is the old one listed as offline? `nats server report jetstream`",
 		"give it its old name again, and rename no other server: groups wait for the old names, and each change deletes the server's streams and consumers with one replica",
 		"then remove the name that it had in between, which still counts for the majority: `nats server cluster peer-remove NAME # system account`"))

@@ -75,6 +75,7 @@ var reasons = []reason{
 	},
 	{about: finding.NoAnswer, proofs: []evidence{silent}, beside: []evidence{behindOthers}},
 	{about: finding.NotReady, certain: true, proofs: []evidence{says(finding.NotReady)}},
+	{about: finding.Renamed, proofs: []evidence{newName}, others: oldNames, alike: []*finding.About{finding.Renamed}},
 	{about: finding.ServerGone, proofs: []evidence{goneServers}, others: namesOfLost},
 	{about: finding.NoMajority, certain: true, proofs: []evidence{ofStreams(noMajority)}, beside: []evidence{goneServers}},
 	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, deafRoutes, slowRoutes}, beside: []evidence{behindOthers}, alike: []*finding.About{finding.Network}},

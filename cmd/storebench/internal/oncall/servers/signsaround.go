@@ -151,8 +151,11 @@ func lostServers(s *server) (gone []monitor.Replica) {
 		}
 	}
 	slices.SortFunc(gone, func(a, b monitor.Replica) int { return cmp.Compare(a.Name, b.Name) })
-	return slices.DeleteFunc(gone, func(r monitor.Replica) bool { // without a leader the group lists the server itself
-		return r.Name == s.name || slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name })
+	return slices.DeleteFunc(gone, func(r monitor.Replica) bool { // without a leader the group lists the server itself; a leader tells of those whose name this one does not know
+		unnamed := strings.HasPrefix(r.Name, "Server name unknown") && slices.ContainsFunc(s.others, func(o *server) bool {
+			return o.After.Jsz != nil && o.After.Jsz.Meta != nil && o.After.Jsz.Meta.Leader == o.name
+		})
+		return r.Name == s.name || unnamed || slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name })
 	})
 }
 
@@ -171,6 +174,31 @@ func namesOfLost(s *server) (list []string) {
 		list = append(list, r.Name)
 	}
 	return list
+}
+
+// renamedWithin is how long a server is away for a change of its name.
+const renamedWithin = 5 * time.Minute
+
+// oldNames are the lost servers that this one may have been. A new name is one more member, which makes their number even;
+// it has no streams, and started when the old one fell silent.
+func oldNames(s *server) (list []string) {
+	v, j := s.After.Varz, s.After.Jsz
+	if v == nil || j == nil || j.Meta == nil || j.Meta.Size%2 == 1 || len(s.streams) > 0 {
+		return nil
+	}
+	for _, o := range s.others {
+		for _, r := range lostServers(o) {
+			if away := r.Active - v.Now.Sub(v.Start); o.name == j.Meta.Leader && r.Active > 0 && away > -time.Second && away < renamedWithin {
+				list = append(list, r.Name)
+			}
+		}
+	}
+	return list
+}
+
+func newName(s *server) string {
+	old := oldNames(s)
+	return page.If(len(old) == 1, "it started just after %s was last heard of, and has no streams; a server that replaces another looks the same", page.Names(old))
 }
 
 // slowRoutes: pings to another server take long, or bytes wait for it.
