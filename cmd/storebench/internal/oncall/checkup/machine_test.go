@@ -7,6 +7,8 @@ import (
 
 	"storebench/cmd/storebench/internal/oncall/machine"
 	"storebench/internal/host"
+	"storebench/internal/measure"
+	"storebench/internal/monitor"
 	"storebench/internal/volume"
 )
 
@@ -38,5 +40,20 @@ func TestKernelTimes(t *testing.T) {
 	seen.Facts = machine.Examine(volume.Facts{}, host.Facts{At: seen.At, Messages: []host.Message{kill}, Limits: &host.Limits{OOMKills: 1}})
 	if f := Check(seen).Findings[0]; !f.Since.Equal(at) {
 		t.Errorf("counted by its cgroup too: %+v", f)
+	}
+}
+
+// TestPingsWithoutCPU: a machine that lacks processors explains a late ping, but not any.
+func TestPingsWithoutCPU(t *testing.T) {
+	for rtt, slow := range map[string]bool{"200ms": false, "800ms": true} {
+		seen := threeServers(3, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Routes.Routes[0].RTT, l.Routes.Routes[1].RTT = rtt, rtt
+		})
+		for i := range seen.Servers {
+			seen.Servers[i].Around = &measure.Context{CPU: &measure.CPU{Steal: .5}}
+		}
+		if found := Check(seen).Findings; (len(found) > 0) != slow || slow && (found[0].Name != "network" || found[0].Against == nil) {
+			t.Errorf("%s: %+v", rtt, found)
+		}
 	}
 }

@@ -78,7 +78,7 @@ var reasons = []reason{
 	{about: finding.Renamed, proofs: []evidence{newName}, others: oldNames, alike: []*finding.About{finding.Renamed}},
 	{about: finding.ServerGone, proofs: []evidence{goneServers}, others: namesOfLost},
 	{about: finding.NoMajority, certain: true, proofs: []evidence{ofStreams(noMajority)}, beside: []evidence{goneServers}},
-	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, deafRoutes, slowRoutes}, beside: []evidence{behindOthers}, alike: []*finding.About{finding.Network}},
+	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, deafRoutes, slowRoutes}, beside: []evidence{behindOthers}, against: []evidence{withheldCPU}, alike: []*finding.About{finding.Network}},
 	{about: finding.MetaLayer, effect: true, proofs: []evidence{leaderlessMeta}, alike: []*finding.About{finding.MetaLayer}},
 	{about: finding.Miscounted, proofs: []evidence{miscounted}},
 	{about: finding.CatchUp, effect: true, proofs: []evidence{catchingUp}, alike: []*finding.About{finding.CatchUp, finding.ApplyQueue, finding.Ingest}},

@@ -43,6 +43,7 @@ const (
 	longSilent    = 5 * time.Second        // since a leader heard of a replica; a leader speaks every second
 	longGone      = 30 * time.Second       // the same, of a server that did not answer
 	slowRoute     = 100 * time.Millisecond // of a ping; servers of a cluster are under 10 ms apart
+	starvedRoute  = 500 * time.Millisecond // the same, on a machine without processors, which answers late
 	routeWaits    = 1 << 20                // bytes that wait for a route
 	mostCPU       = 0.85                   // of the processors that the server may use
 	manyRunnable  = 40                     // goroutines that have work and no processor, for each of these

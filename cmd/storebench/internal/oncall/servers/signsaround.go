@@ -211,7 +211,7 @@ func slowRoutes(s *server) string {
 		rtt, _ := time.ParseDuration(r.RTT)
 		text := ""
 		switch {
-		case rtt >= slowRoute && !s.lateOnce(r.Remote) && withheldCPU(s) == "": // a machine without processors answers late
+		case rtt >= slowRoute && !s.lateOnce(r.Remote) && (withheldCPU(s) == "" || rtt >= starvedRoute):
 			text = fmt.Sprintf("a ping to %s took %s", r.Remote, page.Duration(rtt))
 		case r.Pending >= routeWaits:
 			text = fmt.Sprintf("%s wait to be sent to %s", page.Size(r.Pending), r.Remote)
