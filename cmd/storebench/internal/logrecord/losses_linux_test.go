@@ -68,6 +68,18 @@ var losses = []everyday{
 	{"replica-block-gone-busy", rights{doctor: differs}, func(s *site) {
 		s.cluster(3).stream("CREATE", "ORDERS", 3).consumer("worker").publish(200, 100).harm("rm msgs/2.blk").busy()
 	}},
+	{"replica-block-gone-ring", rights{doctor: differs}, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3, `"max_msgs":1500`).consumer("worker").publish(1500, 12).harm("rm msgs/2.blk").busy()
+	}},
+	{"replica-block-gone-queue", rights{doctor: differs}, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3, workQueue).consumer("worker").publish(2500, 4).harm("rm msgs/2.blk").busy()
+	}},
+	{"busy-ring", rights{doctor: good}, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3, `"max_msgs":1500`).consumer("worker").publish(1500, 1).busy()
+	}},
+	{"busy-queue-of-many-workers", rights{doctor: good}, func(s *site) {
+		s.cluster(3).stream("CREATE", "ORDERS", 3, workQueue).consumer("worker").publish(2500, 1).take("worker", 5, "").busy().busy().worker("worker", 50*time.Millisecond, "-NAK")
+	}},
 	{"replica-last-block-cut", rights{inspect: gone}, harmed(3, "truncate -s 5000 msgs/3.blk", nil)},
 	{"replica-stream-gone", rights{inspect: is(bad, "missing", "ORDERS")}, harmed(3, "rm -r ../ORDERS", nil)},
 	{"replica-raft-gone", rights{inspect: ofRaft}, harmed(3, "rm -r "+raft, nil)},

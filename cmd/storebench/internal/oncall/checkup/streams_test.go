@@ -81,6 +81,14 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	moves := func(retention string, by, older, first, gap uint64) answers { // n2 keeps older ones, lacks the first, or has a gap
+		return func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			at := 1000 + by*look + uint64(server[1]-'0')
+			if s.Config.Retention, s.State = retention, (monitor.StreamState{Messages: 500, First: at + 1, Last: at + 500}); server == "n2" {
+				s.State.First, s.State.Messages = s.State.First+first-older, 500+older-first-gap
+			}
+		}
+	}
 	expired := func(age time.Duration) answers {
 		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
 			if s.Config.MaxAge, s.State.FirstTime = time.Hour, l.At.Add(-age); server == "n2" {
@@ -195,6 +203,13 @@ func TestStreams(t *testing.T) {
 		{"another group catches up", 3, catchingUp("C"), "replicas-differ [n2]", fail},
 		{"busy", 3, busy(0), "", pass},
 		{"busy, and a replica lacks messages", 3, busy(40), "replicas-differ [n2]", fail},
+		{"a limit removes messages", 3, moves("limits", 50, 0, 0, 0), "", pass},
+		{"and a replica has a gap", 3, moves("limits", 50, 0, 0, 3), "replicas-differ [n2]", fail},
+		{"and older messages in its place", 3, moves("limits", 50, 3, 0, 3), "replicas-differ [n2]", fail},
+		{"a queue is acknowledged out of order", 3, moves("workqueue", 50, 0, 0, 3), "", pass},
+		{"a replica of a queue has a gap", 3, moves("workqueue", 50, 0, 0, 30), "replicas-differ [n2]", fail},
+		{"it removes the first ones a moment earlier", 3, moves("workqueue", 50, 0, 30, 0), "", pass},
+		{"it lacks more than go between the looks", 3, moves("workqueue", 50, 0, 80, 0), "replicas-differ [n2]", fail},
 		{"a new replica is filled", 3, filled(0, 0), "", pass},
 		{"it is filled, and lacks messages", 3, filled(20, 0), "replicas-differ [n2]", fail},
 		{"it is filled, and is the first to remove what is acknowledged", 3, filled(1, 30), "", pass},

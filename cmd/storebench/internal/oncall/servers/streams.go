@@ -108,8 +108,29 @@ func Uncompared(all []Watched) bool {
 // removed is how many messages of all that there were a copy does not hold.
 func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
 
-// fewerMessages: another copy has messages that this one has not. Answers are not of one moment, so a figure counts
-// that stood still on both: the last sequence, or how many are removed. A copy that was filled meanwhile has no earlier figure.
+// gaps is how many of these lie between its first and its last one.
+func gaps(s *monitor.Stream) uint64 { return removed(s) - min(removed(s), max(s.State.First, 1)-1) }
+
+// outOfOrder is how many gaps acknowledgements, or newer messages of a subject, may make by chance in both looks.
+const outOfOrder = 20
+
+// lost says whether a copy has removed what another keeps. Answers are not of one moment, so it counts what this one had
+// removed a look earlier, if the other keeps up, or gaps that stood still on both. A copy that was filled meanwhile has no earlier figure.
+func (c stream) lost(other stream, keepsUp bool) bool {
+	chance := uint64(outOfOrder)
+	if c.Config != nil && c.Config.Retention == "limits" && c.Config.MaxMsgsPer <= 0 {
+		chance = 0
+	}
+	filled := c.was.State.Messages == 0 && other.was.State.Messages > 0
+	if gaps(c.Stream) == gaps(c.was) && gaps(other.Stream) == gaps(other.was) && gaps(c.Stream) > gaps(other.Stream)+chance {
+		return true // with max_msgs it has as many all the same: it keeps older ones
+	}
+	still := (filled || removed(c.was) == removed(c.Stream)) && removed(other.Stream) == removed(other.was)
+	earlier := keepsUp && removed(c.was) > removed(other.Stream) && other.State.Last >= c.was.State.Last
+	return (still || earlier) && removed(c.Stream) > removed(other.Stream) && c.State.Messages < other.State.Messages
+}
+
+// fewerMessages: another copy has messages that this one has not, by their last sequences that stood still, or by what is removed.
 func fewerMessages(s *server, name string, c stream) string {
 	for _, o := range s.others {
 		other, has := o.streams[name]
@@ -118,12 +139,10 @@ func fewerMessages(s *server, name string, c stream) string {
 		}
 		mine, theirs := c.State, other.State
 		expires := c.Config != nil && c.Config.MaxAge > 0 && s.After.Jsz.Now.Sub(theirs.FirstTime) > c.Config.MaxAge-clocksOff
-		still := removed(c.Stream) == removed(c.was) || c.was.State.Messages == 0 && other.was.State.Messages > 0
 		if mine.Last < theirs.Last && mine.Last == c.was.State.Last && theirs.Last == other.was.State.Last ||
-			removed(c.Stream) > removed(other.Stream) && still && removed(other.Stream) == removed(other.was) &&
-				!(expires && mine.First > theirs.First) && mine.Messages < theirs.Messages {
-			return page.If(!s.lagging(c), "has %s up to sequence %s, and on %s %s up to %s", measure.Counted(int64(mine.Messages), "message"),
-				measure.Grouped(int64(mine.Last)), o.name, measure.Grouped(int64(theirs.Messages)), measure.Grouped(int64(theirs.Last)))
+			c.lost(other, !o.sick) && !(expires && mine.First > theirs.First && gaps(c.Stream) <= gaps(other.Stream)) {
+			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Counted(int64(mine.Messages), "message"),
+				mine.First, mine.Last, o.name, measure.Grouped(int64(theirs.Messages)), theirs.First, theirs.Last)
 		}
 	}
 	return ""
