@@ -211,6 +211,24 @@ func TestHung(t *testing.T) {
 	}
 }
 
+// TestSettle: a consumer that is not current for a moment leaves a server healthy, and nothing else does.
+func TestSettle(t *testing.T) {
+	texts := map[byte]string{'.': `{"status":"ok"}`, 'c': `{"errors":[{"error":"JetStream consumer 'A > S > C' is not current"}]}`, 's': `{"errors":[{"error":"JetStream stream 'A > S' is not current"}]}`}
+	for answers, healthy := range map[string]bool{"..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
+		n := 0
+		ask := func(_ context.Context, q question) (io.ReadCloser, error) {
+			if q.endpoint != "healthz" {
+				return io.NopCloser(strings.NewReader("{}")), nil
+			}
+			n++
+			return io.NopCloser(strings.NewReader(texts[answers[n-1]])), nil
+		}
+		if h := Watch(t.Context(), []*Server{{Name: "one", ask: ask}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
+			t.Errorf("%s: %+v", answers, h)
+		}
+	}
+}
+
 // TestAnswerOfTooManyThings: what answers at an address may be anything.
 func TestAnswerOfTooManyThings(t *testing.T) {
 	if testing.Short() {

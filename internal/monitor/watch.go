@@ -2,6 +2,8 @@ package monitor
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,10 +45,7 @@ func Watch(ctx context.Context, servers []*Server, interval, wait time.Duration)
 		}
 	})
 	if len(servers) > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(interval):
-		}
+		pause(ctx, interval)
 	}
 	each(func(i int, s *Server) {
 		var again *Stacks
@@ -59,7 +58,30 @@ func Watch(ctx context.Context, servers []*Server, interval, wait time.Duration)
 		all[i].After = Take(ctx, s, wait)
 		all[i].After.Stacks = again
 	})
+	each(func(i int, s *Server) { all[i].settle(ctx, s, interval/2, wait) })
 	return all
+}
+
+// settle asks a server once more that was healthy, and has only consumers to blame now: 2.10 does so for each one that is
+// just made or deleted. Only an answer that is all well takes the place of the second.
+func (w Watched) settle(ctx context.Context, s *Server, after, wait time.Duration) {
+	why := w.After.Health.Reasons()
+	if why == nil || w.Before.Health == nil || w.Before.Health.Reasons() != nil || slices.ContainsFunc(why, func(text string) bool { return !strings.HasPrefix(text, "JetStream consumer ") }) {
+		return
+	}
+	pause(ctx, after)
+	ctx, stop := context.WithTimeout(ctx, wait)
+	defer stop()
+	if h, err := s.Healthz(ctx); err == nil && h.Reasons() == nil {
+		w.After.Health = h
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
 }
 
 // Sharing are the same servers with memory for their answers: those that were named share it, and
