@@ -149,6 +149,9 @@ func (p programs) has(w wrapped, head string) bool { return p[string(w.program(n
 // program appends what tells the line's program from others in the log.
 func (w wrapped) program(list []byte, head string) []byte {
 	list = append(append(append(append(list, w.source...), 0), w.container...), 0)
+	if strings.HasPrefix(head, "@4") { // a time with letters
+		_, head, _ = strings.Cut(head, " ")
+	}
 	for i := range len(head) {
 		if c := head[i]; c|0x20 >= 'a' && c|0x20 <= 'z' || c >= 0x80 {
 			list = append(list, c)

@@ -132,3 +132,10 @@ func second(t *testing.T, log []string) Event {
 	}
 	return events[1]
 }
+
+// TestCrashBehindTAI: the letters of such a time are not those of another program.
+func TestCrashBehindTAI(t *testing.T) {
+	if e := second(t, []string{"@400000006a028c363ad468c0 [7] [INF] Server is ready", "@400000006a028c37000fffff panic: oops"}); e.Kind != Panic {
+		t.Errorf("%+v", e)
+	}
+}

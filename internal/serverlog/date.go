@@ -8,15 +8,24 @@ import (
 )
 
 // datePattern finds the times that collectors and viewers put before a line: those
-// of RFC 3339 and what is near to it, and those with a month's name, which syslog
-// writes without a year.
+// of RFC 3339 and what is near to it, those with a month's name, which syslog
+// writes without a year, and those that count seconds: since 1970, or as TAI64N.
 var datePattern = regexp.MustCompile(
-	`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?: ?(?:Z|[+-]\d\d:?\d\d))?` +
+	`(?:` + weekday + `)?\d{4}-\d\d-\d\d[T _]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?: ?(?:Z|[+-]\d\d:?\d\d)| (?:UTC|[A-Z]{2,3}T)\b)?` +
+		`|@4[0-9a-f]{23}|\b1\d{9}\.\d{3,9}\b|` + weekday + `[A-Z][a-z]{2} +\d{1,2} \d\d:\d\d:\d\d \d{4}` +
 		`|(?:\p{L}{3,5}\.? +\d{1,2}|\d{1,2}\.? \p{L}{3,5}\.?)(?:,? \d{4},?)? +\d\d:\d\d:\d\d(?:[.,]\d{1,9})?`)
+
+// usualDate is the one of Kubernetes and Docker, which costs less.
+var usualDate = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{1,9}Z`)
+
+const weekday = `(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) `
 
 // takeDate takes the first time out of a prefix.
 func (p Parser) takeDate(prefix string) (at time.Time, rest string) {
-	span := datePattern.FindStringIndex(prefix)
+	span := usualDate.FindStringIndex(prefix)
+	if span == nil {
+		span = datePattern.FindStringIndex(prefix)
+	}
 	if span == nil {
 		return time.Time{}, prefix
 	}
@@ -26,12 +35,27 @@ func (p Parser) takeDate(prefix string) (at time.Time, rest string) {
 // readDate reads a time that datePattern found; it is zero where there is no such
 // time, or where only Parser.Now could tell its year.
 func (p Parser) readDate(text string) time.Time {
-	if scanDigits(text) != len("2006") {
+	if text[0] == '@' { // 2^62 and 10 are added to its seconds
+		seconds, _ := strconv.ParseInt(text[9:17], 16, 64)
+		nanos, _ := strconv.ParseInt(text[17:], 16, 64)
+		return time.Unix(seconds-10, nanos).UTC()
+	}
+	if text[3] == ' ' && scanDigits(text[4:]) == len("2006") { // behind a weekday
+		text = text[4:]
+	} else if text[3] == ' ' && text[len(text)-5] == ' ' {
+		at, _ := time.ParseInLocation(time.ANSIC, text, p.zone())
+		return at.UTC()
+	}
+	if n := scanDigits(text); n > len("2006") {
+		return epoch(text)
+	} else if n < len("2006") {
 		return p.readNamedDate(text)
 	}
-	text = strings.Replace(strings.Replace(text, ",", ".", 1), "T", " ", 1)
-	day, clock, _ := strings.Cut(text, " ")
-	text = day + " " + strings.ReplaceAll(clock, " ", "")
+	clock := strings.Fields(strings.Replace(text[len("2006-01-02 "):], ",", ".", 1))
+	if len(clock) > 1 && len(clock[1]) > 1 && clock[1][0] >= 'A' { // the name of a zone, which the server's own time has too
+		clock = clock[:1]
+	}
+	text = text[:len("2006-01-02")] + " " + strings.Join(clock, "")
 	for _, layout := range []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z0700", "2006-01-02 15:04:05"} {
 		if at, err := time.ParseInLocation(layout, text, p.zone()); err == nil {
 			return at.UTC()

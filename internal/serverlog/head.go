@@ -111,7 +111,7 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, process 
 	prefix = numberPattern.ReplaceAllString(prefix, "")
 	at, prefix = p.takeDate(prefix)
 	if strings.Contains(prefix, "]:") { // costs less than the pattern
-		if host := hostPattern.FindStringSubmatch(prefix); host != nil {
+		if host := hostPattern.FindStringSubmatch(strings.TrimSpace(facilityPattern.ReplaceAllString(prefix, " "))); host != nil {
 			prefix = host[1]
 			process, _ = strconv.Atoi(host[2])
 		}
@@ -132,7 +132,7 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, process 
 // begins with anything else is all text.
 func (p Parser) cutBareHead(line string, e *Event) (text string) {
 	rest := numberPattern.ReplaceAllString(line, "")
-	if span := datePattern.FindStringIndex(rest); span != nil && strings.Trim(rest[:span[0]], " ") == "" {
+	if span := datePattern.FindStringIndex(rest); span != nil && strings.Trim(rest[:span[0]], " [") == "" {
 		e.At = p.readDate(rest[span[0]:span[1]])
 		rest = rest[span[1]:]
 	} else if m := bareOwnTime.FindStringSubmatch(rest); m != nil {
@@ -143,7 +143,7 @@ func (p Parser) cutBareHead(line string, e *Event) (text string) {
 	if len(rest) == len(line) {
 		return line
 	}
-	rest = strings.TrimLeft(rest, "|│: ")
+	rest = strings.TrimLeft(rest, "]|│: ")
 	if m := leadingProcess.FindStringSubmatch(rest); m != nil {
 		e.Process, _ = strconv.Atoi(m[1])
 		rest = rest[len(m[0]):]

@@ -1,19 +1,25 @@
 package serverlog
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 )
 
+// ownTag is the name under which nats-server's own syslog writes, or that of its unit.
+const ownTag = `\bnats(?:-server(?:\.exe)?|(?:-server)?(?:@\S+)?\.service)\[\d+\]: `
+
 var (
-	// natsTag finds the name under which nats-server's own syslog writes.
-	natsTag = regexp.MustCompile(`\bnats-server(?:\.exe)?\[\d+\]: `)
+	// natsTag finds that name in a head of either form.
+	natsTag = regexp.MustCompile(ownTag + `|^<\d+>\d+ \S+ \S+ nats-server `)
+	// facilityPattern finds a priority in words.
+	facilityPattern = regexp.MustCompile(` (?:daemon|user|kern|syslog|local\d)\.([a-z]+) `)
 	// syslog5424 is the head of a line as RFC 5424 has it: priority, time, host, process.
 	syslog5424 = regexp.MustCompile(`^<(\d{1,3})>\d{1,2} (\S+) (\S+) \S+ (\S+) \S+ (?:-|(?:\[[^\]]*\])+) ?(?:\x{FEFF})?`)
 	// syslogPattern is a line as RFC 3164 has it, under nats-server's name; taggedPattern
 	// the same under any name, where priority or time stands before it.
-	syslogPattern = regexp.MustCompile(`^(?:<(\d{1,3})>)?.{0,200}?\bnats-server(?:\.exe)?\[\d+\]: `)
-	taggedPattern = regexp.MustCompile(`^(?:<(\d{1,3})>)?(?:` + datePattern.String() + `) \S{1,255} [^\s\[\]:]{1,64}(?:\[\d+\])?: `)
+	syslogPattern = regexp.MustCompile(`^(?:<(\d{1,3})>)?.{0,200}?` + ownTag)
+	taggedPattern = regexp.MustCompile(`^(?:<(\d{1,3})>)?(?:` + datePattern.String() + `|\[ *\d+\.\d{6}\]) \S{1,255}(?:` + facilityPattern.String() + `| )[^\s\[\]:]{1,64}(?:\[\d+\])?: `)
 	windowsEvent  = regexp.MustCompile(`^.{0,200}?\bpid\[\d+\]\[(\w+)\]: `)
 )
 
@@ -22,7 +28,7 @@ var (
 func cutSyslog(line string) (head, text string, level Level) {
 	for _, pattern := range []*regexp.Regexp{syslog5424, syslogPattern, taggedPattern} {
 		if m := pattern.FindStringSubmatch(line); m != nil {
-			return line[:len(m[0])], line[len(m[0]):], levelOfPriority(m[1])
+			return line[:len(m[0])], line[len(m[0]):], cmp.Or(levelOfPriority(m[1]), levelOf(captured(facilityPattern, m[0])))
 		}
 	}
 	if m := windowsEvent.FindStringSubmatch(line); m != nil {

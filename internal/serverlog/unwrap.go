@@ -144,10 +144,10 @@ func (p Parser) unwrapJSON(before, text string) (first wrapped, more []wrapped) 
 // Where collectors put what they carry.
 var (
 	lineNames    = []string{"log", "message", "MESSAGE", "msg", "line", "textPayload", "@message", "body"}
-	timeNames    = []string{"time", "timestamp", "@timestamp", "ts", "_SOURCE_REALTIME_TIMESTAMP", "__REALTIME_TIMESTAMP", "date"}
-	wordsOfLevel = []string{"level", "lvl", "severity", "PRIORITY"}
-	sourceNames  = []string{"pod", "pod_name", "podName", "kubernetes_pod_name", "instance", "_HOSTNAME", "hostname", "host", "container_name", "container"}
-	programNames = []string{"container_name", "container", "containerName", "kubernetes_container_name", "SYSLOG_IDENTIFIER"}
+	timeNames    = []string{"time", "timestamp", "@timestamp", "ts", "_SOURCE_REALTIME_TIMESTAMP", "__REALTIME_TIMESTAMP", "date", "timereported", "ISODATE", "DATE"}
+	wordsOfLevel = []string{"level", "lvl", "severity", "PRIORITY", "syslogseverity"}
+	sourceNames  = []string{"pod", "pod_name", "podName", "kubernetes_pod_name", "instance", "_HOSTNAME", "hostname", "host", "HOST", "container_name", "container"}
+	programNames = []string{"container_name", "container", "containerName", "kubernetes_container_name", "SYSLOG_IDENTIFIER", "programname", "PROGRAM"}
 	// nested are objects that hold such fields one level below.
 	nested = []string{"_source", "jsonPayload", "fields", "kubernetes", "labels", "stream", "metadata", "resource"}
 )
