@@ -53,7 +53,7 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	}
 	if !own {
 		head, text, e.Level = cutSyslog(line)
-		own = natsTag.MatchString(head) || ofConnection.MatchString(text)
+		own = natsTag.MatchString(head) || w.container == "nats-server" || ofConnection.MatchString(text)
 	}
 	if !own {
 		if console, level, rest, ok := cutConsole(text); ok {
@@ -70,7 +70,11 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 		e.Source = printable(w.source, maxName)
 	}
 	e.Source = hide(e.Source)
-	s := p.said.Of(level, text, func(text string) said { return saying(e.Level, text, level != Unknown) })
+	logged := level
+	if level == Unknown && own && e.Level >= Warning { // by its own syslog
+		logged = e.Level
+	}
+	s := p.said.Of(logged, text, func(text string) said { return saying(e.Level, text, logged != Unknown) })
 	s.Source, s.At, s.Process = e.Source, e.At, e.Process
 	e, text = s.Event, s.Text
 	known := s.known || level == Unknown && (own && e.ofStack(text) || !own && e.ofManager(text))

@@ -2,6 +2,7 @@ package serverlog
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -204,5 +205,19 @@ func TestLineBehindOpenQuote(t *testing.T) {
 	var got []Event
 	if err := Read(strings.NewReader(text), func(e Event) { got = append(got, e) }); err != nil || len(got) != 3 || got[1].Kind != Ready {
 		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// TestOwnSyslog: a warning that nats-server sent to syslog is its own in each form, known or not.
+func TestOwnSyslog(t *testing.T) {
+	for _, form := range []string{
+		"<28>2026-11-22T06:31:08Z host7 nats-server[7]: %s", "<28>1 2026-11-22T06:31:08Z host7 nats-server 7 - - %s", "Nov 22 06:31:08 host7 daemon.warn nats-server[7]: %s",
+		`{"SYSLOG_IDENTIFIER":"nats-server","PRIORITY":"4","MESSAGE":"%s"}`,
+	} {
+		for _, text := range []string{"Plaintext passwords detected, use nkeys or bcrypt", "Something new has happened"} {
+			if got, want := Parse(fmt.Sprintf(form, text)), Parse("[7] [WRN] "+text); got.Foreign || got.Kind != want.Kind || got.Level != Warning {
+				t.Errorf("%s: %+v, want %+v", form, got, want)
+			}
+		}
 	}
 }
