@@ -16,7 +16,7 @@ func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
 // or reading it fails. It gives a line as soon as it is whole, so it can follow a
 // running server through a pipe; a last line without an end is given as well, and
 // blank ones are not. A crash waits for a line that shows whose it is.
-// What containerd wrote as several parts is one line again, and so is a warning that was wrapped in a short log. It
+// What containerd wrote as several parts is one line again, and so is a record with a line for each field, and a warning that was wrapped in a short log. It
 // holds one line of at most MaxLine bytes, and of its parts as many again.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
 	in := bufio.NewReaderSize(r, readSize)
@@ -24,17 +24,43 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 	var parts partial
 	take, end := p.taking(each)
 	defer end()
-	lines := 0
-	give := func(read []byte) {
-		line := string(read)
-		if lines++; lines <= pasted && !p.Server {
-			line = rejoined(line, in)
-		}
-		first, more := p.unwrap(line)
+	takeAll := func(first wrapped, more []wrapped) {
 		take(first)
 		for _, w := range more {
 			take(w)
 		}
+	}
+	var held record
+	release := func() {
+		if first, more := held.carried(p); first.line != "" {
+			takeAll(first, more)
+		} else { // it was something else
+			for _, line := range held.lines {
+				takeAll(p.unwrap(line))
+			}
+		}
+		held = record{}
+	}
+	lines := 0
+	give := func(read []byte) {
+		line := string(read)
+		if held.lines != nil {
+			taken, more := held.add(chomp(line))
+			if !more {
+				release()
+			}
+			if taken {
+				return
+			}
+		}
+		if beginsRecord(read) {
+			held.lines = []string{chomp(line)}
+			return
+		}
+		if lines++; lines <= pasted && !p.Server {
+			line = rejoined(line, in)
+		}
+		takeAll(p.unwrap(line))
 	}
 	for {
 		line, err := nextLine(in)
@@ -46,6 +72,9 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 		}
 		if rest := parts.rest(); len(rest) > 0 {
 			give(rest)
+		}
+		if held.lines != nil {
+			release()
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
