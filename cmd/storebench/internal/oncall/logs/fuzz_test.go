@@ -61,7 +61,7 @@ func FuzzPage(f *testing.F) {
 // TestCrowdedInOneStep: cells that no wider step makes fewer are kept.
 func TestCrowdedInOneStep(t *testing.T) {
 	var l Lines
-	n := l.Source("n0").nodeOf("")
+	n := l.Source("n0").nodeOf(serverlog.Event{})
 	for l.cells = 0; l.cells <= maxCells; l.cells++ {
 		n.cells[cellKey{epochStart, sign(fmt.Sprint(l.cells))}] = &tally{count: 1}
 	}

@@ -7,6 +7,7 @@ package logs
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"time"
 
@@ -50,9 +51,16 @@ const (
 type Source struct {
 	logs  *Lines
 	label string
-	known string // the node of the last line
+	known writer // of the last line
 	node  *node
+	parts map[writer]*node
 	last  time.Time
+}
+
+// writer is who wrote a line; without a process, whoever wrote the last one of that source.
+type writer struct {
+	source  string
+	process int
 }
 
 // Source begins a stream of lines. The label names the node of lines that do not name
@@ -61,7 +69,7 @@ func (l *Lines) Source(label string) *Source {
 	if l.nodes == nil {
 		l.nodes, l.step, l.read = map[string]*node{}, firstStep, serverlog.Memo[reading]{}
 	}
-	return &Source{logs: l, label: label}
+	return &Source{logs: l, label: label, parts: map[writer]*node{}}
 }
 
 // Recognised is how many lines were nats-server's so far, of how many.
@@ -90,7 +98,7 @@ func (s *Source) Add(e serverlog.Event) {
 	if l.Discreet {
 		e = discreet(e)
 	}
-	n := s.nodeOf(e.Source)
+	n := s.nodeOf(e)
 	if e.At.IsZero() {
 		e.At = s.last
 	} else {
@@ -106,20 +114,42 @@ func (s *Source) Add(e serverlog.Event) {
 	l.crowded()
 }
 
-// nodeOf is the node of a line: the one that the collector names, else the file's.
-func (s *Source) nodeOf(source string) *node {
-	if s.node != nil && s.known == source {
+// nodeOf is the node of a line: the one that the collector names, else the file's. Each start begins another part of it,
+// as only all lines together show whether these are one server's.
+func (s *Source) nodeOf(e serverlog.Event) *node {
+	by, starts := writer{e.Source, e.Process}, e.Kind == serverlog.Starting
+	if s.node != nil && s.known == by && !starts {
 		return s.node
 	}
-	key := cmp.Or(nodeName(source), s.label)
-	if s.logs.nodes[key] == nil && len(s.logs.nodes) >= maxNodes {
-		key = "other nodes"
+	l, key, anybody := s.logs, cmp.Or(nodeName(e.Source), s.label), writer{source: e.Source}
+	n := cmp.Or(s.parts[by], s.parts[anybody])
+	if n == nil || len(s.parts) >= maxMarks {
+		n = l.part(key, "")
 	}
-	if s.logs.nodes[key] == nil {
-		s.logs.nodes[key] = newNode(key)
+	key, last := n.key, n
+	if room := len(l.nodes) < maxNodes/2; room && starts && n.lines > 0 {
+		n = l.part(key, fmt.Sprintf("\x00%03d", len(l.nodes)))
+		last = n
+	} else if room && n != cmp.Or(s.parts[anybody], n) { // processes write in turn, and a crash names none
+		last = l.part(key, "\x00")
 	}
-	s.known, s.node = source, s.logs.nodes[key]
-	return s.node
+	if len(s.parts) < maxMarks {
+		s.parts[by], s.parts[anybody] = n, last
+	}
+	s.known, s.node = by, n
+	return n
+}
+
+// part is one of a node.
+func (l *Lines) part(key, id string) *node {
+	if l.nodes[key+id] == nil && len(l.nodes) >= maxNodes {
+		key, id = "other nodes", ""
+	}
+	if l.nodes[key+id] == nil {
+		l.nodes[key+id] = newNode(key)
+		l.nodes[key+id].processes = l.nodes[key].processes
+	}
+	return l.nodes[key+id]
 }
 
 // crowded makes cells wider until they are few enough.

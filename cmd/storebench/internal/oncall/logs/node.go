@@ -340,6 +340,22 @@ func (n *node) name() string {
 	return n.key
 }
 
+// nameAmong is the name of the server that a part is of: its own where parts of different names ran at the same time,
+// else that of all together.
+func (n *node) nameAmong(parts []*node) string {
+	all := node{key: n.key, names: map[string]time.Time{}}
+	for i, a := range parts {
+		maps.Copy(all.names, a.names)
+		all.twin = all.twin || a.twin
+		for _, b := range parts[:i] {
+			if a.first.Before(b.last) && b.first.Before(a.last) && len(a.names) == 1 && len(b.names) == 1 && a.name() != b.name() {
+				return n.name()
+			}
+		}
+	}
+	return all.name()
+}
+
 // merge adds what another stream of the same server's lines tells. It shares nothing with
 // that one, which may take further lines.
 func (n *node) merge(o *node) {
@@ -377,16 +393,21 @@ func (n *node) merge(o *node) {
 
 // servers are the nodes by their names, each one once, in order.
 func (l *Lines) servers() (list []*node) {
-	byName := map[string]*node{}
-	for _, key := range slices.Sorted(maps.Keys(l.nodes)) {
-		name := l.nodes[key].name()
-		if l.Node != nil && !l.Node(name) {
+	byName, parts := map[string]*node{}, map[string][]*node{}
+	ids := slices.Sorted(maps.Keys(l.nodes))
+	for _, id := range ids {
+		parts[l.nodes[id].key] = append(parts[l.nodes[id].key], l.nodes[id])
+	}
+	for _, id := range ids {
+		n := l.nodes[id]
+		name := n.nameAmong(parts[n.key])
+		if l.Node != nil && !l.Node(name) || n.lines == 0 && id != n.key {
 			continue
 		}
 		if byName[name] == nil {
 			byName[name] = newNode(name)
 		}
-		byName[name].merge(l.nodes[key])
+		byName[name].merge(n)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		byName[name].settle(l.step)
