@@ -51,16 +51,20 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	if !own {
 		head, text, own = p.cutCrash(w, line)
 	}
+	tagged := false
 	if !own {
 		head, text, e.Level = cutSyslog(line)
-		own = natsTag.MatchString(head) || w.container == "nats-server" || ofConnection.MatchString(text)
+		tagged = natsTag.MatchString(head) || w.container == "nats-server"
+		own = tagged || ofConnection.MatchString(text)
 	}
 	if !own {
 		if console, level, rest, ok := cutConsole(text); ok {
 			head, text, e.Level = head+console, rest, level
 		}
 	}
-	e.Level = cmp.Or(e.Level, w.level)
+	if e.Level = cmp.Or(e.Level, w.level); tagged && e.Level == Unknown {
+		e.Level = likelyLevel(text)
+	}
 	e.Source, e.At, e.Process = p.readHead(head)
 	if level == Unknown && head == "" {
 		text = p.cutBareHead(text, &e)
@@ -71,7 +75,7 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	}
 	e.Source = hide(e.Source)
 	logged := level
-	if level == Unknown && own && e.Level >= Warning { // by its own syslog
+	if tagged && e.Level >= Warning { // by its own syslog
 		logged = e.Level
 	}
 	s := p.said.Of(logged, text, func(text string) said { return saying(e.Level, text, logged != Unknown) })

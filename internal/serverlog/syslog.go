@@ -50,3 +50,23 @@ func levelOfPriority(text string) Level {
 // severities are syslog's, from emergency to debug. nats-server writes what is
 // fatal as critical, and what is a notice or a trace as a notice.
 var severities = [...]Level{Fatal, Fatal, Fatal, Error, Warning, Info, Info, Debug}
+
+// noticePattern finds notices that a rule knows, or that may have words of trouble.
+var noticePattern = regexp.MustCompile(` connection (?:created|closed)`)
+
+// likelyLevel is that of a line of nats-server's in a syslog that keeps none, as most do by default. It stays unknown
+// where the words tell enough.
+func likelyLevel(text string) Level {
+	e := Event{Kind: Other}
+	switch text = text[:min(len(text), MaxText)]; {
+	case noticePattern.MatchString(text):
+		return Info
+	case e.classify(text, false) && e.Kind != Harmless:
+		return Unknown
+	case e.Kind == Harmless, e.classify(text, true):
+		return Warning
+	case ofTrouble.MatchString(text):
+		return Unknown
+	}
+	return Info
+}

@@ -221,3 +221,15 @@ func TestOwnSyslog(t *testing.T) {
 		}
 	}
 }
+
+// TestLikelyLevel: where syslog keeps no priority, notices and warnings are told by their words.
+func TestLikelyLevel(t *testing.T) {
+	for text, level := range map[string]string{
+		"10.0.0.2:6222 - rid:7 - Route connection created": "INF", "10.0.0.2:7422 - lid:7 - Leafnode connection closed: Read Error": "INF", "Reloaded server configuration": "INF",
+		"Waiting for routing to be established...": "WRN", "Plaintext passwords detected, use nkeys or bcrypt": "WRN", "Something new has failed": "ERR",
+	} {
+		if got, want := Parse("Nov 22 06:31:08 host7 nats-server[7]: "+text), Parse("[7] ["+level+"] "+text); got.Kind != want.Kind || got.Level != want.Level {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+	}
+}
