@@ -57,7 +57,9 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 		tagged = natsTag.MatchString(head) || w.container == "nats-server"
 		own = tagged || ofConnection.MatchString(text)
 	}
-	if !own {
+	if tagged {
+		text = strings.TrimLeft(text, " ") // rsyslog keeps the blank behind the tag
+	} else if !own {
 		if console, level, rest, ok := cutConsole(text); ok {
 			head, text, e.Level = head+console, rest, level
 		}

@@ -84,6 +84,7 @@ func TestWrappers(t *testing.T) {
 		{"a priority in words", "Nov 22 06:31:08 host7 daemon.warn nats-server[7]: " + text, Warning, second, "host7", 7},
 		{"syslog without a host", "Nov 22 06:31:08 nats-server[7]: " + text, Unknown, second, "", 7},
 		{"rsyslog's JSON", `{"msg":"` + text + `","timereported":"2026-11-22T06:31:08Z","hostname":"host7","syslogseverity":"4"}`, Warning, second, "host7", 0},
+		{"rsyslog's RFC 5424", "<28>1 2026-11-22T06:31:08Z host7 nats-server 7 - -  " + text, Warning, second, "host7", 7},
 		{"syslog-ng's JSON", `{"MESSAGE":"` + text + `","DATE":"Nov 22 06:31:08","HOST":"host7","PRIORITY":"warning"}`, Warning, second, "host7", 0},
 		{"Windows' events", "pid[7][WARN]: " + text, Warning, time.Time{}, "", 0},
 		{"a table's frame", "│ " + own + "   │", Warning, at, "", 7},
