@@ -17,9 +17,6 @@ type Varz struct {
 	Cluster struct {
 		Name string `json:"name,omitempty"`
 	} `json:"cluster"`
-	Gateway struct {
-		Name string `json:"name,omitempty"` // empty where the cluster is joined to no other
-	} `json:"gateway,omitzero"`
 
 	Memory      int64   `json:"mem"`                  // resident, in bytes
 	MemoryLimit *int64  `json:"gomemlimit,omitempty"` // GOMEMLIMIT in bytes; 2.10.28, 2.11.2; nil also where there is none

@@ -187,6 +187,17 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	unanswered := func(sent int64) answers { // n1 sends to n2, and receives nothing of what that sent
+		return func(server string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			r := &l.Routes.Routes[1]
+			switch r.InBytes, r.OutBytes = 500, 500; server {
+			case "n1":
+				r.OutBytes += 2000 * int64(look)
+			case "n2":
+				r.InBytes, r.OutBytes = r.InBytes+2000*int64(look), r.OutBytes+sent*int64(look)
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -281,6 +292,8 @@ func TestStreams(t *testing.T) {
 			account(920, 920)(server, look, l, s)
 			l.Jsz.Accounts[0].Streams = append(l.Jsz.Accounts[0].Streams, monitor.Stream{Name: "M", Config: &monitor.StreamConfig{Storage: "memory"}})
 		}, "", pass},
+		{"a follower has nothing to say to another", 3, unanswered(0), "", pass},
+		{"what it says does not arrive", 3, unanswered(900), "network [n1]", warn},
 		{"a server went a moment ago", 2, lost(1, "n0"), "server-gone [n0 n1]", warn},
 		{"one came back under a new name", 3, renamed(4, time.Hour-time.Minute), "renamed [n2]", warn},
 		{"another one was added before", 3, renamed(4, 2*time.Hour), "server-gone [n0 n1]", warn},

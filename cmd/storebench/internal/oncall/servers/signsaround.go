@@ -247,13 +247,9 @@ func (s *server) lateOnce(other string) bool {
 	return late == 1 && all > 1
 }
 
-// deafRoutes: it sends to another server that is well, and hears nothing of it. Servers of a
-// cluster speak every second; between clusters that are joined the answers may come another way.
+// deafRoutes: it and another server that is well both send, and it receives nothing. Silence alone is no sign: two
+// followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
 func deafRoutes(s *server) string {
-	joined := s.After.Varz != nil && s.After.Varz.Gateway.Name != ""
-	if joined || s.elapsed() < 2*time.Second || s.Before.Routes == nil || s.After.Routes == nil {
-		return ""
-	}
 	sum := func(l *monitor.Look, remote string) (in, out int64) {
 		for _, r := range l.Routes.Routes {
 			if r.Remote == remote {
@@ -264,10 +260,14 @@ func deafRoutes(s *server) string {
 	}
 	var deaf []string
 	for _, o := range s.others {
+		if o.sick || s.elapsed() < settled || slices.Contains([]*monitor.Routez{s.Before.Routes, s.After.Routes, o.Before.Routes, o.After.Routes}, nil) {
+			continue
+		}
 		in, out := sum(s.Before, o.name)
 		inNow, outNow := sum(s.After, o.name)
-		if !o.sick && in > 0 && inNow == in && outNow > out {
-			deaf = append(deaf, fmt.Sprintf("it sent %s to %s within %s and received nothing", page.Size(outNow-out), o.name, page.Duration(s.elapsed())))
+		_, sent := sum(o.Before, s.name)
+		if _, sentNow := sum(o.After, s.name); in > 0 && inNow == in && outNow > out && sentNow > sent {
+			deaf = append(deaf, fmt.Sprintf("%s sent it %s within %s, and it received nothing", o.name, page.Size(sentNow-sent), page.Duration(s.elapsed())))
 		}
 	}
 	return strings.Join(deaf, "; ")
