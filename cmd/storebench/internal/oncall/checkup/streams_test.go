@@ -276,6 +276,12 @@ func TestStreams(t *testing.T) {
 		{"an account is missing", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = `JetStream can not lookup account "SECRET": account missing`
 		}, "streams-lost [n0]", fail},
+		{"the meta group stopped at an entry", 3, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Health.Error = "JetStream meta layer apply error: unexpected end of JSON input"
+		}, "write-failed [n0 n1 n2]", fail},
+		{"it does not run", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Health.Error, l.Jsz.Meta.Leader = "JetStream meta layer is not running", ""
+		}, "meta-layer [n0]", fail},
 		{"an account has expired", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = `JetStream can not lookup account "SECRET": account expired`
 		}, "unhealthy [n0]", results.Inconclusive},

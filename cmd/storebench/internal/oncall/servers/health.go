@@ -21,10 +21,10 @@ var (
 	// absentStream: the cluster has placed it on this server, which does not have it, or its account. One that has just
 	// started may still make it, so this counts when it is said twice.
 	absentStream = regexp.MustCompile(`stream not found|account missing`)
-	refusedWrite = regexp.MustCompile(` write error`)
+	refusedWrite = regexp.MustCompile(` (write|apply) error`)
 	// withoutLeader: JetStream answers nobody there. An election makes this for seconds, so it counts when it
 	// is said twice.
-	withoutLeader = regexp.MustCompile(`not established contact with a meta leader`)
+	withoutLeader = regexp.MustCompile(`not established contact with a meta leader|meta layer is not running`)
 )
 
 // proves is the cause that a reason of /healthz shows by itself; nil where it is an effect.
