@@ -198,6 +198,15 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	members := func(names ...string) answers { // of the meta group, beside n0; JetStream is off on n2
+		return func(server string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Jsz.Accounts, l.Jsz.Meta.Size = nil, len(names)+1
+			for _, name := range names {
+				l.Jsz.Meta.Replicas = append(l.Jsz.Meta.Replicas, monitor.Replica{Name: name, Current: true})
+			}
+			off(monitor.Health{Error: "JetStream not enabled (10076)"})(server, 0, l, nil)
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -282,6 +291,8 @@ func TestStreams(t *testing.T) {
 		{"it does not run", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error, l.Jsz.Meta.Leader = "JetStream meta layer is not running", ""
 		}, "meta-layer [n0]", fail},
+		{"JetStream is off on a server that is no member", 3, members("n1"), "removed-from-cluster [n2]", fail},
+		{"it may be one whose name is not known", 3, members("n1", "Server name unknown at this time (peerID: abcdefgh)"), "streams-lost [n2]", fail},
 		{"an account has expired", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = `JetStream can not lookup account "SECRET": account expired`
 		}, "unhealthy [n0]", results.Inconclusive},

@@ -36,6 +36,7 @@ var reasons = []reason{
 	{about: finding.OutOfSpace, proofs: []evidence{littleRoom}, beside: []evidence{wentOff}, alike: []*finding.About{finding.OutOfSpace, finding.VolumeFull}},
 	{about: finding.WentOff, certain: true, proofs: []evidence{wentOff}, excuses: []evidence{littleRoom}, alike: []*finding.About{finding.OutOfSpace}},
 	{about: finding.LimitReached, proofs: []evidence{limitReached}, alike: []*finding.About{finding.LimitReached, finding.MaxFileStore, finding.PromisedMore}},
+	{about: finding.RemovedFromCluster, proofs: []evidence{says(finding.RemovedFromCluster)}, alike: []*finding.About{finding.RemovedFromCluster}},
 	{
 		about: finding.WriteFailed, certain: true, proofs: []evidence{failedWrites, says(finding.WriteFailed)},
 		alike: []*finding.About{finding.WriteFailed, finding.IOError, finding.ReadOnly, finding.StaleHandle, finding.Corruption},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/internal/monitor"
 	"storebench/results"
 	"storebench/results/page"
 )
@@ -30,6 +31,8 @@ var (
 // proves is the cause that a reason of /healthz shows by itself; nil where it is an effect.
 func (s *server) proves(text string) *finding.About {
 	switch {
+	case lostStream.MatchString(text) && s.removed():
+		return finding.RemovedFromCluster
 	case lostStream.MatchString(text), absentStream.MatchString(text) && slices.Contains(s.Before.Health.Reasons(), text):
 		return finding.StreamsLost
 	case refusedWrite.MatchString(text):
@@ -38,6 +41,15 @@ func (s *server) proves(text string) *finding.About {
 		return finding.NotReady
 	}
 	return nil
+}
+
+// removed says whether JetStream is off on it, and the meta leader names all other members, but not this one.
+func (s *server) removed() bool {
+	return s.disabled() && !s.off() && slices.ContainsFunc(s.others, func(o *server) bool {
+		j := o.After.Jsz
+		return j != nil && j.Meta != nil && j.Meta.Leader == o.name && len(j.Meta.Replicas) == j.Meta.Size-1 &&
+			!slices.ContainsFunc(j.Meta.Replicas, func(r monitor.Replica) bool { return strings.HasPrefix(r.Name, "Server name unknown") })
+	})
 }
 
 // exactly says failed writes as the table of meanings does, where all that their servers said, one text or more each, has one meaning.
