@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -207,6 +208,20 @@ func TestStreams(t *testing.T) {
 			off(monitor.Health{Error: "JetStream not enabled (10076)"})(server, 0, l, nil)
 		}
 	}
+	unmade := func(ofConsumer bool, until uint64) answers { // on n2, up to a look
+		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			group := s.Cluster
+			if ofConsumer {
+				group = &monitor.Cluster{Leader: "n0", Replicas: slices.Clone(group.Replicas)}
+				s.Consumers = []monitor.Consumer{{Name: "SECRET", Cluster: group}}
+			}
+			if group.Replicas[1].Current = look > until; server == "n2" && look <= until {
+				if s.Consumers = nil; !ofConsumer {
+					l.Jsz.Accounts = nil
+				}
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -322,6 +337,9 @@ func TestStreams(t *testing.T) {
 		}, "no-majority [n0]", fail},
 		{"no leader", 3, says("", `{"cluster":{"leader":""}}`), "stream-degraded [n0 n1 n2]", warn},
 		{"fewer replicas than it is to have", 3, says("", `{"config":{"num_replicas":5}}`), "stream-degraded [n0]", warn},
+		{"a healthy server has not its replica", 3, unmade(false, 1), "stream-degraded [n0]", warn},
+		{"nor that of a consumer", 3, unmade(true, 1), "stream-degraded [n0]", warn},
+		{"it has made it since", 3, unmade(true, 0), "", pass},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
 		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},
 		{"a mirror follows", 1, mirror(90, 90), "", pass},

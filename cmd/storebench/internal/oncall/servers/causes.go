@@ -85,7 +85,7 @@ var reasons = []reason{
 	{about: finding.CatchUp, effect: true, proofs: []evidence{catchingUp}, alike: []*finding.About{finding.CatchUp, finding.ApplyQueue, finding.Ingest}},
 	{about: finding.Behind, effect: true, proofs: []evidence{behindOthers}},
 	{about: finding.Unknown, effect: true, proofs: []evidence{noAnswer}},
-	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded)}},
+	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded), ofConsumers(degradedConsumer)}},
 	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
 	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
 	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: []evidence{behindOthers, catchingUp, locksHeld, atDisk}},
