@@ -339,6 +339,10 @@ func TestStreams(t *testing.T) {
 		{"fewer replicas than it is to have", 3, says("", `{"config":{"num_replicas":5}}`), "stream-degraded [n0]", warn},
 		{"a healthy server has not its replica", 3, unmade(false, 1), "stream-degraded [n0]", warn},
 		{"nor that of a consumer", 3, unmade(true, 1), "stream-degraded [n0]", warn},
+		{"its leader still calls it current", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			unmade(false, 1)(server, look, l, s)
+			s.Cluster.Replicas[1].Current, s.Cluster.Replicas[1].Active = true, 4*time.Second
+		}, "stream-degraded [n0]", warn},
 		{"it has made it since", 3, unmade(true, 0), "", pass},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
 		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},

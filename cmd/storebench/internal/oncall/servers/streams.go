@@ -259,22 +259,25 @@ func degraded(s *server, name string, c stream) string {
 	}
 	has := 1 + min(len(c.Cluster.Replicas), len(c.was.Cluster.Replicas))
 	return cmp.Or(page.If(leaderless(c), "has no leader"), page.If(s.leads(c) && has < c.Config.Replicas, "has, or seconds ago had, %d of %d replicas", has, c.Config.Replicas),
-		s.absent(c.Cluster, c.was.Cluster, func(o *server) bool { return o.streams[name].Stream != nil }))
+		s.absent(c.Cluster, func(o *server) bool { return o.streams[name].Stream != nil }))
 }
 
 // degradedConsumer: a server is without its replica of it.
 func degradedConsumer(s *server, name string, _ stream, c consumer) string {
-	return s.absent(c.now.Cluster, c.was.Cluster, func(o *server) bool { return o.streams[name].consumers[c.now.Name].now != nil })
+	return s.absent(c.now.Cluster, func(o *server) bool { return o.streams[name].consumers[c.now.Name].now != nil })
 }
 
-// absent tells of a server that is well, and has not the replica for which this leader waited in both looks. /healthz
-// passes over one that could not be made.
-func (s *server) absent(now, was *monitor.Cluster, has func(*server) bool) string {
+// absent tells of a server that is well, and has not the replica of which this leader hears nothing. /healthz passes
+// over one that could not be made, and a leader calls it current for seconds.
+func (s *server) absent(c *monitor.Cluster, has func(*server) bool) string {
+	if c == nil || c.Leader != s.name {
+		return ""
+	}
 	for _, o := range s.others {
-		waits := func(c *monitor.Cluster) bool {
-			return c != nil && c.Leader == s.name && slices.ContainsFunc(c.Replicas, func(r monitor.Replica) bool { return r.Name == o.name && !r.Current })
+		silent := func(r monitor.Replica) bool {
+			return r.Name == o.name && (r.Active >= settled || r.Active == 0 && !r.Current)
 		}
-		if waits(was) && waits(now) && !o.sick && o.streams != nil && !has(o) {
+		if !o.sick && o.streams != nil && !has(o) && slices.ContainsFunc(c.Replicas, silent) {
 			return "is to have a replica on " + o.name + ", which has none"
 		}
 	}
