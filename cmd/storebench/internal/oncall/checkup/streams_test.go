@@ -90,6 +90,27 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	states := func(of ...monitor.StreamState) answers { // of the others in both looks, then of n2
+		return func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			if server == "n2" {
+				look += 2
+			}
+			s.Config.Retention, s.State = "limits", of[look]
+		}
+	}
+	has := func(n, first, last uint64) monitor.StreamState {
+		return monitor.StreamState{Messages: n, First: first, Last: last}
+	}
+	drains := func(slow string) answers { // n2 is late with acknowledgements, in this group
+		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			done := 40 + 10*look
+			if server == "n2" {
+				done -= 30
+			}
+			s.Group, s.State, s.Consumers = "S", has(100-done, done+1, 100), []monitor.Consumer{{Name: "C", Cluster: &monitor.Cluster{Group: "C"}}}
+			l.Groups = map[string]monitor.Group{slow: {Leader: "n0", Applied: done, Committed: done, PIndex: done}}
+		}
+	}
 	expired := func(age time.Duration) answers {
 		return func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
 			if s.Config.MaxAge, s.State.FirstTime = time.Hour, l.At.Add(-age); server == "n2" {
@@ -245,6 +266,12 @@ func TestStreams(t *testing.T) {
 		{"a replica of a queue has a gap", 3, moves("workqueue", 50, 0, 0, 30), "replicas-differ [n2]", fail},
 		{"it removes the first ones a moment earlier", 3, moves("workqueue", 50, 0, 30, 0), "", pass},
 		{"it lacks more than go between the looks", 3, moves("workqueue", 50, 0, 80, 0), "replicas-differ [n2]", fail},
+		{"gaps come and go", 3, states(has(3, 100, 104), has(3, 120, 124), has(3, 100, 105), has(3, 121, 126)), "", pass},
+		{"and are none on the others by chance", 3, states(has(3, 100, 102), has(3, 120, 122), has(3, 100, 103), has(3, 121, 124)), "", pass},
+		{"the others have some too", 3, states(has(90, 1, 100), has(90, 11, 110), has(90, 1, 101), has(90, 11, 111)), "", pass},
+		{"a follower is late with a queue's consumer", 3, drains("C"), "", pass},
+		{"or with its stream", 3, drains("S"), "", pass},
+		{"or with something else", 3, drains("X"), "replicas-differ [n0 n1]", fail},
 		{"a new replica is filled", 3, filled(0, 0), "", pass},
 		{"it is filled, and lacks messages", 3, filled(20, 0), "replicas-differ [n2]", fail},
 		{"it is filled, and is the first to remove what is acknowledged", 3, filled(1, 30), "", pass},
