@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/cmd/storebench/internal/worker"
+	"storebench/internal/host"
 	"storebench/internal/measure"
 	"storebench/internal/rehearsal"
 	"storebench/internal/storedir"
@@ -80,8 +82,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
 			here, _ := engine.Machine(cmd.Context(), "")
-			flags.Options.User = userOf(args[0], here.Servers)
-			i, err := storeTask{args[0], flags.Options, on}.inspect(cmd.Context(), show.say)
+			i, err := storeTask{args[0], flags.Options, on, here.Servers}.inspect(cmd.Context(), show.say)
 			show.end()
 			if err == nil {
 				err = flags.rehearse(cmd.Context(), i, rehearse)
@@ -206,6 +207,7 @@ type storeTask struct {
 	Dir     string           `json:"dir"`
 	Options storedir.Options `json:"options"`
 	Volume  store.Volume     `json:"volume"`
+	Servers []host.Server    `json:"servers"` // of this machine
 }
 
 // inspectStore is the name of the work.
@@ -216,6 +218,22 @@ func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*stor
 	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
 }
 
+// userOf is the user of the server that runs on a store; nil where none is seen. In a container the same path may be another
+// store. Those at other paths are not touched: they may hang.
+func userOf(dir string, servers []host.Server) *uint32 {
+	dir, _ = filepath.Abs(dir) // else none fits
+	dir = strings.TrimSuffix(dir, "/jetstream")
+	for _, s := range servers {
+		if at := filepath.Clean(s.StoreDir); at == dir || s.Reach(at) == dir {
+			named, _ := os.Stat(dir + "/jetstream")
+			if its, err := os.Stat(s.Reach(at + "/jetstream")); err == nil && os.SameFile(named, its) {
+				return s.User
+			}
+		}
+	}
+	return nil
+}
+
 // sendStore is the worker's side.
 func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 	if on, err := volume.Inspect(t.Dir); err == nil && !on.InMemory() {
@@ -224,7 +242,7 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 	if free, err := volume.FreeSpace(t.Dir); err == nil {
 		t.Volume.Free = &free
 	}
-	t.Options.Progress = (&reporter{out: out}).seen
+	t.Options.Progress, t.Options.User = (&reporter{out: out}).seen, userOf(t.Dir, t.Servers)
 	found, err := readStore(ctx, t.Dir, t.Options)
 	if err != nil {
 		return err

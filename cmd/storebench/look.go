@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -254,8 +253,7 @@ func (l *looking) inspect(ctx context.Context) error {
 	large := fmt.Errorf("it was not read within %v: it is large, or its volume is slow; storebench inspect takes its time", storeWait)
 	within, stop := context.WithTimeoutCause(ctx, storeWait, large)
 	defer stop()
-	task := storeTask{Dir: l.dir}
-	task.Options.User = userOf(strings.TrimPrefix(l.dir, l.root), l.processes)
+	task := storeTask{Dir: l.dir, Servers: l.processes}
 	store, err := task.inspect(within, func(string, ...any) {})
 	if err != nil {
 		l.miss("the store "+l.dir, err, l.store != "")
@@ -263,17 +261,6 @@ func (l *looking) inspect(ctx context.Context) error {
 	}
 	store.Store.Dir = strings.TrimPrefix(store.Store.Dir, l.root)
 	l.seen.Store = store
-	return nil
-}
-
-// userOf is the user of the server that runs on a store; nil where none is seen.
-func userOf(dir string, processes []host.Server) *uint32 {
-	dir, _ = filepath.Abs(dir) // else none fits
-	for _, p := range processes {
-		if p.StoreDir != "" && filepath.Clean(p.StoreDir) == strings.TrimSuffix(dir, "/jetstream") {
-			return p.User
-		}
-	}
 	return nil
 }
 

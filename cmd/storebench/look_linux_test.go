@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"testing"
 
 	"storebench/cmd/storebench/internal/oncall/checkup"
@@ -11,9 +12,14 @@ import (
 
 // TestUserOf: a store's user is that of the server on it, and of no other.
 func TestUserOf(t *testing.T) {
-	root := new(uint32(0))
-	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, {StoreDir: "/data/", User: root}}
-	for dir, want := range map[string]*uint32{"/data": root, "/data/jetstream/": root, "/data/copy": nil, "/jetstream": nil} {
+	root, data := new(uint32(0)), t.TempDir()
+	if err := os.Mkdir(data+"/jetstream", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	own := host.Server{PID: os.Getpid(), StoreDir: data + "/", User: root}
+	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // that path does not lead to this store there
+	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, elsewhere, own}
+	for dir, want := range map[string]*uint32{data: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
 		if got := userOf(dir, processes); got != want {
 			t.Errorf("%s: %v", dir, got)
 		}
