@@ -340,16 +340,21 @@ func (n *node) name() string {
 	return n.key
 }
 
-// nameAmong is the name of the server that a part is of: its own where parts of different names ran at the same time,
-// else that of all together.
-func (n *node) nameAmong(parts []*node) string {
-	all := node{key: n.key, names: map[string]time.Time{}}
-	for i, a := range parts {
+// idLength is that of a server's ID. Without a server_name that is its name, and another at each start.
+const idLength = 56
+
+// sharedName is the name of the server that all parts are of; empty where servers of different names ran at the same time.
+func sharedName(parts []*node) string {
+	all := node{key: parts[0].key, names: map[string]time.Time{}}
+	for _, a := range parts {
 		maps.Copy(all.names, a.names)
 		all.twin = all.twin || a.twin
-		for _, b := range parts[:i] {
-			if a.first.Before(b.last) && b.first.Before(a.last) && len(a.names) == 1 && len(b.names) == 1 && a.name() != b.name() {
-				return n.name()
+		for name, started := range a.names {
+			if len(a.names) == 1 && len(name) != idLength && slices.ContainsFunc(parts, func(b *node) bool {
+				other, is := b.name(), len(b.names) == 1
+				return is && other != name && len(other) != idLength && started.Before(b.last) && b.names[other].Before(a.last)
+			}) {
+				return ""
 			}
 		}
 	}
@@ -362,10 +367,13 @@ func (n *node) merge(o *node) {
 	if o.version != "" && (n.version == "" || o.versionAt.After(n.versionAt)) {
 		n.version, n.versionAt = o.version, o.versionAt
 	}
-	n.storeDir, n.cluster = cmp.Or(n.storeDir, o.storeDir), cmp.Or(n.cluster, o.cluster)
+	older, newer := n, o
+	if o.last.Before(n.last) {
+		older, newer = o, n
+	}
+	n.storeDir, n.cluster, n.maxStorage = cmp.Or(newer.storeDir, older.storeDir), cmp.Or(newer.cluster, older.cluster), cmp.Or(newer.maxStorage, older.maxStorage)
 	n.inDomain(o.domain, o.domainAt)
 	n.crashes.all = append(n.crashes.all, o.crashes.all...)
-	n.maxStorage = max(n.maxStorage, o.maxStorage)
 	n.encrypted, n.temporary, n.routed = n.encrypted || o.encrypted, n.temporary || o.temporary, n.routed || o.routed
 	n.lines += o.lines
 	n.first, n.last = earliest(n.first, o.first), latest(n.last, o.last)
@@ -394,20 +402,19 @@ func (n *node) merge(o *node) {
 // servers are the nodes by their names, each one once, in order.
 func (l *Lines) servers() (list []*node) {
 	byName, parts := map[string]*node{}, map[string][]*node{}
-	ids := slices.Sorted(maps.Keys(l.nodes))
-	for _, id := range ids {
-		parts[l.nodes[id].key] = append(parts[l.nodes[id].key], l.nodes[id])
+	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
+		if n := l.nodes[id]; n.lines > 0 || id == n.key {
+			parts[n.key] = append(parts[n.key], n)
+		}
 	}
-	for _, id := range ids {
-		n := l.nodes[id]
-		name := n.nameAmong(parts[n.key])
-		if l.Node != nil && !l.Node(name) || n.lines == 0 && id != n.key {
-			continue
+	for _, key := range slices.Sorted(maps.Keys(parts)) {
+		shared := sharedName(parts[key])
+		for _, n := range parts[key] {
+			if name := cmp.Or(shared, n.name()); l.Node == nil || l.Node(name) {
+				byName[name] = cmp.Or(byName[name], newNode(name))
+				byName[name].merge(n)
+			}
 		}
-		if byName[name] == nil {
-			byName[name] = newNode(name)
-		}
-		byName[name].merge(n)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		byName[name].settle(l.step)

@@ -35,3 +35,28 @@ func TestOneStream(t *testing.T) {
 		t.Errorf("a crash names no process, and is put down to one: %+v", f)
 	}
 }
+
+// TestOneServer: the lives of one server stay together, whatever they are called, and the last one tells where it stores.
+func TestOneServer(t *testing.T) {
+	lives := func(name string) (lines []string) {
+		for i := range 6 {
+			after := time.Duration(i) * 20 * sec
+			lines = append(append(lines, banner(after, fmt.Sprintf(name, i), "2.15.3")...), at(after+sec, `[INF]   Store Directory: "/v%d/jetstream"`, i))
+		}
+		return lines
+	}
+	const id, quiet = "N%055d", "[INF] Reloaded server configuration"
+	second := append(banner(5*sec, fmt.Sprintf(id, 9), "2.15.3"), at(9*sec, quiet))
+	for i, line := range second[:len(second)-1] {
+		second[i] = "[8" + line[len("[7"):]
+	}
+	for what, lines := range map[string][]string{
+		"without a name, and once started twice": slices.Insert(lives(id), 6, second...),
+		"renamed, and an older file follows":     append(lives("n%d"), at(-time.Hour, quiet)),
+	} {
+		d := diagnose(t, map[string][]string{"all": append(lines, at(time.Hour, "[ERR] JetStream out of File resources, will be DISABLED"))})
+		if steps := fmt.Sprint(d.Findings[0].Now); len(d.Nodes) != 1 || !strings.Contains(steps, "/v5") {
+			t.Errorf("%s: %s on %+v", what, steps, d.Nodes)
+		}
+	}
+}
