@@ -54,12 +54,13 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	tagged := false
 	if !own {
 		head, text, e.Level = cutSyslog(line)
-		tagged = natsTag.MatchString(head) || w.container == "nats-server"
+		tagged = natsTag.MatchString(head) || w.tag == "nats-server"
 		own = tagged || ofConnection.MatchString(text)
 	}
 	if tagged {
 		text = strings.TrimLeft(text, " ") // rsyslog keeps the blank behind the tag
-	} else if !own {
+	}
+	if tagged || !own { // a program that embeds the server may have its name
 		if console, level, rest, ok := cutConsole(text); ok {
 			head, text, e.Level = head+console, rest, level
 		}

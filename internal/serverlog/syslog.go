@@ -52,7 +52,7 @@ func levelOfPriority(text string) Level {
 var severities = [...]Level{Fatal, Fatal, Fatal, Error, Warning, Info, Info, Debug}
 
 // noticePattern finds notices that a rule knows, or that may have words of trouble.
-var noticePattern = regexp.MustCompile(` connection (?:created|closed)`)
+var noticePattern = regexp.MustCompile(`id(?:_ws)?:\d+ - (?:.* - )?\w+ connection (?:created|closed)`)
 
 // likelyLevel is that of a line of nats-server's in a syslog that keeps none, as most do by default. It stays unknown
 // where the words tell enough.

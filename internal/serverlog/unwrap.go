@@ -17,6 +17,7 @@ type wrapped struct {
 	container string // or another name of the program, where the record has one
 	at        time.Time
 	level     Level
+	tag       string // the program's name in syslog or the journal
 }
 
 const (
@@ -104,7 +105,7 @@ func furtherHeads(line string) (at []int) {
 
 // inside completes what is known of a line by what its wrapper knows.
 func (w wrapped) inside(outer wrapped) wrapped {
-	return wrapped{w.line, cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level)}
+	return wrapped{w.line, cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level), cmp.Or(w.tag, outer.tag)}
 }
 
 // unwrapOnce takes off one wrapper. Its line is empty where there is none.
@@ -147,7 +148,8 @@ var (
 	timeNames    = []string{"time", "timestamp", "@timestamp", "ts", "_SOURCE_REALTIME_TIMESTAMP", "__REALTIME_TIMESTAMP", "date", "timereported", "ISODATE", "DATE"}
 	wordsOfLevel = []string{"level", "lvl", "severity", "PRIORITY", "syslogseverity"}
 	sourceNames  = []string{"pod", "pod_name", "podName", "kubernetes_pod_name", "instance", "_HOSTNAME", "hostname", "host", "HOST", "container_name", "container"}
-	programNames = []string{"container_name", "container", "containerName", "kubernetes_container_name", "SYSLOG_IDENTIFIER", "programname", "PROGRAM"}
+	tagNames     = []string{"SYSLOG_IDENTIFIER", "programname", "PROGRAM"}
+	programNames = append([]string{"container_name", "container", "containerName", "kubernetes_container_name"}, tagNames...)
 	// nested are objects that hold such fields one level below.
 	nested = []string{"_source", "jsonPayload", "fields", "kubernetes", "labels", "stream", "metadata", "resource"}
 )
@@ -157,6 +159,7 @@ func (p Parser) carried(fields map[string]any) (first wrapped, more []wrapped) {
 	w := wrapped{
 		source:    textOf(find(fields, sourceNames)),
 		container: textOf(find(fields, programNames)),
+		tag:       textOf(find(fields, tagNames)),
 		at:        p.timeOf(find(fields, timeNames)),
 		level:     levelOf(textOf(find(fields, wordsOfLevel))),
 	}

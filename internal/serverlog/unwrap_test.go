@@ -228,9 +228,22 @@ func TestLikelyLevel(t *testing.T) {
 	for text, level := range map[string]string{
 		"10.0.0.2:6222 - rid:7 - Route connection created": "INF", "10.0.0.2:7422 - lid:7 - Leafnode connection closed: Read Error": "INF", "Reloaded server configuration": "INF",
 		"Waiting for routing to be established...": "WRN", "Plaintext passwords detected, use nkeys or bcrypt": "WRN", "Something new has failed": "ERR",
+		"Error sending a request: nats: connection closed": "WRN",
 	} {
 		if got, want := Parse("Nov 22 06:31:08 host7 nats-server[7]: "+text), Parse("[7] ["+level+"] "+text); got.Kind != want.Kind || got.Level != want.Level {
 			t.Errorf("%+v, want %+v", got, want)
+		}
+	}
+}
+
+// TestNamedAsServer: a container of that name holds other programs' lines too, and a program of that name may log in its own way.
+func TestNamedAsServer(t *testing.T) {
+	if e := Parse(`{"container":"nats-server","log":"something in a form that nobody knows"}`); !e.Foreign {
+		t.Errorf("%+v", e)
+	}
+	for _, field := range []string{"container", "SYSLOG_IDENTIFIER"} {
+		if e := Parse(`{"` + field + `":"nats-server","log":"6:00AM WRN Filestore [S] WriteFullState took 1m6s (73 bytes)"}`); e.Kind != StateWriteSlow {
+			t.Errorf("%s: %+v", field, e)
 		}
 	}
 }
