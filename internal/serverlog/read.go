@@ -16,7 +16,7 @@ func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
 // or reading it fails. It gives a line as soon as it is whole, so it can follow a
 // running server through a pipe; a last line without an end is given as well, and
 // blank ones are not. A crash waits for a line that shows whose it is.
-// What containerd wrote as several parts is one line again, and so is a record with a line for each field, and a warning that was wrapped in a short log. It
+// What containerd wrote as several parts is one line again, and so is JSON with indents, and a warning that was wrapped in a short log. It
 // holds one line of at most MaxLine bytes, and of its parts as many again.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
 	in := bufio.NewReaderSize(r, readSize)
@@ -31,29 +31,19 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 		}
 	}
 	var held record
-	release := func() {
-		if first, more := held.carried(p); first.line != "" {
-			takeAll(first, more)
-		} else { // it was something else
-			for _, line := range held.lines {
-				takeAll(p.unwrap(line))
-			}
-		}
-		held = record{}
-	}
 	lines := 0
 	give := func(read []byte) {
 		line := string(read)
 		if held.lines != nil {
 			taken, more := held.add(chomp(line))
 			if !more {
-				release()
+				held.release(p, takeAll)
 			}
 			if taken {
 				return
 			}
 		}
-		if beginsRecord(read) {
+		if string(bytes.TrimSpace(read)) == "{" {
 			held.lines = []string{chomp(line)}
 			return
 		}
@@ -74,7 +64,7 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 			give(rest)
 		}
 		if held.lines != nil {
-			release()
+			held.release(p, takeAll)
 		}
 		if errors.Is(err, io.EOF) {
 			return nil

@@ -18,8 +18,6 @@ func TestRecords(t *testing.T) {
 	for _, record := range []string{
 		"{\n\t\"MESSAGE\" : \"" + text + "\",\n\t\"_HOSTNAME\" : \"host7\",\n\t\"__REALTIME_TIMESTAMP\" : \"1795329068000000\"\n}\n",
 		"  {\r\n    \"labels\": {\r\n      \"pod\": \"host7\"\r\n    },\r\n    \"log\": \"[7] 2026/11/22 06:31:08.000000 [WRN] " + text + "\"\r\n  },\r\n",
-		"__CURSOR=s=1;i=2\n__REALTIME_TIMESTAMP=1795329068000000\nMESSAGE=" + text + "\n_HOSTNAME=host7\n\n",
-		"Sun 2026-11-22 06:31:08.000000 UTC [s=1;i=2]\n    _HOSTNAME=host7\n    MESSAGE=" + text + "\n",
 	} {
 		all := read(record + record)
 		for _, e := range all {
@@ -28,7 +26,7 @@ func TestRecords(t *testing.T) {
 			}
 		}
 	}
-	for _, log := range []string{"{\n%\n", "{\n  %\n}\n", "{\n  \"port\": 4222\n}\n%\n", "__CURSOR=s=1\n%\n", "%\n{\n"} {
+	for _, log := range []string{"{\n%\n", "{\n  %\n}\n", "{\n  \"port\": 4222\n}\n%\n", "%\n{\n"} {
 		all, slow := read(strings.Replace(log, "%", "[7] [WRN] "+text, 1)), 0
 		for _, e := range all {
 			if e.Kind == StateWriteSlow {
