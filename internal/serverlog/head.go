@@ -132,9 +132,9 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, process 
 // begins with anything else is all text.
 func (p Parser) cutBareHead(line string, e *Event) (text string) {
 	rest := numberPattern.ReplaceAllString(line, "")
-	if span := datePattern.FindStringIndex(rest); span != nil && strings.Trim(rest[:span[0]], " [") == "" {
-		e.At = p.readDate(rest[span[0]:span[1]])
-		rest = rest[span[1]:]
+	if m := leadingDate.FindStringSubmatch(rest); m != nil {
+		e.At = p.readDate(m[1])
+		rest = rest[len(m[0]):]
 	} else if m := bareOwnTime.FindStringSubmatch(rest); m != nil {
 		e.Process, _ = strconv.Atoi(m[1])
 		e.At = p.readOwnTime(m[2])
@@ -153,5 +153,6 @@ func (p Parser) cutBareHead(line string, e *Event) (text string) {
 
 var (
 	bareOwnTime    = regexp.MustCompile(`^\s*(?:\[(\d{1,9})\] )?(\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(?:\.\d{1,9})?)(?:\s|$)`)
+	leadingDate    = regexp.MustCompile(`^[ \[]*(` + datePattern.String() + `)`)
 	leadingProcess = regexp.MustCompile(`^\[(\d{1,9})\] `)
 )
