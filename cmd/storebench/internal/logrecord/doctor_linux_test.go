@@ -98,7 +98,7 @@ var sicknesses = []sick{
 		r.again(0)
 		r.pass(2 * time.Second)
 	}},
-	{"full", "one volume is full", &recording{volumes: []int{0}, size: 64 << 20, leader: -1, workload: workload{streams: 4, consumers: 1, rate: 8000}}, "went-off", "0", func(r *recorder) {
+	{"full", "one volume is full", &recording{volumes: []int{0}, size: 64 << 20, leader: -1, workload: workload{streams: 4, consumers: 1, rate: 8000}}, "out-of-space", "0", func(r *recorder) {
 		r.pass(4 * healthyFor)
 	}},
 }

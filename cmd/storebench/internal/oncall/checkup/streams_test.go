@@ -66,6 +66,11 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	cutOff := func(server string, _ uint64, l *monitor.Look, s *monitor.Stream) {
+		if server == "n2" {
+			l.Routes.Routes, s.State.Messages, s.State.Last = l.Routes.Routes[1:], 60, 60
+		}
+	}
 	busy := func(lacks uint64) answers { // each answers at another moment
 		return func(server string, look uint64, _ *monitor.Look, s *monitor.Stream) {
 			s.State.Last += 50*look + uint64('2'-server[1])
@@ -255,6 +260,7 @@ func TestStreams(t *testing.T) {
 		{"one of three is asked", 1, says("", "{}"), "", pass},
 		{"a replica lacks messages", 3, says("n2", `{"state":{"messages":60}}`), "replicas-differ [n2]", fail},
 		{"a replica has more than the majority", 3, says("n2", `{"state":{"messages":150,"last_seq":150}}`), "replicas-differ [n0 n1]", fail},
+		{"it is cut off from its leader", 3, cutOff, "network [n2]", warn},
 		{"it catches up", 3, catchingUp("G"), "catch-up [n2]", warn},
 		{"another group catches up", 3, catchingUp("C"), "replicas-differ [n2]", fail},
 		{"busy", 3, busy(0), "", pass},

@@ -28,6 +28,9 @@ type reason struct {
 	all    string                 // what it is where every server has it, and there are several
 }
 
+// mayLag are signs that the replicas of a server may still get what they lack.
+var mayLag = []evidence{behindOthers, cutOff, locksHeld, atDisk}
+
 // reasons are asked in this order; the first that a server shows is its likely cause. What
 // names itself comes first. Slots come before the disk, since behind few of them any disk
 // looks slow; the disk before the processor, which a slow disk leaves idle; what follows from
@@ -79,16 +82,16 @@ var reasons = []reason{
 	{about: finding.Renamed, proofs: []evidence{newName}, others: oldNames, alike: []*finding.About{finding.Renamed}},
 	{about: finding.ServerGone, proofs: []evidence{goneServers}, others: namesOfLost},
 	{about: finding.NoMajority, certain: true, proofs: []evidence{ofStreams(noMajority)}, beside: []evidence{goneServers}},
-	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, deafRoutes, slowRoutes}, beside: []evidence{behindOthers}, against: []evidence{withheldCPU}, alike: []*finding.About{finding.Network}},
+	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, slowRoutes}, beside: []evidence{behindOthers}, against: []evidence{withheldCPU}, alike: []*finding.About{finding.Network}},
 	{about: finding.MetaLayer, effect: true, proofs: []evidence{leaderlessMeta}, alike: []*finding.About{finding.MetaLayer}},
 	{about: finding.Miscounted, proofs: []evidence{miscounted}},
 	{about: finding.CatchUp, effect: true, proofs: []evidence{catchingUp}, alike: []*finding.About{finding.CatchUp, finding.ApplyQueue, finding.Ingest}},
 	{about: finding.Behind, effect: true, proofs: []evidence{behindOthers}},
 	{about: finding.Unknown, effect: true, proofs: []evidence{noAnswer}},
 	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded), ofConsumers(degradedConsumer)}},
-	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
-	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: []evidence{behindOthers, locksHeld, atDisk}},
-	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: []evidence{behindOthers, catchingUp, locksHeld, atDisk}},
+	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: mayLag},
+	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: mayLag},
+	{about: finding.ConsumersDiffer, certain: true, proofs: []evidence{ofConsumers(otherPosition)}, excuses: append(mayLag, catchingUp)},
 	{about: finding.ConsumerStuck, certain: true, proofs: []evidence{ofConsumers(stuck)}},
 	{about: finding.Overtaken, certain: true, proofs: []evidence{ofConsumers(overtaken)}},
 	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},

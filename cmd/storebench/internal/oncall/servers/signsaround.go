@@ -247,46 +247,47 @@ func (s *server) lateOnce(other string) bool {
 	return late == 1 && all > 1
 }
 
-// deafRoutes: it and another server that is well both send, and it receives nothing. Silence alone is no sign: two
-// followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
-func deafRoutes(s *server) string {
-	sum := func(l *monitor.Look, remote string) (in, out int64) {
+// unheard says why it hears nothing of another server: there is no route, or both send and it receives nothing. Silence alone
+// is no sign: two followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
+func (s *server) unheard(o *server) string {
+	if s.After.Routes != nil && !s.After.Routes.To(o.name) {
+		return "it has no route to " + o.name
+	}
+	if s.elapsed() < settled || slices.Contains([]*monitor.Routez{s.Before.Routes, s.After.Routes, o.Before.Routes, o.After.Routes}, nil) {
+		return ""
+	}
+	in, out := s.routed(o)
+	_, sent := o.routed(s)
+	return page.If(s.Before.Routes.To(o.name) && in == 0 && out > 0 && sent > 0, "%s sent it %s within %s, and it received nothing", o.name, page.Size(sent), page.Duration(s.elapsed()))
+}
+
+// routed is how many bytes it received from another server between its two looks, and how many it sent there.
+func (s *server) routed(o *server) (in, out int64) {
+	sum := func(l *monitor.Look) (in, out int64) {
 		for _, r := range l.Routes.Routes {
-			if r.Remote == remote {
+			if r.Remote == o.name {
 				in, out = in+r.InBytes, out+r.OutBytes
 			}
 		}
 		return in, out
 	}
-	var deaf []string
-	for _, o := range s.others {
-		if o.sick || s.elapsed() < settled || slices.Contains([]*monitor.Routez{s.Before.Routes, s.After.Routes, o.Before.Routes, o.After.Routes}, nil) {
-			continue
-		}
-		in, out := sum(s.Before, o.name)
-		inNow, outNow := sum(s.After, o.name)
-		_, sent := sum(o.Before, s.name)
-		if _, sentNow := sum(o.After, s.name); in > 0 && inNow == in && outNow > out && sentNow > sent {
-			deaf = append(deaf, fmt.Sprintf("%s sent it %s within %s, and it received nothing", o.name, page.Size(sentNow-sent), page.Duration(s.elapsed())))
-		}
-	}
-	return strings.Join(deaf, "; ")
+	inBefore, outBefore := sum(s.Before)
+	in, out = sum(s.After)
+	return in - inBefore, out - outBefore
 }
 
-// cutRoutes: other servers were there in the first look, and are not heard of now; or they
-// are known to the meta group and have no route.
+// cutRoutes: it hears nothing of other servers that are well.
 func cutRoutes(s *server) string {
-	if s.After.Routes == nil {
-		return ""
-	}
-	var gone []string
+	var found []string
 	for _, o := range s.others {
-		if !o.sick && !s.After.Routes.To(o.name) {
-			gone = append(gone, o.name)
+		if text := s.unheard(o); text != "" && !o.sick {
+			found = append(found, text)
 		}
 	}
-	if gone == nil {
-		return ""
-	}
-	return "it has no route to " + page.Names(gone)
+	return strings.Join(found, "; ")
+}
+
+// cutOff: it hears nothing of a server that answers, so that its replicas may lack what a leader there has.
+func cutOff(s *server) string {
+	return page.If(slices.ContainsFunc(s.others, func(o *server) bool { return o.Answered() && s.unheard(o) != "" }), "a route is cut")
 }
