@@ -65,7 +65,7 @@ var rooms = map[string][]string{
 	"results/page":        {"results/render/html", "internal/measure"},
 	"results/render":      {"results/render/html", "results/page", "results", "profiles", "internal/measure", "internal/volume", "internal/cause"},
 
-	"cmd/storebench/internal/worker":         {"internal/self"},
+	"cmd/storebench/internal/worker":         {"internal/self", "internal/linux"},
 	"cmd/storebench/internal/engine":         {"cmd/storebench/internal/worker", "probes", "profiles", "results", "internal/measure", "internal/volume", "internal/host", "internal/natsfs", "internal/storedir", "internal/serverlog", "internal/userfile", "internal/linux"},
 	"cmd/storebench/internal/watch":          {"cmd/storebench/internal/engine", "internal/measure", "internal/serverlog", "internal/monitor", "results/render/html"},
 	"cmd/storebench/internal/oncall/finding": {"results", "results/page", "internal/cause", "internal/defect", "internal/measure", "internal/volume"},

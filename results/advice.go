@@ -10,6 +10,7 @@ var advice = map[cause.Name]string{
 	cause.Slots:      "give the server more I/O slots: max_concurrent_io, or a nats-server from 2.12.14 or 2.14.4 on, whose default is 4,096; or put fewer Raft groups on this volume",
 	cause.Device:     "take a volume whose device flushes faster (more provisioned IOPS, a local disk, a cache that survives a power cut), or put fewer streams and Raft groups on it",
 	cause.Throttle:   "raise what holds the requests back: the io.max of the cgroup, the IOPS limit of the pod, the virtual machine or the storage class",
+	cause.Blocked:    "find what stops writes while the device is idle: a snapshot or a backup that freezes the file system (fsfreeze, LVM, a guest agent), or a virus scanner",
 	cause.CPU:        "run it again on a quiet machine, or with a higher CPU limit",
 	cause.Memory:     "run it again on a machine with free memory, or with a higher memory limit",
 	cause.FileSystem: "put the store directory on a file system that the kernel itself serves from a block device, such as ext4 or xfs",
@@ -30,6 +31,7 @@ var ruleAdvice = map[string]string{
 	incidentRules[ToolError].name:   "remove what the reason names, and run it again",
 	incidentRules[Full].name:        "free space on the volume, or take a larger one, and run it again",
 	incidentRules[Hurting].name:     "run it on a volume of the same kind without live data, or in a quiet hour",
+	incidentRules[Waited].name:      "run it again at once, with a longer --budget: a volume that was asleep is awake now, and one that stands still does so again",
 	incidentRules[Regressed].name:   "look at all figures with storebench compare BASELINE RUN; where only this machine was busy, run it again, and where the change is meant, take this run as the new baseline",
 	incidentRules[Interrupted].name: "run it again and let it end",
 }
@@ -40,8 +42,8 @@ func (f Finding) Advice() string {
 	switch {
 	case f.Status == Pass:
 		return ""
-	case f.Name == incidentRules[Stalled].name && f.Cause != nil && f.Cause.Name == cause.Throttle: // no log tells of it
-		return advice[cause.Throttle]
+	case f.Name == incidentRules[Stalled].name && f.Cause != nil && (f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked): // no log tells of these
+		return advice[f.Cause.Name]
 	case f.Change != "":
 		return f.Change
 	case known:

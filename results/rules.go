@@ -49,6 +49,7 @@ var incidentRules = map[IncidentKind]incidentRule{
 	Full:        {"free space stays above the reserve", "Free space ran out", Inconclusive, "the run ended there; a full volume stops JetStream"},
 	Hurting:     {"live data is not slowed down", "Live data was slowed down", Inconclusive, "the run ended because it slowed down fsyncs beside live data: this volume has little room left"},
 	Cut:         {"the round ended by itself", "A round was stopped", Inconclusive, "operations, or the stop of the server, took longer than a round waits; how long they would have taken is unknown"},
+	Waited:      {"the volume answers at once", "The volume was slow to answer at first", Inconclusive, "it stood still, or had to be woken, as an automount or a disk that spins up"},
 	Regressed:   {"no worse than the baseline", "The volume is slower than in the baseline", Fail, "what a server on this volume had before it no longer has"},
 	Uncompared:  {"no worse than the baseline", "Nobody can say whether the volume is as fast as in the baseline", Inconclusive, "it may be slower than it was"},
 	Interrupted: {"the run was not interrupted", "The run was interrupted", Inconclusive, "what was measured before is kept"},
@@ -104,6 +105,9 @@ func (in Incident) word() string {
 // holds requests back above the device if the rounds that did end show it, what is
 // below the file system where there is a block device, else the file system.
 func incidentCause(run *Run, in Incident) *cause.Cause {
+	if in.Frozen {
+		return &cause.Cause{Name: cause.Blocked, Evidence: []string{in.Detail}}
+	}
 	volumes := run.Volumes(run.Step(in.Step))
 	if i := slices.IndexFunc(run.raft().Targets, func(v volume.Facts) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
 		volumes = run.raft().Targets[i : i+1]

@@ -294,6 +294,7 @@ const (
 	Interrupted IncidentKind = "interrupted" // the user ended the run
 	OutOfTime   IncidentKind = "out-of-time" // the budget ended before all rounds were run
 	Cut         IncidentKind = "cut"         // a round was ended with writes in flight
+	Waited      IncidentKind = "waited"      // the first file took seconds to be created
 	Regressed   IncidentKind = "regression"  // it is slower than its baseline
 	Uncompared  IncidentKind = "baseline"    // whether it is slower than its baseline is undecided
 )
@@ -306,4 +307,5 @@ type Incident struct {
 	At     time.Time    `json:"at"`
 	Detail string       `json:"detail"`
 	Target string       `json:"target,omitempty"` // the further volume that it is of
+	Frozen bool         `json:"frozen,omitempty"` // the kernel told that the file system was
 }

@@ -18,6 +18,7 @@ const (
 	Slots      Name = "slots"
 	Device     Name = "device"
 	Throttle   Name = "throttle above the device"
+	Blocked    Name = "blocked above the device"
 	CPU        Name = "CPU"
 	Memory     Name = "memory"
 	FileSystem Name = "file system"
@@ -118,6 +119,8 @@ func Find(c Case) Cause {
 		return s.by(Network, c)
 	case all(c.FileSystems, volume.ByProcess) && s.pressure && s.io < ioSilent: // nor does anybody wait for one
 		return s.by(FileSystem, c)
+	case s.blocked(c) && (cleared || !short):
+		return s.by(Blocked, c)
 	case !cleared && s.lost >= s.explains(c): // the threads that serve the volume wait for a CPU, too
 		return s.by(CPU, c)
 	case s.stoodStill(c), s.inSpells(c) > 0: // for moments, which no mean shows
@@ -183,6 +186,11 @@ func (s seen) throttled(c Case) bool {
 	}
 	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, volume.OverNetwork) &&
 		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
+}
+
+// blocked: a small write stood still, the device had nothing to do, and no task waited for it.
+func (s seen) blocked(c Case) bool {
+	return c.Kind == measure.Watch && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < deviceIdle && s.pressure && s.io < ioSilent
 }
 
 // slow: the device was busy, and one of its requests takes a good part of the latency; or it was

@@ -103,7 +103,7 @@ func (s seen) by(name Name, c Case) Cause {
 			found.Evidence = append(found.Evidence, fmt.Sprintf(format, args...))
 		}
 	}
-	unknown := name == Unknown
+	unknown, above := name == Unknown, name == Throttle || name == Blocked
 	tell(c.Kind == measure.Integrity, "acknowledged messages were not there when the store was read again")
 	tell(name == Throttle && c.Held != "", "%s", c.Held)
 	if name == Slots {
@@ -118,9 +118,9 @@ func (s seen) by(name Name, c Case) Cause {
 	}
 	served := name == Network || name == FileSystem && c.Kind != measure.Integrity
 	tell(served || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
-	tell(s.pressure && (served || name == Throttle || unknown), "tasks waited for I/O %.0f %% of the time (PSI)", 100*s.io)
+	tell(s.pressure && (served || above || unknown), "tasks waited for I/O %.0f %% of the time (PSI)", 100*s.io)
 	tell(s.pressure && s.io < ioSilent && (served || unknown), "the wait is not in a block device")
-	if s.device != "" && (name == Device || name == Throttle || unknown) {
+	if s.device != "" && (name == Device || above || unknown) {
 		tell(true, "%s was %.0f %% busy", s.device, 100*s.busy)
 		tell(s.inSpells(c) > 0 && !s.slow(c), "while operations were slow its requests took %s", seconds(s.inSpells(c)))
 		tell(s.stoodStill(c) && !s.slow(c) && c.Seconds > 0, "at one moment its requests took %s", seconds(s.stood))

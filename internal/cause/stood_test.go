@@ -18,3 +18,22 @@ func TestStoodStill(t *testing.T) {
 		}
 	}
 }
+
+// TestBlocked: a write that stood still beside an idle device is put down to neither, unless it was seen that nothing waited for one.
+func TestBlocked(t *testing.T) {
+	idle := &measure.Device{Name: "sda", Busy: 0.01, WriteSeconds: 0.0007}
+	for name, test := range map[string]struct {
+		around measure.Context
+		want   Name
+	}{
+		"nothing waits":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
+		"tasks wait":        {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
+		"nobody saw if":     {measure.Context{Device: idle}, Unknown},
+		"no device is seen": {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
+	} {
+		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.around}}, Kind: measure.Watch, Longest: true, Seconds: 3}
+		if got := Find(c); got.Name != test.want {
+			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+	}
+}

@@ -241,6 +241,7 @@ type Server struct {
 	OpenFiles int64 `json:"open_files,omitempty"`
 	MaxFiles  int64 `json:"max_open_files,omitempty"`
 	Resident  int64 `json:"resident,omitempty"`
+	Frozen    bool  `json:"frozen,omitempty"` // it waits for a frozen file system
 	// MemLimit, MaxProcs and GC are GOMEMLIMIT, GOMAXPROCS and GOGC as they are set for the
 	// process; empty where they are not.
 	MemLimit string `json:"gomemlimit,omitempty"`

@@ -154,7 +154,7 @@ func (m machine) server(p *process, configured ReadSettings, mostConfigured int6
 	if !p.isServer() {
 		return shown{}
 	}
-	s := Server{PID: p.PID}
+	s := Server{PID: p.PID, Frozen: m.Frozen(p.PID)}
 	if stat, err := p.Stat(); err == nil {
 		s.Resident = int64(stat.ResidentMemory())
 		if at, err := stat.StartTime(); err == nil {

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/procfs"
 )
@@ -40,6 +43,21 @@ func (k Kernel) IsKernelThread(pid int) bool {
 	stat, err := p.Stat()
 	return err == nil && stat.Flags&kernelsOwn != 0
 }
+
+// Frozen says whether a thread of a process waits to write to a frozen file system (fsfreeze), as Linux tells from 5.7 on
+// (sb_start_write in include/linux/fs.h). Others wait in the same function for moments, so it looks twice, and may take frozenFor.
+func (k Kernel) Frozen(pid int) bool {
+	waits := func(wchan string) bool { return Text(wchan) == "percpu_rwsem_wait" }
+	threads, _ := filepath.Glob(k.process(strconv.Itoa(pid), "task/*/wchan")) // the pattern is a good one
+	i := slices.IndexFunc(threads, waits)
+	if i < 0 {
+		return false
+	}
+	time.Sleep(frozenFor)
+	return waits(threads[i])
+}
+
+const frozenFor = 200 * time.Millisecond
 
 // OpenFile is what a process has open.
 type OpenFile struct {

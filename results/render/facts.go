@@ -124,6 +124,9 @@ func volumeWords(v volume.Facts) []string {
 	if name := cmp.Or(v.Device.Source, v.Device.Name); name != "" {
 		words = append(words, "on "+name)
 	}
+	if v.Silent { // it did not tell its size
+		return words
+	}
 	return append(words, measure.Figure(float64(v.SizeBytes), measure.Bytes), measure.Figure(float64(v.AvailableBytes), measure.Bytes)+" "+v.Room().Available())
 }
 

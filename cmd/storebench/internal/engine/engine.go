@@ -286,7 +286,9 @@ func (e *engine) note(format string, args ...any) {
 
 func (e *engine) incident(kind results.IncidentKind, step string, round int, why error) {
 	detail := strings.ReplaceAll(why.Error(), "\n", "; ") // as errors.Join parts them
-	e.run.Incidents = append(e.run.Incidents, results.Incident{Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(why)})
+	e.run.Incidents = append(e.run.Incidents, results.Incident{
+		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(why), Frozen: errors.Is(why, errFrozen),
+	})
 	e.tell(Progress{Step: step, Round: round, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
 }
 

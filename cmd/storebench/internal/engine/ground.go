@@ -123,9 +123,16 @@ func (e *engine) inspect(ctx context.Context, g *ground) error {
 	if g.kind == groundMemory && errors.Is(err, ErrUsage) {
 		err = fmt.Errorf("%s: %w (--memory-dir names another)", g, err)
 	}
+	if g.Waited >= firstWait && g.kind != groundMemory && e.plan.checks() {
+		e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("it took %.1f s to create the first file on %s", g.Waited.Seconds(), g)))
+	}
 	e.describe()
 	return err
 }
+
+// firstWait is from when on the wait for the first file takes a pass away: the 2 s at which nats-server warns. It fails nothing,
+// since a volume may have to be woken.
+const firstWait = 2 * time.Second
 
 // describe writes what is known of the grounds into the run.
 func (e *engine) describe() {

@@ -66,6 +66,8 @@ type inspection struct {
 	Servers   measure.Servers   `json:"servers"`
 	Leftovers []volume.Leftover `json:"leftovers,omitempty"`
 	Guard     volume.Guard      `json:"guard"`
+	// Waited is how long it took to create the first file there.
+	Waited time.Duration `json:"waited"`
 	// FreeMemory is how much memory is available to this run, in bytes; 0 when
 	// nobody can tell.
 	FreeMemory int64 `json:"free_memory_bytes,omitempty"`

@@ -77,9 +77,9 @@ func (e *engine) bury(p *process, s *plannedStep, outcome error, lost float64) e
 	case lost >= measure.CPUMuch && !p.Stuck():
 		return fmt.Errorf("%w from process %d, which was killed", errNoAnswer, pid)
 	}
-	return fmt.Errorf("%w from process %d, which is %w and was left behind", errNoAnswer, pid, errBlocked)
+	return fmt.Errorf("%w from process %d, which is %w and was left behind", errNoAnswer, pid, p.Blocked())
 }
 
 // errBlocked is in the error of a process that nothing ends: it waits for the
 // volume.
-var errBlocked = processes.ErrBlocked
+var errBlocked, errFrozen = processes.ErrBlocked, processes.ErrFrozen

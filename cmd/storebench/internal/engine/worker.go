@@ -75,11 +75,12 @@ func look(ctx context.Context, t inspectTask) (found *inspection, err error) {
 	if t.Memory && t.Dir == "" {
 		t.Dir = memoryDir()
 	}
+	began := time.Now()
 	unusable := volume.CheckTarget(t.Dir)
 	if unusable != nil && !full(unusable) {
 		return nil, unusable
 	}
-	found = &inspection{}
+	found = &inspection{Waited: time.Since(began)}
 	if found.Facts, err = volume.Inspect(t.Dir); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/linux"
 	"storebench/internal/self"
 )
 
@@ -221,7 +222,21 @@ func timer(after time.Duration) *time.Timer {
 }
 
 func (p *Process[E]) noAnswer(within time.Duration, blocked bool) error {
-	return &timeout{fmt.Sprintf("%s: %v within %v", p.name, ErrNoAnswer, within.Round(time.Millisecond)), blocked}
+	t := &timeout{text: fmt.Sprintf("%s: %v within %v", p.name, ErrNoAnswer, within.Round(time.Millisecond))}
+	if why := p.Blocked(); why == ErrFrozen {
+		t.text, t.blocked = fmt.Sprintf("%s, %v", t.text, why), why
+	} else if blocked {
+		t.blocked = why
+	}
+	return t
+}
+
+// Blocked is the error of a worker that waits in the kernel: ErrFrozen where that is so, else ErrBlocked.
+func (p *Process[E]) Blocked() error {
+	if linux.Running.Frozen(p.PID()) {
+		return ErrFrozen
+	}
+	return ErrBlocked
 }
 
 // Crashed says why a worker's messages ended before its task did.

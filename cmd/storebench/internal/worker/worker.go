@@ -9,6 +9,7 @@ package worker
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -23,17 +24,20 @@ var ErrNoAnswer = errors.New("no answer")
 // for who serves a volume. It lacked no CPU.
 var ErrBlocked = errors.New("blocked in the kernel")
 
+// ErrFrozen is ErrBlocked where the kernel tells why.
+var ErrFrozen = fmt.Errorf("%w by a frozen file system", ErrBlocked)
+
 // timeout is the error of a worker that gave no answer.
 type timeout struct {
 	text    string
-	blocked bool
+	blocked error // ErrBlocked, ErrFrozen or nil
 }
 
 func (e *timeout) Error() string { return e.text }
 
-// Is says that it is ErrNoAnswer, and ErrBlocked where that is so.
+// Is says that it is ErrNoAnswer, and what has blocked the worker.
 func (e *timeout) Is(target error) bool {
-	return target == ErrNoAnswer || e.blocked && target == ErrBlocked
+	return target == ErrNoAnswer || errors.Is(e.blocked, target)
 }
 
 // Hangs is how long a worker that looks at a volume is silent before the volume counts as one

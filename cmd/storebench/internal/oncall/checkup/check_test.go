@@ -154,6 +154,7 @@ func TestSigns(t *testing.T) {
 			})
 		}},
 		{"cpu", node0, func(s *Seen) { s.Servers[0].After.Varz.CPU = 195 }},
+		{"frozen", node0, func(s *Seen) { s.Servers[0].Process = &host.Server{Frozen: true} }},
 		{"limit-reached", node0, func(s *Seen) { // there is room, and JetStream is on
 			s.Servers[0].After.Jsz.Config.MaxStore = int64(s.Servers[0].After.Jsz.Store)
 		}},

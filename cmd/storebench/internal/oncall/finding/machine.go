@@ -30,6 +30,13 @@ var (
 		Reason: "a server that writes there waits as well, and holds locks meanwhile", Source: "seen just now",
 		Now:   []string{"do not restart a server that writes there: it would wait for the volume at its start", "look at the kernel's messages (`dmesg -T`) and the storage behind it"},
 		After: []string{newVolume}})
+	Frozen = know(About{Name: "frozen", Status: results.Fail, What: "%s waits for a file system that is frozen",
+		Reason: "a snapshot or a backup freezes a file system for a moment, and one that fails may leave it so: every write waits, and the device is idle", Source: "where the kernel has the server wait (wchan)",
+		Now: []string{
+			"is a snapshot or a backup under way, or is the device suspended? `dmsetup info -c`",
+			"thaw it, which spoils a snapshot that is under way; the server goes on without a restart: `fsfreeze --unfreeze STORE_DIR`",
+		},
+		After: []string{"find what froze it (a backup's hook, the hypervisor's guest agent), and have it thaw after a failure too"}})
 	ReadFailed = change("read-failed", results.Fail, "none",
 		"a server that reads there fails as well, and one that cannot write disables JetStream", "seen just now",
 		"look at the kernel's messages; "+newVolume)

@@ -106,7 +106,7 @@ var factRules = []struct {
 	name string
 	ask  func(*examining)
 }{
-	{"answer", silentVolume}, {"durability", notDurable}, {"file system", fileSystemKind}, {"mount", noMountOfItsOwn}, {"space", littleSpace},
+	{"freeze", eachServer(frozen)}, {"answer", silentVolume}, {"durability", notDurable}, {"file system", fileSystemKind}, {"mount", noMountOfItsOwn}, {"space", littleSpace},
 	{"devices", deviceKinds}, {"RAID", raidAtWork}, {"I/O limits", ioLimits}, {"kernel", kernelMessages}, {"disk health", diskHealth},
 	{"store's mount", eachServer(storeMounts)}, {"stores", sharedVolumes}, {"max_file_store", eachServer(fileStoreLimit)}, {"slots", eachServer(serverSlots)},
 	{"CPU quota", throttledCPU}, {"GOMAXPROCS", eachServer(processors)}, {"memory", memoryLimit}, {"memory limit", eachServer(memLimit)}, {"open files", eachServer(openFiles)},

@@ -59,6 +59,7 @@ func TestHints(t *testing.T) {
 			m.Messages = []host.Message{{Kind: host.DeviceError, Last: noon, Count: 1, Text: "I/O error, dev sda", Earlier: true}}
 		}, "", ""},
 		"silent":       {func(on *volume.Facts, _ *host.Facts, _ *host.Server) { on.Silent = true }, "volume-silent!", "/data/js"},
+		"frozen":       {func(_ *volume.Facts, _ *host.Facts, s *host.Server) { s.Frozen = true }, "frozen!", "fsfreeze --unfreeze /proc/7/root/data/js"},
 		"in memory":    {func(on *volume.Facts, _ *host.Facts, _ *host.Server) { on.Persistence.State = volume.NotPersistent }, "not-durable!", ""},
 		"NFS":          {func(on *volume.Facts, _ *host.Facts, _ *host.Server) { on.FileSystem = "nfs4" }, "network-file-system", "nfs4"},
 		"sshfs":        {func(on *volume.Facts, _ *host.Facts, _ *host.Server) { on.FileSystem = "fuse.sshfs" }, "network-file-system", ""},

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -12,6 +13,17 @@ import (
 	"storebench/internal/volume"
 	"storebench/results/page"
 )
+
+func frozen(e *examining, s host.Server, _ string) {
+	if s.Frozen {
+		f := finding.Frozen.On(nameOf(s))
+		f.Leads = true
+		for i, step := range f.Now {
+			f.Now[i] = strings.ReplaceAll(step, "STORE_DIR", s.Reach(cmp.Or(s.StoreDir, "/STORE_DIR")))
+		}
+		e.find(f)
+	}
+}
 
 func silentVolume(e *examining) {
 	switch on := e.on; {

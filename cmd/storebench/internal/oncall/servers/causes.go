@@ -48,6 +48,7 @@ var reasons = []reason{
 		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost), turnedOff}, excuses: []evidence{wentOff}, byLogs: true,
 		alike: []*finding.About{finding.Corruption, finding.EncryptionKey, finding.Permission, finding.StoreRemoved, finding.EmptyVolume, finding.IOError, finding.ReadOnly, finding.StaleHandle},
 	},
+	{about: finding.Frozen, certain: true, proofs: []evidence{frozen}, beside: []evidence{locksHeld, idleDevice}, alike: []*finding.About{finding.Frozen, finding.SlowStorage, finding.Unknown}},
 	{
 		about: finding.Slots, proofs: []evidence{forSlots}, beside: []evidence{locksHeld, behindOthers}, against: []evidence{atDisk},
 		alike: []*finding.About{finding.GroupsForSlots, finding.SlotsFew},
@@ -57,7 +58,7 @@ var reasons = []reason{
 		alike: []*finding.About{finding.SlowStorage, finding.Unknown, finding.IOLimit},
 	},
 	{
-		about: finding.Device, proofs: []evidence{atDisk, slowOperations, locksHeld, fullDevice}, excuses: []evidence{forSlots, heldBack},
+		about: finding.Device, proofs: []evidence{atDisk, slowOperations, locksHeld, fullDevice}, excuses: []evidence{forSlots, heldBack, frozen},
 		beside: []evidence{behindOthers, catchingUp}, against: []evidence{idleDevice, shortOfCPU, withheldCPU, slowRoutes},
 		alike: []*finding.About{
 			finding.SlowStorage, finding.Unknown, finding.VolumeSilent, finding.DeviceErrors, finding.FileSystemErrors, finding.DiskHealth, finding.IOPressed, finding.IOLimit,

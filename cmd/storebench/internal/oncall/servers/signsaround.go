@@ -50,6 +50,11 @@ func idleDevice(s *server) string {
 	return page.If(d.Name != "" && d.Busy < cause.DeviceBusy, "its device %s was busy %.0f %% of the time", d.Name, 100*d.Busy)
 }
 
+// frozen: the kernel says so.
+func frozen(s *server) string {
+	return page.If(s.Process != nil && s.Process.Frozen, "the kernel keeps a thread of it from writing")
+}
+
 // ioLimit is what its cgroup may do on the device below its store; nil for no limit.
 func (s *server) ioLimit() *host.IOLimit {
 	d, _ := s.device()
