@@ -143,9 +143,7 @@ func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int
 }
 
 func tellComparison(c *results.Comparison) teller {
-	return func(f render.Format, w io.Writer, colour bool) error {
-		return f.Compare(w, render.Comparison{Comparison: c, Colour: colour})
-	}
+	return func(f render.Format, w io.Writer) error { return f.Compare(w, render.Comparison{Comparison: c}) }
 }
 
 // parseThreshold reads a share such as 20%. It is nil when nothing was asked.

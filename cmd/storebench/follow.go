@@ -158,7 +158,7 @@ func (f *following) tell(end bool) error {
 	}
 	again, stdout := f.told != nil, f.cmd.OutOrStdout()
 	f.told = d
-	return f.out.write(f.cmd.Context(), stdout, func(format render.Format, w io.Writer, _ bool) (err error) {
+	return f.out.write(f.cmd.Context(), stdout, func(format render.Format, w io.Writer) (err error) {
 		if w != stdout {
 			return page.Write(w, format.Name, d)
 		}

@@ -94,7 +94,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 				return err
 			}
 			i.Top = flags.top
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer, _ bool) error {
+			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
 				if f.Name == "csv" {
 					return i.CSV(w)
 				}

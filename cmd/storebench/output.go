@@ -37,14 +37,14 @@ type output struct {
 }
 
 // teller writes what there is to tell in a format.
-type teller func(f render.Format, w io.Writer, colour bool) error
+type teller func(f render.Format, w io.Writer) error
 
 // pageFormats are those in which a document is told.
 var pageFormats = []string{"text", "json", "html", "markdown"}
 
 // tells is the teller of a document.
 func tells(d page.Document) teller {
-	return func(f render.Format, w io.Writer, _ bool) error { return page.Write(w, f.Name, d) }
+	return func(f render.Format, w io.Writer) error { return page.Write(w, f.Name, d) }
 }
 
 // addTo adds the flags of a command that tells something in formats of these
@@ -154,7 +154,7 @@ func (o *outputs) report(r render.Report, failOn string) teller {
 	case o.verbose:
 		r.Detail = render.Full
 	}
-	return func(f render.Format, w io.Writer, _ bool) error { return f.Render(w, r) }
+	return func(f render.Format, w io.Writer) error { return f.Render(w, r) }
 }
 
 // write tells it in every format: what goes to stdout first, because a file may
@@ -164,7 +164,7 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, tell teller) erro
 	failed := make([]error, len(o.parsed))
 	for i, out := range o.parsed {
 		if out.file == "" {
-			failed[i] = tell(out.format, stdout, page.Colours(stdout))
+			failed[i] = tell(out.format, stdout)
 		}
 	}
 	mode := forAll
@@ -176,7 +176,7 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, tell teller) erro
 		if out.file == "" {
 			continue
 		}
-		data, err := packed(out.file, func(w io.Writer) error { return tell(out.format, w, false) })
+		data, err := packed(out.file, func(w io.Writer) error { return tell(out.format, w) })
 		switch {
 		case err != nil:
 			failed[i] = err
@@ -202,5 +202,5 @@ func (o *outputs) annotate(tell teller) error {
 	if err != nil {
 		return err
 	}
-	return tell(format, os.Stderr, false)
+	return tell(format, os.Stderr)
 }

@@ -69,7 +69,7 @@ func TestPowercut(t *testing.T) {
 	}
 	cut()
 	cut()
-	says(0, "KEPT: 2 power cuts lost nothing", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	says(0, "KEPT      2 power cuts lost nothing", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
 	readOnly := func(flags uintptr) {
 		t.Helper()
 		if err := unix.Mount("", dir, "", unix.MS_REMOUNT|flags, ""); err != nil {
@@ -89,7 +89,7 @@ func TestPowercut(t *testing.T) {
 	if err := disk.SetFaults(); err != nil {
 		t.Fatal(err)
 	}
-	says(3, "LOST: this volume lost acknowledged data in 1 of 3 power cuts", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	says(3, "LOST      this volume lost acknowledged data in 1 of 3 power cuts", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
 	says(3, "1 of 3 power cuts lost acknowledged data", checks[:len(checks)-2]...)
 
 	kept, err := filepath.Glob(filepath.Join(dir, "storebench-*"))

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"storebench/cmd/storebench/internal/worker"
 	"storebench/internal/powercut"
 	"storebench/internal/volume"
-	"storebench/results/render"
 )
 
 func newPowercutVerify() *cobra.Command {
@@ -45,29 +43,12 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 			if err != nil {
 				return err
 			}
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer, _ bool) error {
-				if f.Name == "json" {
-					enc := json.NewEncoder(w)
-					enc.SetIndent("", " ")
-					return enc.Encode(r)
-				}
-				return writePowercut(w, args[0], r)
-			})
-			return ending(unwritten, powercutCode(r))
+			v := verified{r, args[0]}
+			return ending(out.write(cmd.Context(), cmd.OutOrStdout(), tells(v)), diagnosisCode(v.status(), false))
 		},
 	}
-	out.addTo(cmd, []string{"text", "json"})
+	out.addTo(cmd, pageFormats)
 	return cmd
-}
-
-func powercutCode(r *powercut.Result) error {
-	switch {
-	case len(r.Of(powercut.Lost)) > 0:
-		return codeError(exitFail)
-	case len(r.Of(powercut.Kept)) == 0:
-		return codeError(exitInconclusive)
-	}
-	return nil
 }
 
 // readAcknowledged reads the logs.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/probes"
+	"storebench/results/page"
 )
 
 func newProbes() *cobra.Command {
@@ -54,19 +55,15 @@ func listProbes(w io.Writer) error {
 
 func showProbe(w io.Writer, p probes.Probe) error {
 	info := p.Info()
-	var out strings.Builder
-	fmt.Fprintf(&out, "%s: %s\n\nwhy\n  %s\n\nmetrics (a limit without a metric means the first)\n", info.Name, info.Summary, info.Why)
+	metrics := page.Part{Title: "Metrics (a limit without a metric means the first)", Columns: []string{"metric", "unit", "what it is"}}
 	for _, m := range info.Metrics {
-		fmt.Fprintf(&out, "  %-21s %-17s %s\n", m.Name, m.Unit, m.Help)
+		metrics.Rows = append(metrics.Rows, []string{m.Name, string(m.Unit), m.Help})
 	}
-	fmt.Fprintf(&out, "\nparameters (--set %s.PARAMETER=VALUE)\n", info.Name)
+	parameters := page.Part{Title: "Parameters (--set " + info.Name + ".PARAMETER=VALUE)", Columns: []string{"parameter", "default", "what it is"}}
 	for _, parameter := range probes.Parameters(p) {
-		help := parameter.Help
-		if len(parameter.Choices) > 0 {
-			help += ": " + strings.Join(parameter.Choices, ", ")
-		}
-		fmt.Fprintf(&out, "  %-18s %-10s %s\n", parameter.Name, parameter.Value, help)
+		choices := page.If(len(parameter.Choices) > 0, ": %s", strings.Join(parameter.Choices, ", "))
+		parameters.Rows = append(parameters.Rows, []string{parameter.Name, parameter.Value, parameter.Help + choices})
 	}
-	_, err := io.WriteString(w, out.String())
-	return err
+	lines := page.Lines{{Name: info.Name, Value: info.Summary}, {Name: "why", Value: info.Why}}
+	return page.Page{Lines: lines, Parts: []page.Part{metrics, parameters}}.Text(w)
 }

@@ -60,7 +60,7 @@ func tellSurvey(survey *results.Survey, link string) teller {
 			return strings.NewReplacer("{run}", run.ID, "{file}", withoutEnding(run.File)).Replace(link)
 		}
 	}
-	return func(f render.Format, w io.Writer, _ bool) error { return f.Survey(w, s) }
+	return func(f render.Format, w io.Writer) error { return f.Survey(w, s) }
 }
 
 func checkLink(link string) error {

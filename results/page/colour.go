@@ -12,17 +12,17 @@ var colours = map[string]string{
 	"pass": "\x1b[1;32m", "warn": "\x1b[1;33m", "fail": "\x1b[1;31m", "inconclusive": "\x1b[1;35m",
 }
 
-// Paint writes a word in the colour of a status, by the name that results.Status has; any other has none.
-func Paint(status, word string) string {
+// paint writes a word in the colour of a status, by the name that results.Status has; any other has none.
+func paint(status, word string) string {
 	if colours[status] == "" {
 		return word
 	}
 	return colours[status] + word + "\x1b[0m"
 }
 
-// Colours says whether somebody looks at a terminal that shows colours and wants them
+// coloured says whether somebody looks at a terminal that shows colours and wants them
 // (https://no-color.org).
-func Colours(w io.Writer) bool {
+func coloured(w io.Writer) bool {
 	f, isFile := w.(*os.File)
 	return isFile && os.Getenv("NO_COLOR") == "" && IsScreen(f)
 }

@@ -99,26 +99,14 @@ func markdown(text string) string {
 	}
 }
 
-// htmlPage is the data of parts.html.tmpl.
-type htmlPage struct {
-	html.Shell
-	Page
-}
-
 // HTML writes the page for a browser, without any network.
 func (p Page) HTML(w io.Writer) error {
 	answer := p.Lines[0]
-	verdict := html.Verdict{Class: p.Status, Word: strings.TrimSpace(answer.Name + " " + p.Quote), Sentence: answer.Value}
-	styles := []string{"parts.css"}
-	if p.Script.Template != "" {
-		styles = append(styles, "uplot/uPlot.min.css")
-	}
-	shell, err := html.NewShell("storebench "+p.Command+": "+verdict.Word, verdict, styles...)
-	if err != nil {
-		return err
-	}
 	p.Lines = p.Lines[1:]
-	return html.Write(w, "parts.html.tmpl", htmlPage{shell, p})
+	return html.Write(w, struct {
+		Page
+		Word, Sentence string
+	}{p, strings.TrimSpace(answer.Name + " " + p.Quote), answer.Value})
 }
 
 // paper is how many signs a row of a table has on paper.

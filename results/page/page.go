@@ -80,6 +80,13 @@ type Part struct {
 	Folded bool        // it is a detail, which a page shows on demand
 }
 
+// Items is a list of the texts that are not empty.
+func Items(title string, texts ...string) Part {
+	p := Part{Title: title}
+	p.Lines.Add("", texts...)
+	return p
+}
+
 // Strip is how many there were of each kind, by time.
 type Strip struct {
 	Start time.Time     `json:"start,omitzero"`

@@ -97,7 +97,7 @@ func TestColour(t *testing.T) {
 	if got := regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(coloured, ""); got != written(false) {
 		t.Errorf("with colour\n%s\nwithout\n%s", got, written(false))
 	}
-	for _, want := range []string{Paint("fail", "FAIL") + " ", Paint("warn", "WARN") + " device", Paint("fail", "fail"), Paint("pass", "pass") + " "} {
+	for _, want := range []string{paint("fail", "FAIL") + " ", paint("warn", "WARN") + " device", paint("fail", "fail"), paint("pass", "pass") + " "} {
 		if !strings.Contains(coloured, want) {
 			t.Errorf("%q is not in %q", want, coloured)
 		}

@@ -39,7 +39,7 @@ func room(w io.Writer) (tables, sentences int) {
 
 // Text writes the page for a terminal.
 func (p Page) Text(w io.Writer) error {
-	out := printer{colour: Colours(w)}
+	out := printer{colour: coloured(w)}
 	out.width, out.text = room(w)
 	out.page(p)
 	_, err := io.WriteString(w, out.String())
@@ -93,7 +93,7 @@ func (p *printer) marked(status, word string, write func(*printer)) {
 	write(&out)
 	text := out.String()
 	if p.colour {
-		text = strings.Replace(text, word, Paint(status, word), 1)
+		text = strings.Replace(text, word, paint(status, word), 1)
 	}
 	p.WriteString(text)
 }
@@ -178,14 +178,14 @@ func (p *printer) table(of Part) {
 		if i > 0 {
 			p.WriteByte('\n')
 		}
-		t := NewTable()
+		t := newTable()
 		t.SetColumnConfigs(of.fitted(piece, widths, p.width))
 		t.AppendHeader(cells(of.Header(), piece))
 		for r, row := range of.Rows {
 			line := cells(row, piece)
 			for c, cell := range line {
 				if word, _, _ := strings.Cut(cell.(string), ","); p.colour && strings.EqualFold(word, of.Mark(r)) {
-					line[c] = Paint(of.Mark(r), cell.(string))
+					line[c] = paint(of.Mark(r), cell.(string))
 				}
 			}
 			t.AppendRow(line)
@@ -251,8 +251,8 @@ func pieces(widths []int, room int) (all [][]int) {
 	return all
 }
 
-// NewTable is a table as text has it: no frame, and a line below its head.
-func NewTable() table.Writer {
+// newTable is a table as text has it: no frame, and a line below its head.
+func newTable() table.Writer {
 	t := table.NewWriter()
 	t.SetStyle(table.StyleLight)
 	t.Style().Options = table.Options{SeparateHeader: true}

@@ -1,23 +1,17 @@
 package render
 
 import (
-	"bytes"
 	"fmt"
-	"io"
+	"slices"
 	"strings"
 
 	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/render/html"
+	"storebench/results/page"
 )
 
 // What every format says of a comparison in the same words.
-
-// changeCells are outcome, change, old, new and the reason of a figure.
-func changeCells(x results.Change) []string {
-	return []string{outcomeWord(x), changeWords(x), sampleWords(x, x.Base), sampleWords(x, x.New), because(x)}
-}
 
 // because is what the outcome rests on, or lacks.
 func because(x results.Change) string {
@@ -38,12 +32,6 @@ func (c Comparison) sides() (base, changed string) {
 		return "alone", "together"
 	}
 	return "base", "new"
-}
-
-// header are the columns of changeCells.
-func (c Comparison) header() []string {
-	base, changed := c.sides()
-	return []string{"outcome", "change", base, changed, "because"}
 }
 
 // sampleWords are the median of a side with its interval.
@@ -74,7 +62,7 @@ func outcomeWord(x results.Change) string {
 	if x.Regression {
 		return "REGRESSION"
 	}
-	return string(x.Outcome)
+	return capital(string(x.Outcome))
 }
 
 // sideWords name the runs of a side with their verdicts.
@@ -148,106 +136,57 @@ func figureName(x results.Change) string {
 // comparedName names a figure among those of all steps.
 func comparedName(x results.Change) string { return x.Step + " " + figureName(x) }
 
-// compareText writes the outcome first, and then what may explain it: an environment that differs.
-func compareText(w io.Writer, c Comparison) error {
-	var out bytes.Buffer
+// comparePage has the outcome first, then what may explain it: an environment that differs; then the figures by
+// their outcome. The intervals of both sides need more room than a terminal has.
+func comparePage(c Comparison, intervals bool) page.Page {
 	base, changed := c.sides()
-	paragraph(&out, "RESULT    ", outcomeHead(c)+": "+outcomeSentence(c))
-	fmt.Fprintln(&out)
-	head(&out, base, sideWords(c.Base))
-	head(&out, changed, sideWords(c.New))
-	compareTextDifferences(&out, c)
-	compareTextChanges(&out, c)
-	list(&out, "only in base", c.OnlyBase)
-	list(&out, "only in new", c.OnlyNew)
-	fmt.Fprintln(&out)
-	paragraph(&out, "", comparisonNote)
-	plain := bytes.Map(html.Printable, out.Bytes())
-	if c.Colour {
-		plain = paint(plain)
+	p := page.Page{Command: "compare", Lines: page.Lines{{Name: outcomeHead(c), Value: outcomeSentence(c)}}}
+	if c.Threshold != nil { // without one there is nothing to pass
+		p.Status = c.Status().String()
 	}
-	_, err := w.Write(plain)
-	return err
+	p.Lines.Add(base, sideWords(c.Base))
+	p.Lines.Add(changed, sideWords(c.New))
+	differs := page.Part{Title: "What else differs", Columns: []string{"environment", base, changed}}
+	for _, d := range c.Differences {
+		differs.Rows = append(differs.Rows, []string{d.What, d.Base, d.New})
+	}
+	p.Parts = slices.Concat([]page.Part{differs, page.Items("Notes", c.Warnings...)}, c.outcomes(intervals), folded([]page.Part{
+		page.Items("Only in "+base, c.OnlyBase...), page.Items("Only in "+changed, c.OnlyNew...), page.Items("How it was compared", comparisonNote),
+	}))
+	return p
 }
 
-func compareTextDifferences(w io.Writer, c Comparison) {
-	if len(c.Differences) > 0 {
-		s := newSheet("environment", "base", "new")
-		for _, d := range c.Differences {
-			s.row(d.What, shortened(d.Base), shortened(d.New))
-		}
-		s.write(w)
-	}
-	list(w, "notes", c.Warnings)
-}
-
-// shortened keeps a table's columns on the page.
-func shortened(s string) string {
-	const most = 42
-	runes := []rune(s)
-	if len(runes) <= most {
-		return s
-	}
-	return string(runes[:most-1]) + "…"
-}
-
-func compareTextChanges(w io.Writer, c Comparison) {
-	columns := []any{"compared"}
-	for _, name := range c.header() {
-		columns = append(columns, name)
-	}
-	s := newSheet(columns...)
-	s.alignRight(3)
+// outcomes are a table for each outcome, in the order of the changes.
+func (c Comparison) outcomes(intervals bool) (parts []page.Part) {
+	base, changed := c.sides()
 	for _, x := range c.Changes {
-		cells := changeCells(x)
-		cells[2], cells[3] = figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit) // their intervals would make lines too long
-		s.row(append([]string{"  " + comparedName(x)}, cells...)...)
+		i := slices.IndexFunc(parts, func(p page.Part) bool { return p.Title == outcomeWord(x) })
+		if i < 0 {
+			i, parts = len(parts), append(parts, page.Part{
+				Status: outcomeStatus(x), Title: outcomeWord(x), Folded: x.Outcome == results.Unchanged,
+				Columns: []string{"figure", "#change", "#" + base, "#" + changed, "because"},
+			})
+		}
+		before, now := figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit)
+		if intervals {
+			before, now = sampleWords(x, x.Base), sampleWords(x, x.New)
+		}
+		parts[i].Rows = append(parts[i].Rows, []string{comparedName(x), changeWords(x), before, now, because(x)})
 	}
-	s.write(w)
+	return parts
 }
 
-// compareMarkdown writes the outcome first and all figures folded.
-func compareMarkdown(w io.Writer, c Comparison) error {
-	var out bytes.Buffer
-	fmt.Fprintf(&out, "## storebench compare: %s\n\n%s.\n\n", outcomeHead(c), plain(capital(outcomeSentence(c))))
-	base, now := c.sides()
-	fmt.Fprintf(&out, "- %s: %s\n- %s: %s\n", base, plain(sideWords(c.Base)), now, plain(sideWords(c.New)))
-	if len(c.Differences) > 0 {
-		t := newMarkdownTable("environment that differs", "base", "new")
-		for _, d := range c.Differences {
-			t.row(plain(d.What), plain(d.Base), plain(d.New))
-		}
-		t.write(&out)
+// outcomeStatus is the status in whose colour an outcome is shown.
+func outcomeStatus(x results.Change) string {
+	switch {
+	case x.Regression:
+		return results.Fail.String()
+	case x.Outcome == results.Worse:
+		return results.Warn.String()
+	case x.Outcome == results.Better:
+		return results.Pass.String()
+	case x.Outcome == results.Unclear:
+		return results.Inconclusive.String()
 	}
-	changed := func(x results.Change) bool { return x.Outcome != results.Unchanged }
-	if c.Count(changed) > 0 {
-		markdownChanges(&out, c, changed)
-	}
-	fold(&out, "All figures", func() {
-		markdownChanges(&out, c, func(results.Change) bool { return true })
-		fmt.Fprintf(&out, "\n%s\n", plain(comparisonNote))
-	})
-	markdownList(&out, "Only in base", c.OnlyBase)
-	markdownList(&out, "Only in new", c.OnlyNew)
-	markdownList(&out, "Notes", c.Warnings)
-	_, err := w.Write(out.Bytes())
-	return err
-}
-
-func markdownChanges(w io.Writer, c Comparison, show func(results.Change) bool) {
-	t := newMarkdownTable(append([]string{"step", "figure"}, c.header()...)...)
-	for _, x := range c.Changes {
-		if !show(x) {
-			continue
-		}
-		cells := []string{plain(x.Step), code(figureName(x))}
-		for _, cell := range changeCells(x) {
-			cells = append(cells, plain(cell))
-		}
-		if x.Outcome != results.Unchanged {
-			cells[2] = "**" + cells[2] + "**" // the outcome
-		}
-		t.row(cells...)
-	}
-	t.write(w)
+	return ""
 }

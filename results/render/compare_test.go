@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/page"
 )
 
 // comparisons are pairs of sides that between them have all that a comparison
@@ -127,7 +128,7 @@ func TestComparisonWidth(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {
-			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 120 {
+			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 80 {
 				t.Errorf("%s: %d columns: %s", fixture.name, n, line)
 			}
 		}
@@ -148,17 +149,11 @@ func TestComparisonIsNoRun(t *testing.T) {
 	}
 }
 
-// TestComparisonColour shows that a regression is red on a terminal.
-func TestComparisonColour(t *testing.T) {
-	c := compared(t, 1)
-	c.Colour = true
-	var out bytes.Buffer
-	if err := compareText(&out, c); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{red + "REGRESSION" + plainAgain, red + "FAIL" + plainAgain + ":"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is not in it:\n%s", want, out.String())
-		}
+// TestComparisonStatus shows that a regression has the colour of a failure.
+func TestComparisonStatus(t *testing.T) {
+	p := comparePage(compared(t, 1), false)
+	i := slices.IndexFunc(p.Parts, func(part page.Part) bool { return part.Title == "REGRESSION" })
+	if p.Status != "fail" || i < 0 || p.Parts[i].Status != "fail" {
+		t.Errorf("it is no failure: %+v", p)
 	}
 }

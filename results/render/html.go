@@ -23,6 +23,8 @@ func renderHTML(w io.Writer, r Report) error {
 	return p.HTML(w)
 }
 
+func compareHTML(w io.Writer, c Comparison) error { return comparePage(c, true).HTML(w) }
+
 // drawing are the charts of a page, by number.
 type drawing struct{ charts []chart }
 
@@ -78,63 +80,4 @@ func marksOf(c chart) []htmlMark {
 		marks = append(marks, htmlMark{"sync", "sync"})
 	}
 	return marks
-}
-
-// htmlComparison is the page of a comparison.
-type htmlComparison struct {
-	html.Shell
-	Sides             page.Lines
-	Differences       *html.Table
-	Warnings          []string
-	Note              string
-	Header            []string
-	Changes           []htmlChange
-	OnlyBase, OnlyNew []string
-}
-
-type htmlChange struct {
-	Class, Name string
-	Cells       []string
-}
-
-func compareHTML(w io.Writer, c Comparison) error {
-	class := "" // without a threshold there is nothing to pass
-	if c.Threshold != nil {
-		class = c.Status().String()
-	}
-	shell, err := html.NewShell("storebench compare: "+outcomeHead(c),
-		html.Verdict{Class: class, Word: outcomeHead(c), Sentence: capital(outcomeSentence(c)) + "."}, "comparison.css")
-	if err != nil {
-		return err
-	}
-	base, changed := c.sides()
-	p := &htmlComparison{
-		Shell: shell, Sides: page.Lines{{Name: base, Value: sideWords(c.Base)}, {Name: changed, Value: sideWords(c.New)}},
-		Warnings: c.Warnings, Note: comparisonNote, Header: c.header(), OnlyBase: c.OnlyBase, OnlyNew: c.OnlyNew,
-	}
-	if len(c.Differences) > 0 {
-		p.Differences = &html.Table{Caption: "What differs besides the figures", Header: []string{"what", "base", "new"}}
-		for _, d := range c.Differences {
-			p.Differences.Rows = append(p.Differences.Rows, []string{d.What, d.Base, d.New})
-		}
-	}
-	for _, x := range c.Changes {
-		p.Changes = append(p.Changes, htmlChange{changeClass(x), comparedName(x), changeCells(x)})
-	}
-	return html.Write(w, "comparison.html.tmpl", p)
-}
-
-// changeClass is how a change looks on the page.
-func changeClass(x results.Change) string {
-	switch {
-	case x.Regression:
-		return results.Fail.String()
-	case x.Outcome == results.Worse:
-		return results.Warn.String()
-	case x.Outcome == results.Better:
-		return results.Pass.String()
-	case x.Outcome == results.Unclear:
-		return results.Inconclusive.String()
-	}
-	return ""
 }

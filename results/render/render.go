@@ -42,11 +42,8 @@ func (r Report) whole() Report {
 	return r
 }
 
-// Comparison is how two sides of runs differ, and how a person wants to read it.
-type Comparison struct {
-	*results.Comparison
-	Colour bool // of the text format
-}
+// Comparison is how two sides of runs differ.
+type Comparison struct{ *results.Comparison }
 
 // Format writes reports, and some formats also comparisons and surveys; nil for what one has not.
 type Format struct {

@@ -272,6 +272,3 @@ func TestFigure(t *testing.T) {
 		t.Errorf("what is not known is written %q", got)
 	}
 }
-
-// How a terminal shows a failure.
-const red, plainAgain = "\x1b[1;31m", "\x1b[0m"

@@ -187,15 +187,11 @@ func asked(c results.Carried) string {
 // caveats are what must be known besides: what was left out, notes, other servers and workloads, and what the run
 // could not see, which takes nothing of a fail away.
 func (s story) caveats() []page.Part {
-	skipped := page.Part{Title: "Limits that were not judged, because their steps were left out: " + strings.Join(s.Run.Skipped, ", "), Folded: true}
-	skipped.Lines.Add("", s.Verdict.Skipped...)
-	notes := page.Part{Title: "Notes"}
-	notes.Lines.Add("", s.notes...)
-	informative := page.Part{Title: "For information, without a part in the verdict", Folded: decided(s.Verdict)}
-	informative.Lines.Add("", s.informative()...)
-	unseen := page.Part{Title: "What this run could not see", Folded: decided(s.Verdict)}
-	unseen.Lines.Add("", s.unseen...)
-	return []page.Part{notes, informative, unseen, skipped}
+	skipped := page.Items("Limits that were not judged, because their steps were left out: "+strings.Join(s.Run.Skipped, ", "), s.Verdict.Skipped...)
+	informative := page.Items("For information, without a part in the verdict", s.informative()...)
+	unseen := page.Items("What this run could not see", s.unseen...)
+	skipped.Folded, informative.Folded, unseen.Folded = true, decided(s.Verdict), decided(s.Verdict)
+	return []page.Part{page.Items("Notes", s.notes...), informative, unseen, skipped}
 }
 
 // informative tells of limits held against informative steps: whether this volume carries other servers, and which

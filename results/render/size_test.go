@@ -81,7 +81,7 @@ func TestTextFits(t *testing.T) {
 			t.Errorf("%s: %d lines", name, len(lines))
 		}
 		for _, line := range lines {
-			if n := utf8.RuneCountInString(line); n > textWidth {
+			if n := utf8.RuneCountInString(line); n > 100 {
 				t.Errorf("%s: %d columns: %s", name, n, line)
 			}
 		}

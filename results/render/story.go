@@ -339,3 +339,11 @@ func margin(f results.Finding) string {
 	}
 	return words
 }
+
+// capital writes a sentence's first letter large.
+func capital(s string) string {
+	if s == "" {
+		return ""
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}

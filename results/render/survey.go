@@ -43,10 +43,7 @@ func surveyPage(s Survey) page.Page {
 			p.Parts = append(p.Parts, t)
 		}
 	}
-	notes, unread := page.Part{Title: "Notes"}, page.Part{Title: "Could not be read"}
-	notes.Lines.Add("", append(s.Notes, surveyNote)...)
-	unread.Lines.Add("", s.Unread...)
-	p.Parts = append(p.Parts, unread, notes)
+	p.Parts = append(p.Parts, page.Items("Could not be read", s.Unread...), page.Items("Notes", append(s.Notes, surveyNote)...))
 	return p
 }
 
@@ -241,8 +238,7 @@ func gaveTable(by []string, volumes []results.Volume) page.Part {
 }
 
 func outlierPart(by []string, outliers []results.Outlier) page.Part {
-	p := page.Part{Title: "Outliers"}
-	p.Lines.Add("", outlierWords(by, outliers)...)
+	p := page.Items("Outliers", outlierWords(by, outliers)...)
 	if len(p.Lines) > 0 {
 		p.Rest = outlierNote
 	}

@@ -22,7 +22,7 @@ var pages = parsed()
 
 func parsed() *template.Template {
 	t := template.New("")
-	t.Funcs(template.FuncMap{"code": code, "asset": script, "library": library, "figure": func(f Figure) (template.HTML, error) {
+	t.Funcs(template.FuncMap{"code": code, "script": script, "style": style, "library": library, "figure": func(f Figure) (template.HTML, error) {
 		var out bytes.Buffer
 		if f.Template == "" {
 			return "", nil
@@ -59,6 +59,12 @@ func script(name string) (template.JS, error) {
 	return template.JS(text), err
 }
 
+// style is a file of this directory as a page is styled by it.
+func style(name string) (template.CSS, error) {
+	text, err := Asset(name)
+	return template.CSS(text), err
+}
+
 // library is what draws the charts. Its licence asks to go where the library goes.
 func library() (template.JS, error) {
 	licence, err := Asset("uplot/LICENSE")
@@ -69,16 +75,6 @@ func library() (template.JS, error) {
 	return template.JS("/*\n"+strings.ReplaceAll(licence, "*/", "* /")+"*/\n") + code, err
 }
 
-// Shell is what every page has; templates take it as a part of their data.
-type Shell struct {
-	Title   string
-	Style   template.CSS
-	Verdict Verdict
-}
-
-// Verdict is the first thing on a page. Class is a results.Status as text.
-type Verdict struct{ Class, Word, Sentence string }
-
 // Table is a table whose first column names the rows; all others are set to the right.
 type Table struct {
 	Caption string
@@ -86,24 +82,10 @@ type Table struct {
 	Rows    [][]string
 }
 
-// NewShell returns the shell of a page, its style behind those of the names.
-func NewShell(title string, v Verdict, styles ...string) (Shell, error) {
-	shell := Shell{Title: title, Verdict: v}
-	for _, name := range append(styles, "style.css") {
-		text, err := Asset(name)
-		if err != nil {
-			return shell, err
-		}
-		shell.Style += template.CSS(text) // our own files, not a run's text
-	}
-	return shell, nil
-}
-
-// Write writes a page by the name of its template. All text in the data is escaped, and
-// control characters are replaced.
-func Write(w io.Writer, name string, data any) error {
+// Write writes page.html.tmpl. All text in the data is escaped, and control characters are replaced.
+func Write(w io.Writer, data any) error {
 	var out bytes.Buffer
-	if err := pages.ExecuteTemplate(&out, name, data); err != nil {
+	if err := pages.ExecuteTemplate(&out, "page.html.tmpl", data); err != nil {
 		return fmt.Errorf("write the page: %w", err)
 	}
 	_, err := w.Write(bytes.Map(Printable, out.Bytes()))
