@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"storebench/internal/measure"
 )
 
@@ -175,16 +173,4 @@ type limitYAML struct {
 // MarshalYAML returns the form that profiles have: limit, title, level, why.
 func (l Limit) MarshalYAML() (any, error) {
 	return limitYAML{Limit: l.String(), Title: l.Title, Level: l.Level, Why: l.Why}, nil
-}
-
-// UnmarshalYAML reads the form that profiles have.
-func (l *Limit) UnmarshalYAML(node *yaml.Node) error {
-	r := newReader("")
-	var v Limit
-	r.limit(node, "limit", &v)
-	if err := r.err(); err != nil {
-		return err
-	}
-	*l = v
-	return nil
 }

@@ -354,7 +354,7 @@ func TestLimitInDocuments(t *testing.T) {
 		want      string
 	}{
 		{"json", json.Marshal, json.Unmarshal, `{"level":"warn","why":"because: it breaks\nand hurts","probe":"block-write","metric":"store","labels":{"mode":"open","step":"b*"},"stat":"p99.9","op":"\u003c=","bound":0.0125,"unit":"seconds","text":"block-write.store{mode=open,step=b*} p99.9 \u003c= 12.5ms"}`},
-		{"yaml", yaml.Marshal, yaml.Unmarshal, "limit: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nwhy: |-\n    because: it breaks\n    and hurts\n"},
+		{"yaml", yaml.Marshal, nil, "limit: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nwhy: |-\n    because: it breaks\n    and hurts\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			data, err := tc.marshal(in)
@@ -363,6 +363,9 @@ func TestLimitInDocuments(t *testing.T) {
 			}
 			if diff := cmp.Diff(tc.want, string(data)); diff != "" {
 				t.Error(diff)
+			}
+			if tc.unmarshal == nil { // only a whole profile is read
+				return
 			}
 			var out profiles.Limit
 			if err := tc.unmarshal(data, &out); err != nil {
@@ -391,14 +394,6 @@ func TestLimitUnmarshalJSON(t *testing.T) {
 				t.Errorf("error is %v, want %q", err, tc.want)
 			}
 		})
-	}
-}
-
-func TestLimitUnmarshalYAMLRefuses(t *testing.T) {
-	var l profiles.Limit
-	err := yaml.Unmarshal([]byte("limit: a p99 < 1s\nlevle: warn\n"), &l)
-	if err == nil || !strings.Contains(err.Error(), `line 2: unknown key "levle" (did you mean "level"?)`) {
-		t.Errorf("error is %v", err)
 	}
 }
 

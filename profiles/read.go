@@ -14,20 +14,16 @@ import (
 
 // fileError is a fault at a place in a profile's file.
 type fileError struct {
-	file string // may be empty: then the reader's caller knows it
-	line int    // 0: the file as a whole
+	file string
+	line int // 0: the file as a whole
 	err  error
 }
 
 func (e *fileError) Error() string {
-	switch {
-	case e.line == 0:
+	if e.line == 0 {
 		return e.file + ": " + e.err.Error()
-	case e.file == "":
-		return fmt.Sprintf("line %d: %v", e.line, e.err)
-	default:
-		return fmt.Sprintf("%s:%d: %v", e.file, e.line, e.err)
 	}
+	return fmt.Sprintf("%s:%d: %v", e.file, e.line, e.err)
 }
 
 func (e *fileError) Unwrap() error { return e.err }

@@ -86,11 +86,3 @@ func (d Defect) URLs() []string {
 	}
 	return list
 }
-
-// repaired says which versions have it no more.
-func (d Defect) repaired() string {
-	if d.Mended == "" {
-		return "no version mends it"
-	}
-	return "mended in " + d.Mended
-}

@@ -107,3 +107,11 @@ func TestPage(t *testing.T) {
 		t.Errorf("go test ./internal/defect -update writes it anew (-want +got):\n%s", diff)
 	}
 }
+
+// repaired says which versions have it no more.
+func (d Defect) repaired() string {
+	if d.Mended == "" {
+		return "no version mends it"
+	}
+	return "mended in " + d.Mended
+}

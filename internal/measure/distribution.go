@@ -210,7 +210,7 @@ func Merged(all []*Distribution) *Distribution {
 	return whole
 }
 
-// Equal reports whether both hold the same operations.
+// Equal reports whether both hold the same operations. go-cmp compares runs by it.
 func (d *Distribution) Equal(other *Distribution) bool {
 	if d == nil || other == nil {
 		return d == other

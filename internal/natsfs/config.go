@@ -17,9 +17,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// defaultSyncInterval is nats-server's, since 2.10 (filestore.go).
-const defaultSyncInterval = 2 * time.Minute
-
 // Config is what a nats.conf says about the disk.
 type Config struct {
 	// JetStream says whether the configuration turns JetStream on.
@@ -28,9 +25,6 @@ type Config struct {
 	// its data in the directory jetstream below it.
 	StoreDir   string
 	SyncAlways bool
-	// SyncInterval is the time between two syncs, with nats-server's default of
-	// 2 minutes where it is not set.
-	SyncInterval time.Duration
 	// Slots is max_concurrent_io, 0 if it is not set. Servers before 2.12.14 and
 	// 2.14.4 do not know it.
 	Slots int
@@ -84,7 +78,6 @@ func (s ConfigSource) Read(path string) (Config, error) {
 		return Config{}, err
 	}
 	var r configReader
-	r.cfg.SyncInterval = defaultSyncInterval
 	err = r.readTop(whole)
 	cipher, cipherErr := r.cipherInForce()
 	r.cfg.Cipher = cipher
@@ -333,24 +326,15 @@ func (r *configReader) readSync(s setting) error {
 		if err != nil || d < 0 {
 			return s.wants(wanted)
 		}
-		r.setSyncInterval(d)
 	case int64:
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
 			return s.wants(wanted)
 		}
-		r.setSyncInterval(time.Duration(v) * time.Second)
 		r.note("%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key)
 	default:
 		return s.wants(wanted)
 	}
 	return nil
-}
-
-// setSyncInterval knows that a store takes 0 for its default.
-func (r *configReader) setSyncInterval(d time.Duration) {
-	if d > 0 {
-		r.cfg.SyncInterval = d
-	}
 }
 
 func (r *configReader) readSlots(s setting) error {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/conf"
@@ -27,22 +26,21 @@ func write(t *testing.T, files map[string]string) string {
 }
 
 func TestReadConfig(t *testing.T) {
-	const interval = defaultSyncInterval
 	t.Setenv("STOREBENCH_TEST_KEY", "k3y")
 	tests := []struct {
 		name, text string
 		want       Config
 	}{
-		{"empty", "", Config{SyncInterval: interval, Cipher: CipherNone}},
-		{"no jetstream", "port: 4222\n", Config{SyncInterval: interval, Cipher: CipherNone}},
-		{"monitoring and log", "http: 8222\nlog_file: nats.log", Config{Monitor: ":8222", LogFile: "nats.log", SyncInterval: interval, Cipher: CipherNone}},
-		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", SyncInterval: interval, Cipher: CipherNone}},
-		{"monitoring at any port", "http_port: -1", Config{SyncInterval: interval, Cipher: CipherNone}},
-		{"enabled", "jetstream: enabled", Config{JetStream: true, SyncInterval: interval, Cipher: CipherNone}},
-		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", SyncInterval: interval, Cipher: CipherNone}},
-		{"disabled", "jetstream: Disabled", Config{SyncInterval: interval, Cipher: CipherNone}},
-		{"empty block", "jetstream {}", Config{JetStream: true, SyncInterval: interval, Cipher: CipherNone}},
-		{"switched off", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", SyncInterval: interval, Cipher: CipherNone}},
+		{"empty", "", Config{Cipher: CipherNone}},
+		{"no jetstream", "port: 4222\n", Config{Cipher: CipherNone}},
+		{"monitoring and log", "http: 8222\nlog_file: nats.log", Config{Monitor: ":8222", LogFile: "nats.log", Cipher: CipherNone}},
+		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: CipherNone}},
+		{"monitoring at any port", "http_port: -1", Config{Cipher: CipherNone}},
+		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: CipherNone}},
+		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", Cipher: CipherNone}},
+		{"disabled", "jetstream: Disabled", Config{Cipher: CipherNone}},
+		{"empty block", "jetstream {}", Config{JetStream: true, Cipher: CipherNone}},
+		{"switched off", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", Cipher: CipherNone}},
 		{"all", `jetstream {
 			store_dir: "/data/nats"
 			sync_interval: "30s"
@@ -50,17 +48,17 @@ func TestReadConfig(t *testing.T) {
 			cipher: aes
 			key: "k"
 			max_file_store: 10GB
-		}`, Config{JetStream: true, StoreDir: "/data/nats", SyncInterval: 30 * time.Second, Slots: 16, MaxFileStore: 10 << 30, Cipher: CipherAES}},
+		}`, Config{JetStream: true, StoreDir: "/data/nats", Slots: 16, MaxFileStore: 10 << 30, Cipher: CipherAES}},
 		{"other case and names", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
-			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, SyncInterval: interval, Slots: 4, Cipher: CipherNone}},
-		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, SyncInterval: interval, Cipher: CipherChaCha}},
-		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, SyncInterval: interval, Cipher: CipherChaCha}},
-		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, SyncInterval: interval, Cipher: CipherNone}},
-		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, SyncInterval: interval, Cipher: CipherNone}},
-		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, SyncInterval: interval, Cipher: CipherAES}},
-		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, SyncInterval: interval, Cipher: CipherNone}},
-		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, SyncInterval: interval, Slots: 32, Cipher: CipherNone}},
-		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", SyncInterval: interval, Slots: 8, Cipher: CipherNone}},
+			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, Slots: 4, Cipher: CipherNone}},
+		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: CipherChaCha}},
+		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: CipherChaCha}},
+		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: CipherNone}},
+		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, Cipher: CipherNone}},
+		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, Cipher: CipherAES}},
+		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, Cipher: CipherNone}},
+		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, Slots: 32, Cipher: CipherNone}},
+		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", Slots: 8, Cipher: CipherNone}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -78,12 +76,12 @@ func TestReadConfig(t *testing.T) {
 
 // nats-server takes an unquoted 2m for two million seconds.
 func TestReadConfigNumberOfSeconds(t *testing.T) {
-	for text, want := range map[string]time.Duration{"5": 5 * time.Second, "2m": 2_000_000 * time.Second} {
+	for _, text := range []string{"5", "2m"} {
 		got, err := ReadConfig(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got.SyncInterval != want || len(got.Notes) != 1 || !strings.Contains(got.Notes[0], "nats.conf:1:") {
+		if len(got.Notes) != 1 || !strings.Contains(got.Notes[0], "nats.conf:1:") {
 			t.Errorf("%s: %+v", text, got)
 		}
 	}
@@ -159,7 +157,7 @@ func TestReadConfigNotes(t *testing.T) {
 	const on = "jetstream { store_dir: /d }\n"
 	t.Setenv("STOREBENCH_TEST_BAD", `"`+secret)
 	t.Setenv("STOREBENCH_TEST_EMPTY", "")
-	plain := Config{JetStream: true, StoreDir: "/d", SyncInterval: defaultSyncInterval, Cipher: CipherNone}
+	plain := Config{JetStream: true, StoreDir: "/d", Cipher: CipherNone}
 	tests := []struct {
 		name  string
 		files map[string]string
@@ -180,14 +178,14 @@ func TestReadConfigNotes(t *testing.T) {
 		{"sync_always beside the block", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "sync_always is no key"},
 		{"another key that is refused", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "does not know the key here, and refuses the jetstream block"},
 		{"every other key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
-		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{SyncInterval: defaultSyncInterval, Cipher: CipherNone}, "nats.conf:1:1: this turns JetStream off"},
+		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: CipherNone}, "nats.conf:1:1: this turns JetStream off"},
 		{"a second block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
 		{"a byte-order mark", map[string]string{"nats.conf": "\ufeffport: 4222\n" + on}, plain, "byte-order mark"},
 		{"an empty key", map[string]string{"nats.conf": "jetstream { store_dir: /d, key: $STOREBENCH_TEST_EMPTY, cipher: aes }"}, plain, "key is empty, so nats-server encrypts nothing"},
 		{"a cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, cipher: aes }"}, plain, "nats.conf:1:28: cipher is set and no key is, so nats-server encrypts nothing"},
 		{"a TPM's cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, tpm { cipher: aes } }"}, plain, "nats.conf:1:34: cipher is set and no key is"},
-		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, SyncInterval: defaultSyncInterval, Cipher: CipherNone}, "below the temporary directory"},
-		{"a template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, SyncInterval: defaultSyncInterval, Cipher: CipherNone}, "a template that was not rendered"},
+		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: CipherNone}, "below the temporary directory"},
+		{"a template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: CipherNone}, "a template that was not rendered"},
 		{"bcrypt", map[string]string{"nats.conf": on + "password: $2a$11$W2zko751KUvVy59mUTWmpOdWjpEm5qhcCZRd05GjI/sSOT.xtiHyG"}, plain, ""},
 	}
 	for _, tt := range tests {

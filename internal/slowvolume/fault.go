@@ -14,7 +14,7 @@ import (
 // Fault is one way in which a volume misbehaves. Several faults on a volume
 // act one after the other, in their order: their delays add up, and the first
 // error counts. The zero Fault does nothing and is refused by the volumes;
-// [ParseFault] makes one.
+// [ParseFaults] makes them.
 type Fault struct{ spec spec }
 
 // spec is the meaning of a Fault: immutable, and printed as it is parsed.
@@ -78,7 +78,7 @@ var errnos = map[string]syscall.Errno{
 	"ETIMEDOUT": syscall.ETIMEDOUT,
 }
 
-// String returns the text that ParseFault makes the same fault of.
+// String returns the text that ParseFaults makes the same fault of.
 func (f Fault) String() string {
 	if f.spec == nil {
 		return ""
@@ -116,14 +116,8 @@ func Forms() []string {
 	)
 }
 
-// ParseFault reads a fault's text form, one of those that [Forms] shows. Its
-// errors name the known forms.
-func ParseFault(text string) (Fault, error) {
-	faults, err := ParseFaults(text)
-	return faults[0], err
-}
-
-// ParseFaults reads several faults; its error tells of every bad one.
+// ParseFaults reads text forms of faults, those that [Forms] shows. Its error tells of every bad one,
+// and names the known forms.
 func ParseFaults(texts ...string) ([]Fault, error) {
 	faults, err := parseAll(texts)
 	return faults, withForms(err, Forms())
@@ -351,7 +345,7 @@ func texts(faults []Fault, k kind) ([]string, error) {
 	out := make([]string, 0, len(faults))
 	for _, f := range faults {
 		if f.spec == nil {
-			return nil, errors.New("empty fault: make faults with ParseFault")
+			return nil, errors.New("empty fault: make faults with ParseFaults")
 		}
 		if !f.spec.suits(k) {
 			return nil, fmt.Errorf("fault %q has no meaning on a %s volume", f, k)

@@ -50,7 +50,7 @@ func TestParseFaultPrintsBack(t *testing.T) {
 		{"fsyncdir 3ms", "fsyncdir 3ms"},
 	} {
 		t.Run(tc.text, func(t *testing.T) {
-			f, err := ParseFault(tc.text)
+			f, err := parseFault(tc.text)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +75,7 @@ func TestParseFaultRefuses(t *testing.T) {
 		"hang after 1s for 1h", "lie twice", "full", "readonly later", "fsyncdir something",
 	} {
 		t.Run(text, func(t *testing.T) {
-			f, err := ParseFault(text)
+			f, err := parseFault(text)
 			if err == nil {
 				t.Fatalf("accepted as %q", f)
 			}
@@ -94,7 +94,7 @@ func TestFormsParse(t *testing.T) {
 		for open := strings.IndexByte(short, '['); open >= 0; open = strings.IndexByte(short, '[') {
 			short = short[:open] + short[strings.IndexByte(short, ']')+1:]
 		}
-		f, err := ParseFault(short)
+		f, err := parseFault(short)
 		if err != nil {
 			t.Errorf("%s: %v", example, err)
 		}
@@ -102,7 +102,7 @@ func TestFormsParse(t *testing.T) {
 			t.Errorf("%s on a block volume: %v", example, err)
 		}
 		long := strings.NewReplacer("[", "", "|5+]", "", "]", "").Replace(example)
-		if _, err := ParseFault(long); err != nil {
+		if _, err := parseFault(long); err != nil {
 			t.Errorf("%s: %v", example, err)
 		}
 	}
@@ -124,7 +124,7 @@ func TestFaultSuitsVolume(t *testing.T) {
 		{"readonly", false, true},
 		{"full after 1MB", false, true},
 	} {
-		f, err := ParseFault(tc.text)
+		f, err := parseFault(tc.text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -336,6 +336,11 @@ func TestLognormalHasItsMedianAndSeed(t *testing.T) {
 	}
 }
 
+func parseFault(text string) (Fault, error) {
+	faults, err := ParseFaults(text)
+	return faults[0], err
+}
+
 func TestSizePrintsBack(t *testing.T) {
 	for _, text := range []string{"1B", "1500B", "64KiB", "20MB", "1GiB", "3TiB"} {
 		s, err := parseSize(text)
@@ -355,11 +360,11 @@ func FuzzParseFault(f *testing.F) {
 	f.Add("bandwidth 20MB/s after 100MB")
 	f.Add("error EIO on flush 5+")
 	f.Fuzz(func(t *testing.T, text string) {
-		first, err := ParseFault(text)
+		first, err := parseFault(text)
 		if err != nil {
 			return
 		}
-		again, err := ParseFault(first.String())
+		again, err := parseFault(first.String())
 		if err != nil {
 			t.Fatalf("%q prints %q, which is refused: %v", text, first, err)
 		}
@@ -377,8 +382,8 @@ func FuzzParseFault(f *testing.F) {
 	})
 }
 
-func ExampleParseFault() {
-	f, err := ParseFault("bandwidth 20000kB/s after 100MB")
+func ExampleParseFaults() {
+	f, err := ParseFaults("bandwidth 20000kB/s after 100MB")
 	fmt.Println(f, err)
-	// Output: bandwidth 20MB/s after 100MB <nil>
+	// Output: [bandwidth 20MB/s after 100MB] <nil>
 }

@@ -16,7 +16,7 @@ import (
 	"storebench/results"
 )
 
-var _ = register(Format{Name: "benchfmt", Ext: ".bench", Summary: "Go's benchmark format, a line a round, for benchstat", Render: renderBenchfmt})
+var _ = register(Format{Name: "benchfmt", Render: renderBenchfmt})
 
 // renderBenchfmt writes a benchmark for each metric of each step and a line of
 // results for each of its rounds, so that benchstat takes rounds as samples.

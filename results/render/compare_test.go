@@ -114,7 +114,7 @@ func TestComparisonGolden(t *testing.T) {
 				if name == "text" && !strings.Contains(string(got), fixture.phrase) {
 					t.Errorf("%q is not in it", fixture.phrase)
 				}
-				compareGolden(t, fixture.name+format.Ext, got)
+				compareGolden(t, fixture.name+extension(format), got)
 			})
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"storebench/results"
 )
 
-var _ = register(Format{Name: "csv", Ext: ".csv", Summary: "a row a volume, in base units, for a spreadsheet", Survey: surveyCSV})
+var _ = register(Format{Name: "csv", Survey: surveyCSV})
 
 // surveyCSV writes a row a volume with every figure in its base unit. A volume has nothing
 // in the columns of what was not measured on it.

@@ -11,7 +11,7 @@ import (
 
 // oneLine is a whole format. In a file of its own it would register itself:
 //
-//	var _ = register(Format{Name: "line", Ext: ".line", Summary: "the verdict in a line", Render: oneLine})
+//	var _ = register(Format{Name: "line", Render: oneLine})
 func oneLine(w io.Writer, r Report) error {
 	_, err := fmt.Fprintf(w, "%s: %s\n", verdictWord(r.Verdict), sentence(r))
 	return err

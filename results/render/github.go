@@ -8,7 +8,7 @@ import (
 	"storebench/results"
 )
 
-var _ = register(Format{Name: "github", Ext: ".github", Summary: "annotations for GitHub Actions, a line for each limit that is not met", Render: renderGitHub, Compare: compareGitHub})
+var _ = register(Format{Name: "github", Render: renderGitHub, Compare: compareGitHub})
 
 // annotation is a workflow command that GitHub shows on the page of the job, and in its log without the title.
 // Of each level it shows ten for a step, so the worst come first.

@@ -8,7 +8,7 @@ import (
 	"storebench/results/render/html"
 )
 
-var _ = register(Format{Name: "html", Ext: ".html", Summary: "one page with charts, without any network, to read, print and send", Render: renderHTML, Compare: compareHTML, Survey: surveyHTML})
+var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML, Survey: surveyHTML})
 
 func renderHTML(w io.Writer, r Report) error {
 	told := tell(r.whole())

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-var _ = register(Format{Name: "json", Ext: ".json", Summary: "the run document: everything measured, and the verdict", Render: renderJSON, Compare: compareJSON, Survey: surveyJSON})
+var _ = register(Format{Name: "json", Render: renderJSON, Compare: compareJSON, Survey: surveyJSON})
 
 // renderJSON writes the run document, which storebench report reads again.
 func renderJSON(w io.Writer, r Report) error {

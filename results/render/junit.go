@@ -14,7 +14,7 @@ import (
 	"storebench/results/render/html"
 )
 
-var _ = register(Format{Name: "junit", Ext: ".xml", Summary: "a test case a limit, for a CI system", Render: renderJUnit})
+var _ = register(Format{Name: "junit", Render: renderJUnit})
 
 // renderJUnit writes a test suite a step and a test case a limit. A limit that
 // is broken is a failure, one that could not be judged an error: neither passes.

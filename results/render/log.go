@@ -2,7 +2,7 @@ package render
 
 import "io"
 
-var _ = register(Format{Name: "log", Ext: ".log", Summary: "the text report, then the encoded run, for a container's log; storebench k8s collect extracts it", Render: renderLog})
+var _ = register(Format{Name: "log", Render: renderLog})
 
 // renderLog writes the report for whoever reads the log, and the document for
 // whoever wants to judge the run again when the container is gone.

@@ -2,7 +2,7 @@ package render
 
 import "io"
 
-var _ = register(Format{Name: "markdown", Ext: ".md", Summary: "for a CI summary or a comment on a pull request", Render: renderMarkdown, Compare: compareMarkdown, Survey: surveyMarkdown})
+var _ = register(Format{Name: "markdown", Render: renderMarkdown, Compare: compareMarkdown, Survey: surveyMarkdown})
 
 func renderMarkdown(w io.Writer, r Report) error { return pageOf(tell(r.whole())).Markdown(w) }
 

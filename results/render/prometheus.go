@@ -14,10 +14,10 @@ import (
 	"storebench/results"
 )
 
-var _ = register(Format{Name: "prometheus", Ext: ".prom", Summary: "for node_exporter's textfile collector", Render: renderPrometheus})
+var _ = register(Format{Name: "prometheus", Render: renderPrometheus})
 
-// renderPrometheus writes gauges of the verdict and the limits and a summary of
-// each latency. The directory and the profile are labels of every series, so
+// renderPrometheus writes, for node_exporter's textfile collector, gauges of the verdict and the limits
+// and a summary of each latency. The directory and the profile are labels of every series, so
 // that the files of several volumes may lie side by side; all else that is known
 // of a run is in storebench_run_info, to be joined by these two.
 func renderPrometheus(w io.Writer, r Report) error {

@@ -48,8 +48,6 @@ type Comparison struct{ *results.Comparison }
 // Format writes reports, and some formats also comparisons and surveys; nil for what one has not.
 type Format struct {
 	Name    string
-	Ext     string // of a file in this format, with its dot
-	Summary string // what it is for, in a line
 	Render  func(w io.Writer, r Report) error
 	Compare func(w io.Writer, c Comparison) error
 	Survey  func(w io.Writer, s Survey) error

@@ -74,7 +74,7 @@ func TestSurveyGolden(t *testing.T) {
 				t.Errorf("%s: %q is in it", name, text)
 			}
 		}
-		compareGolden(t, "survey"+format.Ext, out.Bytes())
+		compareGolden(t, "survey"+extension(format), out.Bytes())
 	}
 }
 

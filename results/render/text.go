@@ -6,7 +6,7 @@ import (
 	"storebench/results/page"
 )
 
-var _ = register(Format{Name: "text", Ext: ".txt", Summary: "for a person in a terminal", Render: renderText, Compare: compareText, Survey: surveyText})
+var _ = register(Format{Name: "text", Render: renderText, Compare: compareText, Survey: surveyText})
 
 // renderText writes the answer first, and of a long report once more where a terminal shows it: last.
 func renderText(w io.Writer, r Report) error {

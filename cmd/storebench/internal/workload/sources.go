@@ -39,7 +39,7 @@ func streamsOf(j *monitor.Jsz) map[[2]string]Stream {
 				continue
 			}
 			one := ofConfig(*s.Config, s.State, s.Created)
-			one.Account, one.Name, one.Consumers = account.Name, s.Name, len(s.Consumers)
+			one.Name, one.Consumers = s.Name, len(s.Consumers)
 			all[[2]string{account.Name, s.Name}] = one
 		}
 	}
@@ -117,7 +117,7 @@ func ofStore(store *storedir.Store) Server {
 		peers[g.Name] = g.Peers
 	}
 	for _, of := range store.Streams {
-		one := Stream{Account: of.Account, Name: of.Name, Replicas: max(1, peers[of.Group]), Consumers: len(of.Consumers)}
+		one := Stream{Name: of.Name, Replicas: max(1, peers[of.Group]), Consumers: len(of.Consumers)}
 		if of.Config != nil {
 			one.Replicas, one.Compression, one.Limits = max(1, of.Config.Replicas), of.Config.Compression, of.Config.Retention == "limits"
 		}

@@ -28,13 +28,13 @@ type Server struct {
 
 // Stream is what a server stores of a stream.
 type Stream struct {
-	Account, Name string
-	Replicas      int
-	Consumers     int // on this server
-	Compression   string
-	Created       time.Time
-	Limits        bool // only limits remove messages, and so the oldest ones
-	State         monitor.StreamState
+	Name        string
+	Replicas    int
+	Consumers   int // on this server
+	Compression string
+	Created     time.Time
+	Limits      bool // only limits remove messages, and so the oldest ones
+	State       monitor.StreamState
 }
 
 // overhead is what a record has besides the subject, the headers and the payload of its message
