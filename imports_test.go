@@ -43,7 +43,7 @@ var rooms = map[string][]string{
 	"internal/heap":       nil,
 	"internal/defect":     {"internal/serverlog"},
 	"internal/host":       {"internal/linux"},
-	"internal/slowvolume": nil,
+	"internal/slowvolume": {"internal/measure"},
 	"internal/self":       nil,
 	"internal/userfile":   nil,
 	"internal/virtual":    {"internal/measure"},

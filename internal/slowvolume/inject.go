@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"storebench/internal/measure"
 )
 
 // operation is what a fault looks at.
@@ -195,7 +197,7 @@ func (c credit) suits(k kind) bool { return c.then.suits(k) }
 func (c credit) String() string {
 	amount := strconv.FormatInt(c.amount, 10)
 	if c.bytes {
-		amount = size(c.amount).String()
+		amount = measure.Size(c.amount).String()
 	}
 	return fmt.Sprintf("credit %s then %v", amount, c.then)
 }
@@ -295,7 +297,7 @@ func (s skip) arm(*rand.Rand) injector {
 
 // full refuses writes once so many bytes were written. Deleting files does not
 // make room again.
-type full struct{ after size }
+type full struct{ after measure.Size }
 
 func (full) suits(k kind) bool { return k == fileKind }
 

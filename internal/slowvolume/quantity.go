@@ -3,62 +3,19 @@ package slowvolume
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"storebench/internal/measure"
 )
 
-// size is a number of bytes with a text form.
-type size int64
-
-type sizeUnit struct {
-	name  string
-	bytes int64
-}
-
-// sizeUnits are ordered so that printing finds the shortest exact form.
-var sizeUnits = []sizeUnit{
-	{"TiB", 1 << 40},
-	{"TB", 1e12},
-	{"GiB", 1 << 30},
-	{"GB", 1e9},
-	{"MiB", 1 << 20},
-	{"MB", 1e6},
-	{"KiB", 1 << 10},
-	{"kB", 1e3},
-	{"B", 1},
-}
-
-// String prints the size in the largest unit that holds it without a fraction.
-func (s size) String() string {
-	for _, u := range sizeUnits {
-		if s != 0 && int64(s)%u.bytes == 0 {
-			return strconv.FormatInt(int64(s)/u.bytes, 10) + u.name
-		}
+// parseSize reads a size above 0. It takes a unit: a plain number counts operations.
+func parseSize(text string) (size measure.Size, err error) {
+	if err = size.UnmarshalText([]byte(text)); err == nil && (size == 0 || !strings.ContainsAny(text, "bB")) {
+		err = fmt.Errorf("size %q: want a number above 0 with a unit, such as 100MB or 64KiB", text)
 	}
-	return "0B"
-}
-
-// parseSize reads a whole number and its unit. Fractions are refused: they
-// would not print back exactly.
-func parseSize(text string) (size, error) {
-	digits := strings.TrimRight(text, "TGMKkiB")
-	n, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil || n <= 0 {
-		return 0, fmt.Errorf("size %q: want a whole number above 0 with a unit, such as 100MB or 64KiB", text)
-	}
-	name := text[len(digits):]
-	for _, u := range sizeUnits {
-		if !strings.EqualFold(u.name, name) {
-			continue
-		}
-		if n > math.MaxInt64/u.bytes {
-			return 0, fmt.Errorf("size %q is too large", text)
-		}
-		return size(n * u.bytes), nil
-	}
-	return 0, fmt.Errorf("size %q: want a unit of B, kB, MB, GB, TB, KiB, MiB, GiB or TiB", text)
+	return size, err
 }
 
 // parseDuration reads a duration of at least least and at most MaxDelay.

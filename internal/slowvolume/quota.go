@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"storebench/internal/measure"
 )
 
 // quota lets so many reads and writes, or bytes of them, through in a second.
@@ -15,8 +17,8 @@ import (
 type quota struct {
 	bytes         bool
 	rate          int64
-	on            op   // read or write alone; "" for both
-	per           size // a larger request counts as several of this size, by its bytes; 0: each counts as one
+	on            op           // read or write alone; "" for both
+	per           measure.Size // a larger request counts as several of this size, by its bytes; 0: each counts as one
 	credit, spent int64
 }
 
@@ -25,7 +27,7 @@ func (quota) suits(kind) bool { return true }
 func (q quota) String() string {
 	text, amount := fmt.Sprintf("iops %d", q.rate), func(n int64) string { return strconv.FormatInt(n, 10) }
 	if q.bytes {
-		text, amount = fmt.Sprintf("bandwidth %v/s", size(q.rate)), func(n int64) string { return size(n).String() }
+		text, amount = fmt.Sprintf("bandwidth %v/s", measure.Size(q.rate)), func(n int64) string { return measure.Size(n).String() }
 	}
 	if q.on != "" {
 		text += " on " + string(q.on)

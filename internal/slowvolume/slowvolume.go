@@ -41,6 +41,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"storebench/internal/measure"
 )
 
 // ErrUnsupported says that volumes with faults cannot be made on this
@@ -97,7 +99,7 @@ func (c BlockConfig) Check() error {
 		return fmt.Errorf("file system %q: want ext4, xfs or btrfs", fs)
 	}
 	if c.Size < least || c.Size > MaxSize {
-		return fmt.Errorf("disk of %v: %s wants from %v to %v", size(c.Size), fs, size(least), size(MaxSize))
+		return fmt.Errorf("disk of %v: %s wants from %v to %v", measure.Size(c.Size), fs, measure.Size(least), measure.Size(MaxSize))
 	}
 	_, err := texts(c.Faults, blockKind)
 	return err
