@@ -53,7 +53,7 @@ var rooms = map[string][]string{
 	"internal/storedir":    {"internal/bounded"},
 	"internal/load":        {"internal/measure"},
 	"internal/cause":       {"internal/measure", "internal/volume"},
-	"internal/powercut":    {"internal/volume", "internal/natsfs"},
+	"internal/powercut":    {"internal/measure", "internal/volume", "internal/natsfs"},
 	"internal/natscluster": {"internal/serverlog", "internal/monitor", "internal/self"},
 	"internal/rehearsal":   {"internal/natsfs", "internal/storedir", "internal/serverlog", "internal/monitor", "internal/self"},
 

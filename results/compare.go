@@ -232,10 +232,10 @@ func (all *figures) add(run *Run, step Step, m measure.Measurement, stat profile
 }
 
 // identity is equal for equal labels.
-func identity(labels map[string]string) string { return strings.Join(labelPairs(labels), "\x01") }
+func identity(labels map[string]string) string { return strings.Join(LabelPairs(labels), "\x01") }
 
-// labelPairs are labels as name=value, in the order of the names.
-func labelPairs(labels map[string]string) (all []string) {
+// LabelPairs are labels as name=value, in the order of the names.
+func LabelPairs(labels map[string]string) (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		all = append(all, name+"="+labels[name])
 	}

@@ -19,7 +19,7 @@ type place struct {
 // places are for runs whose volumes no label tells apart. The document has no host name.
 var places = []place{
 	{"labels", func(run *Run) string { // others than those that were asked for
-		return cmp.Or(strings.Join(labelPairs(run.Labels), " "), "none")
+		return cmp.Or(strings.Join(LabelPairs(run.Labels), " "), "none")
 	}},
 	{"path", func(run *Run) string { return run.Volume.Path }},
 	{"device", func(run *Run) string {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/volume"
+	"storebench/internal/measure"
 )
 
 // format is the version of the result's document.
@@ -114,10 +115,10 @@ func (r *Result) Persistence(here volume.Fingerprint) (volume.Persistence, error
 	case len(lost)+len(kept) == 0:
 		return volume.Persistence{}, errors.New("none of them tested anything")
 	}
-	p := volume.Persistence{State: volume.PersistenceTested, How: cuts(len(kept)) + " lost nothing"}
+	p := volume.Persistence{State: volume.PersistenceTested, How: measure.Counted(len(kept), "power cut") + " lost nothing"}
 	tested := append(lost, kept...)
 	if len(lost) > 0 {
-		p = volume.Persistence{State: volume.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), cuts(len(tested)))}
+		p = volume.Persistence{State: volume.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Counted(len(tested), "power cut"))}
 	}
 	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {
@@ -133,13 +134,6 @@ func (r *Result) Persistence(here volume.Fingerprint) (volume.Persistence, error
 		p.How += fmt.Sprintf("; %d did not test the device's cache", spared)
 	}
 	return p, nil
-}
-
-func cuts(n int) string {
-	if n == 1 {
-		return "1 power cut"
-	}
-	return fmt.Sprintf("%d power cuts", n)
 }
 
 // confidence is that of what several cuts without a loss say.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"storebench/internal/linux"
 )
 
 // deviceNumber is a block device's major and minor number.
@@ -39,7 +41,7 @@ func (k kernel) describe(n deviceNumber) Device {
 	device.Kind, device.Model = kindOf(dir), modelOf(dir)
 	device.addQueue(filepath.Join(dir, "queue"))
 	device.MissingDisks = readNumber(filepath.Join(dir, "md/degraded"))
-	if action := readLine(filepath.Join(dir, "md/sync_action")); action != "idle" {
+	if action := linux.Text(filepath.Join(dir, "md/sync_action")); action != "idle" {
 		device.Syncing = action
 	}
 	return device
@@ -48,8 +50,8 @@ func (k kernel) describe(n deviceNumber) Device {
 func (d *Device) addQueue(dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))
-	d.WriteCache = readLine(filepath.Join(dir, "write_cache"))
-	d.Scheduler = chosen(readLine(filepath.Join(dir, "scheduler")))
+	d.WriteCache = linux.Text(filepath.Join(dir, "write_cache"))
+	d.Scheduler = chosen(linux.Text(filepath.Join(dir, "scheduler")))
 	d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
 	d.LogicalBlock = readNumber(filepath.Join(dir, "logical_block_size"))
 	d.PhysicalBlock = readNumber(filepath.Join(dir, "physical_block_size"))
@@ -57,7 +59,7 @@ func (d *Device) addQueue(dir string) {
 
 // readFlag is nil where the file says neither 0 nor 1.
 func readFlag(path string) *bool {
-	switch readLine(path) {
+	switch linux.Text(path) {
 	case "1":
 		return new(true)
 	case "0":
@@ -68,7 +70,7 @@ func readFlag(path string) *bool {
 
 // readNumber is 0 where the file holds none.
 func readNumber(path string) int64 {
-	n, err := strconv.ParseInt(readLine(path), 10, 64)
+	n, err := strconv.ParseInt(linux.Text(path), 10, 64)
 	if err != nil {
 		return 0
 	}
@@ -99,7 +101,7 @@ func (k kernel) sysName(disk string) string {
 // numberOf returns the number of a device by its name in /sys.
 func (k kernel) numberOf(name string) (deviceNumber, bool) {
 	var n deviceNumber
-	_, err := fmt.Sscanf(readLine(filepath.Join(k.sys, "class/block", name, "dev")), "%d:%d", &n.major, &n.minor)
+	_, err := fmt.Sscanf(linux.Text(filepath.Join(k.sys, "class/block", name, "dev")), "%d:%d", &n.major, &n.minor)
 	return n, err == nil
 }
 
@@ -116,13 +118,4 @@ func (k kernel) diskstatsName(n deviceNumber) string {
 		}
 	}
 	return ""
-}
-
-// readLine returns a file's text without the line's end, or "".
-func readLine(path string) string {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(data))
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"storebench/internal/linux"
 )
 
 func inspect(t *testing.T, dir string) Facts {
@@ -182,7 +184,7 @@ func mountOverlay(t *testing.T, ground, options string) string {
 // mountZram makes a compressed disk in memory of its own and takes it away.
 func mountZram(t *testing.T) string {
 	t.Helper()
-	number := readLine("/sys/class/zram-control/hot_add")
+	number := linux.Text("/sys/class/zram-control/hot_add")
 	if number == "" {
 		t.Skip("this kernel makes no zram devices")
 	}

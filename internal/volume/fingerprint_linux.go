@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"storebench/internal/linux"
 )
 
 // FingerprintOf finds out what tells the volume of dir from others. It writes nothing.
@@ -75,7 +77,7 @@ var serialFiles = []string{"serial", "device/serial", "wwid", "device/wwid"}
 func (k kernel) serials(devices []string) (all []string) {
 	for _, name := range devices {
 		for _, file := range serialFiles {
-			if serial := readLine(filepath.Join(k.sysName(name), file)); serial != "" {
+			if serial := linux.Text(filepath.Join(k.sysName(name), file)); serial != "" {
 				all = append(all, serial)
 				break
 			}

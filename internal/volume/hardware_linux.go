@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"storebench/internal/linux"
 )
 
 // mapped are kinds of device mapper by the beginning of their UUID, which whoever made
@@ -45,7 +47,7 @@ func kindOf(dir string) string {
 		}
 		return cmp.Or(mapped[maker], "device mapper")
 	}
-	if level := readLine(filepath.Join(dir, "md/level")); level != "" {
+	if level := linux.Text(filepath.Join(dir, "md/level")); level != "" {
 		return "software RAID (" + level + ")"
 	}
 	if strings.HasPrefix(name, "nvme") {
@@ -72,7 +74,7 @@ func nvmeKind(dir string) string {
 		files = nil
 	}
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {
-		if transport := readLine(file); transport != "" && transport != "pcie" {
+		if transport := linux.Text(file); transport != "" && transport != "pcie" {
 			return "NVMe over " + transport
 		}
 	}
@@ -81,9 +83,9 @@ func nvmeKind(dir string) string {
 
 // modelOf is what a disk calls itself, after its vendor where that is a name.
 func modelOf(dir string) string {
-	vendor := readLine(filepath.Join(dir, "device/vendor"))
+	vendor := linux.Text(filepath.Join(dir, "device/vendor"))
 	if strings.HasPrefix(vendor, "0x") || vendor == "ATA" {
 		vendor = ""
 	}
-	return strings.Join(strings.Fields(vendor+" "+readLine(filepath.Join(dir, "device/model"))), " ")
+	return strings.Join(strings.Fields(vendor+" "+linux.Text(filepath.Join(dir, "device/model"))), " ")
 }

@@ -159,7 +159,7 @@ func (v fileSystem) holds(f openFile) bool { return string(v) == f.mountDevice()
 
 // info returns what the kernel tells of the open file after that key, or "".
 func (f openFile) info(key string) string {
-	for line := range strings.Lines(readLine(fmt.Sprintf("/proc/%d/fdinfo/%s", f.pid, f.fd))) {
+	for line := range strings.Lines(linux.Text(fmt.Sprintf("/proc/%d/fdinfo/%s", f.pid, f.fd))) {
 		if value, ok := strings.CutPrefix(line, key); ok {
 			return strings.TrimSpace(value)
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"storebench/internal/linux"
 )
 
 // poolsBelow are those from which the volume of dir takes its blocks, as far as they can be seen.
@@ -87,7 +89,7 @@ func thinPool(dir string) pool {
 	return func() (Free, bool) {
 		// The kernel's Documentation/admin-guide/device-mapper/thin-provisioning.rst has the fields.
 		var sectors, used, blocks, other uint64
-		status := statusOf(readLine(filepath.Join(dir, "dm/name")))
+		status := statusOf(linux.Text(filepath.Join(dir, "dm/name")))
 		if _, err := fmt.Sscanf(status, "0 %d thin-pool %d %d/%d %d/%d", &sectors, &other, &other, &other, &used, &blocks); err != nil || blocks == 0 {
 			return Free{}, false
 		}

@@ -6,10 +6,12 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"storebench/internal/linux"
 )
 
 // BootID is another one after every start of every machine.
-func BootID() string { return readLine("/proc/sys/kernel/random/boot_id") }
+func BootID() string { return linux.Text("/proc/sys/kernel/random/boot_id") }
 
 // pidNamespace names the set of processes among which a number is unique.
 func pidNamespace() string {

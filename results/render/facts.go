@@ -3,8 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -175,10 +173,4 @@ func joinInts(all []int) string {
 	return strings.Join(words, ", ")
 }
 
-func joinLabels(labels map[string]string) string {
-	var words []string
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		words = append(words, name+"="+labels[name])
-	}
-	return strings.Join(words, " ")
-}
+func joinLabels(labels map[string]string) string { return strings.Join(results.LabelPairs(labels), " ") }
