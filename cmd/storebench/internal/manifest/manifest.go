@@ -79,7 +79,7 @@ func (o Options) Volume() string {
 }
 
 // JobName is that of a single job.
-func (o Options) JobName() string { return o.job(o.Classes[0], o.locations()[0]).Name }
+func (o Options) JobName() string { return o.job().Name }
 
 // Write writes the manifests as a stream of YAML documents. Its errors are the
 // user's to mend.
@@ -89,15 +89,13 @@ func Write(w io.Writer, o Options) error {
 	}
 	var jobs []job
 	taken := map[string]string{}
-	for _, class := range o.Classes {
-		for _, at := range o.locations() {
-			j := o.job(class, at)
-			if other, twice := taken[j.Name]; twice {
-				return fmt.Errorf("%s and %s would both be named %s: name each class, node and zone once", other, j.title(), j.Name)
-			}
-			taken[j.Name] = j.title()
-			jobs = append(jobs, j)
+	for _, one := range o.Each() {
+		j := one.job()
+		if other, twice := taken[j.Name]; twice {
+			return fmt.Errorf("%s and %s would both be named %s: name each class, node and zone once", other, j.title(), j.Name)
 		}
+		taken[j.Name] = j.title()
+		jobs = append(jobs, j)
 	}
 	if !o.Start.IsZero() {
 		if len(jobs) < 2 {
@@ -127,18 +125,15 @@ type pair struct{ Name, Value string }
 // location is where the pod of a job must run; the zero value is anywhere.
 type location struct{ kind, label, name string }
 
-func (o Options) locations() []location {
-	var all []location
-	for _, node := range o.Nodes {
-		all = append(all, location{"node", "kubernetes.io/hostname", node})
+// location is that of a single job.
+func (o Options) location() location {
+	switch {
+	case len(o.Nodes) > 0:
+		return location{"node", "kubernetes.io/hostname", o.Nodes[0]}
+	case len(o.Zones) > 0:
+		return location{"zone", "topology.kubernetes.io/zone", o.Zones[0]}
 	}
-	for _, zone := range o.Zones {
-		all = append(all, location{"zone", "topology.kubernetes.io/zone", zone})
-	}
-	if len(all) == 0 {
-		return []location{{}}
-	}
-	return all
+	return location{}
 }
 
 // job is what the template shows of one claim and job.
@@ -160,7 +155,9 @@ type container struct {
 	Args []string
 }
 
-func (o Options) job(class string, at location) job {
+// job is that of the options of a single job.
+func (o Options) job() job {
+	class, at := o.Classes[0], o.location()
 	kind, prefix := "check", "storebench"
 	if !o.Start.IsZero() {
 		kind, prefix = "together", "storebench-together"
