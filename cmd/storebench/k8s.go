@@ -17,14 +17,7 @@ import (
 )
 
 func newK8s() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "k8s",
-		Short: "Choose a storage class of a Kubernetes cluster, and watch its volumes",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newK8sCheck(), newManifests(), newCollect())
-	return cmd
+	return parent("k8s", "Choose a storage class of a Kubernetes cluster, and watch its volumes", newK8sCheck(), newManifests(), newCollect())
 }
 
 func newManifests() *cobra.Command {

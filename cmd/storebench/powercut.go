@@ -21,17 +21,11 @@ import (
 )
 
 func newPowercut() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "powercut",
-		Short: "Test whether a volume keeps through a power cut what it acknowledged (Linux)",
-		Long: `Only a power cut shows whether a volume keeps what it acknowledged. Write to it, with the log on
-another machine; cut the power; start the machine again, and verify.`,
-		Example: `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'
-  ssh other cat acknowledged.log | storebench powercut verify /data -`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newPowercutWrite(), newPowercutVerify())
+	cmd := parent("powercut", "Test whether a volume keeps through a power cut what it acknowledged (Linux)", newPowercutWrite(), newPowercutVerify())
+	cmd.Long = `Only a power cut shows whether a volume keeps what it acknowledged. Write to it, with the log on
+another machine; cut the power; start the machine again, and verify.`
+	cmd.Example = `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'
+  ssh other cat acknowledged.log | storebench powercut verify /data -`
 	return cmd
 }
 

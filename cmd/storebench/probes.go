@@ -12,13 +12,7 @@ import (
 )
 
 func newProbes() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "probes",
-		Short: "List and explain the probes",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(
+	return parent("probes", "List and explain the probes",
 		&cobra.Command{
 			Use: "list", Short: "List the probes", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProbes(cmd.OutOrStdout()) },
@@ -35,7 +29,6 @@ func newProbes() *cobra.Command {
 			},
 		},
 	)
-	return cmd
 }
 
 func probeNames() string { return strings.Join(probes.Names(), ", ") }

@@ -18,13 +18,7 @@ import (
 )
 
 func newProfiles() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "profiles",
-		Short: "List, show and validate profiles",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(
+	return parent("profiles", "List, show and validate profiles",
 		&cobra.Command{
 			Use: "list", Short: "List the built-in profiles", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) },
@@ -48,7 +42,6 @@ func newProfiles() *cobra.Command {
 			},
 		},
 	)
-	return cmd
 }
 
 func newShowProfile() *cobra.Command {

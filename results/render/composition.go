@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -121,9 +122,8 @@ func (c composition) cells(r compositionRow) []string {
 
 func valuesIn(labels map[string]string) []string {
 	var all []string
-	for _, pair := range strings.Fields(joinLabels(labels)) {
-		_, value, _ := strings.Cut(pair, "=")
-		all = append(all, value)
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, labels[name])
 	}
 	return all
 }

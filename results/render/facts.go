@@ -16,7 +16,7 @@ import (
 // factLines are what was looked at, and what else must be known of a run to read it.
 func factLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
-	lines.Add("volume", v.Path+": "+strings.Join(volumeWords(v), ", ")+mounted(v))
+	lines.Add("volume", v.Path+": "+strings.Join(volumeWords(v), ", ")+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", persistence(v.Persistence))
 	switch run.Kind() {
 	case results.Sweeping:
@@ -58,13 +58,6 @@ func startWords(run *results.Run) string {
 		return "the run ended before the moment asked for, " + run.StartAt.Format(time.RFC3339)
 	}
 	return fmt.Sprintf("%s, %v after the moment asked for", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
-}
-
-func mounted(v volume.Facts) string {
-	if len(v.MountOptions) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (%s)", strings.Join(v.MountOptions, ","))
 }
 
 func slotsWords(s results.Slots) string {
@@ -173,4 +166,6 @@ func joinInts(all []int) string {
 	return strings.Join(words, ", ")
 }
 
-func joinLabels(labels map[string]string) string { return strings.Join(results.LabelPairs(labels), " ") }
+func joinLabels(labels map[string]string) string {
+	return strings.Join(results.LabelPairs(labels), " ")
+}

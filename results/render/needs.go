@@ -121,14 +121,13 @@ func needParts(n *results.Need) []page.Part {
 
 // roomWords say what it takes of a file system.
 func roomWords(n *results.Need) string {
-	if n.Files == 0 {
+	switch {
+	case n.Files == 0:
 		return ""
-	}
-	words := fmt.Sprintf("Room: %s files and directories, and what it stores", measure.Number(n.Files))
-	if n.Room > 0 {
+	case n.Room > 0:
 		return fmt.Sprintf("Room: %s, in %s files and directories.", measure.Size(n.Room).Human(), measure.Number(n.Files))
 	}
-	return words + " (--want store=200GB says how much that is)."
+	return fmt.Sprintf("Room: %s files and directories, and what it stores (--want store=200GB says how much that is).", measure.Number(n.Files))
 }
 
 // workRow has a figure for each thing that is asked at all.

@@ -15,28 +15,6 @@ const (
 	chartStretches = 180
 )
 
-// timelineRows are a long run stretch by stretch, and last as a whole.
-func timelineRows(told story) (header []string, rows [][]string) {
-	line := told.timeline
-	header = []string{"from (UTC)"}
-	whole := []string{"all"}
-	for _, f := range line.Figures {
-		header, whole = append(header, f.Title), append(whole, carried(f))
-	}
-	for _, s := range line.Stretches {
-		row := []string{told.Run.Started.Add(after(s.At)).UTC().Format("15:04:05")}
-		for _, f := range s.Figures {
-			if f == nil {
-				row = append(row, "")
-				continue
-			}
-			row = append(row, carried(*f))
-		}
-		rows = append(rows, append(row, stood(s.Stalled)))
-	}
-	return append(header, "stood still"), append(rows, append(whole, stood(line.Stalled)))
-}
-
 // after is so many seconds.
 func after(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
@@ -48,22 +26,34 @@ func stood(share float64) string {
 	return fmt.Sprintf("%.2g %%", 100*share)
 }
 
-// slowerWords says when the volume got slower.
-func slowerWords(told story) string {
-	return "slower from " + told.Run.Started.Add(after(told.Verdict.Cliff.At)).UTC().Format("15:04:05") + " on"
+// clock is the time of day so many seconds into the run.
+func (s story) clock(seconds float64) string {
+	return page.Clock(s.Run.Started.Add(after(seconds)).UTC())
 }
 
-// overTime is a long run stretch by stretch.
+// overTime is a long run stretch by stretch, and last as a whole.
 func (s story) overTime() page.Part {
-	header, rows := timelineRows(s)
-	p := page.Part{Title: "What this volume gave over time", Rows: rows, Columns: header[:1:1]}
-	for _, name := range header[1:] {
-		p.Columns = append(p.Columns, "#"+name)
+	p, whole := page.Part{Title: "What this volume gave over time", Columns: []string{"from (UTC)"}}, []string{"all"}
+	for _, f := range s.timeline.Figures {
+		p.Columns, whole = append(p.Columns, "#"+f.Title), append(whole, carried(f))
 	}
+	for _, stretch := range s.timeline.Stretches {
+		row := []string{s.clock(stretch.At)}
+		for _, f := range stretch.Figures {
+			if f == nil {
+				row = append(row, "")
+				continue
+			}
+			row = append(row, carried(*f))
+		}
+		p.Rows = append(p.Rows, append(row, stood(stretch.Stalled)))
+	}
+	p.Columns, p.Rows = append(p.Columns, "#stood still"), append(p.Rows, append(whole, stood(s.timeline.Stalled)))
 	c := timelineChart(s.Run)
 	if s.Verdict.Cliff != nil {
-		p.Text = capital(slowerWords(s)) + "."
-		c.Syncs, c.marks = []float64{s.Verdict.Cliff.At}, []htmlMark{{"sync", slowerWords(s)}}
+		slower := "slower from " + s.clock(s.Verdict.Cliff.At) + " on"
+		p.Text = capital(slower) + "."
+		c.Syncs, c.marks = []float64{s.Verdict.Cliff.At}, []htmlMark{{"sync", slower}}
 	}
 	p.Figure = s.draw(c)
 	return p
