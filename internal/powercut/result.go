@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/volume"
 	"storebench/internal/measure"
+	"storebench/internal/volume"
 )
 
 // format is the version of the result's document.

@@ -241,7 +241,6 @@ func TestBlockErrors(t *testing.T) {
 // no flush goes round the counter.
 func TestFlushesCounted(t *testing.T) {
 	const n = 20
-	with := func(c slowvolume.BlockConfig, fs string) slowvolume.BlockConfig { c.FS = fs; return c }
 	for _, tc := range []struct {
 		name   string
 		config slowvolume.BlockConfig
@@ -250,9 +249,9 @@ func TestFlushesCounted(t *testing.T) {
 		{"ext4", slowvolume.BlockConfig{FS: "ext4"}, 2},
 		{"xfs", slowvolume.BlockConfig{FS: "xfs"}, 2},
 		{"btrfs", slowvolume.BlockConfig{FS: "btrfs"}, 2},
-		{"ext4 data=journal", slowvolume.Ext4DataJournal(), 3},
-		{"ext4 barrier=0", with(slowvolume.Ext4NoBarrier(), "ext4"), 0},
-		{"ext4 without journal", slowvolume.Ext4NoJournal(), 1},
+		{"ext4 data=journal", slowvolume.BlockConfig{MountOptions: []string{"data=journal"}}, 3},
+		{"ext4 barrier=0", slowvolume.BlockConfig{MountOptions: []string{"barrier=0"}}, 0},
+		{"ext4 without journal", slowvolume.BlockConfig{MkfsOptions: []string{"-O", "^has_journal"}}, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := slowtest.Block(t, tc.config)

@@ -9,7 +9,7 @@
 // file volume ([NewFile]) is a FUSE loopback over a directory: faults strike
 // single system calls, which is exact, and what a network file system looks
 // like. Besides there are unfaulted volumes that are known not to persist
-// ([NewTmpfs], [NewOverlayVolatile], [Ext4NoBarrier]), a cgroup throttle and a quota of
+// ([NewTmpfs], [NewOverlayVolatile]), a cgroup throttle and a quota of
 // CPUs.
 //
 // A block volume's disk has one queue: the loop device hands on a request when the one
@@ -31,8 +31,8 @@
 // dead for the kernel before that thread is: the keeper takes the volume down
 // when the hang ends.
 //
-// Only Linux has what this needs; elsewhere every constructor returns
-// [ErrUnsupported].
+// Only Linux has what this needs; elsewhere a constructor returns
+// [ErrUnsupported], or is not there where only tests of Linux use it.
 package slowvolume
 
 import (
@@ -144,29 +144,5 @@ func (c Counts) Sub(earlier Counts) Counts {
 	}
 }
 
-// Throttle is what a cgroup lets its processes do on one device; 0 is no
-// limit.
-type Throttle struct {
-	ReadIOPS, WriteIOPS           int64
-	ReadBytesPerS, WriteBytesPerS int64
-}
-
 // CgroupPrefix is what the names of this process's cgroups begin with.
 func CgroupPrefix() string { return fmt.Sprintf("slowvolume-%d-", os.Getpid()) }
-
-// Ext4NoBarrier is a block volume that never flushes its device: what fsync
-// acknowledges is not durable. The caller sets size and directory.
-func Ext4NoBarrier() BlockConfig {
-	return BlockConfig{FS: "ext4", MountOptions: []string{"barrier=0"}}
-}
-
-// Ext4NoJournal is a block volume whose ext4 keeps no journal.
-func Ext4NoJournal() BlockConfig {
-	return BlockConfig{FS: "ext4", MkfsOptions: []string{"-O", "^has_journal"}}
-}
-
-// Ext4DataJournal is a block volume whose ext4 writes file contents through
-// its journal, and so twice.
-func Ext4DataJournal() BlockConfig {
-	return BlockConfig{FS: "ext4", MountOptions: []string{"data=journal"}}
-}

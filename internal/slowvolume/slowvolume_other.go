@@ -16,29 +16,17 @@ func CanFile() error { return ErrUnsupported }
 // TakeDownKilled does nothing: there are no volumes here.
 func TakeDownKilled() ([]string, error) { return nil, nil }
 
-// CanThrottle returns ErrUnsupported.
-func CanThrottle() error { return ErrUnsupported }
-
 // volume has the methods of block and file volumes; none exists here.
 type volume struct{}
 
 // Path returns nothing.
 func (volume) Path() string { return "" }
 
-// ServerPID returns 0.
-func (volume) ServerPID() int { return 0 }
-
 // SetFaults returns ErrUnsupported.
 func (volume) SetFaults(...Fault) error { return ErrUnsupported }
 
 // Counts returns ErrUnsupported.
 func (volume) Counts() (Counts, error) { return Counts{}, ErrUnsupported }
-
-// Stop returns ErrUnsupported.
-func (volume) Stop() error { return ErrUnsupported }
-
-// Continue returns ErrUnsupported.
-func (volume) Continue() error { return ErrUnsupported }
 
 // Close does nothing.
 func (volume) Close() error { return nil }
@@ -72,26 +60,3 @@ func (*Plain) Close() error { return nil }
 
 // NewTmpfs returns ErrUnsupported.
 func NewTmpfs(context.Context, string, int64) (*Plain, error) { return nil, ErrUnsupported }
-
-// NewOverlayVolatile returns ErrUnsupported.
-func NewOverlayVolatile(context.Context, string, string) (*Plain, error) {
-	return nil, ErrUnsupported
-}
-
-// Cgroup is a cgroup with limits; none can be made here.
-type Cgroup struct{}
-
-// NewCgroup returns ErrUnsupported.
-func NewCgroup(string, Throttle) (*Cgroup, error) { return nil, ErrUnsupported }
-
-// NewCPUQuota returns ErrUnsupported.
-func NewCPUQuota(float64) (*Cgroup, error) { return nil, ErrUnsupported }
-
-// Dir returns nothing.
-func (*Cgroup) Dir() string { return "" }
-
-// Add returns ErrUnsupported.
-func (*Cgroup) Add(int) error { return ErrUnsupported }
-
-// Close does nothing.
-func (*Cgroup) Close() error { return nil }

@@ -12,6 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Throttle is what a cgroup lets its processes do on one device; 0 is no
+// limit.
+type Throttle struct {
+	ReadIOPS, WriteIOPS           int64
+	ReadBytesPerS, WriteBytesPerS int64
+}
+
 // Cgroup holds processes back, as a container runtime does: on one block device, or
 // on the CPUs.
 type Cgroup struct {

@@ -47,8 +47,7 @@ func arm(t *testing.T, v interface {
 }
 
 func noBarrier(t *testing.T) ill {
-	config := slowvolume.Ext4NoBarrier()
-	config.Size, config.Dir = rowSize, t.TempDir()
+	config := slowvolume.BlockConfig{Size: rowSize, Dir: t.TempDir(), MountOptions: []string{"barrier=0"}}
 	return ill{dir: slowtest.Block(t, config).Path()}
 }
 
