@@ -39,6 +39,7 @@ type Settings struct {
 	Slots        int
 	// Monitor is the address of the monitoring port, LogFile where the log goes.
 	Monitor, LogFile string
+	Name             string // server_name
 }
 
 // Facts is what is known of a machine. What could not be read is empty, and named in Unread.
@@ -223,6 +224,7 @@ type Disk struct {
 // Server is a nats-server process.
 type Server struct {
 	PID     int       `json:"pid"`
+	Name    string    `json:"server_name,omitempty"` // empty where it has none, or that is not known
 	Version string    `json:"version,omitempty"`
 	Started time.Time `json:"started"`
 	User    *uint32   `json:"uid,omitempty"` // as whom it opens files; nil when unknown

@@ -85,6 +85,7 @@ func TestParseArguments(t *testing.T) {
 		"-sd=/data --pass -js":              {jetStream: true, storeDir: "/data"},
 		"-c":                                {},
 		"-js -c /dev/fd/63":                 {jetStream: true},
+		"--name nats-0":                     {name: "nats-0"},
 		"-m 8222 --log nats.log":            {monitor: ":8222", log: "nats.log"},
 	} {
 		if got := parseArguments(strings.Fields(args)); got != want {

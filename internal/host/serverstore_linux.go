@@ -28,10 +28,8 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 		p.hide("configuration", err, "storebench check --nats-config says what is wrong with a file")
 		s.MaxFileStore, s.Slots = settings.MaxFileStore, settings.Slots
 		told.monitor, told.log = cmp.Or(told.monitor, settings.Monitor), cmp.Or(told.log, settings.LogFile)
+		told.storeDir, told.name = cmp.Or(told.storeDir, settings.StoreDir), cmp.Or(told.name, settings.Name)
 		told.jetStream = told.jetStream || settings.JetStream
-		if told.storeDir == "" {
-			told.storeDir = settings.StoreDir
-		}
 	}
 	if s.StoreDir = told.storeDir; s.StoreDir == "" && told.jetStream {
 		s.StoreDir = temporaryStore
@@ -42,7 +40,7 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 	if told.log != "" && !filepath.IsAbs(told.log) {
 		told.log = filepath.Join(p.link("cwd"), told.log)
 	}
-	s.Monitor, s.Log = p.reachable(told.monitor), told.log
+	s.Name, s.Monitor, s.Log = told.name, p.reachable(told.monitor), told.log
 	p.hide("open files", p.readFiles(s), "")
 	if s.StoreDir != "" {
 		s.Mount = p.mountOf(s.StoreDir)
@@ -122,6 +120,7 @@ type arguments struct {
 	jetStream        bool
 	storeDir, config string
 	monitor, log     string
+	name             string
 }
 
 func (p *process) arguments() arguments {
@@ -160,6 +159,8 @@ func parseArguments(args []string) (told arguments) {
 			told.monitor = ":" + value
 		case "ms", "https_port":
 			told.monitor = "https://:" + value
+		case "n", "name", "server_name":
+			told.name = value
 		case "l", "log":
 			told.log = value
 		case "c", "config":

@@ -34,6 +34,7 @@ type Config struct {
 	// Monitor is the port for monitoring, with its host where one is set and https:// where it
 	// speaks TLS; empty if there is none. LogFile is where the log goes, as written.
 	Monitor, LogFile string
+	Name             string // server_name
 	// Cipher is the one in force: a cipher without a key encrypts nothing, and a
 	// key without a cipher means chacha.
 	Cipher Cipher
@@ -167,6 +168,8 @@ func (r *configReader) readTop(whole *block) error {
 			r.cfg.Monitor = monitorAddress(s)
 		case "log_file", "logfile":
 			r.cfg.LogFile, _ = s.value.(string)
+		case "server_name":
+			r.cfg.Name, _ = s.value.(string)
 		case "jetstream":
 			r.jetStream = s.position
 			if s.twice {

@@ -33,7 +33,7 @@ func TestReadConfig(t *testing.T) {
 	}{
 		{"empty", "", Config{Cipher: CipherNone}},
 		{"no jetstream", "port: 4222\n", Config{Cipher: CipherNone}},
-		{"monitoring and log", "http: 8222\nlog_file: nats.log", Config{Monitor: ":8222", LogFile: "nats.log", Cipher: CipherNone}},
+		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: CipherNone}},
 		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: CipherNone}},
 		{"monitoring at any port", "http_port: -1", Config{Cipher: CipherNone}},
 		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: CipherNone}},

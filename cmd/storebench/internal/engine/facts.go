@@ -199,7 +199,7 @@ func configured(file string, most int64, variable func(string) (string, bool)) (
 	config, err := natsfs.ConfigSource{Variable: variable, Open: volume.OpenRegular, Most: most}.Read(file)
 	return host.Settings{
 		JetStream: config.JetStream, StoreDir: config.StoreDir, MaxFileStore: config.MaxFileStore, Slots: config.Slots,
-		Monitor: config.Monitor, LogFile: config.LogFile,
+		Monitor: config.Monitor, LogFile: config.LogFile, Name: config.Name,
 	}, err
 }
 

@@ -399,3 +399,13 @@ func TestSoon(t *testing.T) {
 		}
 	}
 }
+
+// TestRuns: the process in one pod is not that of the other pods, which store in a directory of the same name.
+func TestRuns(t *testing.T) {
+	for _, w := range seenOf(t, "healthy").Servers {
+		dir := strings.TrimSuffix(w.After.Varz.JetStream.Config.StoreDir, "/jetstream")
+		if runs := w.Runs(host.Server{Name: "nats-0", StoreDir: dir}); runs != (w.Name() == "nats-0") {
+			t.Errorf("the process of nats-0 is that of %s: %v", w.Name(), runs)
+		}
+	}
+}

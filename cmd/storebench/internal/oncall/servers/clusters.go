@@ -38,14 +38,15 @@ func (w Watched) Name() string {
 	return cmp.Or(w.After.Server, w.Before.Server)
 }
 
-// Runs says whether a process is that server: by its monitoring port, or by its store.
+// Runs says whether a process is that server: by its monitoring port, or by its store and its name. The
+// servers of a cluster mostly have the same store_dir, each on its own machine.
 func (w Watched) Runs(p host.Server) bool {
 	if p.Monitor != "" && (w.Before.Server == p.Monitor || w.After.Server == p.Monitor) {
 		return true
 	}
 	for _, l := range []*monitor.Look{w.After, w.Before} {
 		if l.Varz != nil && l.Varz.JetStream.Config != nil && p.StoreDir != "" && l.Varz.JetStream.Config.StoreDir == p.StoreDir+"/jetstream" {
-			return true
+			return p.Name == "" || p.Name == l.Varz.Name
 		}
 	}
 	return false
