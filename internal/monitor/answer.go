@@ -25,6 +25,9 @@ type Varz struct {
 
 	InBytes int64 `json:"in_bytes"` // of messages that came over connections, since the start
 
+	Connections    int `json:"connections,omitempty"` // of clients
+	MaxConnections int `json:"max_connections,omitempty"`
+
 	JetStream struct {
 		Config *JetStreamConfig `json:"config,omitempty"` // nil where JetStream is off
 		Stats  *JetStreamStats  `json:"stats,omitempty"`

@@ -42,6 +42,14 @@ func Sum(all []Doing) (count int, since time.Duration) {
 	return count, since
 }
 
+// logging matches the functions from which nats-server writes a line of its log.
+var logging = regexp.MustCompile(`^\(\*Server\)\.(Notice|Warn|Error|Debug|Trace)f`)
+
+// Logging says whether the server writes to its log, and to no other file. s may be nil.
+func (s *Stacks) Logging() bool {
+	return s != nil && len(s.Disk) == 1 && logging.MatchString(s.Disk[0].Function)
+}
+
 // head is the first line of a goroutine: its number, what it waits for, and since when.
 var head = regexp.MustCompile(`^goroutine \d+ (?:gp=\S+ m=\S+ (?:mp=\S+ )?)?\[([^,\]]+)(?:, (\d+) minutes)?[^\]]*\] ?(?:\{.*\})?:$`)
 

@@ -27,7 +27,7 @@ const working = 3
 
 // Watch asks all servers at the same time, twice with an interval between, and waits for
 // each answer for so long at most. Their stacks are in the first look, in the second only
-// where the first shows much work on files.
+// where the first shows much work on files, or a write to the log.
 func Watch(ctx context.Context, servers []*Server, interval, wait time.Duration) []Watched {
 	all := make([]Watched, len(servers))
 	servers = Sharing(servers)
@@ -51,7 +51,7 @@ func Watch(ctx context.Context, servers []*Server, interval, wait time.Duration)
 		var again *Stacks
 		if first := all[i].Before.Stacks; first != nil {
 			disk, _ := Sum(first.Disk)
-			if slots, _ := Sum(first.Slots); disk+slots >= working {
+			if slots, _ := Sum(first.Slots); disk+slots >= working || first.Logging() {
 				again = stacksOf(ctx, s, wait)
 			}
 		}

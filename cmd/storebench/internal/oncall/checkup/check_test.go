@@ -137,6 +137,11 @@ func TestRedactPaths(t *testing.T) {
 // TestSigns: what no recording shows is found in a healthy one that was changed so.
 func TestSigns(t *testing.T) {
 	both := func(s *servers.Watched, change func(*monitor.Look)) { change(s.Before); change(s.After) }
+	atLog := func(cpu float64) func(*monitor.Look) {
+		return func(l *monitor.Look) {
+			l.Varz.CPU, l.Stacks = cpu, &monitor.Stacks{Disk: []monitor.Doing{{Function: "(*Server).Warnf.func1", Call: "write", Count: 1}}}
+		}
+	}
 	for _, test := range []struct {
 		cause  string
 		nodes  []string
@@ -154,6 +159,10 @@ func TestSigns(t *testing.T) {
 			})
 		}},
 		{"cpu", node0, func(s *Seen) { s.Servers[0].After.Varz.CPU = 195 }},
+		{"store-removed", node0, func(s *Seen) { s.Servers[0].Process = &host.Server{Store: &host.Store{Available: 1, VolumeSize: 1}} }},
+		{"max-connections", node0, func(s *Seen) { s.Servers[0].After.Varz.Connections, s.Servers[0].After.Varz.MaxConnections = 3, 3 }},
+		{"log-blocked", node0, func(s *Seen) { both(&s.Servers[0], atLog(1)) }},
+		{"", nil, func(s *Seen) { both(&s.Servers[0], atLog(60)) }}, // it traces every message
 		{"frozen", node0, func(s *Seen) { s.Servers[0].Process = &host.Server{Frozen: true} }},
 		{"limit-reached", node0, func(s *Seen) { // there is room, and JetStream is on
 			s.Servers[0].After.Jsz.Config.MaxStore = int64(s.Servers[0].After.Jsz.Store)

@@ -195,6 +195,10 @@ var (
 		After: []string{"storebench logs on its log says why it went"}})
 	NotReady = plain("not-ready", results.Inconclusive, "%s takes no clients: it starts, or it stops (lame duck mode)",
 		"look again in a minute, and stop no other server meanwhile; what does it do? `storebench logs FILE`", "a start that takes minutes reads every block: `storebench inspect STORE_DIR`")
+	MaxConnections = elsewhere(plain("max-connections", results.Warn, "%s refuses further clients: max_connections is reached",
+		"does a client leak connections? `nats server report connections`", "else raise max_connections; a reload is enough"))
+	LogBlocked = elsewhere(plain("log-blocked", results.Fail, "%s hangs in a write to its log",
+		"look at what takes its log: the container's log driver, the journal, or the volume of log_file", "use a log driver that does not block (Docker: mode=non-blocking)"))
 	NoMajority = plain("no-majority", results.Fail, "streams on %s take no messages: most of their replicas are gone",
 		"bring the other servers back with their volumes, and remove no peer: they may have messages that this one lacks", "storebench logs on their logs says why they went")
 	Degraded = elsewhere(plain("stream-degraded", results.Warn, "streams on %s have no leader, or fewer replicas than they are to have",

@@ -48,6 +48,8 @@ var reasons = []reason{
 		about: finding.StreamsLost, certain: true, proofs: []evidence{says(finding.StreamsLost), turnedOff}, excuses: []evidence{wentOff}, byLogs: true,
 		alike: []*finding.About{finding.Corruption, finding.EncryptionKey, finding.Permission, finding.StoreRemoved, finding.EmptyVolume, finding.IOError, finding.ReadOnly, finding.StaleHandle},
 	},
+	{about: finding.StoreRemoved, certain: true, proofs: []evidence{storeGone}, alike: []*finding.About{finding.StoreRemoved}},
+	{about: finding.LogBlocked, proofs: []evidence{atLog}, beside: []evidence{locksHeld}},
 	{about: finding.Frozen, certain: true, proofs: []evidence{frozen}, beside: []evidence{locksHeld, idleDevice}, alike: []*finding.About{finding.Frozen, finding.SlowStorage, finding.Unknown}},
 	{
 		about: finding.Slots, proofs: []evidence{forSlots}, beside: []evidence{locksHeld, behindOthers}, against: []evidence{atDisk},
@@ -58,7 +60,7 @@ var reasons = []reason{
 		alike: []*finding.About{finding.SlowStorage, finding.Unknown, finding.IOLimit},
 	},
 	{
-		about: finding.Device, proofs: []evidence{atDisk, slowOperations, locksHeld, fullDevice}, excuses: []evidence{forSlots, heldBack, frozen},
+		about: finding.Device, proofs: []evidence{atDisk, slowOperations, locksHeld, fullDevice}, excuses: []evidence{forSlots, heldBack, frozen, atLog},
 		beside: []evidence{behindOthers, catchingUp}, against: []evidence{idleDevice, shortOfCPU, withheldCPU, slowRoutes},
 		alike: []*finding.About{
 			finding.SlowStorage, finding.Unknown, finding.VolumeSilent, finding.DeviceErrors, finding.FileSystemErrors, finding.DiskHealth, finding.IOPressed, finding.IOLimit,
@@ -96,6 +98,7 @@ var reasons = []reason{
 	{about: finding.ConsumerStuck, certain: true, proofs: []evidence{ofConsumers(stuck)}},
 	{about: finding.Overtaken, certain: true, proofs: []evidence{ofConsumers(overtaken)}},
 	{about: finding.NotCopying, certain: true, proofs: []evidence{ofStreams(notCopying)}},
+	{about: finding.MaxConnections, certain: true, proofs: []evidence{noMoreClients}},
 	{about: finding.AccountLimit, certain: true, proofs: []evidence{accountFull, ofStreams(refuses), ofStreams(crowded)}, alike: []*finding.About{finding.AccountLimit}},
 }
 

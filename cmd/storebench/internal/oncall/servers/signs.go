@@ -46,6 +46,7 @@ const (
 	starvedRoute  = 500 * time.Millisecond // the same, on a machine without processors, which answers late
 	routeWaits    = 1 << 20                // bytes that wait for a route
 	mostCPU       = 0.85                   // of the processors that the server may use
+	littleCPU     = 10                     // percent of one processor
 	manyRunnable  = 40                     // goroutines that have work and no processor, for each of these
 	mostMemory    = 0.9                    // of GOMEMLIMIT
 	fullStore     = 0.95                   // of max_file_store
@@ -149,6 +150,24 @@ func atDisk(s *server) string {
 	}
 	return fmt.Sprintf("%d, then %d goroutines stood in calls on files, most in %s (%s)", first, second, b.Disk[0].Function, b.Disk[0].Call) +
 		page.If(since > 0, ", one for %s", page.Duration(since))
+}
+
+// atLog: each time one looks it writes a line of its log, and to no other file. A server that merely logs much uses its CPU.
+func atLog(s *server) string {
+	for _, l := range []*monitor.Look{s.Before, s.After} {
+		if !l.Stacks.Logging() || l.Varz != nil && l.Varz.CPU >= littleCPU {
+			return ""
+		}
+	}
+	return page.If(fullDevice(s) == "" && frozen(s) == "", "in both looks it stood in the write of a line")
+}
+
+// noMoreClients: it has as many as it may.
+func noMoreClients(s *server) string {
+	if v := s.After.Varz; v != nil && v.MaxConnections > 0 && v.Connections >= v.MaxConnections {
+		return "it has " + measure.Counted(v.Connections, "connection")
+	}
+	return ""
 }
 
 // slowOperations: many wait for the slots of a few, and each of these takes long. While an

@@ -124,6 +124,15 @@ func littleRoom(s *server) string {
 	return full.What
 }
 
+// storeGone: it counts stored bytes, and its store directory has none: the files were removed, or something is mounted over them.
+func storeGone(s *server) string {
+	if s.Process == nil || s.Process.Store == nil || s.Before.Jsz == nil || s.After.Jsz == nil {
+		return ""
+	}
+	stored := min(s.Before.Jsz.Store, s.After.Jsz.Store)
+	return page.If(stored > 0 && s.Process.Store.Used == 0, "it has stored %s, and %s holds no store", page.Size(int64(stored)), s.Process.StoreDir)
+}
+
 // Signs of what is between servers.
 
 // lostServers are those that were not asked, or did not answer, and of which the meta group or a stream hears nothing.
