@@ -67,13 +67,31 @@ func exitCode(err error) int {
 // from stderr, too.
 var inName = regexp.MustCompile(`\n(\s*::)`)
 
+// logins find what may be secret in an argument, between two groups: a user and password before a host, a token there, and a query.
+var logins = []*regexp.Regexp{
+	regexp.MustCompile(`(?s)(://)(.+)(@)`), regexp.MustCompile(`(?s)^(?:--[\w-]+=)?()([^/]*:.*)(@)`),
+	regexp.MustCompile(`^(?:--[\w-]+=)?()([^/]+)(@[^/]+:\d+)$`), regexp.MustCompile(`://.*?(\?)(.+)()`),
+}
+
+// withoutLogins is a text without them. Whatever takes an address for the name of a file or of a context repeats it whole.
+func withoutLogins(text string, args []string) string {
+	for _, arg := range args {
+		for _, login := range logins {
+			if m := login.FindStringSubmatch(arg); m != nil {
+				text = strings.ReplaceAll(text, m[1]+m[2]+m[3], m[1]+"…"+m[3])
+			}
+		}
+	}
+	return text
+}
+
 // errorText is what a person reads about an error.
 func errorText(err error) string {
 	var code codeError
 	if err == nil || errors.As(err, &code) {
 		return ""
 	}
-	text := inName.ReplaceAllString(err.Error(), `\n$1`)
+	text := inName.ReplaceAllString(withoutLogins(err.Error(), os.Args), `\n$1`)
 	lines := strings.Split(text, "\n") // of several errors
 	for i := range lines {
 		lines[i] = html.Visible(lines[i]) // a file or a server may have had a part in it

@@ -13,3 +13,15 @@ func TestErrorText(t *testing.T) {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 }
+
+// TestWithoutLogins: an error repeats no password, token or query of an argument, and all of a file's name.
+func TestWithoutLogins(t *testing.T) {
+	for arg, want := range map[string]string{
+		"nats://me:a@b/c d@h:4222": "nats://…@h:4222", "me:pw@h": "…@h", "token@h:8222": "…@h:8222", "--context=me:pw@h": "--context=…@h",
+		"https://token@h/a?sig=1": "https://…@h/a?…", "log/@4000.s": "log/@4000.s", "nats@1.log": "nats@1.log", "h:8222": "h:8222",
+	} {
+		if got := withoutLogins("open "+arg+": no", []string{arg}); got != "open "+want+": no" {
+			t.Errorf("%s: %s", arg, got)
+		}
+	}
+}

@@ -141,7 +141,7 @@ func fetchHeap(ctx context.Context, h *servers.Heap, at *url.URL, collect bool) 
 	defer cancel()
 	err := monitor.Fetch(ctx, at, func(body io.Reader) (err error) {
 		if h.Profile, err = heap.Read(body); err != nil {
-			return notHeap(at.Redacted(), err)
+			return notHeap(at.Host, err)
 		}
 		return nil
 	})

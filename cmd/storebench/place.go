@@ -45,7 +45,7 @@ func (p place) name() string {
 	switch server, err := monitor.At(p.where); {
 	case p.isMonitor() && err == nil:
 		return server.Name
-	case strings.Contains(p.where, "://"):
+	case p.isMonitor(), strings.Contains(p.where, "://"):
 		return "the cluster"
 	}
 	return p.where

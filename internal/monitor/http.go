@@ -42,6 +42,9 @@ func parse(address string) (*url.URL, error) {
 		address = "http://" + address
 	}
 	at, err := url.Parse(address)
+	if strings.Contains(address, "@") && (err != nil || strings.Contains(at.Path+at.RawQuery+at.Fragment, "@")) {
+		return nil, errAddress // a part of the password would be taken for the host
+	}
 	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Hostname() == "" {
 		return nil, errors.New("it takes the URL of a monitoring port (http_port in nats.conf), such as http://127.0.0.1:8222")
 	}
@@ -130,6 +133,7 @@ const mostReasons = 4 << 20
 
 var (
 	errNotMonitoring = errors.New("what answers there is no monitoring port of a nats-server (http_port in nats.conf, mostly 8222; 4222 is for clients)")
+	errAddress       = errors.New("the address is not valid: in a password write / as %2F, and so for ? # @ % , and blanks")
 	errNeedsTLS      = errors.New("the port speaks TLS: write https://")
 )
 

@@ -162,7 +162,7 @@ func TestRefused(t *testing.T) {
 	if asked {
 		t.Error("a server that nobody named was asked")
 	}
-	for _, address := range []string{"", "nats://127.0.0.1:4222", "http://", "::"} {
+	for _, address := range []string{"", "nats://127.0.0.1:4222", "http://", "::", "http://me:12/pw@127.0.0.1:8222"} {
 		if _, err := At(address); err == nil {
 			t.Errorf("%q is taken", address)
 		}
@@ -173,7 +173,8 @@ func TestRefused(t *testing.T) {
 func TestRefusedLogin(t *testing.T) {
 	s := started(t, "")
 	wrong := fmt.Sprintf("nats://nobody:%s@%s", secret, s.Addr())
-	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": nil} {
+	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": errAddress,
+		"me:" + secret + "#1@127.0.0.1:1": errAddress} {
 		_, err := Connect(Login{URL: url})
 		if err == nil || want != nil && !errors.Is(err, want) || strings.Contains(err.Error(), secret) {
 			t.Errorf("%v, want %v", err, want)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -61,12 +63,12 @@ func Connect(login Login) (*System, error) {
 		}
 	}
 	if err != nil {
-		return nil, login.explain(err)
+		return nil, explainLogin(err)
 	}
 	return &System{nc, api}, nil
 }
 
-func (l Login) explain(err error) error {
+func explainLogin(err error) error {
 	text := strings.ToLower(err.Error())
 	switch {
 	case strings.Contains(text, "authorization violation"), strings.Contains(text, "authentication"):
@@ -75,31 +77,12 @@ func (l Login) explain(err error) error {
 		return fmt.Errorf("log in: %w: no server listens at the address given (it is that of clients, mostly port 4222)", ErrUnreachable)
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):
 		return errors.New("log in: the server wants TLS, with a certificate that it knows (a context of the nats CLI names both)")
+	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these, and the next, may quote a password
+		return fmt.Errorf("log in: %w", errAddress)
+	case errors.As(err, new(*net.DNSError)):
+		return fmt.Errorf("log in: the name of the server is not known here: %w", ErrUnreachable)
 	}
-	// Whatever else it is may quote a URL with its password.
-	return fmt.Errorf("log in: %s", l.hide(err.Error()))
-}
-
-// hide leaves a URL's user and password out of a text.
-func (l Login) hide(text string) string {
-	if l.URL == "" {
-		return text
-	}
-	for one := range strings.SplitSeq(l.URL, ",") {
-		if before, _, found := strings.Cut(one, "@"); found {
-			_, secret, _ := strings.Cut(before, "://")
-			if secret == "" {
-				continue
-			}
-			text = strings.ReplaceAll(text, secret, "…")
-			for part := range strings.SplitSeq(secret, ":") {
-				if len(part) > 2 {
-					text = strings.ReplaceAll(text, part, "…")
-				}
-			}
-		}
-	}
-	return text
+	return fmt.Errorf("log in: %w", err)
 }
 
 // Close ends the connection.
