@@ -70,6 +70,9 @@ failed, 2 usage, 130 Ctrl-C.`,
 			if err := f.check(cmd, alone, args); err != nil {
 				return err
 			}
+			if out.reads(f.to.file, f.bundle, "out") {
+				return usagef("--out %s: it would replace what this command reads: name another file", f.bundle)
+			}
 			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}

@@ -80,7 +80,7 @@ func (o *outputs) check(ctx context.Context) error {
 		if taken[out.file] {
 			return usagef("-o %s: two outputs go to %s", spec, out.destination)
 		}
-		if out.file != "" && o.reads(out.file) {
+		if _, named, _ := strings.Cut(spec, "="); o.reads(out.file, named, "output") {
 			return usagef("-o %s: it would replace what this command reads: name another file", spec)
 		}
 		taken[out.file] = true
@@ -96,23 +96,24 @@ func (o *outputs) check(ctx context.Context) error {
 	return nil
 }
 
-// reads says whether the command was given this file, as an argument or by a flag. A plan that goes on
-// may take the place of its beginning, which it holds.
-func (o *outputs) reads(file string) bool {
+// reads says whether the command was given the file that a flag names, as an argument or by another flag: as it is named,
+// or where its links lead. A plan that goes on may take the place of its beginning, which it holds.
+func (o *outputs) reads(file, named, flag string) bool {
+	named, _ = filepath.Abs(named) // else it fits none
 	given := slices.Clone(o.flags.Args())
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
-		case f.Name == "output", f.Name == "resume":
+		case f.Name == flag, f.Name == "resume":
 		case isList:
 			given = append(given, list.GetSlice()...)
 		default:
 			given = append(given, f.Value.String())
 		}
 	})
-	return slices.ContainsFunc(given, func(name string) bool {
+	return file != "" && slices.ContainsFunc(given, func(name string) bool {
 		path, err := filepath.Abs(name)
-		return err == nil && path == file
+		return err == nil && (path == file || path == named)
 	})
 }
 
