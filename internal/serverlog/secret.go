@@ -133,3 +133,22 @@ func hide(text string) string {
 	}
 	return text
 }
+
+// dockerPiece is at how many bytes Docker cuts a line.
+const dockerPiece = 16 << 10
+
+// withinQuotes finds a text that has no quote but escaped ones.
+var withinQuotes = regexp.MustCompile(`^(?:[^"]|\\")*$`)
+
+// withoutPayload is a line without the message that -DV traces, before anything is looked for in it: a message may hold
+// lines of a log, and in syslog no level stands before it. A collector may cut a long one into pieces, which are no lines.
+func withoutPayload(line string) string {
+	const mark = "MSG_PAYLOAD: "
+	if at := strings.Index(line, mark); at >= 0 {
+		return line[:at+len(mark)] + ellipsis
+	}
+	if piece, ends := strings.CutSuffix(chomp(line), `"]`); (ends || len(line) == dockerPiece) && withinQuotes.MatchString(strings.TrimPrefix(piece, `"`)) {
+		return ellipsis
+	}
+	return line
+}

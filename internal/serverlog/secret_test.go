@@ -110,3 +110,25 @@ func TestQuotedData(t *testing.T) {
 		}
 	}
 }
+
+// TestLogWithinPayload: a traced message that holds what looks like a log is not read as one, also where no level stands
+// before it, or a collector has cut it into pieces.
+func TestLogWithinPayload(t *testing.T) {
+	const trace = `10.0.0.9:5 - cid:7 - <<- MSG_PAYLOAD: ["`
+	for _, payload := range []string{"a [ERR] s3cr3t failed", "a panic: s3cr3t", "a nats-server: n.conf:3:5: s3cr3t", "a `[ERR] s3cr3t`", `a {\"error\":\"s3cr3t\"}`} {
+		for _, line := range []string{
+			"Nov 22 06:31:08 h nats-server[7]: " + trace + payload + `"]`,
+			fmt.Sprintf(`{"level":"trace","message":%q}`, trace+payload+`"]`),
+			"Nov 22 06:31:08 h nats-server[7]: " + payload + `"]`,
+			fmt.Sprintf(`{"log":%q}`, payload+`"]`+"\n"),
+			fmt.Sprintf(`{"log":%q}`, payload+strings.Repeat(" ", dockerPiece-len(payload))),
+		} {
+			if e := Parse(line); strings.Contains(e.Source+e.Subject+e.Text, "s3cr3t") || e.Level >= Warning {
+				t.Errorf("%.200s: %+v", line, e)
+			}
+		}
+	}
+	if e := Parse(`[WRN] not connected: ["a"]`); e.Level != Warning {
+		t.Errorf("a line that ends in a list: %+v", e)
+	}
+}

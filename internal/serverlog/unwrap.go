@@ -45,6 +45,10 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 			more = append(more, w.inside(first))
 		}
 	}
+	first.line = withoutPayload(first.line)
+	for i := range more {
+		more[i].line = withoutPayload(more[i].line)
+	}
 	var behind []wrapped
 	heads := furtherHeads(first.line)
 	for i := 1; i < len(heads); i++ {
