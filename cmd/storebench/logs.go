@@ -157,14 +157,23 @@ type logFiles struct {
 func (l logFiles) read(ctx context.Context, lines *logs.Lines) error {
 	labels, wait := logLabels(l.names), worker.Hangs
 	return interruptible(ctx, func() error {
+		told := map[string]bool{} // by node: the newest of its files may be empty
 		for i, name := range l.names {
 			of := logFile{name: name, stdin: l.stdin, wait: wait}
+			before, _ := lines.Recognised()
 			err := of.read(ctx, lines.Source(labels[i]).Add)
+			ours, _ := lines.Recognised()
+			told[labels[i]] = told[labels[i]] || ours > before || err != nil
 			if errors.Is(err, worker.ErrNoAnswer) {
 				l.hung(err)
 				wait = time.Second
 			} else if err != nil {
 				return err
+			}
+		}
+		for i, name := range l.names {
+			if !told[labels[i]] {
+				lines.Unread = append(lines.Unread, name)
 			}
 		}
 		return nil

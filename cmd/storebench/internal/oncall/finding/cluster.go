@@ -206,7 +206,7 @@ var (
 	NotCopying = elsewhere(plain("not-copying", results.Warn, "mirrors or sources on %s do not copy their origins",
 		"after a restart, look again in a minute; does the origin exist, and is its leaf node or gateway connected? `nats stream info STREAM`", "keep the mirror until you know that the origin has its messages: it may be the only copy"))
 	NotLookedAt = know(About{Name: "not-looked-at", Status: results.Inconclusive, Reason: "it was asked for, and what else was looked at does not tell how it is",
-		Now: []string{"run storebench doctor again once that is mended, or without it"}})
+		Now: []string{"run storebench again once that is mended, or without it"}})
 )
 
 // Processors, memory, load and the network.

@@ -8,6 +8,7 @@ package logs
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ type Lines struct {
 	Node func(name string) bool
 	// Discreet leaves out the subjects of messages, which a ticket must not hold.
 	Discreet bool
+	// Unread are files that were named for a node, and have no line of it: empty, or in a form that is not read.
+	Unread []string
 
 	nodes   map[string]*node
 	step    time.Duration // of the cells' time; doubled whenever they are too many
@@ -164,11 +167,25 @@ func (l *Lines) crowded() {
 	}
 }
 
-// discreet is a line without a subject of messages.
+// namedSubject finds a subject in a line; withinAPI the requests whose subject ends in one of messages.
+var (
+	namedSubject = regexp.MustCompile(`(?i)\b(?:subject|reply|topic|(?:publish|subscription|reply) (?:to|on|of)) "((?:[^"\\]|\\.)+)`)
+	withinAPI    = regexp.MustCompile(`^(\$JS\.(?:[^.]+\.)?API\.(?:DIRECT\.GET|CONSUMER\.CREATE\.[^.]+)\.[^.]+\.).+`)
+)
+
+// discreet is a line without subjects of messages.
 func discreet(e serverlog.Event) serverlog.Event {
-	if e.Kind == serverlog.SubscriptionSlow && ofStream.MatchString(e.Subject) {
-		e.Text = strings.ReplaceAll(e.Text, e.Subject, hiddenSubject)
-		e.Subject = hiddenSubject
+	if e.Level >= serverlog.Trace && e.Level <= serverlog.Info || !strings.Contains(e.Text, `"`) { // costs less than the pattern
+		return e
+	}
+	for _, m := range namedSubject.FindAllStringSubmatch(e.Text, -1) {
+		hidden := hiddenSubject
+		if !ofStream.MatchString(m[1]) {
+			hidden = withinAPI.ReplaceAllString(m[1], "${1}"+hiddenSubject)
+		}
+		if e.Text = strings.Replace(e.Text, m[0], strings.TrimSuffix(m[0], m[1])+hidden, 1); e.Kind == serverlog.SubscriptionSlow || e.Subject == m[1] {
+			e.Subject = hidden
+		}
 	}
 	return e
 }

@@ -4,9 +4,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/results"
+	"storebench/results/page"
 )
 
 // fromOutside is what a line of others tells that has a meaning.
@@ -27,10 +29,15 @@ func fromOutside(m *finding.Meaning, line string) *finding.Finding {
 var containerEnded = regexp.MustCompile(`^stream closed\b.* for (?:[\w.-]+/)?([\w.-]+) \(([\w.-]+)\)`)
 
 // addOutside puts what others say of a program before all else where no line is nats-server's, and names a container beside
-// the server's whose lines these are.
+// the server's whose lines these are, and files that have none.
 func (d *Diagnosis) addOutside(l *Lines) {
 	if l.others.outside != nil && l.foreign == l.lines {
 		d.Status, d.Findings = l.others.outside.Status, []*finding.Finding{l.others.outside}
+	}
+	if l.Unread != nil && l.foreign < l.lines && !l.notOurs() {
+		f := finding.NotLookedAt.Says("no line of %s is nats-server's: fetch it again, or unpack it", page.Names(l.Unread))
+		f.Certainty, f.Until = finding.Certain, time.Now().UTC()
+		d.Status, d.Findings = max(d.Status, f.Status), append(d.Findings, f)
 	}
 	if c := l.others.container; c != nil && c[2] != "nats" && len(d.Findings) > 0 && d.Findings[0].Is(finding.NotStarted) {
 		f := d.Findings[0]
