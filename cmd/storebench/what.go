@@ -13,7 +13,7 @@ import (
 	"regexp"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"storebench/cmd/storebench/internal/oncall/machine"
 	"storebench/cmd/storebench/internal/worker"
@@ -192,31 +192,31 @@ func readSettings(ctx context.Context, name string) (natsfs.Config, error) {
 		return natsfs.Config{}, err
 	}
 	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, 16<<20))
+	text, err := io.ReadAll(io.LimitReader(in, maxConfigMap+1))
 	if err != nil {
 		return natsfs.Config{}, err
 	}
-	var m struct {
-		Data map[string]string `json:"data"`
+	if len(text) > maxConfigMap {
+		return natsfs.Config{}, usagef("%s is larger than a ConfigMap: name the one with nats.conf alone", name)
 	}
-	if err := yaml.Unmarshal(text, &m); err != nil {
-		return natsfs.Config{}, usagef("%s: %w", name, err)
+	var m struct{ Data map[string]string }
+	if err := yaml.Unmarshal(text, &m); err != nil { // its words quote the text
+		return natsfs.Config{}, usagef("%s: %snot a ConfigMap as kubectl get configmap NAME -o yaml prints it", name, lineOfError.FindString(err.Error()))
 	}
 	if m.Data["nats.conf"] == "" {
 		return natsfs.Config{}, usagef("%s: there is no nats.conf in this ConfigMap", name)
 	}
-	dir, err := os.MkdirTemp("", "storebench-conf-")
+	c, err := natsfs.ConfigSource{Variable: os.LookupEnv, Files: m.Data, Most: maxConfigMap}.Read("nats.conf")
 	if err != nil {
-		return natsfs.Config{}, err
+		err = usagef("%s: %w", name, err)
 	}
-	defer os.RemoveAll(dir)
-	for key, value := range m.Data { // files that it includes lie beside it
-		if err := os.WriteFile(filepath.Join(dir, filepath.Base(key)), []byte(value), 0o600); err != nil {
-			return natsfs.Config{}, err
-		}
-	}
-	return natsfs.ReadConfig(filepath.Join(dir, "nats.conf"))
+	return c, err
 }
+
+// maxConfigMap is twice what Kubernetes takes, as kubectl apply keeps a copy in it.
+const maxConfigMap = 2 << 20
+
+var lineOfError = regexp.MustCompile(`\bline \d+: `)
 
 // settings judges what is configured.
 func (l *looking) settings(ctx context.Context) error {

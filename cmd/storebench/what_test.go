@@ -54,21 +54,24 @@ func TestDoctorWhat(t *testing.T) {
 		code int
 		says string
 	}{
-		"a log":                {[]string{file("a.log", ready)}, exitPass, "logs 1 line"},
-		"a server":             {[]string{server}, exitPass, "healthy: alpha"},
-		"a log and a server":   {[]string{server, file("a.log", ready)}, exitPass, "healthy: alpha"},
-		"a store":              {[]string{filepath.Join(dir, "pv")}, exitFail, "messages are partly gone"},
-		"a heap profile":       {[]string{recordedHeap}, exitPass, "catchup-blocks"},
-		"a recorded cluster":   {[]string{"internal/oncall/checkup/testdata/checkups/full.tar.zst"}, exitFail, "JetStream went off on nats-0: a full volume"},
-		"an archive":           {[]string{archive}, exitFail, "'A > ORDERS' could not be recovered"},
-		"a ConfigMap":          {[]string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    jetstream { store_dir: /tmp/js, max_file: 1G }\n")}, exitPass, "temporary directory"},
-		"a nats.conf":          {[]string{file("nats.conf", "jetstream { store_dir: /tmp/js, max_file: 1G }")}, exitPass, "temporary directory"},
-		"a log given twice":    {[]string{file("b.log", lived), file("b.log", lived)}, exitPass, "CLEAR"},
-		"a log among others":   {[]string{file("a.log", ready), file("notes.txt", strings.Repeat("x\n", 20))}, exitInconclusive, "most of these lines are not nats-server's"},
-		"a program":            {[]string{os.Args[0], file("a.log", ready)}, exitUsage, ""},
-		"a client's address":   {[]string{"nats://nats-0:4222"}, exitUsage, ""},
-		"nothing of that name": {[]string{filepath.Join(dir, "missing")}, exitUsage, ""},
-		"a profile and a log":  {[]string{recordedHeap, file("a.log", ready)}, exitUsage, ""},
+		"a log":                     {[]string{file("a.log", ready)}, exitPass, "logs 1 line"},
+		"a server":                  {[]string{server}, exitPass, "healthy: alpha"},
+		"a log and a server":        {[]string{server, file("a.log", ready)}, exitPass, "healthy: alpha"},
+		"a store":                   {[]string{filepath.Join(dir, "pv")}, exitFail, "messages are partly gone"},
+		"a heap profile":            {[]string{recordedHeap}, exitPass, "catchup-blocks"},
+		"a recorded cluster":        {[]string{"internal/oncall/checkup/testdata/checkups/full.tar.zst"}, exitFail, "JetStream went off on nats-0: a full volume"},
+		"an archive":                {[]string{archive}, exitFail, "'A > ORDERS' could not be recovered"},
+		"a ConfigMap":               {[]string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    jetstream { store_dir: /tmp/js, max_file: 1G }\n")}, exitPass, "temporary directory"},
+		"a nats.conf":               {[]string{file("nats.conf", "jetstream { store_dir: /tmp/js, max_file: 1G }")}, exitPass, "temporary directory"},
+		"a log given twice":         {[]string{file("b.log", lived), file("b.log", lived)}, exitPass, "CLEAR"},
+		"a log among others":        {[]string{file("a.log", ready), file("notes.txt", strings.Repeat("x\n", 20))}, exitInconclusive, "most of these lines are not nats-server's"},
+		"a log and an empty one":    {[]string{file("b.log", lived), file("c.log", "")}, exitInconclusive, "c.log is nats-server's"},
+		"a log and kubectl's error": {[]string{server, file("b.log", lived), file("d.log", "no such pod\n")}, exitInconclusive, "d.log is nats-server's"},
+		"a log just rotated":        {[]string{file("e.log.1", lived), file("e.log", "")}, exitPass, "CLEAR"},
+		"a program":                 {[]string{os.Args[0], file("a.log", ready)}, exitUsage, ""},
+		"a client's address":        {[]string{"nats://nats-0:4222"}, exitUsage, ""},
+		"nothing of that name":      {[]string{filepath.Join(dir, "missing")}, exitUsage, ""},
+		"a profile and a log":       {[]string{recordedHeap, file("a.log", ready)}, exitUsage, ""},
 	} {
 		out, err := askDoctor(t, test.args...)
 		if exitCode(err) != test.code || !strings.Contains(strings.Join(strings.Fields(out), " "), test.says) {
@@ -77,5 +80,27 @@ func TestDoctorWhat(t *testing.T) {
 	}
 	if out, _ := askDoctor(t, dir); !strings.Contains(out, "volume") {
 		t.Errorf("a volume:\n%s", out)
+	}
+}
+
+// TestConfigMapKeepsSecrets: an error names the line and nothing in it, and a ConfigMap includes no file of this machine.
+func TestConfigMapKeepsSecrets(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "cm.yaml")
+	for data, says := range map[string]string{
+		"nats.conf: *" + canary:                            "not a ConfigMap",
+		"nats.conf: !!int " + canary:                       "not a ConfigMap",
+		"nats.conf: x\n  pw: {{ " + canary + " }}":         "line 4: not a ConfigMap",
+		"nats.conf: 'jetstream { key: a," + canary + " }'": "cm.yaml: nats.conf:1:",
+		"nats.conf: include ../../../../../../.." + name:   "cannot be read",
+		"nats.conf: include ./a\n  a: 'jetstream: on'":     "temporary directory",
+		"nats.conf: " + strings.Repeat("x", maxConfigMap):  "larger than a ConfigMap",
+	} {
+		if err := os.WriteFile(name, []byte("kind: ConfigMap\ndata:\n  "+data), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := askDoctor(t, name)
+		if out = strings.Join(strings.Fields(out), " ") + errorText(err); !strings.Contains(out, says) || strings.Contains(out, canary) {
+			t.Errorf("%.80s: want %q:\n%s", data, says, out)
+		}
 	}
 }

@@ -66,6 +66,8 @@ type ConfigSource struct {
 	// Open opens the file and all that it includes, and refuses what is no regular file.
 	Open func(name string) (*os.File, error)
 	Most int64 // bytes of all these files
+	// Files are texts by their names. Where there are some, nothing is opened.
+	Files map[string]string
 }
 
 // Read is ReadConfig from there.

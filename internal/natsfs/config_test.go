@@ -325,7 +325,7 @@ func TestReadConfigNoFile(t *testing.T) {
 func TestConfigSource(t *testing.T) {
 	t.Setenv("STORE", "/ours")
 	path := write(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
-	got, err := ConfigSource{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100}.Read(path)
+	got, err := ConfigSource{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
 	if err == nil || got.StoreDir != "" || got.LogFile != "/log" {
 		t.Errorf("%+v, %v; the store is not known", got, err)
 	}
@@ -373,7 +373,7 @@ func FuzzConfigTree(f *testing.F) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		tree := configTree{ConfigSource: ConfigSource{os.LookupEnv, os.Open, maxConfigBytes}}
+		tree := configTree{ConfigSource: ConfigSource{os.LookupEnv, os.Open, maxConfigBytes, nil}}
 		got, err := tree.file(path)
 		want, natsErr := natsParse(text)
 		switch {

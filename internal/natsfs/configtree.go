@@ -92,6 +92,11 @@ func openRegular(path string) (*os.File, error) {
 // text reads a file, and of one that is longer than it may be a byte more than that; its errors do
 // not name it.
 func (t *configTree) text(path string) (data []byte, err error) {
+	if text, has := t.Files[path]; has {
+		return []byte(text), nil
+	} else if t.Files != nil {
+		return nil, fs.ErrNotExist
+	}
 	file, err := t.Open(path)
 	if err == nil {
 		defer file.Close()
