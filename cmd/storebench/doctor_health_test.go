@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -82,6 +83,8 @@ func TestDoctorUnhealthy(t *testing.T) {
 				switch r.URL.Path {
 				case "/varz":
 					fmt.Fprint(w, `{"server_id":"A","server_name":"alpha","version":"2.15.3"}`)
+				case "/jsz":
+					fmt.Fprint(w, `{`+answeredAt+`}`)
 				case "/healthz":
 					w.WriteHeader(test.status)
 					fmt.Fprint(w, test.health)
@@ -118,7 +121,7 @@ func TestDoctorWithoutLeader(t *testing.T) {
 		answer, known := map[string]string{
 			"/varz":    `{"server_id":"A","server_name":"alpha","version":"2.15.3","cluster":{"name":"east"},"gomaxprocs":1,"cpu":99}`,
 			"/healthz": `{"status":"error","errors":[{"type":"JETSTREAM","error":"JetStream has not established contact with a meta leader"}]}`,
-			"/jsz":     `{"meta_cluster":{"name":"east","cluster_size":2,"replicas":[{"name":"alpha","current":true,"active":60000000000},{"name":"beta","current":false,"active":0}]}}`,
+			"/jsz":     `{` + answeredAt + `,"meta_cluster":{"name":"east","cluster_size":2,"replicas":[{"name":"alpha","current":true,"active":60000000000},{"name":"beta","current":false,"active":0}]}}`,
 			"/routez":  `{"server_name":"alpha","routes":[]}`,
 		}[r.URL.Path]
 		switch {
@@ -139,16 +142,27 @@ func TestDoctorWithoutLeader(t *testing.T) {
 
 // TestDoctorRefused: a server that may not tell its streams, its groups or its health is not clear.
 func TestDoctorRefused(t *testing.T) {
-	for refused, status := range map[string]int{"/jsz": http.StatusForbidden, "/raftz": http.StatusForbidden, "/varz": http.StatusForbidden, "/healthz": http.StatusOK, "": 0} {
+	const page = "<html>log in</html>"
+	for _, test := range []struct {
+		refused string
+		status  int
+		body    string // empty where only the first request is refused
+	}{
+		{"/jsz", http.StatusForbidden, page}, {"/raftz", http.StatusForbidden, page}, {"/varz", http.StatusForbidden, page}, {"/healthz", http.StatusOK, page},
+		{"/jsz", http.StatusNotFound, page}, {"/varz", http.StatusNotFound, page}, {"/healthz", http.StatusNotFound, page},
+		{"/jsz", http.StatusOK, `{"message":"log in"}`}, {"/jsz", http.StatusOK, "null"}, {"/jsz", http.StatusBadGateway, ""}, {},
+	} {
+		refused := test.refused
+		var asked atomic.Int32
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			answer, known := map[string]string{
-				"/varz": `{"server_id":"A","server_name":"alpha","version":"2.15.3"}`, "/healthz": `{"status":"ok"}`, "/jsz": `{}`, "/raftz": `{}`,
+				"/varz": `{"server_id":"A","server_name":"alpha","version":"2.15.3"}`, "/healthz": `{"status":"ok"}`, "/jsz": `{` + answeredAt + `}`, "/raftz": `{}`,
 				"/routez": `{"server_name":"alpha"}`,
 			}[r.URL.Path]
 			switch {
-			case r.URL.Path == refused:
-				w.WriteHeader(status)
-				fmt.Fprint(w, "<html>log in</html>")
+			case r.URL.Path == refused && (asked.Add(1) == 1 || test.body != ""):
+				w.WriteHeader(test.status)
+				fmt.Fprint(w, test.body)
 			case known:
 				fmt.Fprint(w, answer)
 			default:
@@ -166,3 +180,6 @@ func TestDoctorRefused(t *testing.T) {
 		}
 	}
 }
+
+// answeredAt is in each answer of /jsz.
+const answeredAt = `"now":"2026-05-02T03:00:00Z"`

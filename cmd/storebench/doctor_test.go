@@ -102,6 +102,9 @@ func TestDoctorKeepsSecrets(t *testing.T) {
 	lines := fmt.Sprintf(`[7] 2026/11/22 06:31:08.123456 [INF] Server is ready
 [7] 2026/11/22 06:32:08.123456 [WRN] Internal subscription on "%[1]s.1" took too long: 3.1s
 [7] 2026/11/22 06:32:09.123456 [ERR] Error trying to connect to route (attempt 1): nats-route://route:%[1]s@nats-1:6222
+[7] 2026/11/22 06:32:10.123456 [WRN] Internal subscription on "$JS.API.DIRECT.GET.KV_b.$KV.b.%[1]s" took too long: 3.1s
+[7] 2026/11/22 06:32:11.123456 [ERR] 10.0.0.9:5 - cid:7 - Publish Violation - Subject "orders.%[1]s"
+[7] 2026/11/22 06:32:12.123456 [ERR] 10.0.0.9:5 - lid:8 - Leafnode Error Permissions Violation for Publish to "orders.%[1]s"
 PASSWORD=%[1]s
 `, canary)
 	if err := os.WriteFile(log, []byte(lines), 0o600); err != nil {
@@ -191,11 +194,11 @@ func TestDoctorBadInput(t *testing.T) {
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
 	defer page.Close()
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // a version without most endpoints and fields
-		if r.URL.Path != "/varz" {
+		if r.URL.Path != "/varz" && r.URL.Path != "/jsz" && r.URL.Path != "/healthz" { // which 2.10.0 has
 			http.NotFound(w, r)
 			return
 		}
-		fmt.Fprint(w, `{"server_id":"A","server_name":"old","version":"2.10.0"}`)
+		fmt.Fprint(w, `{"server_id":"A","server_name":"old","version":"2.10.0","status":"ok",`+answeredAt+`}`)
 	}))
 	defer old.Close()
 	guard := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))

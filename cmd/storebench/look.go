@@ -20,6 +20,7 @@ import (
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
 	"storebench/profiles"
+	"storebench/results/page"
 )
 
 // Bounds of a look, for which an engineer waits.
@@ -233,14 +234,20 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 }
 
 // refused names what a server that answers did not tell of its health, its streams and its groups: a
-// proxy may let only some requests through. An older server does not have all of them.
+// proxy may let only some requests through. Only /raftz is missing by itself: before 2.10.18, and without groups.
 func (l *looking) refused(w servers.Watched) {
-	for _, t := range w.After.Timings {
-		endpoint, _, _ := strings.Cut(t.Endpoint, " ") // before an account
-		needed := slices.Contains([]string{"varz", "jsz", "raftz", "healthz"}, endpoint)
-		if needed && t.Error != "" && !t.Hung && !strings.Contains(t.Error, monitor.ErrNoEndpoint.Error()) {
-			_, why, _ := strings.Cut(t.Error, " for "+endpoint+": ")
-			l.miss("/"+t.Endpoint+" of "+w.Name(), errors.New(cmp.Or(why, t.Error)), true)
+	for _, look := range []*monitor.Look{w.After, w.Before} {
+		missed := len(l.seen.Missed)
+		for _, t := range look.Timings {
+			endpoint, _, _ := strings.Cut(t.Endpoint, " ") // before an account
+			needed := slices.Contains([]string{"varz", "jsz", "healthz"}, endpoint) || endpoint == "raftz" && !strings.Contains(t.Error, monitor.ErrNoEndpoint.Error())
+			if needed && t.Error != "" && !t.Hung {
+				_, why, _ := strings.Cut(t.Error, " for "+endpoint+": ")
+				l.miss("/"+t.Endpoint+" of "+w.Name()+page.If(look == w.Before, " in the first look"), errors.New(cmp.Or(why, t.Error)), true)
+			}
+		}
+		if len(l.seen.Missed) > missed {
+			return
 		}
 	}
 }

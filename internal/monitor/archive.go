@@ -12,83 +12,92 @@ import (
 	"path"
 	"regexp"
 	"slices"
+
+	"storebench/internal/bounded"
 )
 
-// artifacts are the directories of an archive in which the answers of endpoints lie.
-var artifacts = map[string]string{"varz": "variables", "jsz": "jetstream_info", "healthz": "health", "routez": "routes", "connz": "connections"}
+// artifacts are the endpoints whose answers lie in these directories of an archive.
+var artifacts = map[string]string{"variables": "varz", "jetstream_info": "jsz", "health": "healthz", "routes": "routez"}
 
-// ofServer finds the directory of a server in an archive.
-var ofServer = regexp.MustCompile(`^(capture/clusters/[^/]+/([^/]+))/variables/\d+\.json$`)
+// ofServer finds the directory of a server in an archive, its name, and what a page is of.
+var ofServer = regexp.MustCompile(`^(capture/clusters/[^/]+/([^/]+))/(\w+)/\d+\.json$`)
+
+// mostArchived is how many servers an archive may tell of; each is compared with each.
+const mostArchived = 500
+
+var errNotGathered = errors.New("it is not in the archive")
 
 // Archived are the servers in an archive of `nats audit gather`. Each answers with what was gathered.
-func Archived(archive *zip.Reader) ([]*Server, error) {
-	found := map[string]*Server{}
-	for _, file := range archive.File {
+func Archived(archive *zip.Reader) (servers []*Server, err error) {
+	found, left := map[string]map[string][]*zip.File{}, uint64(maxAnswer)
+	for _, file := range archive.File { // the pages are in order
 		m := ofServer.FindStringSubmatch(file.Name)
-		if m == nil {
+		if m == nil || artifacts[m[3]] == "" {
 			continue
 		}
-		found[m[1]] = &Server{Name: m[2], ask: func(_ context.Context, q question) (io.ReadCloser, error) {
-			return gathered(archive, path.Join(m[1], artifacts[q.endpoint]), artifacts[q.endpoint] != "")
-		}}
+		if file.UncompressedSize64 > left || len(found) > mostArchived { // no more is read of a page than it says
+			return nil, fmt.Errorf("it tells of more than %d servers, or their answers have more than %d MB", mostArchived, maxAnswer>>20)
+		}
+		if left -= file.UncompressedSize64; found[m[1]] == nil {
+			found[m[1]] = map[string][]*zip.File{}
+		}
+		found[m[1]][artifacts[m[3]]] = append(found[m[1]][artifacts[m[3]]], file)
 	}
 	if len(found) == 0 {
-		return nil, errors.New("it is no archive of `nats audit gather`: no server's variables are in it")
+		return nil, errors.New("it is no archive of `nats audit gather`: no server's answers are in it")
 	}
-	var servers []*Server
 	for _, dir := range slices.Sorted(maps.Keys(found)) {
-		servers = append(servers, found[dir])
+		answers := map[string][]byte{}
+		for endpoint, pages := range found[dir] {
+			if answers[endpoint], err = gathered(pages); err != nil {
+				return nil, err
+			}
+		}
+		servers = append(servers, &Server{Name: path.Base(dir), ask: func(_ context.Context, q question) (io.ReadCloser, error) {
+			switch {
+			case q.endpoint == "raftz":
+				return nil, ErrNoEndpoint
+			case answers[q.endpoint] == nil:
+				return nil, errNotGathered
+			}
+			return io.NopCloser(bytes.NewReader(answers[q.endpoint])), nil
+		}})
 	}
 	return servers, nil
 }
 
 // gathered is an answer, which may have several pages: the accounts of JetStream go on from one to the next.
-func gathered(archive *zip.Reader, dir string, known bool) (io.ReadCloser, error) {
+func gathered(pages []*zip.File) ([]byte, error) {
 	whole := map[string]json.RawMessage{}
-	var accounts []json.RawMessage
-	for _, file := range archive.File { // the pages are in order
-		if !known || path.Dir(file.Name) != dir {
-			continue
-		}
+	for _, file := range pages {
 		page, err := readPage(file)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file.Name, err)
 		}
-		var more []json.RawMessage
-		if page["account_details"] != nil && json.Unmarshal(page["account_details"], &more) == nil {
-			accounts = append(accounts, more...)
+		const accounts = "account_details"
+		if before, more := whole[accounts], page[accounts]; bytes.HasSuffix(before, []byte("]")) && bytes.ContainsRune(before, '{') {
+			if page[accounts] = before; bytes.ContainsRune(more, '{') {
+				page[accounts] = append(append(before[:len(before)-1], ','), more[1:]...)
+			}
 		}
 		maps.Copy(whole, page)
 	}
-	if len(whole) == 0 {
-		return nil, ErrNoEndpoint
-	}
-	if accounts != nil {
-		whole["account_details"], _ = json.Marshal(accounts) // it was JSON a moment ago
-	}
-	text, err := json.Marshal(whole)
-	return io.NopCloser(bytes.NewReader(text)), err
+	return json.Marshal(whole)
 }
 
 // readPage reads an answer, with or without the server that gave it.
-func readPage(file *zip.File) (map[string]json.RawMessage, error) {
+func readPage(file *zip.File) (page map[string]json.RawMessage, err error) {
 	in, err := file.Open()
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, maxAnswer))
-	if err != nil {
-		return nil, err
+	if err := bounded.Decode(in, maxAnswer, &page); err != nil {
+		return nil, errors.New("it is damaged, or no answer of a server")
 	}
-	var page map[string]json.RawMessage
-	if err := json.Unmarshal(text, &page); err != nil {
-		return nil, errNotMonitoring
+	if data := page["data"]; data != nil && page["server"] != nil {
+		page = nil
+		err = bounded.Unmarshal(data, &page)
 	}
-	if page["data"] != nil && page["server"] != nil {
-		var data map[string]json.RawMessage
-		err := json.Unmarshal(page["data"], &data)
-		return data, err
-	}
-	return page, nil
+	return page, err
 }

@@ -3,6 +3,8 @@ package monitor
 import (
 	"archive/zip"
 	"bytes"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 )
@@ -35,7 +37,7 @@ func TestArchived(t *testing.T) {
 	servers, err := Archived(archive(map[string]string{
 		"variables/0001":      `{"server":{"name":"nats-0"},"data":{"server_id":"A","server_name":"nats-0","version":"2.12.4"}}`,
 		"health/0001":         `{"status":"error","error":"JetStream stream 'A > ORDERS' could not be recovered"}`,
-		"jetstream_info/0001": `{"server":{},"data":{"account_details":[{"name":"A"}]}}`, "jetstream_info/0002": `{"server":{},"data":{"account_details":[{"name":"B"}]}}`,
+		"jetstream_info/0001": `{"server":{},"data":{"now":"2026-05-02T03:00:00Z","account_details":[{"name":"A"}]}}`, "jetstream_info/0002": `{"server":{},"data":{"account_details":[{"name":"B"}]}}`,
 	}))
 	if err != nil || len(servers) != 1 {
 		t.Fatal(servers, err)
@@ -43,6 +45,20 @@ func TestArchived(t *testing.T) {
 	look := Watch(t.Context(), servers, 0, time.Minute)[0].After
 	if look.Varz == nil || look.Varz.Version != "2.12.4" || look.Jsz == nil || len(look.Jsz.Accounts) != 2 || look.Health.Reasons() == nil || look.Routes != nil {
 		t.Errorf("%+v", look)
+	}
+	bomb := archive(map[string]string{"jetstream_info/0001": "{}", "jetstream_info/0002": "{}"})
+	for _, page := range bomb.File {
+		page.UncompressedSize64 = maxAnswer/2 + 1
+	}
+	if _, err := Archived(bomb); err == nil || !strings.Contains(err.Error(), "more than") {
+		t.Errorf("pages that are too large together: %v", err)
+	}
+	servers, err = Archived(archive(map[string]string{"health/0001": `{"status":"ok"}`}))
+	if err != nil || len(servers) != 1 {
+		t.Fatal("a server without its variables is left out:", err)
+	}
+	if _, err := servers[0].Jsz(t.Context()); !errors.Is(err, errNotGathered) {
+		t.Errorf("what was not gathered: %v", err)
 	}
 	if _, err := Archived(archive(nil)); err == nil {
 		t.Error("an archive of something else is taken")

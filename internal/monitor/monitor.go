@@ -102,11 +102,15 @@ const allAccounts = "100000"
 // store.
 func (s *Server) Jsz(ctx context.Context) (*Jsz, error) {
 	v := &Jsz{}
-	return v, s.get(ctx, question{
+	err := s.get(ctx, question{
 		"jsz",
 		url.Values{"accounts": {"true"}, "streams": {"true"}, "consumers": {"true"}, "config": {"true"}, "raft": {"true"}, "limit": {allAccounts}},
 		map[string]any{"accounts": true, "streams": true, "consumer": true, "config": true, "raft": true, "limit": json.Number(allAccounts)},
 	}, v)
+	if err == nil && v.Now.IsZero() { // any other JSON would be a server without streams
+		err = fmt.Errorf("ask %s for jsz: %w", s.Name, errNotMonitoring)
+	}
+	return v, err
 }
 
 // Meta is the meta group as the server sees it; nil where it is in none.
