@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
@@ -177,9 +178,11 @@ func (c *Checkup) addOthers(others []*other) {
 	}
 }
 
+const noFlushes = "nothing was measured"
+
 // flushWords tell what the gentle probe measured, and what stopped it.
 func flushWords(run *results.Run) string {
-	text := "nothing was measured"
+	text := noFlushes
 	for _, m := range run.Measurements() {
 		if m.Metric != "fdatasync" {
 			continue
@@ -222,6 +225,11 @@ func (c *Checkup) addFlushes() {
 		}
 	}
 	if !slow {
+		if strings.HasPrefix(said, noFlushes) || slices.ContainsFunc(run.Incidents, func(i results.Incident) bool { return i.Kind == results.ToolError }) {
+			f := finding.NotLookedAt.Says("flushes beside the store could not be looked at: %s", said)
+			f.Since, f.Certainty = c.Seen.At, finding.Certain
+			c.Findings = append(c.Findings, f)
+		}
 		return
 	}
 	f := finding.Device.On("the machine of "+run.Volume.Path).Says("flushes take too long beside %s", run.Volume.Path)

@@ -349,7 +349,7 @@ func TestFullVolume(t *testing.T) {
 		running.Servers[0].Process.Store = &host.Store{Used: small.Bytes, Available: test.free.Bytes, VolumeSize: test.free.Size, Inodes: test.free.Inodes, InodesKnown: test.free.InodesKnown}
 		want := map[bool]results.Status{true: results.Fail, false: results.Pass}[test.full]
 		for who, got := range map[string]results.Status{
-			"inspect": inspected.Status, "facts": examined.Status, "doctor, of a store": Check(&Seen{Store: inspected, Facts: examined, Flushes: &results.Run{}}).Status, "doctor, of a server": Check(running).Status,
+			"inspect": inspected.Status, "facts": examined.Status, "doctor, of a store": Check(&Seen{Store: inspected, Facts: examined, Logs: &logs.Diagnosis{Verdict: results.Pass}}).Status, "doctor, of a server": Check(running).Status,
 		} {
 			if got != want {
 				t.Errorf("%s: %s says %s, want %s", test.name, who, got, want)
@@ -416,5 +416,14 @@ func TestRuns(t *testing.T) {
 		if runs := w.Runs(host.Server{Name: "nats-0", StoreDir: dir}); runs != (w.Name() == "nats-0") {
 			t.Errorf("the process of nats-0 is that of %s: %v", w.Name(), runs)
 		}
+	}
+}
+
+// TestProbeWithoutFlushes: a probe that measured nothing leaves even healthy servers unknown.
+func TestProbeWithoutFlushes(t *testing.T) {
+	seen := seenOf(t, "healthy")
+	seen.Flushes = &results.Run{Incidents: []results.Incident{{Kind: results.ToolError, Detail: "file too large"}}}
+	if c := Check(seen); c.Verdict != results.Inconclusive || !strings.Contains(c.Findings[0].What, "file too large") {
+		t.Errorf("%s: %v", c.Verdict, c.Findings)
 	}
 }
