@@ -74,7 +74,7 @@ func isStore(dir string) bool {
 }
 
 func isEmpty(dir string) bool {
-	f, err := os.Open(dir)
+	f, err := os.Open(dir + "/.") // which opens no pipe of that name
 	if err != nil {
 		return false
 	}
@@ -109,7 +109,7 @@ func meant(dir string) string {
 
 // directories are the first names in dir that are directories.
 func directories(dir string) (names []string) {
-	f, err := os.Open(dir)
+	f, err := os.Open(dir + "/.") // as in isEmpty
 	if err != nil {
 		return nil
 	}

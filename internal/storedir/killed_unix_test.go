@@ -5,6 +5,8 @@ package storedir
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -128,5 +130,16 @@ func requireEntries(t *testing.T, store *Store, said map[string]natscluster.Grou
 	}
 	if found != len(said) {
 		t.Errorf("%d of %d groups", found, len(said))
+	}
+}
+
+// TestFindPipe: a pipe in the place of the store is not waited for.
+func TestFindPipe(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mkfifo(filepath.Join(dir, storeName), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := Find(dir); err == nil {
+		t.Errorf("%s is taken for a store", found)
 	}
 }
