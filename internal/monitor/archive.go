@@ -53,6 +53,9 @@ func Archived(archive *zip.Reader) (servers []*Server, err error) {
 				return nil, err
 			}
 		}
+		if v := (Varz{}); answers["jsz"] == nil && json.Unmarshal(answers["varz"], &v) == nil && v.JetStream.Config == nil {
+			answers["jsz"], _ = json.Marshal(Jsz{Now: v.Now, Disabled: true}) // it is not gathered where JetStream is off
+		}
 		servers = append(servers, &Server{Name: path.Base(dir), ask: func(_ context.Context, q question) (io.ReadCloser, error) {
 			switch {
 			case q.endpoint == "raftz":

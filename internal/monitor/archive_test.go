@@ -60,6 +60,10 @@ func TestArchived(t *testing.T) {
 	if _, err := servers[0].Jsz(t.Context()); !errors.Is(err, errNotGathered) {
 		t.Errorf("what was not gathered: %v", err)
 	}
+	servers, _ = Archived(archive(map[string]string{"variables/0001": `{"server_id":"A","now":"2026-05-02T03:00:00Z","jetstream":{}}`}))
+	if j, err := servers[0].Jsz(t.Context()); err != nil || !j.Disabled {
+		t.Errorf("a server without JetStream: %+v, %v", j, err)
+	}
 	if _, err := Archived(archive(nil)); err == nil {
 		t.Error("an archive of something else is taken")
 	}
