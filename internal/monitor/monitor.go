@@ -12,6 +12,7 @@ import (
 	"io"
 	"maps"
 	"net/url"
+	"slices"
 
 	"storebench/internal/bounded"
 )
@@ -149,10 +150,17 @@ func joined(groups, more map[string]Group) map[string]Group {
 }
 
 // Healthz is what the server answers a probe of its health. Each answer that is not ok is
-// a warning in the server's log.
-func (s *Server) Healthz(ctx context.Context) (*Health, error) {
-	v := &Health{}
-	return v, s.get(ctx, question{"healthz", url.Values{"details": {"true"}}, map[string]any{"details": true}}, v)
+// a warning in the server's log. A server that had no CPU for the millisecond in which it looks at its listeners says
+// that it is not ready, and names none (readyForConnections in server.go): it is asked once more.
+func (s *Server) Healthz(ctx context.Context) (v *Health, err error) {
+	for range 2 {
+		v = &Health{}
+		err = s.get(ctx, question{"healthz", url.Values{"details": {"true"}}, map[string]any{"details": true}}, v)
+		if !slices.Contains(v.Reasons(), "failed to be ready for connections after 1ms: ") {
+			break
+		}
+	}
+	return v, err
 }
 
 // Ipqueuesz are the queues inside the server that hold something, by name.

@@ -212,10 +212,12 @@ func TestHung(t *testing.T) {
 	}
 }
 
-// TestSettle: a consumer that is not current for a moment leaves a server healthy, and nothing else does.
+// TestSettle: a consumer that is not current for a moment leaves a server healthy, and so does a probe in which it did
+// not get to look at its listeners. Nothing else does.
 func TestSettle(t *testing.T) {
 	texts := map[byte]string{'.': `{"status":"ok"}`, 'c': `{"errors":[{"error":"JetStream consumer 'A > S > C' is not current"}]}`, 's': `{"errors":[{"error":"JetStream stream 'A > S' is not current"}]}`}
-	for answers, healthy := range map[string]bool{"..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
+	texts['n'], texts['l'] = `{"error":"failed to be ready for connections after 1ms: "}`, `{"error":"failed to be ready for connections after 1ms: server"}`
+	for answers, healthy := range map[string]bool{".n.": true, ".nn": false, ".l.": false, "..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
 		n := 0
 		ask := func(_ context.Context, q question) (io.ReadCloser, error) {
 			if q.endpoint != "healthz" {
