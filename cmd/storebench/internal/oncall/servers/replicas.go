@@ -1,0 +1,89 @@
+package servers
+
+import (
+	"slices"
+
+	"storebench/internal/measure"
+	"storebench/internal/monitor"
+	"storebench/results/page"
+)
+
+// Replicas of a stream, compared by their figures.
+
+// Uncompared says whether a stream of these servers has a replica that was not compared with the others: its server
+// was not asked, or not at two times.
+func Uncompared(all []Watched) bool {
+	wanted, compared := map[string]int{}, map[string]int{}
+	for _, w := range all {
+		for name, c := range streamsOf(w) {
+			if c.Config != nil && c.Config.Replicas > 1 {
+				wanted[name] = c.Config.Replicas
+			}
+			if w.apart() {
+				compared[name]++
+			}
+		}
+	}
+	for name, replicas := range wanted {
+		if compared[name] < replicas {
+			return true
+		}
+	}
+	return false
+}
+
+// removed is how many messages of all that there were a copy does not hold.
+func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
+
+// gaps is how many of these lie between its first and its last one.
+func gaps(s *monitor.Stream) uint64 { return removed(s) - min(removed(s), max(s.State.First, 1)-1) }
+
+// outOfOrder is how many gaps acknowledgements may make by chance in both looks.
+const outOfOrder = 20
+
+// holed says whether a copy has the same gap in both looks, where another has none. Where gaps come and go, as in a bucket, two
+// answers differ by chance. With max_msgs it has as many messages all the same: it keeps older ones.
+func (c stream) holed(other stream) bool {
+	stays := gaps(c.Stream) == gaps(c.was) && max(c.State.First, other.State.First) <= c.was.State.First+c.was.State.Messages/2
+	return stays && gaps(other.Stream)+gaps(other.was) == 0 && gaps(c.Stream) > 0 && (gaps(c.Stream) > outOfOrder || c.Config != nil && c.Config.Retention == "limits")
+}
+
+// keepsUp says whether a server has carried out by the second look what s had by the first: of a stream, and of its consumers,
+// whose acknowledgements remove messages.
+func (o *server) keepsUp(s *server, c, other stream) bool {
+	behind := func(group string) bool {
+		g, told := o.After.Groups[group]
+		return told && g.Applied < s.Before.Groups[group].Applied
+	}
+	return !o.sick && other.State.Last >= c.was.State.Last && !o.lagging(other) && !behind(c.Group) &&
+		!slices.ContainsFunc(c.Consumers, func(n monitor.Consumer) bool { return n.Cluster != nil && behind(n.Cluster.Group) })
+}
+
+// fewerMessages: another copy has messages that this one has not, by their last sequences that stood still, or by what is removed.
+// Answers are not of one moment, so that counts if it stood still on both, or was removed a look earlier. A copy that was filled
+// meanwhile has no earlier figure.
+func fewerMessages(s *server, name string, c stream) string {
+	for _, o := range s.others {
+		other, has := o.streams[name]
+		if !has || other.State.Messages == 0 || !s.apart() || !o.apart() { // of an empty mirror the leader alone knows the sequence
+			continue
+		}
+		mine, theirs := c.State, other.State
+		expires := c.Config != nil && c.Config.MaxAge > 0 && s.After.Jsz.Now.Sub(theirs.FirstTime) > c.Config.MaxAge-clocksOff
+		fewer := removed(c.Stream) > removed(other.Stream) && mine.Messages < theirs.Messages && !(expires && mine.First > theirs.First)
+		still := removed(c.Stream) == removed(c.was) || c.was.State.Messages == 0 && other.was.State.Messages > 0
+		if mine.Last < theirs.Last && mine.Last == c.was.State.Last && theirs.Last == other.was.State.Last ||
+			fewer && still && removed(other.Stream) == removed(other.was) ||
+			(fewer && removed(c.was) > removed(other.Stream) || c.holed(other)) && o.keepsUp(s, c, other) {
+			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Counted(int64(mine.Messages), "message"),
+				mine.First, mine.Last, o.name, measure.Grouped(int64(theirs.Messages)), theirs.First, theirs.Last)
+		}
+	}
+	return ""
+}
+
+// lagging says whether a copy may still get what it lacks: its Raft group catches up, or any where that one did not tell.
+func (s *server) lagging(c stream) bool {
+	g, told := s.After.Groups[c.Group]
+	return g.CatchingUp || g.Paused || !told && catchingUp(s) != ""
+}
