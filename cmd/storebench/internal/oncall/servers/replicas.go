@@ -2,6 +2,7 @@ package servers
 
 import (
 	"slices"
+	"time"
 
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
@@ -59,22 +60,38 @@ func (o *server) keepsUp(s *server, c, other stream) bool {
 		!slices.ContainsFunc(c.Consumers, func(n monitor.Consumer) bool { return n.Cluster != nil && behind(n.Cluster.Group) })
 }
 
-// fewerMessages: another copy has messages that this one has not, by their last sequences that stood still, or by what is removed.
-// Answers are not of one moment, so that counts if it stood still on both, or was removed a look earlier. A copy that was filled
-// meanwhile has no earlier figure.
+// endsEarlier says whether a copy ends before another, and both stood still.
+func (c stream) endsEarlier(other stream) bool {
+	return c.State.Last < other.State.Last && c.State.Last == c.was.State.Last && other.State.Last == other.was.State.Last
+}
+
+// fewer says whether a copy has removed more messages than another, and not just those that expire at this time.
+func (c stream) fewer(other stream, now time.Time) bool {
+	expires := c.Config != nil && c.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > c.Config.MaxAge-clocksOff
+	return removed(c.Stream) > removed(other.Stream) && c.State.Messages < other.State.Messages && !(expires && c.State.First > other.State.First)
+}
+
+// fewerAtRest says whether it has fewer, and neither removed any between the looks. One that was filled meanwhile has no earlier figure.
+func (c stream) fewerAtRest(other stream, now time.Time) bool {
+	filled := c.was.State.Messages == 0 && other.was.State.Messages > 0
+	return c.fewer(other, now) && (removed(c.Stream) == removed(c.was) || filled) && removed(other.Stream) == removed(other.was)
+}
+
+// fewerEarlier says whether it has fewer, and lacked in the first look more than the other does in the second.
+func (c stream) fewerEarlier(other stream, now time.Time) bool {
+	return c.fewer(other, now) && removed(c.was) > removed(other.Stream)
+}
+
+// fewerMessages: another copy has messages that this one has not. Answers are not of one moment, so figures count that stood
+// still, or that the other one has had the time to reach.
 func fewerMessages(s *server, name string, c stream) string {
 	for _, o := range s.others {
 		other, has := o.streams[name]
 		if !has || other.State.Messages == 0 || !s.apart() || !o.apart() { // of an empty mirror the leader alone knows the sequence
 			continue
 		}
-		mine, theirs := c.State, other.State
-		expires := c.Config != nil && c.Config.MaxAge > 0 && s.After.Jsz.Now.Sub(theirs.FirstTime) > c.Config.MaxAge-clocksOff
-		fewer := removed(c.Stream) > removed(other.Stream) && mine.Messages < theirs.Messages && !(expires && mine.First > theirs.First)
-		still := removed(c.Stream) == removed(c.was) || c.was.State.Messages == 0 && other.was.State.Messages > 0
-		if mine.Last < theirs.Last && mine.Last == c.was.State.Last && theirs.Last == other.was.State.Last ||
-			fewer && still && removed(other.Stream) == removed(other.was) ||
-			(fewer && removed(c.was) > removed(other.Stream) || c.holed(other)) && o.keepsUp(s, c, other) {
+		mine, theirs, now := c.State, other.State, s.After.Jsz.Now
+		if c.endsEarlier(other) || c.fewerAtRest(other, now) || (c.fewerEarlier(other, now) || c.holed(other)) && o.keepsUp(s, c, other) {
 			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Counted(int64(mine.Messages), "message"),
 				mine.First, mine.Last, o.name, measure.Grouped(int64(theirs.Messages)), theirs.First, theirs.Last)
 		}
