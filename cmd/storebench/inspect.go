@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"path"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -218,17 +217,28 @@ func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*stor
 	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
 }
 
-// userOf is the user of the server that runs on a store; nil where none is seen. In a container the same path may be another
-// store. Those at other paths are not touched: they may hang.
+// userOf is the user of the server that runs on a store; nil where none is seen. Links and mounts give a store several paths,
+// and a path several stores, so the directories are compared. That of another server may hang.
 func userOf(dir string, servers []host.Server) *uint32 {
-	dir, _ = filepath.Abs(dir) // else none fits
-	dir = strings.TrimSuffix(dir, "/jetstream")
+	dir, _ = storedir.Find(dir) // else none fits
+	named, _ := os.Stat(dir)
+	users := make(chan *uint32, len(servers))
 	for _, s := range servers {
-		if at := filepath.Clean(s.StoreDir); at == dir || s.Reach(at) == dir {
-			named, _ := os.Stat(dir + "/jetstream")
-			if its, err := os.Stat(s.Reach(at + "/jetstream")); err == nil && os.SameFile(named, its) {
-				return s.User
+		go func() {
+			if its, _ := os.Stat(s.Reach(s.StoreDir + "/jetstream")); s.StoreDir == "" || !os.SameFile(named, its) {
+				s.User = nil
 			}
+			users <- s.User
+		}()
+	}
+	for range servers {
+		select {
+		case user := <-users:
+			if user != nil {
+				return user
+			}
+		case <-time.After(time.Second):
+			return nil
 		}
 	}
 	return nil

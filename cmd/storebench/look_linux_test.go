@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -10,16 +11,17 @@ import (
 	"storebench/internal/host"
 )
 
-// TestUserOf: a store's user is that of the server on it, and of no other.
+// TestUserOf: a store's user is that of the server on it, by whichever path, and of no other.
 func TestUserOf(t *testing.T) {
 	root, data := new(uint32(0)), t.TempDir()
-	if err := os.Mkdir(data+"/jetstream", 0o700); err != nil {
+	link, other := t.TempDir()+"/link", t.TempDir()+"/link"
+	if err := errors.Join(os.Mkdir(data+"/jetstream", 0o700), os.Symlink(data, link), os.Symlink(data, other)); err != nil {
 		t.Fatal(err)
 	}
-	own := host.Server{PID: os.Getpid(), StoreDir: data + "/", User: root}
+	own := host.Server{PID: os.Getpid(), StoreDir: link + "/", User: root}
 	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // that path does not lead to this store there
 	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, elsewhere, own}
-	for dir, want := range map[string]*uint32{data: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
+	for dir, want := range map[string]*uint32{data: root, link: root, other: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
 		if got := userOf(dir, processes); got != want {
 			t.Errorf("%s: %v", dir, got)
 		}
