@@ -70,7 +70,8 @@ func (w *walk) group(d folder, account, name string) Group {
 	return g
 }
 
-// lostOf notes what a group lacks of its log, and the snapshot before it: only a snapshot takes the first entries away.
+// lostOf notes what a group lacks of its log, and the snapshot before it: only a snapshot takes the first entries away, or
+// 1.blk, which is all that an encrypted log tells. A reset begins with that block again.
 func (w *walk) lostOf(d folder, g Group) {
 	l, s := g.Log, cmp.Or(g.Log.State, &State{})
 	var first record
@@ -84,7 +85,7 @@ func (w *walk) lostOf(d folder, g Group) {
 	if (l.Empty > 0 || s.Lost > 0 && !anew) && !d.lacks("meta.inf") {
 		w.unread(d.below("msgs"), fmt.Errorf("%w: blocks are missing, empty or cut short", errDamaged))
 	}
-	if g.Snapshot == nil && (first.seq&^notSequence > 1 || s.First > 1 && (l.Current() || first.seq > 0 && !anew)) {
+	if g.Snapshot == nil && (l.FirstBlock > 1 || first.seq&^notSequence > 1 || s.First > 1 && (l.Current() || first.seq > 0 && !anew)) {
 		_ = w.settled(d.below("snapshots"), func() error {
 			if all, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); all == nil && !d.lacks("meta.inf") {
 				return fmt.Errorf("%w: the snapshot of the entries before its log", errMissing)

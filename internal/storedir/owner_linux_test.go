@@ -71,8 +71,8 @@ func TestNewUser(t *testing.T) {
 		if err != nil {
 			t.Skip(err)
 		}
-		if got := read(t, dir, Options{}).Foreign; int(got.Count) != want {
-			t.Errorf("blocks of %v: %+v", owners, got)
+		if got := read(t, dir, Options{}); int(got.Foreign.Count) != want || want == 0 && int(got.OnlyUser) != owners[0] {
+			t.Errorf("blocks of %v: %+v, user %d", owners, got.Foreign, got.OnlyUser)
 		}
 	}
 }

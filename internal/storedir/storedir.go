@@ -32,6 +32,8 @@ type Store struct {
 	Mounts List `json:"mounts"`
 	// Foreign is what the server's user may not read or write, by owners and modes.
 	Foreign List `json:"foreign,omitzero"`
+	// OnlyUser was taken for the server's, as files are closed to the other members of the store's group; else 0.
+	OnlyUser uint32 `json:"only_user,omitempty"`
 	// Unread is what could not be read.
 	Unread List `json:"unread"`
 	// Deep is nil unless the blocks were read.

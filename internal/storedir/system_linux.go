@@ -41,7 +41,8 @@ func mounted(d, parent folder) string {
 // user is as whom a server opens its files; root, unless it is known.
 type user struct {
 	uid, gid uint32
-	member   bool // any one of the group: the first file that is closed to it shows who
+	member   bool   // any one of the group: the first file that is closed to it shows who
+	only     uint32 // who that was
 }
 
 // userOf is a user, or else the owner of a store. Either is a member of the store's group where that may write, as with
@@ -60,14 +61,14 @@ func userOf(store *os.Root, uid *uint32) user {
 		return user{uid: *uid, gid: *uid}
 	}
 	const fsGroup = unix.S_ISGID | unix.S_IWGRP // as the kubelet leaves it; a server's new files are its own alone
-	return user{top.Uid, top.Gid, uid == nil && top.Uid != 0 && top.Mode&fsGroup == fsGroup}
+	return user{uid: top.Uid, gid: top.Gid, member: uid == nil && top.Uid != 0 && top.Mode&fsGroup == fsGroup}
 }
 
 // denied says what the user may not do with a file. Access control lists are not read.
 func (u *user) denied(info fs.FileInfo) string {
 	file, may, verb := info.Sys().(*syscall.Stat_t), info.Mode(), "write"
 	if u.member && file.Uid != 0 && may&unix.S_IWGRP == 0 { // what is root's may be of a restore
-		u.uid, u.member = file.Uid, false
+		u.uid, u.only, u.member = file.Uid, file.Uid, false
 	}
 	if file.Uid == u.uid {
 		may >>= 6

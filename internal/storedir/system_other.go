@@ -11,7 +11,7 @@ import (
 func mounted(folder, folder) string { return "" }
 
 // user may do all here: owners are not looked at.
-type user struct{}
+type user struct{ only uint32 }
 
 func userOf(*os.Root, *uint32) user { return user{} }
 

@@ -81,6 +81,7 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 		}
 	})
 	w.assign()
+	w.store.OnlyUser = w.user.only
 	return w.store, ctx.Err()
 }
 

@@ -287,6 +287,30 @@ func TestRaftLogs(t *testing.T) {
 	}
 }
 
+// TestEncryptedRaftLog: the number of its first block tells of a snapshot; good news says where nothing does.
+func TestEncryptedRaftLog(t *testing.T) {
+	for want, sizes := range map[string][]int{"is damaged or missing": {9, purge, 9}, "does not tell whether it had one": {9, purge, reset, 9}} {
+		dir := t.TempDir()
+		served(t, dir, "the key of a test", entries("_meta_", sizes))
+		account := filepath.Join(dir, "jetstream", "$G")
+		err := os.Rename(filepath.Join(account, "streams"), filepath.Join(account, "_js_"))
+		store, unread := storedir.Read(t.Context(), filepath.Dir(account), storedir.Options{})
+		if err = errors.Join(err, unread); err != nil {
+			t.Fatal(err)
+		}
+		if got := Inspect(store, Volume{}).Page().Lines[0].Value; !strings.Contains(got, want) {
+			t.Errorf("%v: %s", sizes, got)
+		}
+	}
+}
+
+// TestOnlyUser: good news says that the server's user was guessed.
+func TestOnlyUser(t *testing.T) {
+	if got := Inspect(&storedir.Store{OnlyUser: 2000}, Volume{}).Page().Lines[0].Value; !strings.Contains(got, "user 2000 alone") {
+		t.Error(got)
+	}
+}
+
 // What entries takes besides sizes.
 const purge, reset = -1, -2
 
