@@ -240,7 +240,7 @@ func (l *looking) refused(w servers.Watched) {
 		missed := len(l.seen.Missed)
 		for _, t := range look.Timings {
 			endpoint, _, _ := strings.Cut(t.Endpoint, " ") // before an account
-			needed := slices.Contains([]string{"varz", "jsz", "healthz"}, endpoint) || endpoint == "raftz" && !strings.Contains(t.Error, monitor.ErrNoEndpoint.Error())
+			needed := slices.Contains([]string{"varz", "jsz", "healthz", "subsz"}, endpoint) || endpoint == "raftz" && !strings.Contains(t.Error, monitor.ErrNoEndpoint.Error())
 			if needed && t.Error != "" && !t.Hung {
 				_, why, _ := strings.Cut(t.Error, " for "+endpoint+": ")
 				l.miss("/"+t.Endpoint+" of "+w.Name()+page.If(look == w.Before, " in the first look"), errors.New(cmp.Or(why, t.Error)), true)

@@ -17,6 +17,7 @@ type Varz struct {
 	Cluster struct {
 		Name string `json:"name,omitempty"`
 	} `json:"cluster"`
+	System string `json:"system_account,omitempty"`
 
 	Memory      int64   `json:"mem"`                  // resident, in bytes
 	MemoryLimit *int64  `json:"gomemlimit,omitempty"` // GOMEMLIMIT in bytes; 2.10.28, 2.11.2; nil also where there is none
@@ -84,6 +85,10 @@ type Cluster struct {
 	Group    string    `json:"raft_group,omitempty"`
 	Leader   string    `json:"leader,omitempty"`
 	Replicas []Replica `json:"replicas,omitempty"`
+	// Desired is there while it is moved or scaled; 2.15.0.
+	Desired *struct {
+		Created time.Time `json:"created,omitzero"`
+	} `json:"desired,omitempty"`
 }
 
 // Jsz is JetStream on a server (nats-server's JSInfo).
@@ -98,7 +103,10 @@ type Jsz struct {
 	Bytes     uint64          `json:"bytes"`
 	Meta      *Meta           `json:"meta_cluster,omitempty"`
 	Accounts  []Account       `json:"account_details,omitempty"`
-	Limits    struct {
+	API       struct {
+		Level int `json:"level,omitempty"` // the highest that a stream may need; 2.11.0
+	} `json:"api,omitzero"`
+	Limits struct {
 		// Consumers is that of a stream, where neither it nor its account has one; 2.15.0.
 		Consumers int `json:"default_max_consumers,omitempty"`
 	} `json:"limits,omitzero"`
@@ -173,6 +181,9 @@ type StreamConfig struct {
 	Sealed       bool          `json:"sealed,omitempty"`
 	Retention    string        `json:"retention,omitempty"`
 	Compression  string        `json:"compression,omitempty"`
+	Metadata     struct {
+		Level string `json:"_nats.req.level,omitempty"` // of the API, that it needs
+	} `json:"metadata,omitzero"`
 }
 
 // StreamState is what a server holds of a stream.

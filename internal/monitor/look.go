@@ -24,6 +24,8 @@ type Look struct {
 	Queues  map[string]Queue `json:"ipqueuesz,omitempty"`
 	Routes  *Routez          `json:"routez,omitempty"`
 	Stacks  *Stacks          `json:"stacksz,omitempty"`
+	// Unloaded is as Server.Unloaded has it.
+	Unloaded []string `json:"unloaded,omitempty"`
 }
 
 // Timing is how an endpoint answered.
@@ -56,6 +58,9 @@ func Take(ctx context.Context, s *Server, wait time.Duration) *Look {
 	t.all.Wait()
 	for _, account := range accounts(l.Jsz) {
 		t.ask(ctx, "raftz "+account, t.groups(account))
+	}
+	if v, j := l.Varz, l.Jsz; v != nil && v.System != "" && j != nil && j.Meta != nil && j.API.Level > 0 {
+		t.ask(ctx, "subsz", into(func(ctx context.Context) ([]string, error) { return s.Unloaded(ctx, v.System, j) }, &l.Unloaded))
 	}
 	t.all.Wait()
 	return l

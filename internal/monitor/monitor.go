@@ -13,6 +13,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 
 	"storebench/internal/bounded"
 )
@@ -96,8 +97,8 @@ func (s *Server) Varz(ctx context.Context) (*Varz, error) {
 	return v, nil
 }
 
-// allAccounts is how many accounts a server is to tell of, which are 1,024 where nobody says.
-const allAccounts = "100000"
+// allAccounts and allSubs are how many a server is to tell of, which are 1,024 where nobody says.
+const allAccounts, allSubs = "100000", "1000000"
 
 // Jsz is JetStream with every stream and consumer on the server. It takes the lock of each
 // store.
@@ -168,6 +169,33 @@ func (s *Server) Ipqueuesz(ctx context.Context) (map[string]Queue, error) {
 	var v map[string]Queue
 	err := s.get(ctx, question{endpoint: "ipqueuesz"}, &v)
 	return v, err
+}
+
+// Unloaded are the streams, as ACCOUNT > STREAM, for which a server of a cluster answers others, and which are not in its jsz.
+// Those that need a newer server show in this alone (setupInfoSub in jetstream_cluster.go). No other subject is kept.
+func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (names []string, err error) {
+	var v struct {
+		Subs []struct {
+			Subject string `json:"subject"`
+		} `json:"subscriptions_list"`
+	}
+	own := Server{Name: s.Name, ask: s.ask} // with memory of its own: there are several for each Raft group
+	err = own.get(ctx, question{
+		"subsz", url.Values{"subs": {"true"}, "acc": {system}, "limit": {allSubs}},
+		map[string]any{"subscriptions": true, "account": system, "limit": json.Number(allSubs)},
+	}, &v)
+	has := map[string]bool{}
+	for _, a := range j.Accounts {
+		for _, stream := range a.Streams {
+			has[a.ID+"."+stream.Name] = true
+		}
+	}
+	for _, sub := range v.Subs {
+		if name, is := strings.CutPrefix(sub.Subject, "$JSC.SI."); is && !has[name] && !strings.ContainsAny(name, "*>") {
+			names = append(names, strings.Replace(name, ".", " > ", 1))
+		}
+	}
+	return names, err
 }
 
 // Routez are the connections to the other servers of the cluster, several to each.

@@ -178,6 +178,12 @@ func (r redactor) hide(kind, name string) string {
 }
 
 func (r redactor) look(l *monitor.Look) {
+	if l.Varz != nil {
+		l.Varz.System = r.hide("account", l.Varz.System)
+	}
+	for i, name := range l.Unloaded {
+		l.Unloaded[i] = strings.Trim(r.reason("'"+name+"'"), "'")
+	}
 	if l.Jsz != nil {
 		for i := range l.Jsz.Accounts {
 			a := &l.Jsz.Accounts[i]

@@ -248,6 +248,18 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	needs := func(level, has int) answers { // a server lists what it has not loaded as empty
+		return func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Jsz.API.Level, s.Config.Metadata.Level, s.State = has, fmt.Sprint(level), monitor.StreamState{}
+		}
+	}
+	unloaded := func(name string, since uint64) answers { // on n2
+		return func(server string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			if l.Varz.System, l.Jsz.Accounts[0].ID = "SECRET", "ID"; server == "n2" && look >= since {
+				l.Unloaded = []string{name}
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -377,6 +389,12 @@ func TestStreams(t *testing.T) {
 			s.Cluster.Replicas[1].Current, s.Cluster.Replicas[1].Active = true, 4*time.Second
 		}, "stream-degraded [n0]", warn},
 		{"it has made it since", 3, unmade(true, 0), "", pass},
+		{"a stream needs a newer server", 1, needs(4, 2), "offline [n0]", fail},
+		{"it needs this one", 1, needs(2, 2), "", pass},
+		{"2.10 does not ask", 1, needs(2, 0), "", pass},
+		{"a cluster has not loaded a stream", 3, unloaded("SECRET > SECRET", 0), "offline [n2]", fail},
+		{"it is made at this moment", 3, unloaded("SECRET > SECRET", 1), "", pass},
+		{"it runs on newer servers", 3, unloaded("ID > S", 0), "", pass},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
 		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},
 		{"a mirror follows", 1, mirror(90, 90), "", pass},

@@ -51,6 +51,7 @@ var reasons = []reason{
 	{about: finding.StoreRemoved, certain: true, proofs: []evidence{storeGone}, alike: []*finding.About{finding.StoreRemoved}},
 	{about: finding.LogBlocked, proofs: []evidence{atLog}, beside: []evidence{locksHeld}},
 	{about: finding.Frozen, certain: true, proofs: []evidence{frozen}, beside: []evidence{locksHeld, idleDevice}, alike: []*finding.About{finding.Frozen, finding.SlowStorage, finding.Unknown}},
+	{about: finding.Offline, proofs: []evidence{offline}, alike: []*finding.About{finding.Offline}},
 	{
 		about: finding.Slots, proofs: []evidence{forSlots}, beside: []evidence{locksHeld, behindOthers}, against: []evidence{atDisk},
 		alike: []*finding.About{finding.GroupsForSlots, finding.SlotsFew},

@@ -109,8 +109,12 @@ func clusterWith(node string, f *finding.Finding, clusters []*Cluster) []*server
 
 // once are those that were asked, each once.
 func once(watched []Watched) (all []*server) {
+	served := map[string]bool{}
 	for _, w := range watched {
-		s := &server{Watched: w, name: w.Name(), streams: streamsOf(w)}
+		s := &server{Watched: w, name: w.Name(), streams: streamsOf(w), served: served}
+		for _, c := range s.streams {
+			served[c.account.ID+" > "+c.Name] = true
+		}
 		if v := s.varz(); v != nil && slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name && o.varz() != nil && o.varz().ID == v.ID }) {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,7 +28,7 @@ const (
 type stream struct {
 	*monitor.Stream
 	was       *monitor.Stream
-	account   string
+	account   *monitor.Account
 	consumers map[string]consumer
 }
 
@@ -45,7 +46,7 @@ func streamsOf(w Watched) map[string]stream {
 				name := a.Name + " > " + a.Streams[i].Name
 				if was := earlier[name].Stream; was != nil && was.Created.Equal(a.Streams[i].Created) || j == w.Before.Jsz {
 					was = cmp.Or(was, &a.Streams[i])
-					all[name] = stream{&a.Streams[i], was, a.Name, consumersOf(&a.Streams[i], was)}
+					all[name] = stream{&a.Streams[i], was, &a, consumersOf(&a.Streams[i], was)}
 				}
 			}
 		}
@@ -213,6 +214,26 @@ func (s *server) absent(c *monitor.Cluster, has func(*server) bool) string {
 	return ""
 }
 
+// offline: it has not loaded streams that need a newer server. Alone it lists them as empty. In a cluster it says the same of
+// those that are not placed on it.
+func offline(s *server) string {
+	var found []string
+	for name, c := range s.streams {
+		if has := s.After.Jsz.API.Level; c.Config != nil && has > 0 && c.State.Last == 0 {
+			if needs, _ := strconv.Atoi(c.Config.Metadata.Level); needs > has {
+				found = append(found, fmt.Sprintf("%s needs API level %d, and it has %d", name, needs, has))
+			}
+		}
+	}
+	for _, name := range s.After.Unloaded {
+		if slices.Contains(s.Before.Unloaded, name) && !s.served[name] {
+			found = append(found, name+" is known to it, and runs on no server that was asked")
+		}
+	}
+	slices.Sort(found)
+	return some(found, "nats stream report")
+}
+
 func origins(s *monitor.Stream) []monitor.Origin {
 	if s.Mirror != nil {
 		return []monitor.Origin{*s.Mirror}
@@ -236,7 +257,7 @@ func notCopying(s *server, _ string, c stream) string {
 		}
 		has := max(c.was.State.Last, c.was.State.Messages) // 2.10 sets the last sequence back, and keeps the messages
 		for _, at := range append([]*server{s}, s.others...) {
-			switch origin, is := at.streams[c.account+" > "+o.Name]; {
+			switch origin, is := at.streams[c.account.Name+" > "+o.Name]; {
 			case !is || !at.leads(origin) || !at.apart():
 			case c.Mirror != nil && origin.State.Last < has:
 				return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), o.Name, measure.Grouped(int64(origin.State.Last)))
