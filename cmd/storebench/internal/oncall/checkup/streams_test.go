@@ -260,6 +260,14 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	movesTo := func(since uint64, replicas int, heard time.Duration) answers { // another cluster, from a look on
+		return func(_ string, look uint64, _ *monitor.Look, s *monitor.Stream) {
+			s.Config.Replicas, s.Cluster.Replicas = replicas, s.Cluster.Replicas[:replicas-1]
+			for i := 0; i < replicas && look >= since; i++ {
+				s.Cluster.Replicas = append(s.Cluster.Replicas, monitor.Replica{Name: fmt.Sprint("m", i), Active: heard})
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -405,10 +413,12 @@ func TestStreams(t *testing.T) {
 				s.State.First, s.State.Last = 5000, 4999
 			}
 		}, "", pass},
-		{"a stream moves to another cluster", 3, func(_ string, _ uint64, _ *monitor.Look, s *monitor.Stream) {
-			s.Cluster.Replicas = append(s.Cluster.Replicas, monitor.Replica{Name: "m0"}, monitor.Replica{Name: "m1"}, monitor.Replica{Name: "m2"})
-		}, "", pass},
-		{"one without replicas does", 1, says("", `{"config":{"num_replicas":1},"cluster":{"replicas":[{"name":"m0","current":false}]}}`), "", pass},
+		{"a stream begins to move to another cluster", 3, movesTo(1, 3, 0), "", pass},
+		{"one without replicas does", 1, movesTo(1, 1, 0), "", pass},
+		{"the move has not ended", 3, movesTo(0, 3, time.Second), "stream-moving [n0]", warn},
+		{"its new replicas do not answer", 3, movesTo(0, 3, 0), "stream-degraded [n0]", warn},
+		{"2.15 has not ended a scaling", 3, says("", `{"cluster":{"desired":{"created":"2026-11-30T00:00:00Z"}}}`), "stream-moving [n0]", warn},
+		{"a replica on a server that was not asked is silent", 1, says("", `{"cluster":{"replicas":[{"name":"n1"},{"name":"n2","active":9000000000}]}}`), "stream-degraded [n0]", warn},
 		{"a stream is new in each look", 3, func(_ string, _ uint64, l *monitor.Look, s *monitor.Stream) { s.Created, s.Cluster.Leader = l.At, "" }, "", pass},
 		{"a sealed stream is full", 3, says("", `{"config":{"max_msgs":100,"discard":"new","sealed":true}}`), "", pass},
 		{"a stream has all of max_memory_store", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {

@@ -203,6 +203,8 @@ var (
 		"bring the other servers back with their volumes, and remove no peer: they may have messages that this one lacks", "storebench logs on their logs says why they went")
 	Degraded = elsewhere(plain("stream-degraded", results.Warn, "streams on %s have no leader, or fewer replicas than they are to have",
 		"look again in a minute, and stop no server meanwhile; was a server removed? `nats stream report`", "as many servers as a stream has replicas, each with room for it"))
+	Moving = elsewhere(plain("stream-moving", results.Warn, "a move or scaling of streams on %s has not ended",
+		"look again in a minute, and stop no server meanwhile; do the new replicas catch up? `nats stream info STREAM`", "if not: do their servers run, with room for the stream? Their logs say it: `storebench logs FILE`"))
 	NotCopying = elsewhere(plain("not-copying", results.Warn, "mirrors or sources on %s do not copy their origins",
 		"after a restart, look again in a minute; does the origin exist, and is its leaf node or gateway connected? `nats stream info STREAM`", "keep the mirror until you know that the origin has its messages: it may be the only copy"))
 	NotLookedAt = know(About{Name: "not-looked-at", Status: results.Inconclusive, Reason: "it was asked for, and what else was looked at does not tell how it is",

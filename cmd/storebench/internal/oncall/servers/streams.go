@@ -189,29 +189,50 @@ func degraded(s *server, name string, c stream) string {
 	}
 	has := 1 + min(len(c.Cluster.Replicas), len(c.was.Cluster.Replicas))
 	return cmp.Or(page.If(leaderless(c), "has no leader"), page.If(s.leads(c) && has < c.Config.Replicas, "has, or seconds ago had, %d of %d replicas", has, c.Config.Replicas),
-		s.absent(c.Cluster, func(o *server) bool { return o.streams[name].Stream != nil }))
+		s.absent(c.Cluster, c.was.Cluster, func(o *server) bool { return o.streams[name].Stream != nil }))
 }
 
 // degradedConsumer: a server is without its replica of it.
 func degradedConsumer(s *server, name string, _ stream, c consumer) string {
-	return s.absent(c.now.Cluster, func(o *server) bool { return o.streams[name].consumers[c.now.Name].now != nil })
+	return s.absent(c.now.Cluster, c.was.Cluster, func(o *server) bool { return o.streams[name].consumers[c.now.Name].now != nil })
 }
 
-// absent tells of a server that is well, and has not the replica of which this leader hears nothing. /healthz passes
-// over one that could not be made, and a leader calls it current for seconds.
-func (s *server) absent(c *monitor.Cluster, has func(*server) bool) string {
+// absent tells of a replica of which this leader hears nothing: its server is well and has none, or was not asked. /healthz
+// passes over one that could not be made, and a leader calls it current for seconds.
+func (s *server) absent(c, was *monitor.Cluster, has func(*server) bool) string {
 	if c == nil || c.Leader != s.name {
 		return ""
 	}
-	for _, o := range s.others {
-		silent := func(r monitor.Replica) bool {
-			return r.Name == o.name && (r.Active >= settled || r.Active == 0 && !r.Current)
+	for _, r := range c.Replicas {
+		silent := func(of *monitor.Cluster, long time.Duration) bool {
+			return of != nil && of.Leader == s.name && slices.ContainsFunc(of.Replicas, func(o monitor.Replica) bool {
+				return o.Name == r.Name && (o.Active >= long || o.Active == 0 && !o.Current)
+			})
 		}
-		if !o.sick && o.streams != nil && !has(o) && slices.ContainsFunc(c.Replicas, silent) {
-			return "is to have a replica on " + o.name + ", which has none"
+		i := slices.IndexFunc(s.others, func(o *server) bool { return o.name == r.Name })
+		switch {
+		case i < 0 && s.apart() && silent(c, longSilent) && silent(was, settled):
+			return "hears nothing of its replica on " + r.Name
+		case i >= 0 && silent(c, settled) && !s.others[i].sick && s.others[i].streams != nil && !has(s.others[i]):
+			return "is to have a replica on " + r.Name + ", which has none"
 		}
 	}
 	return ""
+}
+
+// moving: it is moved or scaled in both looks. Before 2.15 that shows in more replicas than it is to have. No answer of
+// its leader tells how far the new ones are.
+func moving(s *server, _ string, c stream) string {
+	moves := func(c *monitor.Stream) bool {
+		return c.Cluster != nil && (c.Cluster.Desired != nil || c.Config != nil && c.Cluster.Leader != "" && len(c.Cluster.Replicas) >= max(c.Config.Replicas, 1))
+	}
+	if !moves(c.Stream) || !moves(c.was) || !s.leads(c) || !s.apart() {
+		return ""
+	}
+	if d := c.Cluster.Desired; d != nil && !d.Created.IsZero() {
+		return "is being moved or scaled, for " + page.Duration(s.After.Jsz.Now.Sub(d.Created))
+	}
+	return "is being moved or scaled"
 }
 
 // offline: it has not loaded streams that need a newer server. Alone it lists them as empty. In a cluster it says the same of
