@@ -203,11 +203,11 @@ type Consumer struct {
 	Name    string   `json:"name"`
 	Cluster *Cluster `json:"cluster,omitempty"`
 	Config  struct {
-		MaxPending int    `json:"max_ack_pending,omitempty"`
-		MaxDeliver int    `json:"max_deliver,omitempty"`
-		Durable    string `json:"durable_name,omitempty"` // empty of an ephemeral one
-		Filter     Given  `json:"filter_subject,omitzero"`
-		Filters    Given  `json:"filter_subjects,omitzero"`
+		MaxPending int   `json:"max_ack_pending,omitempty"`
+		MaxDeliver int   `json:"max_deliver,omitempty"`
+		Durable    Given `json:"durable_name,omitzero"`
+		Filter     Given `json:"filter_subject,omitzero"`
+		Filters    Given `json:"filter_subjects,omitzero"`
 	} `json:"config,omitzero"`
 	Delivered Position `json:"delivered,omitzero"`
 	Acked     Position `json:"ack_floor,omitzero"`

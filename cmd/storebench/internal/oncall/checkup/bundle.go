@@ -198,8 +198,7 @@ func (r redactor) look(l *monitor.Look) {
 					s.Sources[k].Name = r.hide("stream", s.Sources[k].Name)
 				}
 				for k := range s.Consumers {
-					o := &s.Consumers[k]
-					o.Name, o.Config.Durable = r.hide("consumer", o.Name), r.hide("consumer", o.Config.Durable)
+					s.Consumers[k].Name = r.hide("consumer", s.Consumers[k].Name)
 				}
 			}
 		}

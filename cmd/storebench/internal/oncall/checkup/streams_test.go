@@ -169,7 +169,7 @@ func TestStreams(t *testing.T) {
 	consumers := func(durable string) answers {
 		return func(server string, _ uint64, _ *monitor.Look, s *monitor.Stream) { // one on each
 			s.Config.MaxConsumers, s.Consumers = 3, []monitor.Consumer{{Name: server}}
-			s.Consumers[0].Config.Durable = durable
+			s.Consumers[0].Config.Durable = durable != ""
 		}
 	}
 	behind := func(config, consumer string) answers {
@@ -469,7 +469,7 @@ func TestUncompared(t *testing.T) {
 		"all were asked":       {threeServers(3, says("", "{}")), false},
 		"one was not":          {threeServers(2, says("", "{}")), true},
 		"within a second":      {threeServers(3, hasty), true},
-		"there is one replica": {threeServers(1, says("", `{"config":{"num_replicas":1}}`)), false},
+		"there is one replica": {threeServers(1, says("", `{"config":{"num_replicas":1},"cluster":{"replicas":[]}}`)), false},
 	} {
 		c := Check(test.seen)
 		lines, _ := c.answer()

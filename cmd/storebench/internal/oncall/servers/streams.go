@@ -153,7 +153,7 @@ func overtaken(s *server, _ string, c stream, o consumer) string {
 	l, n := c.Config, o.now
 	drops := l != nil && l.Retention == "limits" && l.MaxMsgsPer <= 0 && (l.MaxAge > 0 || full(l, c.State)) && !bool(l.Mirror || n.Config.Filter || n.Config.Filters)
 	behind := n.Delivered.Count > 0 && n.Left > 0 && n.Delivered.Last+1 < c.State.First && o.was.Delivered.Last+1 < c.was.State.First
-	return page.If(drops && behind && n.Config.Durable != "" && (n.Cluster == nil || n.Cluster.Leader == s.name),
+	return page.If(drops && behind && bool(n.Config.Durable) && (n.Cluster == nil || n.Cluster.Leader == s.name),
 		"has delivered sequence %d, and its stream begins at %d", n.Delivered.Last, c.State.First)
 }
 
@@ -313,7 +313,7 @@ func crowded(s *server, name string, c stream) string {
 	names, ephemeral := map[string]bool{}, false
 	for _, of := range append([]*server{s}, s.others...) {
 		for n, o := range of.streams[name].consumers {
-			names[n], ephemeral = true, ephemeral || o.now.Config.Durable == ""
+			names[n], ephemeral = true, ephemeral || !bool(o.now.Config.Durable)
 		}
 	}
 	const text = "has %d consumers, ephemeral ones too, and refuses more (%s)"
