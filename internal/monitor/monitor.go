@@ -179,7 +179,7 @@ func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (names []s
 			Subject string `json:"subject"`
 		} `json:"subscriptions_list"`
 	}
-	own := Server{Name: s.Name, ask: s.ask} // with memory of its own: there are several for each Raft group
+	own := Server{Name: s.Name, ask: s.ask, memory: bounded.NewMemory(mostKept / 8)} // several for each Raft group, which are not kept
 	err = own.get(ctx, question{
 		"subsz", url.Values{"subs": {"true"}, "acc": {system}, "limit": {allSubs}},
 		map[string]any{"subscriptions": true, "account": system, "limit": json.Number(allSubs)},

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -95,6 +96,11 @@ func TestLook(t *testing.T) {
 	if err != nil || len(all) != 1 || all[0].Name != "one" {
 		t.Fatalf("%v, %v", all, err)
 	}
+	for _, subject := range []string{"$JSC.SI.APP.ORDERS", "$JSC.SI.APP.NEWER", "$JSC.SI.>"} { // as a server of a cluster does
+		if _, err := system.nc.SubscribeSync(subject); err != nil || system.nc.Flush() != nil {
+			t.Fatal(err)
+		}
+	}
 	for _, one := range []*Server{byHTTP, all[0]} {
 		l := Take(t.Context(), one, 10*time.Second)
 		if l.Varz == nil || l.Jsz == nil || l.Health == nil || l.Timing("connz").Error != "" {
@@ -108,6 +114,9 @@ func TestLook(t *testing.T) {
 		}
 		if l.Health.Status != "ok" || !l.Answered() {
 			t.Errorf("%+v", l.Health)
+		}
+		if names, err := one.Unloaded(t.Context(), l.Varz.System, l.Jsz); err != nil || !slices.Equal(names, []string{"APP > NEWER"}) {
+			t.Errorf("%q, %v", names, err)
 		}
 		stacks, err := one.Stacksz(t.Context())
 		if err != nil || stacks.Goroutines < 10 {

@@ -402,7 +402,16 @@ func TestStreams(t *testing.T) {
 		{"2.10 does not ask", 1, needs(2, 0), "", pass},
 		{"a cluster has not loaded a stream", 3, unloaded("SECRET > SECRET", 0), "offline [n2]", fail},
 		{"it is made at this moment", 3, unloaded("SECRET > SECRET", 1), "", pass},
-		{"it runs on newer servers", 3, unloaded("ID > S", 0), "", pass},
+		{"newer servers have, and count on this one", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			unloaded("ID > S", 0)(server, look, l, s)
+			unmade(false, 1)(server, look, l, s)
+		}, "offline [n2]", fail},
+		{"they do not", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			unloaded("ID > S", 0)(server, look, l, s)
+			if s.Config.Replicas, s.Cluster.Replicas = 2, s.Cluster.Replicas[:1]; server == "n2" {
+				l.Jsz.Accounts = nil
+			}
+		}, "", pass},
 		{"a source does not exist", 3, says("n0", `{"sources":[{"name":"SECRET","error":{"err_code":10059,"description":"SECRET"}}]}`), "not-copying [n0]", warn},
 		{"a mirror hears nothing", 3, says("n0", `{"mirror":{"name":"SECRET","active":40000000000}}`), "not-copying [n0]", warn},
 		{"a mirror follows", 1, mirror(90, 90), "", pass},

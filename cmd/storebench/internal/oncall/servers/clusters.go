@@ -109,11 +109,11 @@ func clusterWith(node string, f *finding.Finding, clusters []*Cluster) []*server
 
 // once are those that were asked, each once.
 func once(watched []Watched) (all []*server) {
-	served := map[string]bool{}
+	served := map[string]*monitor.Cluster{}
 	for _, w := range watched {
 		s := &server{Watched: w, name: w.Name(), streams: streamsOf(w), served: served}
 		for _, c := range s.streams {
-			served[c.account.ID+" > "+c.Name] = true
+			served[c.account.ID+" > "+c.Name] = c.Cluster
 		}
 		if v := s.varz(); v != nil && slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name && o.varz() != nil && o.varz().ID == v.ID }) {
 			continue

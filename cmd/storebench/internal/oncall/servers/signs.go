@@ -19,8 +19,8 @@ type server struct {
 	cluster *Cluster
 	others  []*server // of its cluster
 	streams map[string]stream
-	served  map[string]bool // the streams of all clusters, by the ids of their accounts
-	sick    bool            // a cause was found there already
+	served  map[string]*monitor.Cluster // the streams of all clusters, by the ids of their accounts
+	sick    bool                        // a cause was found there already
 }
 
 // well says whether another server is not known to be sick; one that is not asked may be.

@@ -247,8 +247,10 @@ func offline(s *server) string {
 		}
 	}
 	for _, name := range s.After.Unloaded {
-		if slices.Contains(s.Before.Unloaded, name) && !s.served[name] {
-			found = append(found, name+" is known to it, and runs on no server that was asked")
+		c := s.served[name]
+		placed := c == nil || slices.ContainsFunc(c.Replicas, func(r monitor.Replica) bool { return r.Name == s.name })
+		if placed && slices.Contains(s.Before.Unloaded, name) {
+			found = append(found, name+" is known to it and not loaded"+page.If(c == nil, ", nor on another server that was asked"))
 		}
 	}
 	slices.Sort(found)
