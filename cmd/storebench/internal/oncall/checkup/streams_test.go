@@ -466,6 +466,20 @@ func TestStreams(t *testing.T) {
 	}
 }
 
+// TestEndsMeanwhile: a server that ends between the looks is no fault of the network.
+func TestEndsMeanwhile(t *testing.T) {
+	c := Check(threeServers(3, func(server string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+		if look == 1 && server == "n2" {
+			*l = monitor.Look{At: l.At, Timings: []monitor.Timing{{Endpoint: "varz", Error: "connection refused"}}}
+		} else if look == 1 {
+			l.Routes.Routes = l.Routes.Routes[:1]
+		}
+	}))
+	if len(c.Findings) != 1 || c.Findings[0].Name != "server-gone" {
+		t.Errorf("%s", c.Page().Lines)
+	}
+}
+
 // TestUncompared: good news says so where a replica could differ unseen.
 func TestUncompared(t *testing.T) {
 	hasty := func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {

@@ -143,8 +143,10 @@ func lostServers(s *server) (gone []monitor.Replica) {
 	}
 	answered := 1
 	for _, o := range s.others {
-		if o.Answered() {
+		if o.After.Answered() {
 			answered++
+		} else if s.Before.Routes.To(o.name) && s.After.Routes != nil && !s.After.Routes.To(o.name) { // it ended between the looks
+			gone = append(gone, monitor.Replica{Name: o.name})
 		}
 	}
 	if answered >= j.Meta.Size { // where a route is cut, the leader may not know a server's name
@@ -159,17 +161,18 @@ func lostServers(s *server) (gone []monitor.Replica) {
 	}
 	for _, c := range s.streams {
 		for _, r := range s.unrouted(c) {
-			if !slices.ContainsFunc(gone, func(known monitor.Replica) bool { return known.Name == r.Name }) {
-				gone = append(gone, monitor.Replica{Name: r.Name})
-			}
+			gone = append(gone, monitor.Replica{Name: r.Name})
 		}
 	}
-	slices.SortFunc(gone, func(a, b monitor.Replica) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(gone, func(a, b monitor.Replica) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(b.Active, a.Active))
+	})
+	gone = slices.CompactFunc(gone, func(a, b monitor.Replica) bool { return a.Name == b.Name })
 	return slices.DeleteFunc(gone, func(r monitor.Replica) bool { // without a leader the group lists the server itself; a leader tells of those whose name this one does not know
 		unnamed := strings.HasPrefix(r.Name, "Server name unknown") && slices.ContainsFunc(s.others, func(o *server) bool {
 			return o.After.Jsz != nil && o.After.Jsz.Meta != nil && o.After.Jsz.Meta.Leader == o.name
 		})
-		return r.Name == s.name || unnamed || slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name })
+		return r.Name == s.name || unnamed || slices.ContainsFunc(s.others, func(o *server) bool { return o.name == r.Name && (o.sick || o.After.Answered()) })
 	})
 }
 
@@ -290,11 +293,11 @@ func (s *server) routed(o *server) (in, out int64) {
 	return in - inBefore, out - outBefore
 }
 
-// cutRoutes: it hears nothing of other servers that are well.
+// cutRoutes: it hears nothing of other servers that are well, and still answer.
 func cutRoutes(s *server) string {
 	var found []string
 	for _, o := range s.others {
-		if text := s.unheard(o); text != "" && !o.sick {
+		if text := s.unheard(o); text != "" && !o.sick && o.After.Answered() {
 			found = append(found, text)
 		}
 	}
