@@ -157,8 +157,15 @@ func lostMetaSnapshot(store *storedir.Store, _ Volume) *finding.Finding {
 	missing := func(i storedir.Item) bool {
 		return i.Damaged && strings.HasSuffix(i.Path, storedir.MetaGroupPath+"/snapshots")
 	}
-	if !slices.ContainsFunc(store.Groups, damaged) && !slices.ContainsFunc(store.Unread.Items, missing) {
-		return nil
+	sealed := func(g storedir.Group) bool { return g.Meta() && g.Snapshot == nil && g.Log.EncryptedBlocks > 0 }
+	switch {
+	case slices.ContainsFunc(store.Groups, damaged), slices.ContainsFunc(store.Unread.Items, missing):
+		return finding.NoMetaSnapshot.Says("the Raft snapshot of _meta_ is damaged or missing: the next start may delete this server's streams")
+	case slices.ContainsFunc(store.Groups, sealed) && len(store.Streams) > 0 && store.Whole():
+		f := finding.NoMetaSnapshot.Says("_meta_ has no Raft snapshot, and its encrypted log does not tell whether it had one: if so, the next start may delete this server's streams")
+		f.Status = results.Inconclusive
+		f.After = slices.Insert(f.After, 0, "a server writes the first one within minutes, unless meta_compact is set: if this one is new in its cluster, look again later, and go no further")
+		return f
 	}
-	return finding.NoMetaSnapshot.Says("the Raft snapshot of _meta_ is damaged or missing: the next start may delete this server's streams")
+	return nil
 }

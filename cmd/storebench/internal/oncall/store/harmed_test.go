@@ -287,13 +287,14 @@ func TestRaftLogs(t *testing.T) {
 	}
 }
 
-// TestEncryptedRaftLog: the number of its first block tells of a snapshot; good news says where nothing does.
+// TestEncryptedRaftLog: the number of its first block tells of a snapshot; where that does not, it is not known.
 func TestEncryptedRaftLog(t *testing.T) {
 	for want, sizes := range map[string][]int{"is damaged or missing": {9, purge, 9}, "does not tell whether it had one": {9, purge, reset, 9}} {
 		dir := t.TempDir()
 		served(t, dir, "the key of a test", entries("_meta_", sizes))
 		account := filepath.Join(dir, "jetstream", "$G")
 		err := os.Rename(filepath.Join(account, "streams"), filepath.Join(account, "_js_"))
+		served(t, dir, "the key of a test", entries("S", []int{9}))
 		store, unread := storedir.Read(t.Context(), filepath.Dir(account), storedir.Options{})
 		if err = errors.Join(err, unread); err != nil {
 			t.Fatal(err)

@@ -36,10 +36,8 @@ func (i *Inspection) answer() (page.Lines, []page.Part) {
 		return finding.Answer(i.Status, i.Findings)
 	}
 	encrypted := slices.ContainsFunc(i.Store.Streams, func(s storedir.Stream) bool { return s.Cipher != storedir.Plain })
-	unsure := slices.ContainsFunc(i.Store.Groups, func(g storedir.Group) bool { return g.Meta() && g.Snapshot == nil && g.Log.EncryptedBlocks > 0 })
 	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out; what was removed whole may leave no trace" +
 		page.If(encrypted, ", nor a lost block of its encrypted streams") +
-		page.If(unsure, "; _meta_ has no snapshot, and its encrypted log does not tell whether it had one") +
 		page.If(i.Store.OnlyUser != 0, "; some files are open to user %d alone: whether the server runs as that is not known", i.Store.OnlyUser) +
 		page.If(i.Store.Deep == nil, "; its blocks were not read (--deep)") + page.If(i.Rehearsal == nil, "; no restart was tried (--rehearse)")}}, nil
 }
