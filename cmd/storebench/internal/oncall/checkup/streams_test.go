@@ -268,6 +268,13 @@ func TestStreams(t *testing.T) {
 			}
 		}
 	}
+	uncounted := func(until uint64) answers { // n2, up to a look
+		return func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			if look <= until {
+				l.Jsz.Meta.Size, l.Jsz.Meta.Replicas = 2, []monitor.Replica{{Name: "n1", Current: true}}
+			}
+		}
+	}
 	const fail, warn, pass = results.Fail, results.Warn, results.Pass
 	for _, test := range []struct {
 		name   string
@@ -361,6 +368,8 @@ func TestStreams(t *testing.T) {
 		}, "meta-layer [n0]", fail},
 		{"JetStream is off on a server that is no member", 3, members("n1"), "removed-from-cluster [n2]", fail},
 		{"it may be one whose name is not known", 3, members("n1", "Server name unknown at this time (peerID: abcdefgh)"), "streams-lost [n2]", fail},
+		{"a healthy server is no member", 3, uncounted(1), "no-member [n2]", warn},
+		{"it has joined since", 3, uncounted(0), "", pass},
 		{"an account has expired", 1, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Health.Error = `JetStream can not lookup account "SECRET": account expired`
 		}, "unhealthy [n0]", results.Inconclusive},

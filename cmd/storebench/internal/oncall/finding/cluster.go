@@ -203,6 +203,8 @@ var (
 		"bring the other servers back with their volumes, and remove no peer: they may have messages that this one lacks", "storebench logs on their logs says why they went")
 	Degraded = elsewhere(plain("stream-degraded", results.Warn, "streams on %s have no leader, or fewer replicas than they are to have",
 		"look again in a minute, and stop no server meanwhile; was a server removed? `nats stream report`", "as many servers as a stream has replicas, each with room for it"))
+	NoMember = elsewhere(plain("no-member", results.Warn, "the meta group does not count %s: no stream is placed there, and a majority needs more of the others",
+		"look again in a minute, and stop no other server meanwhile; has it just joined, or was it removed? `nats server report jetstream`", "if it stays so, its log and the leader's may say why: `storebench logs FILE`"))
 	Moving = elsewhere(plain("stream-moving", results.Warn, "a move or scaling of streams on %s has not ended",
 		"look again in a minute, and stop no server meanwhile; do the new replicas catch up? `nats stream info STREAM`", "if not: do their servers run, with room for the stream? Their logs say it: `storebench logs FILE`"))
 	NotCopying = elsewhere(plain("not-copying", results.Warn, "mirrors or sources on %s do not copy their origins",

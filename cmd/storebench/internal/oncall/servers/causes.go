@@ -88,6 +88,7 @@ var reasons = []reason{
 	{about: finding.NoMajority, certain: true, proofs: []evidence{ofStreams(noMajority)}, beside: []evidence{goneServers}},
 	{about: finding.Network, effect: true, proofs: []evidence{cutRoutes, slowRoutes}, beside: []evidence{behindOthers}, against: []evidence{withheldCPU}, alike: []*finding.About{finding.Network}},
 	{about: finding.MetaLayer, effect: true, proofs: []evidence{leaderlessMeta}, alike: []*finding.About{finding.MetaLayer}},
+	{about: finding.NoMember, effect: true, certain: true, proofs: []evidence{noMember}},
 	{about: finding.Miscounted, proofs: []evidence{miscounted}},
 	{about: finding.CatchUp, effect: true, proofs: []evidence{catchingUp}, alike: []*finding.About{finding.CatchUp, finding.ApplyQueue, finding.Ingest}},
 	{about: finding.Behind, effect: true, proofs: []evidence{behindOthers}},

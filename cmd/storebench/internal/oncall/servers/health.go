@@ -43,13 +43,24 @@ func (s *server) proves(text string) *finding.About {
 	return nil
 }
 
-// removed says whether JetStream is off on it, and the meta leader names all other members, but not this one.
-func (s *server) removed() bool {
-	return s.disabled() && !s.off() && slices.ContainsFunc(s.others, func(o *server) bool {
-		j := o.After.Jsz
+// removed says whether JetStream is off on it, and it is no member.
+func (s *server) removed() bool { return s.disabled() && !s.off() && s.uncounted(after) }
+
+// uncounted says whether the meta leader names all other members in a look, but not this one.
+func (s *server) uncounted(look func(Watched) *monitor.Look) bool {
+	return slices.ContainsFunc(s.others, func(o *server) bool {
+		j := look(o.Watched).Jsz
 		return j != nil && j.Meta != nil && j.Meta.Leader == o.name && len(j.Meta.Replicas) == j.Meta.Size-1 &&
-			!slices.ContainsFunc(j.Meta.Replicas, func(r monitor.Replica) bool { return strings.HasPrefix(r.Name, "Server name unknown") })
+			!slices.ContainsFunc(j.Meta.Replicas, func(r monitor.Replica) bool {
+				return r.Name == s.name || strings.HasPrefix(r.Name, "Server name unknown")
+			})
 	})
+}
+
+// noMember: it runs JetStream and is healthy, and the meta group is without it. 2.10 may begin so.
+func noMember(s *server) string {
+	j := s.After.Jsz
+	return page.If(j != nil && j.Meta != nil && j.Meta.Leader != s.name && s.uncounted(before) && s.uncounted(after), "the meta leader does not list it in either look")
 }
 
 // exactly says failed writes as the table of meanings does, where all that their servers said, one text or more each, has one meaning.
