@@ -2,6 +2,7 @@ package logs
 
 import (
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -123,6 +124,24 @@ type period struct {
 
 func (p period) has(at time.Time) bool {
 	return at.IsZero() && p.undated || !at.IsZero() && !p.from.IsZero() && !at.Before(p.from) && !at.After(p.to)
+}
+
+// timed is what has a time.
+type timed interface{ when() time.Time }
+
+func (k cellKey) when() time.Time { return k.at }
+func (m mark) when() time.Time    { return m.at }
+func (e ending) when() time.Time  { return e.at }
+func (l link) when() time.Time    { return l.at }
+func (s sample) when() time.Time  { return s.at }
+func (s start) when() time.Time   { return s.at }
+
+func byTime[T timed](a, b T) int { return a.when().Compare(b.when()) }
+
+// span is the part of an ordered list from one time to another, both included. Logs of a year may hold thousands of incidents.
+func span[T timed](list []T, from, to time.Time) []T {
+	rest := list[sort.Search(len(list), func(i int) bool { return !list[i].when().Before(from) }):]
+	return slices.Clip(rest[:sort.Search(len(rest), func(i int) bool { return rest[i].when().After(to) })])
 }
 
 // within is the part of an ordered list that a period has.
