@@ -80,7 +80,7 @@ func eventsOf(t *testing.T, version, lines string) []serverlog.Event {
 		}
 		text += line
 	}
-	if err := serverlog.Read(strings.NewReader(text), log.Add); err != nil {
+	if err := (serverlog.Parser{}).Read(strings.NewReader(text), log.Add); err != nil {
 		t.Fatal(err)
 	}
 	return log.Events()

@@ -32,7 +32,7 @@ func BenchmarkRead(b *testing.B) {
 		fmt.Fprintf(&log, "[7] 2026/11/22 06:31:%02d.%06d %s\n", i/1000, i%1000*1000, text)
 	}
 	for b.Loop() {
-		if err := Read(strings.NewReader(log.String()), func(Event) {}); err != nil {
+		if err := (Parser{}).Read(strings.NewReader(log.String()), func(Event) {}); err != nil {
 			b.Fatal(err)
 		}
 	}

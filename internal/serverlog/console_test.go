@@ -78,7 +78,7 @@ exit status 2`
 	for _, head := range []string{"", "2026-05-02T03:11:02.100000000Z stderr F ", "[pod/nats-0/nats] "} {
 		var functions []string
 		log := head + strings.ReplaceAll(stack, "\n", "\n"+head) + "\n" + head + "[1] 2026/05/02 03:11:09.100000 [INF] Server is ready"
-		if err := Read(strings.NewReader(log), func(e Event) {
+		if err := (Parser{}).Read(strings.NewReader(log), func(e Event) {
 			if e.Kind != Panic && e.Kind != Stack && e.Kind != Ready {
 				t.Errorf("%q: %+v", head, e)
 			}

@@ -93,7 +93,7 @@ func TestWhoseCrash(t *testing.T) {
 		{"for the configuration", []string{ready, "panic: open /etc/nats-config/nats.conf: no such file or directory"}, false},
 	} {
 		crashed, lines := false, 0
-		if err := Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) { crashed = crashed || e.Kind == Panic || e.Kind == Died; lines++ }); err != nil || crashed != tt.ours || lines != len(tt.log) {
+		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) { crashed = crashed || e.Kind == Panic || e.Kind == Died; lines++ }); err != nil || crashed != tt.ours || lines != len(tt.log) {
 			t.Errorf("%s: a crash of nats-server: %v, want %v; %d lines, %v", tt.name, crashed, tt.ours, lines, err)
 		}
 	}
@@ -115,7 +115,7 @@ func TestWhoseWarning(t *testing.T) {
 		{"of the exporter, behind", []string{"[pod/nats-0/nats] " + ready, "[pod/nats-0/metrics] " + strange}, false},
 	} {
 		ours := false
-		if err := Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
+		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
 			ours = ours || e.Level == Warning && !e.Foreign && e.Kind == Other
 		}); err != nil || ours != tt.ours {
 			t.Errorf("%s: nats-server's: %v, want %v; %v", tt.name, ours, tt.ours, err)
@@ -127,7 +127,7 @@ func TestWhoseWarning(t *testing.T) {
 func second(t *testing.T, log []string) Event {
 	t.Helper()
 	var events []Event
-	if err := Read(strings.NewReader(strings.Join(log, "\n")), func(e Event) { events = append(events, e) }); err != nil || len(events) != len(log) {
+	if err := (Parser{}).Read(strings.NewReader(strings.Join(log, "\n")), func(e Event) { events = append(events, e) }); err != nil || len(events) != len(log) {
 		t.Fatalf("%d events of %q, %v", len(events), log, err)
 	}
 	return events[1]

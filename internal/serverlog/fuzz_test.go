@@ -88,7 +88,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("2026-11-22T06:31:08.987654321Z stderr P a\n2026-11-22T06:31:08.987654321Z stderr F b\n")
 	f.Add("{\n \"log\": \"[WRN] x\"\n},\n {\n")
 	f.Fuzz(func(t *testing.T, log string) {
-		err := Read(strings.NewReader(log), func(e Event) {
+		err := (Parser{}).Read(strings.NewReader(log), func(e Event) {
 			checkText(t, e.Text, MaxText)
 			checkText(t, e.Subject, maxName)
 			checkText(t, e.Source, maxName)

@@ -161,7 +161,7 @@ func TestSeveralInALine(t *testing.T) {
 		"[1] [INF] Server is ready panic: it broke" + strings.Repeat(" ", 300) + " goroutine 7 [running]: main.main()": {Ready, Panic},
 	} {
 		var got []Kind
-		if err := Read(strings.NewReader(line), func(e Event) { got = append(got, e.Kind) }); err != nil || !slices.Equal(got, want) {
+		if err := (Parser{}).Read(strings.NewReader(line), func(e Event) { got = append(got, e.Kind) }); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%v, %v, want %v of %q", got, err, want, line)
 		}
 	}

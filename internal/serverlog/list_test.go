@@ -164,7 +164,7 @@ func TestEveryLineHasAMeaning(t *testing.T) {
 			t.Errorf("nobody knows what this means: [%s] %s", line.level, text)
 		}
 		if line.level == Fatal { // which shows whose it is where no other line does
-			if err := Read(strings.NewReader("[pod/nats-0/nats] [7] [FTL] "+text), func(e Event) {
+			if err := (Parser{}).Read(strings.NewReader("[pod/nats-0/nats] [7] [FTL] "+text), func(e Event) {
 				if e.Foreign {
 					t.Errorf("%q is taken for another program's", text)
 				}

@@ -9,9 +9,6 @@ import (
 	"regexp"
 )
 
-// Read gives each line of the log of a server whose clock showed UTC.
-func Read(r io.Reader, each func(Event)) error { return Parser{}.Read(r, each) }
-
 // Read gives each line of a log as an event, in their order, until the log ends
 // or reading it fails. It gives a line as soon as it is whole, so it can follow a
 // running server through a pipe; a last line without an end is given as well, and

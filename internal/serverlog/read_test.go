@@ -13,7 +13,7 @@ import (
 
 func kindsOf(t *testing.T, r io.Reader) (kinds []Kind) {
 	t.Helper()
-	if err := Read(r, func(e Event) { kinds = append(kinds, e.Kind) }); err != nil {
+	if err := (Parser{}).Read(r, func(e Event) { kinds = append(kinds, e.Kind) }); err != nil {
 		t.Fatal(err)
 	}
 	return kinds
@@ -53,7 +53,7 @@ func TestRead(t *testing.T) {
 func TestReadFails(t *testing.T) {
 	broken := errors.New("broken")
 	var kinds []Kind
-	err := Read(io.MultiReader(strings.NewReader("[1] [INF] Server is ready\n[1] [INF] Server Exi"), iotest.ErrReader(broken)),
+	err := (Parser{}).Read(io.MultiReader(strings.NewReader("[1] [INF] Server is ready\n[1] [INF] Server Exi"), iotest.ErrReader(broken)),
 		func(e Event) { kinds = append(kinds, e.Kind) })
 	if !errors.Is(err, broken) {
 		t.Errorf("error %v", err)
@@ -67,7 +67,7 @@ func TestReadFails(t *testing.T) {
 func TestReadFollows(t *testing.T) {
 	r, w := io.Pipe()
 	events, done := make(chan Event), make(chan error, 1)
-	go func() { done <- Read(r, func(e Event) { events <- e }) }()
+	go func() { done <- (Parser{}).Read(r, func(e Event) { events <- e }) }()
 	for _, line := range []string{"[1] [INF] Server is ready\n", "[1] [INF] Server Exiting..\n"} {
 		if _, err := io.WriteString(w, line); err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func TestReadParts(t *testing.T) {
 		head + "F [7] [INF] Server is ready\n" +
 		head + "P [7] [INF] Server Exi"
 	var got []Event
-	if err := Read(strings.NewReader(log), func(e Event) { got = append(got, e) }); err != nil {
+	if err := (Parser{}).Read(strings.NewReader(log), func(e Event) { got = append(got, e) }); err != nil {
 		t.Fatal(err)
 	}
 	if len(got) != 3 || got[0].Subject != "$NRG.P.7vzGqwRW" || got[0].At.IsZero() || got[1].Kind != Ready || got[2].Text != "Server Exi" {
@@ -164,7 +164,7 @@ func TestHeadsOfOneSecond(t *testing.T) {
 		lines = append(lines, head+" [INF] Server is ready")
 	}
 	i := 0
-	err := Read(strings.NewReader(strings.Join(lines, "\n")), func(e Event) {
+	err := (Parser{}).Read(strings.NewReader(strings.Join(lines, "\n")), func(e Event) {
 		if want := Parse(lines[i]); e != want {
 			t.Errorf("%s: got %+v, want %+v", lines[i], e, want)
 		}
@@ -179,7 +179,7 @@ func TestHeadsOfOneSecond(t *testing.T) {
 func TestAllRunTogether(t *testing.T) {
 	const lines = 5000
 	one, n := "[7] 2026/05/02 03:00:00.100000 [WRN] Catchup for stream 'A > S' stalled ", 0
-	err := Read(strings.NewReader(strings.Repeat(one, lines)), func(e Event) {
+	err := (Parser{}).Read(strings.NewReader(strings.Repeat(one, lines)), func(e Event) {
 		if e.Kind == CatchupStalled {
 			n++
 		}

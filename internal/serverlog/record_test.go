@@ -10,7 +10,7 @@ import (
 func TestRecords(t *testing.T) {
 	const text = "Filestore [ORDERS] WriteFullState took 1m6.1s (73 bytes)"
 	read := func(log string) (all []Event) {
-		if err := Read(strings.NewReader(log), func(e Event) { all = append(all, e) }); err != nil {
+		if err := (Parser{}).Read(strings.NewReader(log), func(e Event) { all = append(all, e) }); err != nil {
 			t.Fatal(err)
 		}
 		return all

@@ -91,7 +91,7 @@ func readLog(t *testing.T, name string) (events []Event) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := Read(strings.NewReader(string(text)), func(e Event) { events = append(events, e) }); err != nil {
+	if err := (Parser{}).Read(strings.NewReader(string(text)), func(e Event) { events = append(events, e) }); err != nil {
 		t.Fatal(err)
 	}
 	return events

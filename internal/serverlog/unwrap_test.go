@@ -190,7 +190,7 @@ func TestLineWithinQuotes(t *testing.T) {
 		`[WRN] Malformed JetStream API Request: "` + strings.Repeat("x", 300) + ` panic: s3cr3t goroutine 1 [running]:"`,
 	} {
 		var got []Event
-		if err := Read(strings.NewReader(head+line+" "+head+"[INF] Server is ready"), func(e Event) { got = append(got, e) }); err != nil {
+		if err := (Parser{}).Read(strings.NewReader(head+line+" "+head+"[INF] Server is ready"), func(e Event) { got = append(got, e) }); err != nil {
 			t.Fatal(err)
 		}
 		if len(got) != 2 || got[1].Kind != Ready || strings.Contains(got[0].Text, "s3cr3t") {
@@ -204,7 +204,7 @@ func TestLineBehindOpenQuote(t *testing.T) {
 	const head = " [7] 2026/11/22 06:31:08.123456 "
 	text := head + `[WRN] Malformed JetStream API Request: "{a` + head + `[INF] Server is ready` + head + `[INF] Store Directory: "/data"`
 	var got []Event
-	if err := Read(strings.NewReader(text), func(e Event) { got = append(got, e) }); err != nil || len(got) != 3 || got[1].Kind != Ready {
+	if err := (Parser{}).Read(strings.NewReader(text), func(e Event) { got = append(got, e) }); err != nil || len(got) != 3 || got[1].Kind != Ready {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -183,7 +183,7 @@ func answerOf(t *testing.T, command, dir string) (a said) {
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err == nil {
-			err = serverlog.Read(bytes.NewReader(text), l.Source(strings.TrimSuffix(filepath.Base(path), ".log")).Add)
+			err = (serverlog.Parser{}).Read(bytes.NewReader(text), l.Source(strings.TrimSuffix(filepath.Base(path), ".log")).Add)
 		}
 		if err != nil {
 			t.Fatal(err)

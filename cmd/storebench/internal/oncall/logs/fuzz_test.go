@@ -45,7 +45,7 @@ func FuzzPage(f *testing.F) {
 					all.WriteString(line + "\n")
 				}
 			}
-			if err := serverlog.Read(strings.NewReader(all.String()), l.Source(fmt.Sprint("n", node)).Add); err != nil {
+			if err := (serverlog.Parser{}).Read(strings.NewReader(all.String()), l.Source(fmt.Sprint("n", node)).Add); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -28,7 +28,7 @@ func diagnoseText(t *testing.T, lines ...string) *Diagnosis {
 	}
 	logs := &Lines{}
 	source := logs.Source("n0")
-	if err := serverlog.Read(strings.NewReader(text.String()), source.Add); err != nil {
+	if err := (serverlog.Parser{}).Read(strings.NewReader(text.String()), source.Add); err != nil {
 		t.Fatal(err)
 	}
 	return logs.Diagnose()

@@ -25,7 +25,7 @@ func diagnose(t *testing.T, logs map[string][]string) *Diagnosis {
 	t.Helper()
 	var l Lines
 	for node, lines := range logs {
-		if err := serverlog.Read(strings.NewReader(strings.Join(lines, "\n")), l.Source(node).Add); err != nil {
+		if err := (serverlog.Parser{}).Read(strings.NewReader(strings.Join(lines, "\n")), l.Source(node).Add); err != nil {
 			t.Fatal(err)
 		}
 	}

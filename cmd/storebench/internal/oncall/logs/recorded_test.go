@@ -211,7 +211,7 @@ func diagnoseFiles(t *testing.T, files []file, until time.Time) *Diagnosis {
 	t.Helper()
 	l := Lines{Until: until}
 	for _, f := range files {
-		if err := serverlog.Read(strings.NewReader(f.text), l.Source(f.name).Add); err != nil {
+		if err := (serverlog.Parser{}).Read(strings.NewReader(f.text), l.Source(f.name).Add); err != nil {
 			t.Fatal(err)
 		}
 	}

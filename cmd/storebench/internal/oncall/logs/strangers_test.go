@@ -18,7 +18,7 @@ func TestStrangers(t *testing.T) {
 		"it rains":                                                              "",
 	} {
 		l := &Lines{}
-		if err := serverlog.Read(strings.NewReader(text), l.Source("n0").Add); err != nil {
+		if err := (serverlog.Parser{}).Read(strings.NewReader(text), l.Source("n0").Add); err != nil {
 			t.Fatal(err)
 		}
 		if ours, _ := l.Recognised(); ours > 0 || l.Strangers() != want {
