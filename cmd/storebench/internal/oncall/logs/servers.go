@@ -2,6 +2,7 @@ package logs
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -36,6 +37,29 @@ func sharedName(parts []*node) string {
 		}
 	}
 	return all.name()
+}
+
+// namesOf are those of the servers that the parts of one stream are of. Where these are several, the name does not tell all: two of
+// one name that run together are two, and one that finds Raft files under a new name, behind another's stop, is that one.
+func namesOf(parts []*node) (names []string) {
+	shared, called := sharedName(parts), map[string]string{}
+	for i, n := range parts {
+		name := cmp.Or(shared, called[n.name()], n.name())
+		switch {
+		case n.twin && slices.ContainsFunc(parts[:i], func(o *node) bool { return o.twin && o.first.Before(n.last) && n.first.Before(o.last) }):
+			name = fmt.Sprintf("%s (%d)", n.key, i+1)
+		case i > 0 && !slices.Contains(names, name) && parts[i-1].stopped() && n.first.After(parts[i-1].last) && n.recovers() &&
+			!slices.ContainsFunc(parts[i:], func(o *node) bool { return o.name() == names[i-1] }):
+			name, called[n.name()] = names[i-1], names[i-1]
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// recovers says whether a start found the meta group's files.
+func (n *node) recovers() bool {
+	return slices.ContainsFunc(n.starts(), func(s start) bool { return s.recovered })
 }
 
 // merge adds what another stream of the same server's lines tells. It shares nothing with
@@ -85,11 +109,10 @@ func (l *Lines) servers() (list []*node) {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(parts)) {
-		shared := sharedName(parts[key])
-		for _, n := range parts[key] {
-			if name := cmp.Or(shared, n.name()); l.Node == nil || l.Node(name) {
+		for i, name := range namesOf(parts[key]) {
+			if l.Node == nil || l.Node(name) {
 				byName[name] = cmp.Or(byName[name], newNode(name))
-				byName[name].merge(n)
+				byName[name].merge(parts[key][i])
 			}
 		}
 	}

@@ -60,3 +60,24 @@ func TestOneServer(t *testing.T) {
 		}
 	}
 }
+
+// TestNamesInOneStream: two servers of one name, and one server of two names, have lost no volume.
+func TestNamesInOneStream(t *testing.T) {
+	anew := func(after time.Duration, name string, more ...string) []string {
+		lines := banner(after, name, "2.15.3")
+		lines[3] = at(after, "[INF] JetStream cluster bootstrapping")
+		return append(lines, more...)
+	}
+	led := at(40*sec, "[INF] JetStream cluster new metadata leader: n0")
+	twin := at(9*sec, `[ERR] 10.0.0.2:6222 - rid:7 - Remote server has a duplicate name: "n1"`)
+	stop := []string{at(20*sec, "[INF] Initiating Shutdown..."), at(20*sec, "[INF] Server Exiting..")}
+	for want, lines := range map[*finding.About][]string{
+		finding.DuplicateName: slices.Concat(anew(0, "n0", led), anew(sec, "n1", twin), anew(2*sec, "n1", twin)),
+		finding.Renamed:       slices.Concat(anew(0, "n0", led), anew(sec, "n1", stop...), banner(25*sec, "other", "2.15.3")),
+		finding.EmptyVolume:   slices.Concat(anew(0, "n0", led), anew(sec, "n1", stop...), anew(25*sec, "n1", led)),
+	} {
+		if f := diagnose(t, map[string][]string{"all": lines}).Findings; len(f) == 0 || !f[0].Is(want) {
+			t.Errorf("%+v, want %s", f, want.Name)
+		}
+	}
+}
