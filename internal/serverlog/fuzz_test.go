@@ -54,7 +54,7 @@ func FuzzParse(f *testing.F) {
 		alone := label(e.Level) + " " + e.Text
 		if e.Level != Unknown && !e.Foreign && len(e.Text) < MaxText-len(ellipsis) && !looksWrapped(alone) {
 			bare := e
-			bare.At, bare.Source, bare.Process = time.Time{}, "", 0
+			bare.At, bare.Source, bare.Process, bare.Guessed = time.Time{}, "", 0, false
 			if got := Parse(alone); got != bare {
 				t.Errorf("%+v of the text alone, not %+v", got, bare)
 			}

@@ -65,7 +65,9 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 			head, text, e.Level = head+console, rest, level
 		}
 	}
-	if e.Level = cmp.Or(e.Level, w.level); tagged && e.Level == Unknown {
+	e.Level = cmp.Or(e.Level, w.level)
+	guessed := tagged && e.Level == Unknown
+	if guessed {
 		e.Level = likelyLevel(text)
 	}
 	e.Source, e.At, e.Process = p.readHead(head)
@@ -96,7 +98,7 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	if !own && (!known || e.Kind == Panic || e.Kind == Stack) {
 		e.Foreign, e.Kind, e.Subject, e.Level = true, Other, "", min(e.Level, Error)
 	}
-	e.Text = shorten(text, MaxText)
+	e.Text, e.Guessed = shorten(text, MaxText), guessed && !known && e.Level == Info
 	p.programs.learn(w, head, &e)
 	return e, strange || e.Foreign && (len(p.programs) == 0 && mayQuote(line) || level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text))
 }

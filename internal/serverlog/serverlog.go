@@ -46,7 +46,9 @@ type Event struct {
 	// is foreign until another line shows that its program is nats-server.
 	Foreign bool
 	// Quoted reports that another program, or a person, repeats what nats-server said.
-	Quoted  bool
+	Quoted bool
+	// Guessed reports that syslog kept no level, and that no rule knows the line: it is taken for a notice, and may be a new warning.
+	Guessed bool
 	Level   Level
 	Kind    Kind
 	Subject string        // what the line is about

@@ -44,7 +44,8 @@ type Diagnosis struct {
 	Undated int64 `json:"undated"`
 	Skipped int64 `json:"skipped"` // outside of what was asked for
 
-	Again bool `json:"-"` // the only server was asked to stop before its last start
+	Again   bool `json:"-"`                   // the only server was asked to stop before its last start
+	Guessed bool `json:"no_levels,omitempty"` // syslog kept no levels, and lines that no rule knows were taken for notices
 }
 
 // Incident is a time of trouble in short.
@@ -83,7 +84,7 @@ type Kind struct {
 // Diagnose says what the lines tell that were taken so far.
 func (l *Lines) Diagnose() *Diagnosis {
 	nodes := l.servers()
-	d := &Diagnosis{Status: results.Pass, Lines: l.lines, Foreign: l.foreign, Undated: l.undated, Skipped: l.skipped}
+	d := &Diagnosis{Status: results.Pass, Lines: l.lines, Foreign: l.foreign, Undated: l.undated, Skipped: l.skipped, Guessed: l.guessed}
 	d.Ready = !slices.ContainsFunc(nodes, func(n *node) bool { return len(n.marks) == 0 || n.marks[len(n.marks)-1].kind != serverlog.Ready })
 	for _, n := range nodes {
 		d.From, d.To = earliest(d.From, n.first), latest(d.To, n.last)

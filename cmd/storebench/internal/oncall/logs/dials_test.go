@@ -75,7 +75,7 @@ func TestOtherServers(t *testing.T) {
 			one(4, "[ERR] 10.0.0.3:6222 - rid:10 - TLS route handshake error: tls: failed to verify certificate: x509: certificate signed by unknown authority")}, "WARNING", "issuer is not trusted", "has reached no other"},
 		{"a login that is refused", [][]string{up, one(3, "[ERR] 10.0.0.3:6222 - rid:9 - Route Error 'Authorization Violation'"), one(3, third+"Router connection closed: Parse Error"), one(4, third+made)}, "WARNING", "refuses the login", "cut off"},
 		{"one name twice", [][]string{up, twin, killed}, "FAILING", "two servers have one name", "routes"},
-		{"a check at the moment of the election", [][]string{up, one(5, "[INF] Self is new JetStream cluster metadata leader"), {at(5*sec+time.Millisecond, "[WRN] JetStream is not current with the meta leader")}}, "CLEAR", "no other trouble", ""},
+		{"a check at the moment of the election", [][]string{up, one(5, "[INF] Self is new JetStream cluster metadata leader"), {at(5*sec+time.Millisecond, "[WRN] JetStream is not current with the meta leader")}}, "CLEAR", "no trouble in the logs", ""},
 		{"renamed", [][]string{up, stop, banner(70*sec, "pod-7", "2.15.3")}, "WARNING", "n0 came back as pod-7", ""},
 		{"taken out of the routes", [][]string{up, tries(61, 3, refused), one(64, "[INF] Reloaded server configuration"), one(80, later)}, "CLEAR", "", "is down"},
 		{"a hub, too", [][]string{up, one(3, hub), tries(61, 3, noHub), one(64, "[INF] Reloaded server configuration"), one(900, later)}, "CLEAR", "", ""},

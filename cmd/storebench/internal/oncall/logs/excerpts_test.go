@@ -144,7 +144,7 @@ func TestFirstWords(t *testing.T) {
 		{"logins alone, for long", strings.Repeat(login, 200), "WARNING", "a login is refused"},
 		{"a server that is ready", d + "[INF] Server is ready\n" + login, "CLEAR", "no trouble with storage"},
 		{"a long log", strings.Repeat(fine, 200) + login, "CLEAR", "no trouble with storage"},
-		{"a leader behind it", `[7] 2026/05/02 03:00:00.1 [WRN] JetStream has not established contact with a meta leader` + "\n" + d + "[INF] Self is new JetStream cluster metadata leader\n", "CLEAR", "no trouble with storage"},
+		{"a leader behind it", `[7] 2026/05/02 03:00:00.1 [WRN] JetStream has not established contact with a meta leader` + "\n" + d + "[INF] Self is new JetStream cluster metadata leader\n", "CLEAR", "no trouble in the logs"},
 		{"a stop", d + "[INF] Server is ready\n" + d + "[INF] Trapped \"terminated\" signal\n" + d + "[INF] Initiating Shutdown...\n", "CLEAR", "n0 was asked to stop"},
 		{"no leader at the end", d + "[INF] JetStream cluster no metadata leader\n", "UNKNOWN", "without a leader of the meta group"},
 		{"the end of JetStream alone", d + "[INF] Initiating JetStream Shutdown...\n" + d + "[INF] JetStream Shutdown\n", "UNKNOWN", "JetStream ends on this server"},

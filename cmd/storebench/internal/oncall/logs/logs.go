@@ -37,6 +37,7 @@ type Lines struct {
 	quoted  int64 // of the others those that somebody else repeats
 	others  strangers
 	undated int64
+	guessed bool // a line was taken for a notice
 	skipped int64
 	hung    []*finding.Finding
 	read    serverlog.Memo[reading]
@@ -111,6 +112,7 @@ func (s *Source) Add(e serverlog.Event) {
 		l.skipped++
 		return
 	}
+	l.guessed = l.guessed || e.Guessed
 	before := len(n.cells)
 	n.take(e, l)
 	l.cells += len(n.cells) - before

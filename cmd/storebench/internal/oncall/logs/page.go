@@ -100,16 +100,15 @@ func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
 		}
 		return finding.Answer(d.Verdict, found)
 	}
-	text := "no trouble with storage in the logs of " + page.Names(d.names()) + page.If(d.Ready, ", which started and became ready%s", page.If(d.Again, " after a stop in order")) +
-		page.If(stop != "", "; %s", stop) + "; they do not show a disk that is slow for less than a minute"
+	text := "no trouble " + page.If(len(d.NotStorage) > 0, "with storage ") + "in the logs of " + page.Names(d.names()) +
+		page.If(d.Ready, ", which started and became ready%s", page.If(d.Again, " after a stop in order")) + page.If(stop != "", "; %s", stop) +
+		"; but logs cannot show a disk that is slow for less than a minute" + page.If(d.Guessed, ", and these have no levels: a new warning would be missed")
 	switch {
 	case len(d.names()) == 0:
 		text = "no line of nats-server's is left of what was asked for: the time, or the node"
 	case d.Verdict == results.Inconclusive:
 		text = "most of these lines are not nats-server's, or were not understood: " + measure.Grouped(d.Foreign) + " of " + measure.Grouped(d.Lines)
-	case len(d.NotStorage) == 0:
-		text += ", and tell of no other trouble"
-	default:
+	case len(d.NotStorage) > 0:
 		return finding.Besides(page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}}, d.NotStorage[0]), finding.Parts(d.NotStorage[1:])
 	}
 	return page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}, {Name: "logs", Value: d.Span()}}, finding.Parts(d.NotStorage)

@@ -170,7 +170,7 @@ func TestEveryRecording(t *testing.T) {
 // told is what must not depend on how the logs were collected.
 func told(d *Diagnosis) *Diagnosis {
 	same := *d
-	same.Lines, same.Foreign, same.Skipped, same.Notes = 0, 0, 0, nil
+	same.Lines, same.Foreign, same.Skipped, same.Notes, same.Guessed = 0, 0, 0, nil, false
 	same.Nodes = slices.Clone(d.Nodes)
 	for i := range same.Nodes {
 		same.Nodes[i].Lines = 0
