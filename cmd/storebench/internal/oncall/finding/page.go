@@ -248,7 +248,8 @@ func (f *Finding) Sentence() string {
 
 // Whole is what is wrong, how sure that is, and what the telling line adds.
 func (f *Finding) Whole() string {
-	return f.What + map[Certainty]string{Likely: ", probably", Possible: ", possibly"}[f.Certainty] + page.If(f.Told != "", ": %s", f.Told)
+	sure := map[Certainty]string{Likely: ", probably", Possible: ", possibly"}[f.Certainty]
+	return f.What + page.If(!f.Is(Unknown), "%s", sure) + page.If(f.Told != "", ": %s", f.Told) // what is not known is not probable
 }
 
 // when says since when, as far as that is known.

@@ -90,7 +90,7 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 	if slow.count == 0 || in.heldByClients() || in.count(serverlog.APISilent) > 0 || in.count(writes...) > 0 || in.starved() || in.lockSuspect() || in.stuck() != nil {
 		return nil
 	}
-	p, raft, others := in.paused(), in.count(raftSlow), in.count(serverlog.ProducerStalled, clientSlow)
+	p, raft, stalled := in.paused(), in.count(raftSlow), in.count(serverlog.ProducerStalled)
 	const silent = "no line of a slow or failed write"
 	evidence := []string{fmt.Sprintf("%s of subscriptions and readloops, the worst %s", measure.Counted(slow.count, "slow line"), page.Duration(slow.took)), silent}
 	f := in.slowRequest()
@@ -101,12 +101,12 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 	case 2*p.lines >= p.all && p.count > 0:
 		f = in.stopped(p)
 		f.For = append(evidence, p.String())
-	case others > 0 && 2*raft < slow.count:
-		f = in.finding(finding.CPU, waits...).Says("the server is short of CPU, or clients are slower than what they ask for; not shown to be the disk")
-		f.For = append(evidence, measure.Counted(others, "line")+" of slow clients or stalled producers")
+	case stalled > 0 && 2*raft < slow.count: // a client that is cut off shows nothing: any stall does that
+		f = in.finding(finding.CPU, waits...).Says("subscribers take their messages too slowly, or the server is short of CPU")
+		f.For = append(evidence, measure.Counted(stalled, "line")+" of stalled producers")
 	default:
 		f = in.findingOn(in.on(slices.Concat(waits, follows)...), finding.Unknown, waits...).
-			Says("%s; these logs do not show whether because of CPU, a lock or the disk", in.heldUp(slow))
+			Says("%s; these logs do not show whether it waited for CPU, a lock or the disk", in.heldUp(slow))
 		f.Certainty, f.For = finding.Possible, evidence[:1]
 		f.Against = []string{silent + ": WriteFullState is logged from 1 min on only, meta snapshots from 1 or 2 s on"}
 		f.Now = append(f.Now, "await over 10 ms speaks for the disk; on that server, at the same time: `iostat -x 5`")
