@@ -56,10 +56,7 @@ func alsoGone(nodes []*node, away *finding.Finding) string {
 			killed = append(killed, n.key)
 		}
 		for _, l := range n.losses {
-			name := cmp.Or(n.reach.names[l.address()], strings.TrimPrefix(l.of, ends["rid"]+" "))
-			if m := remote.FindStringSubmatch(l.line); m != nil {
-				name = m[1]
-			}
+			name := cmp.Or(peerOf(l.line), n.reach.names[l.address()], strings.TrimPrefix(l.of, ends["rid"]+" "))
 			told := strings.Contains(away.What, " "+name+" at ") || strings.Contains(away.What, " "+name+":")
 			if !told && (l.at.After(away.Since) || away.Since.Sub(l.at) <= backAfter && strings.Contains(l.line, staleRoute)) { // which a closed port does not explain
 				lost = append(lost, name)

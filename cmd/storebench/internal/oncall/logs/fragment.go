@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -130,6 +131,11 @@ func (n *node) fragment() *finding.Finding {
 	if n.noLeader() {
 		f := finding.NoMetaLeader.On(n.key)
 		f.Since = n.leaders[len(n.leaders)-1].at
+		return f
+	}
+	if left := n.totals[routeLeft]; left.count > 0 && n.marks == nil && n.lines <= shortLog && left.last.Sub(n.reach.made[target{kind: "rid"}].at) > spareRoute {
+		f := finding.ServerAway.Says("%s closed its route, as at a stop or a kill; these lines do not show that it is back", cmp.Or(peerOf(left.example), "another server"))
+		f.Since, f.Line = left.first, left.example
 		return f
 	}
 	return nil

@@ -41,6 +41,14 @@ var remoteAt = regexp.MustCompile(` - Remote: ([^\s,]+), Host: (\S+)$`)
 // remote finds the server at the other end of a route, which newer servers name.
 var remote = regexp.MustCompile(` - Remote: ([^\s,]+)`)
 
+// peerOf is that server; empty where a line names none.
+func peerOf(line string) string {
+	if m := remote.FindStringSubmatch(line); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
 // takeLink keeps what a line tells of connections between servers: those that begin, that end and were not to, and attempts in vain.
 func (n *node) takeLink(e serverlog.Event) {
 	r := &n.reach
@@ -85,11 +93,8 @@ func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
 		who, _ := end(e.Text)
 		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
 	}
-	if s != routeLost {
-		return
-	}
-	if m := remote.FindStringSubmatch(e.Text); m != nil {
-		e.Subject = m[1]
+	if s == routeLost && peerOf(e.Text) != "" {
+		e.Subject = peerOf(e.Text)
 		n.count(routePeer, e, step)
 	}
 }

@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -10,11 +11,20 @@ func TestSaysWhatWasSeen(t *testing.T) {
 	const (
 		syslog = "2026-05-02T03:00:00Z n0 nats-server[7]: "
 		client = "10.0.0.9:5100 - cid:7 - "
+		route = "[INF] 10.0.0.2:6222 - rid:7 - "
+		left = route + "Router connection closed: Client Closed - Remote: n1\n"
+		made = route + "Route connection created\n"
+		reset = "[INF] 10.0.0.%d:6222 - rid:7 - Router connection closed: Read Error - Remote: n%[1]d\n"
+		dial = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: connect: connection refused\n"
 	)
 	for _, tt := range []struct{ name, log, says, not string }{
 		{"syslog without priorities", syslog + "Server is ready\n" + syslog + "Something new has happened", "a new warning would be missed", ""},
 		{"syslog with them", "<29>" + syslog + "Server is ready\n<29>" + syslog + "Something new has happened", "CLEAR no trouble in", "would be missed"},
 		{"a stall cuts off a client", "[WRN] " + client + "Readloop processing time: 31s\n[INF] 10.0.0.8:5100 - cid:8 - Slow Consumer Detected: WriteDeadline of 10s exceeded with 1 chunks of 9 total bytes.", "a lock or the disk line", "not storage"},
+		{"a peer left", left + "[INF] JetStream cluster new stream leader for 'SHOP > ORDERS'", "n1 closed its route", "CLEAR"},
+		{"a peer left, and is back", left + made, "CLEAR", ""},
+		{"a peer restarted", fmt.Sprintf(reset, 2) + dial + made, "n2's process was gone", ""},
+		{"two peers restarted", fmt.Sprintf(reset, 2) + fmt.Sprintf(reset, 3) + dial + made, "another server's process was gone", "n0's"},
 	} {
 		if got := answerTo(t, tt.log); !strings.Contains(got, tt.says) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%s: %s\n\twant %q, and not %q", tt.name, got, tt.says, tt.not)

@@ -33,7 +33,8 @@ func network(in *incident) *finding.Finding {
 		return restarted
 	}
 	if gone := in.refusedAfter(lostRoute); slowRoute.count == 0 && gone != "" {
-		f.Says("%s's process was gone, and is back: it was killed or stopped, as its port was closed meanwhile", cmp.Or(one, "another server"))
+		peers := in.sum(routePeer).subjects
+		f.Says("%s's process was gone, and is back; only its own log tells a stop from a kill", cmp.Or(page.If(len(peers) == 1, "%s", page.Names(peers)), "another server"))
 		f.For, f.Now, f.After = []string{gone}, []string{"how does its log end before each start? `kubectl describe pod POD`; `journalctl -u nats-server`"}, nil
 	} else if lostRoute.count == 0 && one == "" {
 		in.waitsThere(f, slowRoute)
