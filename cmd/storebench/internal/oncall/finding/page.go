@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -260,7 +261,7 @@ func (f *Finding) when() string {
 	case f.Since.IsZero():
 		return "not known; it was so at " + page.Time(f.Until)
 	}
-	return page.Time(f.Since) + page.If(f.Until.After(f.Since) && !f.Lasts, ", until %s", page.Time(f.Until)) + page.If(f.Lasts, ", and still so when the log ends") + page.If(f.Cluster != "", ", in the cluster %s", f.Cluster)
+	return page.Time(f.Since) + page.If(f.Until.Truncate(time.Second).After(f.Since) && !f.Lasts, ", until %s", page.Time(f.Until)) + page.If(f.Lasts, ", and still so when the log ends") + page.If(f.Cluster != "", ", in the cluster %s", f.Cluster)
 }
 
 // steps are what to do, one after the other, each with a number. Commands at its end stand on lines of their own, as they

@@ -126,7 +126,7 @@ func (d *Diagnosis) names() (list []string) {
 
 // Span says how many lines there are, of when and of how many nodes.
 func (d *Diagnosis) Span() string {
-	return fmt.Sprintf("%s, %s to %s, %s", measure.Counted(d.Lines, "line"), page.Time(d.From), page.Time(d.To), measure.Counted(len(d.Nodes), "node"))
+	return measure.Counted(d.Lines, "line") + page.If(!d.From.IsZero(), ", %s to %s", page.Time(d.From), page.Time(d.To)) + ", " + measure.Counted(len(d.Nodes), "node")
 }
 
 // day is a time without its year.

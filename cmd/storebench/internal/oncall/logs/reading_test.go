@@ -11,11 +11,11 @@ func TestSaysWhatWasSeen(t *testing.T) {
 	const (
 		syslog = "2026-05-02T03:00:00Z n0 nats-server[7]: "
 		client = "10.0.0.9:5100 - cid:7 - "
-		route = "[INF] 10.0.0.2:6222 - rid:7 - "
-		left = route + "Router connection closed: Client Closed - Remote: n1\n"
-		made = route + "Route connection created\n"
-		reset = "[INF] 10.0.0.%d:6222 - rid:7 - Router connection closed: Read Error - Remote: n%[1]d\n"
-		dial = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: connect: connection refused\n"
+		route  = "[INF] 10.0.0.2:6222 - rid:7 - "
+		left   = route + "Router connection closed: Client Closed - Remote: n1\n"
+		made   = route + "Route connection created\n"
+		reset  = "[INF] 10.0.0.%d:6222 - rid:7 - Router connection closed: Read Error - Remote: n%[1]d\n"
+		dial   = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.2:6222: connect: connection refused\n"
 	)
 	for _, tt := range []struct{ name, log, says, not string }{
 		{"syslog without priorities", syslog + "Server is ready\n" + syslog + "Something new has happened", "a new warning would be missed", ""},
@@ -25,6 +25,11 @@ func TestSaysWhatWasSeen(t *testing.T) {
 		{"a peer left, and is back", left + made, "CLEAR", ""},
 		{"a peer restarted", fmt.Sprintf(reset, 2) + dial + made, "n2's process was gone", ""},
 		{"two peers restarted", fmt.Sprintf(reset, 2) + fmt.Sprintf(reset, 3) + dial + made, "another server's process was gone", "n0's"},
+		{"a subject that is not JetStream's", "[ERR] " + client + `Publish Violation - Subject "orders.new"`, "may not publish", "$JS.API"},
+		{"a sequence without a block", "[WRN] Filestore [ORDERS] Error loading msg block with seq 9 for recovering TTL", "were deleted, or are lost", "damaged"},
+		{"a start without a stop", strings.Repeat("[INF] Starting nats-server\n[INF] Server is ready\n", 2), "without having logged a stop", "Starting nats-server"},
+		{"one second", syslog + "JetStream cluster stream 'A > S' has NO quorum, stalled\n" + strings.Replace(syslog, "Z", ".5Z", 1) + "JetStream cluster stream 'A > S' has NO quorum, stalled", "there is no quorum", "until"},
+		{"no times", "n0 | [INF] Server is ready", "1 line, 1 node", "unknown time"},
 	} {
 		if got := answerTo(t, tt.log); !strings.Contains(got, tt.says) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%s: %s\n\twant %q, and not %q", tt.name, got, tt.says, tt.not)

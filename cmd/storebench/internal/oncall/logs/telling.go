@@ -59,6 +59,9 @@ var details = regexp.MustCompile(`'[^']+'|"[^"]+"|\[[^\]]+\]|\d[\w.]+`)
 // tell adds to the sentence of a finding that names nobody and no figure who its line is about, and the reason in the
 // server's own words: so every finding says whom, how much and why in its first sentence.
 func tell(f *finding.Finding) {
+	if reread(f.Line).Kind == serverlog.Starting { // which tells nothing
+		f.Line = ""
+	}
 	who, says := end(f.Line)
 	has := func(detail string) bool {
 		return detail != "" && strings.Contains(f.What, strings.Trim(detail, `'"[]`))

@@ -24,7 +24,7 @@ type grave struct {
 
 // gravest are those signs, the gravest first.
 var gravest = []grave{
-	{serverlog.NoQuorum, "no quorum, as most replicas do not answer, or refuse their vote", "do the servers with the other replicas run, and are they current? `nats stream report`"},
+	{serverlog.NoQuorum, "there is no quorum", "do the servers with the other replicas run, and are they current? `nats stream report`"},
 	{leaderless, "the meta group has no leader%s, without which JetStream does not work", "does a majority of the servers run, and do they reach each other? `nats server report jetstream`"},
 	{standsStill, "Raft groups have applied nothing%s, while others went on", "does it go on? If not, restart that server alone, while the other replicas are current: `nats stream report`"},
 	{serverlog.CatchupStalled, "a replica is behind, and its catch-up has stalled", "does its lag become smaller? The server tries again by itself: `nats stream report`"},
