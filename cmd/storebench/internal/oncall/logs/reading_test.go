@@ -30,6 +30,7 @@ func TestSaysWhatWasSeen(t *testing.T) {
 		{"a start without a stop", strings.Repeat("[INF] Starting nats-server\n[INF] Server is ready\n", 2), "without having logged a stop", "Starting nats-server"},
 		{"one second", syslog + "JetStream cluster stream 'A > S' has NO quorum, stalled\n" + strings.Replace(syslog, "Z", ".5Z", 1) + "JetStream cluster stream 'A > S' has NO quorum, stalled", "there is no quorum", "until"},
 		{"no times", "n0 | [INF] Server is ready", "1 line, 1 node", "unknown time"},
+		{"no server_name", "[INF] Starting nats-server\n[INF]   Name:     N" + strings.Repeat("A", 55), "UNKNOWN NAAAAAAA…: these lines end", ""},
 	} {
 		if got := answerTo(t, tt.log); !strings.Contains(got, tt.says) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%s: %s\n\twant %q, and not %q", tt.name, got, tt.says, tt.not)

@@ -57,7 +57,7 @@ func brief(text string) string {
 	if len(text) > maxExample && strings.Contains(text, " SHA-256: ") { // a certificate stands behind why it is refused
 		text, _, _ = strings.Cut(text, " (CN=")
 	}
-	return finding.Shorten(text, maxExample)
+	return finding.Shorten(strings.TrimLeft(text, " "), maxExample)
 }
 
 // add adds what another tally tells.
