@@ -80,7 +80,7 @@ var (
 	OutOfSpace = know(About{Name: "out-of-space", Status: results.Fail, What: "there is no space left for JetStream on %s",
 		Restart: "once there is room, restart it, as it does not turn JetStream on again by itself",
 		Now: []string{
-			"on %s: is the volume full? If not, its log says why: `df -h STORE_DIR`; `df -i STORE_DIR`",
+			"on %s: what has run out, space or inodes? If neither, its log says why: `df -h STORE_DIR`; `df -i STORE_DIR`",
 			beforeStart,
 			"make room: enlarge the volume, or move away what is not the store's. Remove no file of the store",
 			"only where JetStream is still on, a limit for the largest stream makes room, too. It deletes the oldest messages on all replicas: `nats stream report`; `nats stream edit STREAM --max-bytes=SIZE`",
