@@ -32,6 +32,7 @@ type Finding struct {
 	Line      string    `json:"line,omitempty"`   // of a log: the one that tells it best, in the server's own words
 	Before    string    `json:"before,omitempty"` // of a crash: the last warning before it
 	Lasts     bool      `json:"lasts,omitempty"`  // it was still so when the log ended
+	Symptom   bool      `json:"-"`                // as in About
 	Leads     bool      `json:"leads,omitempty"`  // what else fails there follows from it
 	Stop      string    `json:"-"`                // that the log ends with a stop which somebody asked for, in words
 	Against   []string  `json:"against,omitempty"`
@@ -59,7 +60,9 @@ type About struct {
 	Status results.Status // unless more was seen
 	// Elsewhere says that it is the doing of the network, the processors or clients.
 	Elsewhere bool
-	What      string // unless there is more to say
+	// Symptom says that a slow disk can be behind it all the same, so that it does not rule out storage.
+	Symptom bool
+	What    string // unless there is more to say
 
 	Threshold, Reason, Source string
 
@@ -130,7 +133,7 @@ func (a *About) On(names string) *Finding {
 		return list
 	}
 	return &Finding{
-		Name: a.Name, Status: a.Status, Storage: !a.Elsewhere, What: strings.ReplaceAll(a.What, "%s", names),
+		Name: a.Name, Status: a.Status, Storage: !a.Elsewhere, Symptom: a.Symptom, What: strings.ReplaceAll(a.What, "%s", names),
 		Now: in(a.Now), After: in(a.After), Threshold: a.Threshold, Reason: a.Reason, Source: a.Source,
 	}
 }

@@ -24,7 +24,8 @@ type Meaning struct {
 	of, in []string
 }
 
-// The marks of a meaning. Besides, "fail" is its status, and "store" says that the status of the whole answer counts it.
+// The marks of a meaning. Besides, "fail" is its status, "store" says that the status of the whole answer counts it,
+// and "symptom" that it does not rule out storage.
 const (
 	Aside   = "aside"   // the line keeps its kind, and is told with those that are not about storage
 	Cause   = "cause"   // it explains other lines, and is said before them
@@ -56,7 +57,7 @@ var Meanings = sync.OnceValue(func() (all []*Meaning) {
 		switch words := strings.Fields(text); field {
 		case "=":
 			m = &Meaning{About: About{Name: words[0], Status: results.Warn}, Place: len(all), marks: words[1:]}
-			if m.Elsewhere = !m.Marked("store"); m.Marked("fail") {
+			if m.Elsewhere, m.Symptom = !m.Marked("store"), m.Marked("symptom"); m.Marked("fail") {
 				m.Status = results.Fail
 			}
 			all = append(all, m)

@@ -244,7 +244,7 @@ func (f *Finding) Sentence() string {
 	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(name string) bool { return strings.Contains(f.What, name) }) {
 		text = serverID.ReplaceAllString(page.Names(f.Nodes), "$1…") + ": " + text
 	}
-	if !f.Storage && f.Name != "" {
+	if !f.Storage && !f.Symptom && f.Name != "" {
 		text = "not storage: " + text
 	}
 	return text

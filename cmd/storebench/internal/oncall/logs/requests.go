@@ -25,14 +25,14 @@ func alike(group []ending) bool {
 	return 2*len(near) > len(group)
 }
 
-// sent says whether a connection was busy for as long as a request took that ended with it: it had sent that.
+// sent says whether a request began when a connection became busy, and took most of that time: the connection had sent it.
 func (v *view) sent(loop ending) bool {
-	first, _ := slices.BinarySearchFunc(v.endings, loop.at.Add(-together), func(e ending, at time.Time) int { return e.at.Compare(at) })
+	first, _ := slices.BinarySearchFunc(v.endings, loop.at.Add(-loop.took/2), func(e ending, at time.Time) int { return e.at.Compare(at) })
 	for _, e := range v.endings[first:] {
 		if e.at.Sub(loop.at) > together {
 			return false
 		}
-		if !e.loop && (e.took-loop.took).Abs() <= 500*time.Millisecond {
+		if !e.loop && (loop.took-e.took-loop.at.Sub(e.at)).Abs() <= 500*time.Millisecond {
 			return true
 		}
 	}

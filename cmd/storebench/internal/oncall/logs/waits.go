@@ -113,6 +113,9 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 		if in.slowestRequest() != nil {
 			f.Now = append(f.Now, finding.SlowRequest.Now...)
 		}
+		if in.count(serverlog.CleanUpLate) > 0 {
+			f.Now = slices.Insert(f.Now, 0, "unused consumers pile up: do clients make many, as watchers do? `nats server report jetstream`")
+		}
 		in.widen(f, follows)
 	}
 	f.AddAgainst(raft > 0, "%s of Raft's own subscriptions, which wait for a group's lock, and so for its writes", measure.Counted(raft, "line"))
