@@ -167,11 +167,16 @@ const fewLines = 20
 // which no line showed yet that they are nats-servers wait for one, until the end. So do lines that may repeat one.
 func (p Parser) taking(each func(Event)) (take func(wrapped), end func()) {
 	var waiting []wrapped
-	lines, logged := 0, false
+	lines, logged, file := 0, false, ""
 	// Lines may repeat a server's words where none is its own, or where a few were copied without their levels.
 	mayRepeat := func() bool { return len(p.programs) == 0 || !logged && lines <= fewLines }
 	take = func(w wrapped) {
+		if name, is := tailHeader(chomp(w.line)); is {
+			file = name
+			return
+		}
 		lines++
+		w.file = file
 		known := len(p.programs)
 		e, waits := p.read(w)
 		logged = logged || !e.Foreign && (e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack)

@@ -100,6 +100,7 @@ func (p Parser) read(w wrapped) (e Event, waits bool) {
 	}
 	e.Text, e.Guessed = shorten(text, MaxText), guessed && !known && e.Level == Info
 	p.programs.learn(w, head, &e)
+	e.Source = cmp.Or(e.Source, w.file)
 	return e, strange || e.Foreign && (len(p.programs) == 0 && mayQuote(line) || level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text))
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 )
 
 // Read gives each line of a log as an event, in their order, until the log ends
@@ -68,6 +69,15 @@ func (p Parser) Read(r io.Reader, each func(Event)) error {
 		}
 		return fmt.Errorf("read the server's log: %w", err)
 	}
+}
+
+// tailHeader is the file whose lines follow, where tail prints several: as one word, and the same for rotated ones.
+func tailHeader(line string) (name string, is bool) {
+	if name, is = strings.CutPrefix(line, "==> "); !is || !strings.HasSuffix(name, " <==") {
+		return "", false
+	}
+	name, _, _ = strings.Cut(strings.TrimSuffix(name, " <=="), ".log")
+	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxName), true
 }
 
 // readSize is how much is read at once; longer lines are put together.

@@ -18,6 +18,7 @@ type wrapped struct {
 	at        time.Time
 	level     Level
 	tag       string // the program's name in syslog or the journal
+	file      string // that a header before it names
 }
 
 const (
@@ -109,7 +110,7 @@ func furtherHeads(line string) (at []int) {
 
 // inside completes what is known of a line by what its wrapper knows.
 func (w wrapped) inside(outer wrapped) wrapped {
-	return wrapped{w.line, cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level), cmp.Or(w.tag, outer.tag)}
+	return wrapped{w.line, cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level), cmp.Or(w.tag, outer.tag), w.file}
 }
 
 // unwrapOnce takes off one wrapper. Its line is empty where there is none.

@@ -15,7 +15,7 @@ func TestMeanings(t *testing.T) {
 			t.Errorf("not a row: %s", line)
 		}
 	}
-	marks := []string{"fail", "store", Aside, Cause, Follows, Advice, Stays, Link, Repeats, Lasts, OfStart, Ends, AnyEnd}
+	marks := []string{"fail", "store", "symptom", Aside, Cause, Follows, Advice, Stays, Link, Repeats, Lasts, OfStart, Ends, AnyEnd}
 	filled := strings.NewReplacer("{why}", "", "{of}", "", "{port}", "", "{error}", "")
 	replaces := regexp.MustCompile(`(?s)consumer.*create it a(gain|new)|create the consumer a(gain|new)`)
 	for _, m := range Meanings() {

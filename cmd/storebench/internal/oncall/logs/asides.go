@@ -262,7 +262,9 @@ func isExcerpt(nodes []*node, asides []aside) bool {
 	if last.Sub(first) >= quiet && !slices.ContainsFunc(asides, func(a aside) bool { return !ofClient.MatchString(a.Example) }) {
 		return false
 	}
-	well := func(m mark) bool { return m.kind == serverlog.Ready || m.leads(last) }
+	well := func(m mark) bool {
+		return m.kind == serverlog.Ready || m.leads(time.Time{}) && !slices.ContainsFunc(asides, func(a aside) bool { return !a.over && !m.at.After(a.Last) })
+	}
 	for _, n := range nodes {
 		all += n.lines
 		if slices.ContainsFunc(n.marks, well) || slices.ContainsFunc(n.leaders, well) {

@@ -42,9 +42,12 @@ func emptyVolume(in *incident) *finding.Finding {
 	if f.Nodes == nil {
 		return nil
 	}
+	if f.Certainty == "" {
+		f.What = "a server started with an empty store: it is new in the cluster, or its volume is lost, or not mounted at store_dir"
+	}
 	f.AddAgainst(f.Certainty == "", "a new server in the cluster looks the same")
 	f.Certainty, f.Nodes = cmp.Or(f.Certainty, finding.Possible), slices.Compact(f.Nodes)
-	return f
+	return in.mixed(f)
 }
 
 // noStreams finds a server without a cluster that had streams at one start, and none at the next. No line warns of that.

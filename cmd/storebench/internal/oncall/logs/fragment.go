@@ -133,9 +133,9 @@ func (n *node) fragment() *finding.Finding {
 		f.Since = n.leaders[len(n.leaders)-1].at
 		return f
 	}
-	if left := n.totals[routeLeft]; left.count > 0 && n.marks == nil && n.lines <= shortLog && left.last.Sub(n.reach.made[target{kind: "rid"}].at) > spareRoute {
-		f := finding.ServerAway.Says("%s closed its route, as at a stop or a kill; these lines do not show that it is back", cmp.Or(peerOf(left.example), "another server"))
-		f.Since, f.Line = left.first, left.example
+	if n.marks == nil && n.lines <= shortLog && n.left.at.Sub(n.reach.made[target{kind: "rid"}].at) > spareRoute {
+		f := finding.ServerAway.Says("%s closed its route, as at a stop or a kill; these lines do not show that it is back", cmp.Or(peerOf(n.left.line), "another server"))
+		f.Since, f.Line = n.left.at, n.left.line
 		return f
 	}
 	return nil

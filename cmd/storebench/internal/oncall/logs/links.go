@@ -93,6 +93,9 @@ func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
 		who, _ := end(e.Text)
 		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
 	}
+	if s == routeLeft && !e.At.Before(n.left.at) {
+		n.left = link{at: e.At, line: brief(e.Text)}
+	}
 	if s == routeLost && peerOf(e.Text) != "" {
 		e.Subject = peerOf(e.Text)
 		n.count(routePeer, e, step)
@@ -102,7 +105,7 @@ func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
 // routeHandshake is the time that nats-server gives a connection to log in (AUTH_TIMEOUT in its const.go).
 const routeHandshake = 2 * time.Second
 
-// countResets counts the routes that were reset as lost, but for those that had just been made, in a log that nobody chose for them: spare
+// countResets counts the routes that were reset as lost, but for those that had just been made, in a log that nobody chose for them or beside a whole pool: spare
 // ones, as both servers dialled, or a port scanner's. A server that cannot keep a route tries again at once, and is told when that goes on;
 // one that died is dialled in vain.
 func (n *node) countResets(step time.Duration) {
@@ -120,12 +123,21 @@ func (n *node) countResets(step time.Duration) {
 			if e.At.Sub(last) > spareRoute {
 				since = e.At
 			}
-			if last = e.At; last.Sub(since) < writeDeadline && (len(n.marks) > 0 || n.lines > shortLog) {
+			if last = e.At; last.Sub(since) < writeDeadline && (len(n.marks) > 0 || n.lines > shortLog || n.pooled(e.At)) {
 				continue
 			}
 		}
 		n.signed(routeLost, e, step)
 	}
+}
+
+// routePool is how many routes two servers keep, besides the system account's (DEFAULT_ROUTE_POOL_SIZE in nats-server's const.go).
+const routePool = 3
+
+// pooled says whether a pool of routes was made at about a time, besides those that broke.
+func (n *node) pooled(at time.Time) bool {
+	near := chosen(span(n.links, at.Add(-routeHandshake), at.Add(routeHandshake)), link.isRoute)
+	return len(near)-2*len(chosen(near, func(l link) bool { return l.ends })) >= routePool
 }
 
 // reconnects pairs the end of a connection with the next one from the same address: for so long that one was cut off.

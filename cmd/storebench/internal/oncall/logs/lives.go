@@ -153,7 +153,7 @@ func restarts(in *incident) *finding.Finding {
 	for _, v := range in.servers {
 		unready := len(chosen(v.starting, func(s start) bool { return s.killed }))
 		unclean := len(chosen(v.starting, func(s start) bool { return s.unclean }))
-		twice := len(v.starting) == 3 && !v.starting[0].asked && v.starting[1].orderly && v.starting[2].orderly // as for a change, and its correction
+		twice := len(v.starting) == 3 && !v.starting[0].asked && (v.starting[1].orderly || v.starting[2].orderly) // as for a change, and its correction or one kill
 		if len(v.starting) < 3 && unready < 2 || twice {
 			continue
 		}
@@ -180,7 +180,7 @@ func restarts(in *incident) *finding.Finding {
 	}
 	t := in.sum(serverlog.Panic, serverlog.Died)
 	f.AddFor(t.count > 0, "the server says why: %s", t.example)
-	return f
+	return in.mixed(f)
 }
 
 // longStart is after how long a start is worth a look at the volume's reads: it is when

@@ -29,10 +29,12 @@ type node struct {
 	routed      bool // another server of the cluster was reached
 	lines       int64
 	first, last time.Time
+	final       time.Time // of the line that came last
 	cells       cells
 	marks       []mark
 	leaders     []mark // those of leaderKinds
 	losses      []link // of routes that were lost or not read
+	left        link   // the last route that the other server closed
 	endings     []ending
 	pending     map[string][]sample
 	applied     map[string]sample // of a group, since when it has applied so many entries
@@ -148,7 +150,7 @@ func readingOf(e serverlog.Event) reading {
 // take counts a line.
 func (n *node) take(e serverlog.Event, l *Lines) {
 	n.lines++
-	n.first, n.last = earliest(n.first, e.At), latest(n.last, e.At)
+	n.first, n.last, n.final = earliest(n.first, e.At), latest(n.last, e.At), e.At
 	n.learn(e)
 	n.crashes.take(e)
 	n.known.Add(e)

@@ -6,6 +6,9 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/results"
 )
 
 // Lines are kept in parts: one for each stream of lines, and another from each start on. Here the parts become servers.
@@ -21,7 +24,7 @@ func (n *node) name() string {
 // idLength is that of a server's ID. Without a server_name that is its name, and another at each start.
 const idLength = 56
 
-// sharedName is the name of the server that all parts are of; empty where servers of different names ran at the same time.
+// sharedName is the name of the server that all parts are of; empty where several servers ran at the same time.
 func sharedName(parts []*node) string {
 	all := node{key: parts[0].key, names: map[string]time.Time{}}
 	for _, a := range parts {
@@ -30,6 +33,9 @@ func sharedName(parts []*node) string {
 		for name, started := range a.names {
 			if len(a.names) == 1 && len(name) != idLength && slices.ContainsFunc(parts, func(b *node) bool {
 				other, is := b.name(), len(b.names) == 1
+				if len(b.names) == 0 { // its log began later than its life, and goes on behind that start
+					return b.first.Before(started) && b.final.After(started)
+				}
 				return is && other != name && len(other) != idLength && started.Before(b.last) && b.names[other].Before(a.last)
 			}) {
 				return ""
@@ -55,6 +61,19 @@ func namesOf(parts []*node) (names []string) {
 		names = append(names, name)
 	}
 	return names
+}
+
+// mixed takes from a finding that compares the starts of one server its certainty, where these have several names.
+func (in *incident) mixed(f *finding.Finding) *finding.Finding {
+	for _, v := range in.servers {
+		names := chosen(slices.Sorted(maps.Keys(v.names)), func(name string) bool { return len(name) != idLength })
+		if len(names) > 1 && f != nil && slices.Equal(f.Nodes, []string{v.key}) {
+			f.Status, f.Certainty, f.Symptom = min(f.Status, results.Inconclusive), "", true
+			f.What = "these lines have starts of " + few(names) + ", and do not tell them apart; if that is one server: " + f.What
+			f.Now = slices.Insert(f.Now, 0, "if they are several, give a file for each, or lines with their server's name, as kubectl logs --prefix writes them")
+		}
+	}
+	return f
 }
 
 // recovers says whether a start found the meta group's files.
@@ -84,6 +103,9 @@ func (n *node) merge(o *node) {
 	n.marks = append(n.marks, o.marks...)
 	n.leaders = append(n.leaders, o.leaders...)
 	n.losses, n.resets = append(n.losses, o.losses...), append(n.resets, o.resets...)
+	if !o.left.at.Before(n.left.at) {
+		n.left = o.left
+	}
 	n.endings = append(n.endings, o.endings...)
 	n.links = append(n.links, o.links...)
 	for name, at := range o.led {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
+	"storebench/results"
 )
 
 // TestOneStream: servers whose lines stand in one stream without a name before them are judged as from a file for each.
@@ -79,5 +80,62 @@ func TestNamesInOneStream(t *testing.T) {
 		if f := diagnose(t, map[string][]string{"all": lines}).Findings; len(f) == 0 || !f[0].Is(want) {
 			t.Errorf("%+v, want %s", f, want.Name)
 		}
+	}
+}
+
+// TestTailsInOneStream: the end of one server's log is no earlier life of the server whose start follows.
+func TestTailsInOneStream(t *testing.T) {
+	const quiet = "[INF] Reloaded server configuration"
+	tail, fresh := []string{at(0, quiet), at(40*sec, quiet)}, banner(20*sec, "n1", "2.15.3")
+	for what, tt := range map[string]struct {
+		lines []string
+		nodes int
+	}{
+		"cat":                 {slices.Concat(tail, fresh), 2},
+		"tail":                {slices.Concat([]string{"==> a.log <=="}, tail[:1], []string{"", "==> b.log <=="}, fresh), 2},
+		"the newer one first": {slices.Concat(tail[1:], []string{at(20*sec-sec/2, quiet)}, fresh), 1},
+	} {
+		if d := diagnose(t, map[string][]string{"all": tt.lines}); len(d.Findings) > 0 || len(d.Nodes) != tt.nodes {
+			t.Errorf("%s: %+v on %+v", what, d.Findings, d.Nodes)
+		}
+	}
+}
+
+// TestMixedStarts: where nothing tells several servers apart, none is said to have lost its volume or to start again and again.
+func TestMixedStarts(t *testing.T) {
+	for _, found := range []string{"bootstrapping", "recovering state"} {
+		var lines []string
+		for i := range 3 {
+			after := time.Duration(i) * sec
+			lines = append(lines, banner(after, fmt.Sprint("n", i), "2.15.3")...)
+			lines[len(lines)-len(banner(0, "", ""))+3] = at(after, "[INF] JetStream cluster "+found)
+		}
+		if d := diagnose(t, map[string][]string{"all": lines}); d.Verdict != results.Inconclusive || !strings.Contains(d.Findings[0].What, "do not tell them apart") {
+			t.Errorf("%s: %v, %+v", found, d.Verdict, d.Findings)
+		}
+	}
+}
+
+// TestSpareRoute: a route that breaks while two servers make their pool is a spare one, also in an excerpt.
+func TestSpareRoute(t *testing.T) {
+	const route = "[INF] 10.0.0.2:6222 - rid:%d - "
+	for made, warns := range map[int]bool{2: true, 5: false} {
+		var lines []string
+		for i := range made {
+			lines = append(lines, at(time.Duration(i)*sec/10, route+"Route connection created", i))
+		}
+		lines = slices.Insert(lines, 1, at(sec/20, route+"Router connection closed: Read Error", 0))
+		if d := diagnose(t, map[string][]string{"n0": lines}); (d.Verdict != results.Pass) != warns {
+			t.Errorf("%d routes: %v, %+v", made, d.Verdict, d.Findings)
+		}
+	}
+}
+
+// TestNewOrEmptied: where no earlier start is shown, the first sentence says that the server may be new.
+func TestNewOrEmptied(t *testing.T) {
+	anew := banner(sec, "n1", "2.15.3")
+	anew[3] = at(sec, "[INF] JetStream cluster bootstrapping")
+	if f := diagnose(t, map[string][]string{"n0": banner(0, "n0", "2.15.3"), "n1": anew}).Findings; len(f) == 0 || !strings.Contains(f[0].What, "it is new in the cluster") {
+		t.Errorf("%+v", f)
 	}
 }
