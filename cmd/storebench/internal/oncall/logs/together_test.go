@@ -108,7 +108,7 @@ func TestMixedStarts(t *testing.T) {
 		for i := range 3 {
 			after := time.Duration(i) * sec
 			lines = append(lines, banner(after, fmt.Sprint("n", i), "2.15.3")...)
-			lines[len(lines)-len(banner(0, "", ""))+3] = at(after, "[INF] JetStream cluster "+found)
+			lines[len(lines)-len(banner(0, "", ""))+3] = at(after, "[INF] JetStream cluster %s", found)
 		}
 		if d := diagnose(t, map[string][]string{"all": lines}); d.Verdict != results.Inconclusive || !strings.Contains(d.Findings[0].What, "do not tell them apart") {
 			t.Errorf("%s: %v, %+v", found, d.Verdict, d.Findings)
