@@ -11,6 +11,7 @@ package host
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -221,10 +222,13 @@ type Disk struct {
 	Celsius int64 `json:"celsius,omitempty"`
 }
 
+// NameSum stands for a server_name, which is not kept: it may come from a command line or an environment. That of no name is 0.
+func NameSum(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
+
 // Server is a nats-server process.
 type Server struct {
 	PID     int       `json:"pid"`
-	Name    string    `json:"server_name,omitempty"` // empty where it has none, or that is not known
+	NameSum uint32    `json:"name_sum,omitempty"` // of its server_name; 0 where it has none, or that is not known
 	Version string    `json:"version,omitempty"`
 	Started time.Time `json:"started"`
 	User    *uint32   `json:"uid,omitempty"` // as whom it opens files; nil when unknown

@@ -40,7 +40,7 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 	if told.log != "" && !filepath.IsAbs(told.log) {
 		told.log = filepath.Join(p.link("cwd"), told.log)
 	}
-	s.Name, s.Monitor, s.Log = told.name, p.reachable(told.monitor), told.log
+	s.NameSum, s.Monitor, s.Log = NameSum(told.name), p.reachable(told.monitor), told.log
 	p.hide("open files", p.readFiles(s), "")
 	if s.StoreDir != "" {
 		s.Mount = p.mountOf(s.StoreDir)

@@ -413,7 +413,7 @@ func TestSoon(t *testing.T) {
 func TestRuns(t *testing.T) {
 	for _, w := range seenOf(t, "healthy").Servers {
 		dir := strings.TrimSuffix(w.After.Varz.JetStream.Config.StoreDir, "/jetstream")
-		if runs := w.Runs(host.Server{Name: "nats-0", StoreDir: dir}); runs != (w.Name() == "nats-0") {
+		if runs := w.Runs(host.Server{NameSum: host.NameSum("nats-0"), StoreDir: dir}); runs != (w.Name() == "nats-0") {
 			t.Errorf("the process of nats-0 is that of %s: %v", w.Name(), runs)
 		}
 	}

@@ -46,7 +46,7 @@ func (w Watched) Runs(p host.Server) bool {
 	}
 	for _, l := range []*monitor.Look{w.After, w.Before} {
 		if l.Varz != nil && l.Varz.JetStream.Config != nil && p.StoreDir != "" && l.Varz.JetStream.Config.StoreDir == p.StoreDir+"/jetstream" {
-			return p.Name == "" || p.Name == l.Varz.Name
+			return p.NameSum == 0 || p.NameSum == host.NameSum(l.Varz.Name)
 		}
 	}
 	return false
