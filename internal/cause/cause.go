@@ -84,6 +84,9 @@ const (
 	deviceLong    = 0.05 // of the latency, spent in one request of a device that is full
 	threadsSlowed = 2    // times as long as the lost CPUs explain
 	ioSilent      = 0.05 // PSI io some: nobody waits for a block device
+	// beforeStall is the share of a canary's round in which the device may have worked for a step: the round has up to a second before a
+	// stall of 2 s. A device that stands still for measure.StallSeconds is busy for as much.
+	beforeStall = 1.0 / 3
 	// cpuMost is the share of the CPUs without which the threads that serve a volume wait for longer
 	// than any that is watched.
 	cpuMost = 0.5
@@ -188,9 +191,11 @@ func (s seen) throttled(c Case) bool {
 		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
 }
 
-// blocked: a small write stood still, the device had nothing to do, and no task waited for it.
+// blocked: a small write stood still, the device had nothing to do, and tasks waited for I/O only while it had. Among many busy
+// CPUs one task that waits hardly shows, so a limit that was reached and a request that stood still speak against it.
 func (s seen) blocked(c Case) bool {
-	return c.Kind == measure.Watch && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < deviceIdle && s.pressure && s.io < ioSilent
+	return c.Kind == measure.Watch && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < beforeStall &&
+		s.pressure && s.io < s.busy+ioSilent && c.Held == "" && !s.stoodStill(c)
 }
 
 // slow: the device was busy, and one of its requests takes a good part of the latency; or it was

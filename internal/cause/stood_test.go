@@ -26,14 +26,20 @@ func TestBlocked(t *testing.T) {
 		around measure.Context
 		want   Name
 	}{
-		"nothing waits":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
-		"tasks wait":        {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
-		"nobody saw if":     {measure.Context{Device: idle}, Unknown},
-		"no device is seen": {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
+		"nothing waits":       {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
+		"a request stood":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}, Withheld: &measure.Withheld{Slices: []measure.WithheldSlice{{Request: 2.9}}}}, Device},
+		"a step wrote before": {measure.Context{Device: &measure.Device{Name: "sda", Busy: 0.13}, Pressure: &measure.Pressure{IO: 0.17}}, Blocked},
+		"tasks wait":          {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
+		"nobody saw if":       {measure.Context{Device: idle}, Unknown},
+		"no device is seen":   {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
 	} {
 		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.around}}, Kind: measure.Watch, Longest: true, Seconds: 3}
 		if got := Find(c); got.Name != test.want {
 			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+		c.Held = "a cgroup lets this run do no more"
+		if got := Find(c); got.Name == Blocked {
+			t.Errorf("%s, at a limit: %+v", name, got)
 		}
 	}
 }
