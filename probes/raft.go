@@ -114,6 +114,7 @@ func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, change f
 		return nil, err
 	}
 	g.leader = leader
+	hindered := g.cluster.Hindered()
 	sampler := env.Measure(g.pids()...)
 	measured, err := g.form(ctx, start, sampler)
 	if err == nil && measured[0].Rounds[0].Distribution.Unfinished == 0 {
@@ -122,6 +123,9 @@ func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, change f
 		measured = append(found, measured...)
 	}
 	measured = append(measured, g.memory(start)...)
+	if why := hindered(); why != nil { // what waited or failed for that would count against the volume
+		measured, err = nil, why
+	}
 	closed := g.close(ctx) // the log is whole then
 	g.attachLog(measured)
 	return measured, cutOr(err, g.notWritten(), closed)

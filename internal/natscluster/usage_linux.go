@@ -53,6 +53,12 @@ func (n *Node) ReadBytes(ctx context.Context) Reads {
 	return Reads{Files: int64(io.RChar) - server.InBytes, Device: int64(io.ReadBytes)}
 }
 
+// stopped says whether a signal keeps the server from running.
+func (n *Node) stopped() bool {
+	stat, err := fromProc(n, procfs.Proc.Stat)
+	return err == nil && stat.State == "T"
+}
+
 // fromProc reads a file of the server's process in /proc.
 func fromProc[T any](n *Node, read func(procfs.Proc) (T, error)) (none T, err error) {
 	proc, err := procfs.NewProc(n.PID())

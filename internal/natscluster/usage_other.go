@@ -15,3 +15,6 @@ func (n *Node) WrittenBytes() int64 { return 0 }
 
 // ReadBytes is known on Linux only.
 func (n *Node) ReadBytes(context.Context) Reads { return Reads{} }
+
+// stopped is known on Linux only.
+func (n *Node) stopped() bool { return false }

@@ -1,0 +1,43 @@
+package natscluster
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestHindered(t *testing.T) {
+	for name, test := range map[string]struct {
+		down, stopped time.Duration // in each second
+		want          error
+	}{
+		"nothing":                   {},
+		"moments, which do not add": {down: 200 * time.Millisecond, stopped: 200 * time.Millisecond},
+		"the loopback is down":      {down: 900 * time.Millisecond, want: errLoopback},
+		"a server is stopped":       {stopped: 900 * time.Millisecond, want: errStopped},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			began := time.Now()
+			near, in := net.Pipe()
+			out, far := net.Pipe()
+			go func() {
+				for err := error(nil); err == nil; {
+					if _, err = io.CopyN(io.Discard, in, 1); err == nil {
+						time.Sleep(test.down - time.Since(began)%time.Second)
+						_, err = out.Write([]byte{0})
+					}
+				}
+			}()
+			if err := hindered(ctx, near, far, func() bool { return time.Since(began)%time.Second < test.stopped }); err != test.want {
+				t.Errorf("%s: %v, want %v", name, err, test.want)
+			}
+			_, _ = near.Close(), far.Close()
+			time.Sleep(time.Second) // for the byte on its way
+		})
+	}
+}
