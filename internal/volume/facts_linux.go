@@ -119,5 +119,5 @@ func (f *Facts) addMount(mounts mountTable) {
 	f.Below = ground.below
 	f.Persistence = ground.persistence
 	f.Notes = append(f.Notes, ground.notes...)
-	f.addPools(ground.pools)
+	f.addPools(append(ground.pools, quotaPools(f.Path, f.Device)...))
 }

@@ -416,3 +416,36 @@ func TestNameLeadsElsewhere(t *testing.T) {
 		t.Errorf("a directory without a name: %v", err)
 	}
 }
+
+// A subvolume of btrfs has no more room than its quota group, though statfs tells that of the whole file system.
+func TestQuotaGroup(t *testing.T) {
+	needMounts(t, "mkfs.btrfs", "btrfs")
+	image := filepath.Join(t.TempDir(), "image")
+	command(t, "truncate", "-s", "256M", image)
+	command(t, "mkfs.btrfs", "-q", "-K", image)
+	top := mountAt(t, t.TempDir(), "-o", "loop", image)
+	dir := filepath.Join(top, "limited")
+	command(t, "btrfs", "quota", "enable", top)
+	command(t, "btrfs", "subvolume", "create", dir)
+	if shown, _ := filepath.Glob("/sys/fs/btrfs/*/qgroups"); len(shown) == 0 {
+		t.Skip("this kernel does not show quota groups")
+	}
+	room := Gauge(dir)
+	require := func(when, pool string, least, most int64) {
+		t.Helper()
+		free, err := room()
+		if facts := inspect(t, dir); err != nil || free.Pool != pool || free.Bytes < least || free.Bytes > most || facts.Pool != pool {
+			t.Errorf("%s: %+v, %v; facts have %d bytes %s", when, free, err, facts.AvailableBytes, facts.Room().Available())
+		}
+	}
+	require("without a limit", "", 100<<20, 256<<20)
+	command(t, "btrfs", "qgroup", "limit", "20M", dir)
+	if err := os.WriteFile(filepath.Join(dir, "file"), make([]byte, 8<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	require("with data in memory", QuotaPool, 10<<20, 12<<20)
+	command(t, "sync", "-f", dir)
+	require("with data on the disk", QuotaPool, 10<<20, 12<<20)
+	command(t, "btrfs", "qgroup", "limit", "-e", "10M", dir)
+	require("with a limit on what is its alone", QuotaPool, 1<<20, 2<<20)
+}

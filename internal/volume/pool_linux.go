@@ -2,11 +2,13 @@ package volume
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +27,38 @@ func poolsBelow(dir string) []pool {
 	if err != nil {
 		return nil
 	}
-	return descent{mounts, thisKernel}.ground(m, 0).pools
+	g := descent{mounts, thisKernel}.ground(m, 0)
+	return append(g.pools, quotaPools(path, g.device)...)
+}
+
+// quotaPools has the quota group of the btrfs subvolume of dir, which statfs does not tell of; nothing where there is none.
+// Linux shows it from 5.9 on, but not which higher groups it is a member of.
+func quotaPools(dir string, device Device) []pool {
+	const subvolumeAt = 8 // root_objectid of struct btrfs_fid, in fs/btrfs/export.h
+	found, _ := filepath.Glob(filepath.Join(thisKernel.sys, "fs/btrfs/*/devices", device.Name))
+	if device.Name == "" || len(found) == 0 {
+		return nil
+	}
+	handle, _, err := unix.NameToHandleAt(unix.AT_FDCWD, dir, unix.AT_SYMLINK_FOLLOW)
+	if err != nil || handle.Size() < subvolumeAt+8 {
+		return nil
+	}
+	group := filepath.Join(found[0], "../../qgroups", fmt.Sprint("0_", binary.NativeEndian.Uint64(handle.Bytes()[subvolumeAt:])))
+	figure := func(name string) int64 {
+		bytes, _ := strconv.ParseInt(linux.Text(filepath.Join(group, name)), 10, 64) // 0 without quotas
+		return bytes
+	}
+	limitOn := func(used string) pool {
+		return func() (Free, bool) {
+			limit := figure("max_" + used)
+			if limit <= 0 || limit == math.MaxInt64 {
+				return Free{Bytes: math.MaxInt64}, true
+			}
+			taken := figure(used) + figure("rsv_data") + figure("rsv_meta_pertrans") + figure("rsv_meta_prealloc")
+			return Free{Bytes: max(0, limit-taken), Size: limit, Pool: QuotaPool}, true
+		}
+	}
+	return []pool{limitOn("referenced"), limitOn("exclusive")}
 }
 
 // loopPool is the file system that holds the file of a loop device. It sets no bound while it has twice

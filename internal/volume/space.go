@@ -11,7 +11,7 @@ type Free struct {
 	Bytes int64 `json:"bytes"`
 	// Size is that of the whole volume in bytes, as it is now: some grow while in use.
 	Size int64 `json:"size_bytes"`
-	// Pool is what the bytes are of, where that has less left than the file system: ThinPool or LoopPool.
+	// Pool is what the bytes are of, where that has less left than the file system: ThinPool, LoopPool or QuotaPool.
 	Pool string `json:"pool,omitempty"`
 	// Inodes is how many more files fit. It means nothing unless InodesKnown:
 	// btrfs, for one, has no fixed number.
@@ -25,6 +25,8 @@ const (
 	ThinPool = "thin pool"
 	// LoopPool is the file system that holds the sparse file of a loop device.
 	LoopPool = "loop file's volume"
+	// QuotaPool is the limit of a btrfs subvolume.
+	QuotaPool = "quota group"
 )
 
 // Available is the word that stands behind Bytes: it says where these are not what df shows.

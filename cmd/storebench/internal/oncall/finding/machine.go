@@ -169,6 +169,8 @@ func Full(free volume.Free) *Finding {
 	case volume.ThinPool:
 		f.Leads = true // a full one makes writes wait
 		f.After = []string{"a larger thin pool (lvs shows it, lvextend enlarges it); deleted files give nothing back to it before fstrim"}
+	case volume.QuotaPool:
+		f.After = []string{"a higher limit for the subvolume (btrfs qgroup show -re shows it, btrfs qgroup limit sets it)"}
 	case volume.LoopPool:
 		f.After = []string{"more room on the volume that holds the loop file (losetup names it); deleted files give nothing back to it before fstrim"}
 	}
