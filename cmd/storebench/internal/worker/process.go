@@ -222,6 +222,9 @@ func timer(after time.Duration) *time.Timer {
 }
 
 func (p *Process[E]) noAnswer(within time.Duration, blocked bool) error {
+	if wasStopped(p.PID()) && len(waits(p.PID())) == 0 { // its silence says nothing of a volume
+		return &Error{Text: fmt.Sprintf("%s: a signal stopped process %d of storebench, so that it did not end in time", p.name, p.PID())}
+	}
 	t := &timeout{text: fmt.Sprintf("%s: %v within %v", p.name, ErrNoAnswer, within.Round(time.Millisecond))}
 	if why := p.Blocked(); why == ErrFrozen {
 		t.text, t.blocked = fmt.Sprintf("%s, %v", t.text, why), why

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,22 +23,20 @@ const (
 // stuckFor. However few CPUs there are, a thread is no longer in that state once its wait has
 // ended.
 func (p *Process[E]) Stuck() bool {
-	since := map[string]time.Time{}
-	for end := time.Now().Add(dying); time.Now().Before(end) && !p.gone(stuckFor/10); {
-		still := map[string]time.Time{}
-		for _, wait := range waits(p.cmd.Process.Pid) {
-			began, known := since[wait]
-			if !known {
-				began = time.Now()
-			}
-			if time.Since(began) >= stuckFor {
-				return true
-			}
-			still[wait] = began
+	var seen waiting
+	for end := time.Now().Add(dying); time.Now().Before(end) && !p.gone(LookEvery); {
+		if seen.look(p.PID(), 0) >= stuckFor {
+			return true
 		}
-		since = still
 	}
 	return false
+}
+
+// wasStopped says whether a signal has stopped a child of this process, now or earlier.
+func wasStopped(pid int) bool {
+	var info unix.Siginfo
+	err := unix.Waitid(unix.P_PID, pid, &info, unix.WSTOPPED|unix.WCONTINUED|unix.WNOHANG|unix.WNOWAIT, nil)
+	return err == nil && info.Signo != 0
 }
 
 // Where a thread waits in the kernel for a server.

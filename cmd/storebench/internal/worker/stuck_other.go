@@ -8,6 +8,9 @@ import "time"
 // more.
 func (p *Process[E]) Stuck() bool { return true }
 
+// wasStopped cannot be told here.
+func wasStopped(int) bool { return false }
+
 // waits cannot be told here.
 func waits(int) []string { return nil }
 

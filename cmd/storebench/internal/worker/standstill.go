@@ -1,0 +1,48 @@
+package worker
+
+import (
+	"fmt"
+	"time"
+)
+
+// LookEvery is how often a worker's waits are looked at. A wait seems shorter than it is by twice that at most.
+const LookEvery = 100 * time.Millisecond
+
+// waiting says since when each wait in the kernel has been seen.
+type waiting map[string]time.Time
+
+// look returns for how long the oldest wait of a process has been seen. Each begins anew when progress changes.
+func (w *waiting) look(pid int, progress uint64) (longest time.Duration) {
+	still, now := waiting{}, time.Now()
+	for _, wait := range waits(pid) {
+		wait = fmt.Sprint(wait, progress)
+		if still[wait] = (*w)[wait]; still[wait].IsZero() {
+			still[wait] = now
+		}
+		longest = max(longest, now.Sub(still[wait]))
+	}
+	*w = still
+	return longest
+}
+
+// Standstill looks at the worker until stop, which is called once. That returns the longest time in which a thread of it waited for
+// a volume without running once, and the volume's device completed no request. A lack of CPU and a signal that stops it are no such wait.
+func (p *Process[E]) Standstill(completed func() (requests uint64, more bool)) (stop func() time.Duration) {
+	found := make(chan time.Duration)
+	go func() {
+		var seen waiting
+		for longest := time.Duration(0); ; {
+			select {
+			case found <- longest:
+				return
+			case <-p.Exited:
+				found <- longest
+				return
+			case <-time.After(LookEvery):
+				requests, _ := completed()
+				longest = max(longest, seen.look(p.PID(), requests))
+			}
+		}
+	}()
+	return func() time.Duration { return <-found }
+}
