@@ -49,7 +49,7 @@ var incidentRules = map[IncidentKind]incidentRule{
 	Full:        {"free space stays above the reserve", "Free space ran out", Inconclusive, "the run ended there; a full volume stops JetStream"},
 	Hurting:     {"live data is not slowed down", "Live data was slowed down", Inconclusive, "the run ended because it slowed down fsyncs beside live data: this volume has little room left"},
 	Cut:         {"the round ended by itself", "A round was stopped", Inconclusive, "operations, or the stop of the server, took longer than a round waits; how long they would have taken is unknown"},
-	Waited:      {"the volume answers at once", "The volume was slow to answer at first", Inconclusive, "it stood still, or had to be woken, as an automount or a disk that spins up"},
+	Waited:      {"the volume answers at once", "The volume was slow to answer outside the measurements", Inconclusive, "it stood still, or at first had to be woken, as an automount or a disk that spins up"},
 	Regressed:   {"no worse than the baseline", "The volume is slower than in the baseline", Fail, "what a server on this volume had before it no longer has"},
 	Uncompared:  {"no worse than the baseline", "Nobody can say whether the volume is as fast as in the baseline", Inconclusive, "it may be slower than it was"},
 	Interrupted: {"the run was not interrupted", "The run was interrupted", Inconclusive, "what was measured before is kept"},
@@ -75,7 +75,7 @@ func incidents(run *Run) []Finding {
 			rule = incidentRule{"nothing unknown went wrong", "Something unknown went wrong", Inconclusive, "this version of storebench does not know this kind of incident"}
 		}
 		f := Finding{Name: rule.name, Title: rule.title, Status: rule.status, Step: in.Step, Meaning: rule.meaning,
-			Reasons: []string{fmt.Sprintf("%s after %s: %s", in.word(), in.At.Sub(run.Started).Round(100*time.Millisecond), in.Detail)}}
+			Reasons: []string{fmt.Sprintf("%s after %s: %s", in.word(), max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond), in.Detail)}}
 		if in.Kind == Stalled || in.Kind == VolumeError {
 			f.Cause = incidentCause(run, in)
 		}

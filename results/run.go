@@ -294,7 +294,7 @@ const (
 	Interrupted IncidentKind = "interrupted" // the user ended the run
 	OutOfTime   IncidentKind = "out-of-time" // the budget ended before all rounds were run
 	Cut         IncidentKind = "cut"         // a round was ended with writes in flight
-	Waited      IncidentKind = "waited"      // the first file took seconds to be created
+	Waited      IncidentKind = "waited"      // a volume took seconds for what no step measures
 	Regressed   IncidentKind = "regression"  // it is slower than its baseline
 	Uncompared  IncidentKind = "baseline"    // whether it is slower than its baseline is undecided
 )

@@ -109,7 +109,7 @@ var vendors = []string{"NVMe", "SATA disk", "SAS disk", "USB disk", "SCSI disk",
 // only these are told.
 var (
 	ownWords    = []IncidentKind{OutOfTime, Cut, Interrupted}
-	knownErrors = regexp.MustCompile(`input/output error|read-only file system|no space left on device|no answer within [\dms.]+`)
+	knownErrors = regexp.MustCompile(`input/output error|read-only file system|no space left on device|no answer within [\dms.]+|stood still for about [\d.]+ s|[\d.]+ s to create the first file`)
 )
 
 // detail keeps of an error what it was, without the file or the host that had it.

@@ -37,6 +37,7 @@ type ground struct {
 	spare   int64       // inodes that stay free
 	keeper  *process    // nil until it holds the lock
 	scratch volume.Place
+	stood   func(when string) bool // ends the look at its keeper; nil while there is none
 }
 
 // groundsOf are what the steps of a plan write to.
@@ -123,16 +124,12 @@ func (e *engine) inspect(ctx context.Context, g *ground) error {
 	if g.kind == groundMemory && errors.Is(err, ErrUsage) {
 		err = fmt.Errorf("%s: %w (--memory-dir names another)", g, err)
 	}
-	if g.Waited >= firstWait && g.kind != groundMemory && e.plan.checks() {
+	if err == nil && g.Waited >= standstill && e.judges(g) {
 		e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("it took %.1f s to create the first file on %s", g.Waited.Seconds(), g)))
 	}
 	e.describe()
 	return err
 }
-
-// firstWait is from when on the wait for the first file takes a pass away: the 2 s at which nats-server warns. It fails nothing,
-// since a volume may have to be woken.
-const firstWait = 2 * time.Second
 
 // describe writes what is known of the grounds into the run.
 func (e *engine) describe() {
@@ -173,9 +170,14 @@ func (e *engine) startKeeper(ctx context.Context, g *ground) error {
 	if err != nil {
 		return err
 	}
+	stood := e.standstills(g, keeper)
 	first, err := e.firstWord(ctx, keeper)
+	stood("while the scratch directory was made")
 	if err == nil {
 		g.keeper, g.scratch = keeper, first.Scratch
+		if g.kind == groundTarget {
+			g.stood = e.standstills(g, keeper)
+		}
 		if first.Lockless {
 			e.note("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", g)
 		}
@@ -193,6 +195,7 @@ func (e *engine) keepTask(g *ground) *keepTask {
 	if keep.Canary {
 		keep.Interval = canaryInterval
 	}
+	keep.Canary = keep.Canary || g.kind == groundTarget && e.judges(g) // the canary of the rounds does not write there
 	return keep
 }
 
@@ -239,6 +242,9 @@ func (e *engine) close() {
 		if g.keeper == nil {
 			continue
 		}
+		if g.stood == nil && e.halted == nil {
+			g.stood = e.standstills(g, g.keeper)
+		}
 		ends.Go(func() error {
 			kept[i] = g.keeper.Finish(wait)
 			if kept[i] != nil && !errors.Is(kept[i], errNoAnswer) { // it was killed, or the volume failed for a moment
@@ -250,6 +256,7 @@ func (e *engine) close() {
 	_ = ends.Wait() // none returns an error
 	for i, err := range kept {
 		g := e.grounds[i]
+		e.lastAnswer(g, err)
 		switch {
 		case errors.Is(err, errNoAnswer):
 			e.note("the scratch directory %s goes when the volume answers, or with: storebench clean %s", g.scratch.Path, g.Facts.Path)

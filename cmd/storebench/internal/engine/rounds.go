@@ -33,18 +33,6 @@ func (e *engine) measure(ctx context.Context) {
 	e.compare()
 }
 
-// settle asks at the end of a check whether a write has failed that nobody waited for: most messages and states are
-// never flushed. That writes out what others have in memory, too, so it may take long, and live data is spared it.
-func (e *engine) settle(ctx context.Context) {
-	if e.halted != nil || !e.plan.checks() || e.req.BesideLiveData {
-		return
-	}
-	err := call(ctx, "settle", task{Settle: e.main().Facts.Path}, e.within(silence), func(event) {})
-	if we, ok := errors.AsType[*workerError](err); ok && we.Kind == kindVolume {
-		e.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
-	}
-}
-
 // compare holds what was measured against the baseline, if there is one.
 func (e *engine) compare() {
 	if e.req.Baseline != nil && !e.run.Interrupted {

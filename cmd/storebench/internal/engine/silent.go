@@ -11,6 +11,7 @@ import (
 	processes "storebench/cmd/storebench/internal/worker"
 	"storebench/internal/measure"
 	"storebench/probes"
+	"storebench/results"
 )
 
 // What a worker that gives no answer says of the volume.
@@ -45,6 +46,64 @@ func (e *engine) answer(ctx context.Context, s *plannedStep) bool {
 	}
 	asked.Wait()
 	return !silent.Load()
+}
+
+// standstill is from when on a wait that no measurement sees takes a pass away: the 2 s at which nats-server warns. It fails nothing,
+// since a volume may have to be woken, and its server may lack a CPU.
+const standstill = 2 * time.Second
+
+// judges says whether the run gives a verdict on a ground.
+func (e *engine) judges(g *ground) bool {
+	return g.kind != groundMemory && e.plan.checks() && !e.req.Needs
+}
+
+// standstills looks at a worker on a ground where no canary is judged. end says whether the ground stood still until then, and tells the run.
+func (e *engine) standstills(g *ground, p *process) (end func(when string) bool) {
+	if !e.judges(g) {
+		return func(string) bool { return false }
+	}
+	stop := p.Standstill(measure.Completions(g.Facts.Device.Name))
+	return func(when string) bool {
+		longest := stop() + 2*processes.LookEvery
+		if longest >= standstill {
+			e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("%s stood still for about %.1f s %s", g, longest.Seconds(), when)))
+		}
+		return longest >= standstill
+	}
+}
+
+// settle asks at the end of a check whether a write has failed that nobody waited for: most messages and states are
+// never flushed. That writes out what others have in memory, too, so it may take long, and live data is spared it.
+func (e *engine) settle(ctx context.Context) {
+	if e.halted != nil || !e.plan.checks() || e.req.BesideLiveData {
+		return
+	}
+	p, err := start("settle", task{Settle: e.main().Facts.Path})
+	if err != nil {
+		return
+	}
+	stood := e.standstills(e.main(), p)
+	err = await(ctx, p, max(e.within(silence), standstill+answerWait), func(event) {})
+	stood("in the last sync")
+	p.Stop(100 * time.Millisecond)
+	if we, ok := errors.AsType[*workerError](err); ok && we.Kind == kindVolume {
+		e.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
+	}
+}
+
+// lastAnswer tells the run what the keeper of a ground met, whose end had this error.
+func (e *engine) lastAnswer(g *ground, err error) {
+	if g.stood == nil {
+		return
+	}
+	when := "while the scratch directory was removed"
+	if g.kind == groundTarget {
+		when = "during the run"
+	}
+	if g.stood(when) && errors.Is(err, errNoAnswer) && e.halted == nil && !e.ended {
+		e.incident(results.Stalled, "", 0, g.mark(fmt.Errorf("removing the scratch directory: %w", err)))
+	}
+	g.stood = nil
 }
 
 var errStarved = errors.New("no answer in time while this machine was short of CPU")
