@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // ErrUsage is in the error of what was asked wrongly, for errors.Is. It stands in
@@ -28,6 +29,14 @@ func (e stalledError) Unwrap() error { return e.error }
 type targetError struct {
 	error
 	path string
+}
+
+// Error names the target: workers know files by their names in the scratch directory alone.
+func (e targetError) Error() string {
+	if text := e.error.Error(); strings.Contains(text, e.path) {
+		return text
+	}
+	return fmt.Sprintf("the target %s: %v", e.path, e.error)
 }
 
 func (e targetError) Unwrap() error { return e.error }
