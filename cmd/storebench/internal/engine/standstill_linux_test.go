@@ -15,7 +15,7 @@ import (
 // TestStandstills: a volume that stands still where no round looks gets no pass, and one that stays so fails.
 func TestStandstills(t *testing.T) {
 	t.Parallel()
-	const stall = 2 * standstill
+	const stall = 3 * standstill // a worker may take long to start
 	for _, when := range []string{"was made", "during the run", "in the last sync", "was removed", "removing the scratch directory"} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
