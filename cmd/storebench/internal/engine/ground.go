@@ -195,7 +195,8 @@ func (e *engine) keepTask(g *ground) *keepTask {
 	if keep.Canary {
 		keep.Interval = canaryInterval
 	}
-	keep.Canary = keep.Canary || g.kind == groundTarget && e.judges(g) // the canary of the rounds does not write there
+	// The canary of the rounds does not write to a target. On the volume's own disk a second one would disturb what is measured.
+	keep.Canary = keep.Canary || g.kind == groundTarget && e.judges(g) && g.shares(e.main()) == ""
 	return keep
 }
 

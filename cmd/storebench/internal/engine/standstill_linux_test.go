@@ -57,6 +57,9 @@ func TestStandstills(t *testing.T) {
 				if !e.keepTask(e.grounds[1]).Canary { // a block device and a freeze let the question for free space pass
 					t.Error("nothing writes to the target between the rounds")
 				}
+				if beside := (&ground{kind: groundTarget, inspection: e.main().inspection}); e.keepTask(beside).Canary {
+					t.Error("a target on the volume itself is written to")
+				}
 				stand(stall)
 				<-goOn
 			case "in the last sync":
