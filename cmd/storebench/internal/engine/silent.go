@@ -82,10 +82,11 @@ func (e *engine) settle(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	stood := e.standstills(e.main(), p)
+	defer p.Stop(100 * time.Millisecond)
+	if g := e.main(); g.Facts.Device.Name != "" { // only a device shows that the data of others moves meanwhile
+		defer e.standstills(g, p)("in the last sync")
+	}
 	err = await(ctx, p, max(e.within(silence), standstill+answerWait), func(event) {})
-	stood("in the last sync")
-	p.Stop(100 * time.Millisecond)
 	if we, ok := errors.AsType[*workerError](err); ok && we.Kind == kindVolume {
 		e.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
 	}

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +18,7 @@ import (
 func TestStandstills(t *testing.T) {
 	t.Parallel()
 	const stall = 3 * standstill // a worker may take long to start
-	for _, when := range []string{"was made", "during the run", "in the last sync", "was removed", "removing the scratch directory"} {
+	for _, when := range []string{"was made", "during the run", "was removed", "removing the scratch directory"} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			v := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
@@ -62,10 +64,6 @@ func TestStandstills(t *testing.T) {
 				}
 				stand(stall)
 				<-goOn
-			case "in the last sync":
-				opened(t, e)
-				stand(stall)
-				e.settle(t.Context())
 			case "was removed":
 				opened(t, e)
 				stand(stall)
@@ -79,6 +77,37 @@ func TestStandstills(t *testing.T) {
 				return in.Kind == want && in.Target == target && strings.Contains(in.Detail, when)
 			}) {
 				t.Errorf("incidents %+v, want %s", e.run.Incidents, want)
+			}
+		})
+	}
+}
+
+// TestLastSync: it also writes out the data of others, so a long one takes the pass away only where a device shows that nothing moved.
+func TestLastSync(t *testing.T) {
+	t.Parallel()
+	for _, seen := range []bool{true, false} {
+		t.Run(map[bool]string{true: "with a device", false: "without"}[seen], func(t *testing.T) {
+			t.Parallel()
+			v := slowtest.Block(t, slowvolume.BlockConfig{FS: "ext4", Size: 1 << 30, Dir: t.TempDir()})
+			e := engineOf(t, Options{}, v.Path())
+			opened(t, e)
+			if !seen {
+				e.main().Facts.Device.Name = ""
+			}
+			if err := os.WriteFile(filepath.Join(v.Path(), "of-others"), make([]byte, 1<<20), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := v.Stop(); err != nil {
+				t.Fatal(err)
+			}
+			goOn := time.AfterFunc(3*standstill, func() { _ = v.Continue() })
+			e.settle(t.Context())
+			goOn.Stop()
+			_ = v.Continue()
+			e.close()
+			waited := slices.ContainsFunc(e.run.Incidents, func(in results.Incident) bool { return strings.Contains(in.Detail, "in the last sync") })
+			if waited != seen {
+				t.Errorf("incidents %+v", e.run.Incidents)
 			}
 		})
 	}
