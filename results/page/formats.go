@@ -110,15 +110,14 @@ func (p Page) HTML(w io.Writer) error {
 }
 
 // paper is how many signs a row of a table has on paper.
-const paper = 125
+const paper = 123
 
 // Tables are the table in as many pieces as fit on paper.
 func (p Part) Tables() (tables []Part) {
 	if len(p.Rows) == 0 {
 		return nil
 	}
-	_, least := p.widths()
-	for _, piece := range pieces(least, paper) {
+	for _, piece := range p.pieces(paper) {
 		t := Part{Title: p.Title, Marks: p.Marks}
 		if tables == nil {
 			t.Headroom = p.Headroom

@@ -68,6 +68,7 @@ type Part struct {
 	Columns []string
 	Rows    [][]string
 	Rest    string // such as how many rows were left out
+	Whole   bool   // a row is read as one: its words are folded more narrowly before the table is cut into pieces
 	// Marks are the statuses that rows are about, and Headroom how far each is from its limit, as a
 	// factor: 0 is as far beyond it as can be told, NaN is not known. Both are nil or have one for each row.
 	Marks    []string

@@ -149,3 +149,16 @@ func TestHarmless(t *testing.T) {
 		t.Error("junit is taken")
 	}
 }
+
+// TestTableStaysWhole: words are folded more narrowly before a row is torn in two.
+func TestTableStaysWhole(t *testing.T) {
+	t.Setenv("COLUMNS", "80")
+	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{Whole: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{
+		{"raw-sync-sequential fdatasync p50", "-83 %", "482 MiB/s", "82.5 MiB/s", "short of CPU (29 %, 28 %)"},
+		{"drain", "+1 %", "2 s", "2 s", "too few rounds (4, 3)"},
+	}}}}
+	var out strings.Builder
+	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^drain .* 2 s  too few rounds \(4, 3\)$`).MatchString(out.String()) {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}

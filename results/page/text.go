@@ -20,7 +20,8 @@ const (
 	usualWidth = 80  // columns where it is no terminal
 	widestText = 120 // columns of a sentence, which is hard to read in longer lines
 	gap        = 2   // columns between those of a table
-	narrowest  = 24  // columns that text in a table needs
+	narrow     = 24  // columns that text in a table needs
+	narrowest  = 16  // and those that it gets where the table is to stay whole
 )
 
 // room is how many columns there are for tables and for sentences: as COLUMNS says, else as many as the
@@ -173,13 +174,12 @@ func (p *printer) lines(indent string, lines Lines) {
 
 // table writes a table in as many pieces as the width asks for.
 func (p *printer) table(of Part) {
-	widths, least := of.widths()
-	for i, piece := range pieces(least, p.width+gap) {
+	for i, piece := range of.pieces(p.width) {
 		if i > 0 {
 			p.WriteByte('\n')
 		}
 		t := newTable()
-		t.SetColumnConfigs(of.fitted(piece, widths, p.width))
+		t.SetColumnConfigs(of.fitted(piece, p.width))
 		t.AppendHeader(cells(of.Header(), piece))
 		for r, row := range of.Rows {
 			line := cells(row, piece)
@@ -196,19 +196,15 @@ func (p *printer) table(of Part) {
 	}
 }
 
-// widths are how wide columns are, and how wide they must be with the gap behind them.
-func (p Part) widths() (widths, least []int) {
-	widths, least = make([]int, len(p.Columns)), make([]int, len(p.Columns))
+// widths are how wide the columns are where nothing is folded.
+func (p Part) widths() (widths []int) {
 	for c, name := range p.Header() {
-		widths[c] = columns(name)
+		widths = append(widths, columns(name))
 		for _, row := range p.Rows {
 			widths[c] = max(widths[c], columns(row[c]))
 		}
-		if least[c] = widths[c] + gap; p.Word(c) { // words can be folded
-			least[c] = min(widths[c], narrowest) + gap
-		}
 	}
-	return widths, least
+	return widths
 }
 
 // cells are those of some columns.
@@ -220,33 +216,49 @@ func cells(row []string, piece []int) (some table.Row) {
 }
 
 // fitted aligns some columns, and makes those of words as narrow as the room asks for, the last one first.
-func (p Part) fitted(piece, widths []int, room int) []table.ColumnConfig {
-	over := -room - gap
-	for _, c := range piece {
-		over += widths[c] + gap
-	}
+func (p Part) fitted(piece []int, room int) []table.ColumnConfig {
+	widths, over := p.widths(), -room-gap
 	configs := make([]table.ColumnConfig, len(piece))
-	for n, c := range slices.Backward(piece) {
-		configs[n] = table.ColumnConfig{Number: n + 1}
-		if !p.Word(c) {
+	for n, c := range piece {
+		over += widths[c] + gap
+		if configs[n].Number = n + 1; !p.Word(c) {
 			configs[n].Align, configs[n].AlignHeader = text.AlignRight, text.AlignRight
-		} else if over > 0 && widths[c] > narrowest {
-			configs[n].WidthMax, configs[n].WidthMaxEnforcer = max(narrowest, widths[c]-over), text.WrapSoft
-			over -= widths[c] - configs[n].WidthMax
+		}
+	}
+	for least := narrow; least >= narrowest; least-- {
+		for n, c := range slices.Backward(piece) {
+			if less := min(over, widths[c]-least); less > 0 && p.Word(c) {
+				widths[c], over = widths[c]-less, over-less
+				configs[n].WidthMax, configs[n].WidthMaxEnforcer = widths[c], text.WrapSoft
+			}
 		}
 	}
 	return configs
 }
 
 // pieces are the columns that fit beside each other, each time behind the first one.
-func pieces(widths []int, room int) (all [][]int) {
-	taken := room
-	for c := 1; c < len(widths); c++ {
-		if taken+widths[c] > room {
+func (p Part) pieces(room int) [][]int {
+	if whole := p.piecesAt(narrowest, room); p.Whole && len(whole) == 1 {
+		return whole
+	}
+	return p.piecesAt(narrow, room)
+}
+
+// piecesAt are the pieces where words are folded at a width.
+func (p Part) piecesAt(folded, room int) (all [][]int) {
+	widths, taken := p.widths(), room
+	for c := range widths {
+		if p.Word(c) {
+			widths[c] = min(widths[c], folded)
+		}
+		if c == 0 {
+			continue
+		}
+		if taken+gap+widths[c] > room {
 			all, taken = append(all, []int{0}), widths[0]
 		}
 		all[len(all)-1] = append(all[len(all)-1], c)
-		taken += widths[c]
+		taken += gap + widths[c]
 	}
 	return all
 }

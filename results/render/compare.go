@@ -121,7 +121,7 @@ func outcomeHead(c Comparison) string {
 }
 
 // comparisonNote says how the table is to be read.
-const comparisonNote = "Each round is one sample. A figure is the median of the rounds, with its confidence interval (at least 90 %) in brackets. " +
+const comparisonNote = "Each round is one sample. A figure is the median of the rounds%s. " +
 	"p is from the Mann–Whitney test, adjusted for the number of figures (Benjamini–Hochberg). A change counts when p is under 0.05, " +
 	"or when too few rounds for the test lie far apart; and when it is more than two runs of one volume may differ by."
 
@@ -150,8 +150,9 @@ func comparePage(c Comparison, intervals bool) page.Page {
 	for _, d := range c.Differences {
 		differs.Rows = append(differs.Rows, []string{d.What, d.Base, d.New})
 	}
+	note := fmt.Sprintf(comparisonNote, page.If(intervals, ", with its confidence interval (at least 90 %%) in brackets"))
 	p.Parts = slices.Concat([]page.Part{differs, page.Items("Notes", c.Warnings...)}, c.outcomes(intervals), folded([]page.Part{
-		page.Items("Only in "+base, c.OnlyBase...), page.Items("Only in "+changed, c.OnlyNew...), page.Items("How it was compared", comparisonNote),
+		page.Items("Only in "+base, c.OnlyBase...), page.Items("Only in "+changed, c.OnlyNew...), page.Items("How it was compared", note),
 	}))
 	return p
 }
@@ -164,7 +165,7 @@ func (c Comparison) outcomes(intervals bool) (parts []page.Part) {
 		if i < 0 {
 			i, parts = len(parts), append(parts, page.Part{
 				Status: outcomeStatus(x), Title: outcomeWord(x), Folded: x.Outcome == results.Unchanged,
-				Columns: []string{"figure", "#change", "#" + base, "#" + changed, "because"},
+				Columns: []string{"figure", "#change", "#" + base, "#" + changed, "because"}, Whole: true,
 			})
 		}
 		before, now := figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit)
