@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -54,9 +55,10 @@ func showProbe(w io.Writer, p probes.Probe) error {
 	}
 	parameters := page.Part{Title: "Parameters (--set " + info.Name + ".PARAMETER=VALUE)", Columns: []string{"parameter", "default", "what it is"}}
 	for _, parameter := range probes.Parameters(p) {
-		choices := page.If(len(parameter.Choices) > 0, ": %s", strings.Join(parameter.Choices, ", "))
+		unexplained := slices.ContainsFunc(parameter.Choices, func(choice string) bool { return !strings.Contains(parameter.Help, choice+": ") })
+		choices := page.If(unexplained, ": %s", strings.Join(parameter.Choices, ", "))
 		parameters.Rows = append(parameters.Rows, []string{parameter.Name, parameter.Value, parameter.Help + choices})
 	}
-	lines := page.Lines{{Name: info.Name, Value: info.Summary}, {Name: "why", Value: info.Why}}
+	lines := page.Lines{{Name: "probe", Value: info.Name + ": " + info.Summary}, {Name: "why", Value: info.Why}}
 	return page.Page{Lines: lines, Parts: []page.Part{metrics, parameters}}.Text(w)
 }
