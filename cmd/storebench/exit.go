@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"storebench/cmd/storebench/internal/engine"
@@ -73,12 +74,20 @@ var logins = []*regexp.Regexp{
 	regexp.MustCompile(`^(?:--[\w-]+=)?()([^/]+)(@[^/]+:\d+)$`), regexp.MustCompile(`://.*?(\?)(.+)()`),
 }
 
+// fileName finds an argument that is no address, whatever colons and @ it has: by its drive or its ending.
+var fileName = regexp.MustCompile(`^(--[\w-]+=)?[A-Za-z]:\\|\.(log|txt|jsonl?|ya?ml|conf|creds|zst|t?gz|zip)(\.\d+)?$`)
+
 // withoutLogins is a text without them. Whatever takes an address for the name of a file or of a context repeats it whole.
 func withoutLogins(text string, args []string) string {
 	for _, arg := range args {
+		if fileName.MatchString(arg) && !strings.Contains(arg, "://") {
+			continue
+		}
 		for _, login := range logins {
 			if m := login.FindStringSubmatch(arg); m != nil {
-				text = strings.ReplaceAll(text, m[1]+m[2]+m[3], m[1]+"…"+m[3])
+				secret, hidden := m[1]+m[2]+m[3], m[1]+"…"+m[3]
+				quoted := strconv.Quote(secret) // as %q has it
+				text = strings.NewReplacer(secret, hidden, quoted[1:len(quoted)-1], hidden).Replace(text)
 			}
 		}
 	}

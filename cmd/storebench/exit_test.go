@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 )
 
@@ -19,8 +20,9 @@ func TestWithoutLogins(t *testing.T) {
 	for arg, want := range map[string]string{
 		"nats://me:a@b/c d@h:4222": "nats://…@h:4222", "me:pw@h": "…@h", "token@h:8222": "…@h:8222", "--context=me:pw@h": "--context=…@h",
 		"https://token@h/a?sig=1": "https://…@h/a?…", "log/@4000.s": "log/@4000.s", "nats@1.log": "nats@1.log", "h:8222": "h:8222",
+		"10:00@gp3.json": "10:00@gp3.json", `C:\logs\nats@1`: `C:\logs\nats@1`, `me:a"b\c@h`: "…@h", "https://me:pw@h/a.json": "https://…@h/a.json",
 	} {
-		if got := withoutLogins("open "+arg+": no", []string{arg}); got != "open "+want+": no" {
+		if got := withoutLogins(fmt.Sprintf("open %s: %[1]q", arg), []string{arg}); got != fmt.Sprintf("open %s: %[1]q", want) {
 			t.Errorf("%s: %s", arg, got)
 		}
 	}
