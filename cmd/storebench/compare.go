@@ -69,6 +69,9 @@ could not be read (the others are told); 2 usage, or there is nothing to compare
 
 func (c *comparing) run(cmd *cobra.Command, args []string) error {
 	dash := cmd.ArgsLenAtDash()
+	if dash >= 0 && slices.ContainsFunc(args[dash:], isFlag) {
+		return usagef("all behind the two dashes is taken for runs: put flags before them")
+	}
 	if c.interference {
 		return c.tellInterference(cmd, args, dash)
 	}
@@ -88,6 +91,8 @@ func (c *comparing) run(cmd *cobra.Command, args []string) error {
 	}
 	return c.tellChanges(cmd, args, dash)
 }
+
+func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
 // sameFiles says whether the arguments are the files themselves, and no directories or patterns.
 func sameFiles(args, paths []string) bool {
@@ -126,6 +131,7 @@ func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int
 		if err != nil {
 			return err
 		}
+		c.found = append(c.found, paths...)
 		var errs []error
 		sides[i], errs = readRuns(cmd.Context(), paths)
 		if err := errors.Join(errs...); err != nil {

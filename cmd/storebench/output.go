@@ -27,6 +27,7 @@ type outputs struct {
 	doing          string         // what takes long before there is something to tell
 	private        bool           // they can name accounts and streams, so new files are for their owner alone
 	flags          *pflag.FlagSet // of the command
+	found          []string       // files that it reads in directories or by patterns
 	parsed         []output
 }
 
@@ -100,7 +101,7 @@ func (o *outputs) check(ctx context.Context) error {
 // or where its links lead. A plan that goes on may take the place of its beginning, which it holds.
 func (o *outputs) reads(file, named, flag string) bool {
 	named, _ = filepath.Abs(named) // else it fits none
-	given := slices.Clone(o.flags.Args())
+	given := slices.Concat(o.flags.Args(), o.found)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {

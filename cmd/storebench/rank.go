@@ -43,6 +43,9 @@ func (r *ranking) rank(cmd *cobra.Command, paths []string, out *outputs) error {
 	}
 	survey.Unread = errorLines(failed)
 	out.names = render.SurveyNames()
+	for _, source := range sources { // not what is no run, such as an earlier ranking
+		out.found = append(out.found, source.File)
+	}
 	if err := out.check(cmd.Context()); err != nil {
 		return err
 	}
