@@ -30,7 +30,7 @@ type checkFlags struct {
 	cipher, compression, sync          string
 	budget                             time.Duration
 	startAt, powercut                  string
-	failOn, memoryLimit                string
+	memoryLimit                        string
 	besideLiveData, precondition       bool
 	failFast                           bool
 	runFlags
@@ -92,7 +92,7 @@ measured, 2 usage, 3 fail, 4 inconclusive, 130 interrupted.`,
 	flags.StringVar(&f.powercut, "powercut", "", "what power cuts have shown of this volume: a document of storebench powercut verify -o json")
 	flags.BoolVar(&f.besideLiveData, "beside-live-data", false, "run although a live JetStream store is on the volume: fewer steps at a limited rate, which end when they slow it down")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the space that the run needs once before measuring, for volumes that are slow when a block is first used; takes extra time")
-	addJudging(cmd, &f.limits, &f.failOn)
+	f.out.addJudging(cmd, &f.limits)
 	f.baseline.addTo(cmd)
 	f.out.addTo(cmd, render.Names())
 	f.out.addDetail(cmd)
@@ -116,7 +116,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
 		return err
 	}
-	return runAndReport(cmd, *req, &f.out, f.failOn)
+	return runAndReport(cmd, *req, &f.out)
 }
 
 // checkGlobs refuses an empty glob, as an unset variable of a script gives: it
@@ -132,7 +132,7 @@ func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 
 // request turns flags into what the engine runs.
 func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	if err := checkFailOn(f.failOn, failNever); err != nil {
+	if err := f.out.checkFailOn(); err != nil {
 		return nil, err
 	}
 	if f.budget < 0 || f.budget > 0 && f.budget < 3*time.Second {

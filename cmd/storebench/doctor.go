@@ -24,7 +24,7 @@ type doctorFlags struct {
 	given                  bool              // what to look at stands in arguments: nothing else is looked at
 	server, creds, context string
 	probe, interval        time.Duration
-	bundle, failOn         string
+	bundle                 string
 	redact                 bool
 	to                     destination // of the bundle
 }
@@ -98,7 +98,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 			if f.bundle != "" {
 				unwritten = errors.Join(unwritten, f.writeBundle(cmd.Context(), c))
 			}
-			return ending(unwritten, diagnosisCode(c.Verdict, f.failOn == "warn"))
+			return ending(unwritten, diagnosisCode(c.Verdict, out.failOn == failWarn))
 		},
 	}
 	out.addTo(cmd, pageFormats)
@@ -113,7 +113,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 	flags.DurationVar(&f.interval, "interval", 5*time.Second, "how long after the first look the second one is")
 	flags.StringVar(&f.bundle, "out", "", "keep what was looked at in this file, such as bundle.tar.zst")
 	flags.BoolVar(&f.redact, "redact", false, "in the file of --out, put numbers in the place of the names of accounts, streams and consumers")
-	flags.StringVar(&f.failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
+	out.addFailOn(cmd)
 	return cmd
 }
 
@@ -124,9 +124,6 @@ func (f *doctorFlags) named() bool {
 
 // check finds every mistake before anything is looked at.
 func (f *doctorFlags) check(cmd *cobra.Command, alone kind, args []string) error {
-	if err := checkFailOn(f.failOn); err != nil {
-		return err
-	}
 	live := f.store != "" || f.server != "" || f.context != "" || len(f.logs)+len(f.monitors) > 0
 	switch {
 	case alone != "" && live:

@@ -41,7 +41,7 @@ type following struct {
 
 // followLogs tells the diagnosis of what is there, again when it changes, and once more
 // at the end, which is that of all pipes or the user's.
-func followLogs(cmd *cobra.Command, lines *logs.Lines, names []string, out *outputs, failOnWarn bool) error {
+func followLogs(cmd *cobra.Command, lines *logs.Lines, names []string, out *outputs) error {
 	for _, o := range out.parsed {
 		if o.open != nil {
 			return usagef("-o %s=%s: --follow writes the diagnosis anew each time, which needs a file", o.format.Name, o.destination)
@@ -68,7 +68,7 @@ func followLogs(cmd *cobra.Command, lines *logs.Lines, names []string, out *outp
 	case err != nil:
 		return errors.Join(err, unwritten)
 	}
-	return ending(unwritten, diagnosisCode(f.told.Verdict, failOnWarn))
+	return ending(unwritten, diagnosisCode(f.told.Verdict, out.failOn == failWarn))
 }
 
 // read reads all logs at once. The channel gets the first error, or nil when all have

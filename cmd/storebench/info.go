@@ -9,7 +9,6 @@ import (
 
 func newInfo() *cobra.Command {
 	out := outputs{private: true, doing: "looking at the volume and the machine"}
-	var failOn string
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "info DIR",
@@ -33,9 +32,6 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
 		Aliases: []string{"facts"},
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFailOn(failOn); err != nil {
-				return err
-			}
 			if args[0] == "" {
 				return usagef("DIR is empty: name a directory on the volume")
 			}
@@ -51,12 +47,11 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
 			}
 			e := machine.Examine(on, around)
 			e.Verbose = verbose
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), tells(e))
-			return ending(unwritten, diagnosisCode(e.Status, failOn == "warn"))
+			return out.diagnose(cmd, e, e.Status)
 		},
 	}
 	out.addTo(cmd, pageFormats)
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also show what is fine")
-	cmd.Flags().StringVar(&failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
+	out.addFailOn(cmd)
 	return cmd
 }

@@ -31,7 +31,6 @@ type inspectFlags struct {
 	top, slots int
 	run        string
 	maxRead    string
-	failOn     string
 	rehearsal  rehearseFlags
 }
 
@@ -99,7 +98,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 				}
 				return page.Write(w, f.Name, i)
 			})
-			return ending(unwritten, inspectionCode(i, flags.failOn == "warn"))
+			return ending(unwritten, inspectionCode(i, out.failOn == failWarn))
 		},
 	}
 	out.addTo(cmd, []string{"text", "json", "html", "markdown", "csv"})
@@ -111,7 +110,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 	f.IntVar(&flags.top, "top", 20, "rows of each table in text; 0 for all")
 	f.IntVar(&flags.slots, "max-concurrent-io", 0, "the server's I/O slots, by which elections are judged; 0 for not known")
 	f.StringVar(&flags.run, "run", "", "a saved run of this volume, to give the costs in seconds, too")
-	f.StringVar(&flags.failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
+	out.addFailOn(cmd)
 	flags.rehearsal.addTo(cmd)
 	return cmd
 }
@@ -120,9 +119,6 @@ failed, 2 usage, or STOREDIR is no store.`,
 // volume.
 func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
 	on := store.Volume{Slots: f.slots}
-	if err := checkFailOn(f.failOn); err != nil {
-		return on, err
-	}
 	for flag, pattern := range map[string]string{"--account": f.Account, "--stream": f.Stream} {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return on, usagef("%s %q: %w", flag, pattern, err)

@@ -30,7 +30,7 @@ import (
 
 func newLogs() *cobra.Command {
 	out := outputs{private: true, doing: "reading the logs"}
-	var since, until, node, failOn string
+	var since, until, node string
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "logs FILE... | -",
@@ -59,9 +59,6 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
   storebench logs n0.log n1.log n2.log.gz --node n1 -o markdown=incident.md -o json=incident.json`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFailOn(failOn); err != nil {
-				return err
-			}
 			lines, err := boundLogs(since, until, node, time.Now())
 			if err != nil {
 				return err
@@ -70,14 +67,13 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 				return err
 			}
 			if follow {
-				return followLogs(cmd, lines, args, &out, failOn == "warn")
+				return followLogs(cmd, lines, args, &out)
 			}
 			if err := readLogs(cmd.Context(), lines, args, cmd.InOrStdin()); err != nil {
 				return err
 			}
 			d := lines.Diagnose()
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), tells(d))
-			return ending(unwritten, diagnosisCode(d.Verdict, failOn == "warn"))
+			return out.diagnose(cmd, d, d.Verdict)
 		},
 	}
 	out.addTo(cmd, pageFormats)
@@ -86,7 +82,7 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 	flags.StringVar(&until, "until", "", "leave out what came after")
 	flags.StringVar(&node, "node", "", "only nodes whose names fit, such as nats-1 or 'nats-*'")
 	flags.BoolVarP(&follow, "follow", "f", false, "keep reading, and show the diagnosis again when it changes")
-	flags.StringVar(&failOn, "fail-on", "fail", "what makes the exit code 3: fail, or warn")
+	out.addFailOn(cmd)
 	return cmd
 }
 

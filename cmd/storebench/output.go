@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/results"
 	"storebench/results/page"
 	"storebench/results/render"
 )
@@ -24,6 +25,8 @@ type outputs struct {
 	names          []string // of the formats that can tell what there is to tell
 	specs          []string
 	quiet, verbose bool
+	failOn         string
+	failOns        []string       // what --fail-on takes; nil where the command has none
 	doing          string         // what takes long before there is something to tell
 	private        bool           // they can name accounts and streams, so new files are for their owner alone
 	flags          *pflag.FlagSet // of the command
@@ -64,12 +67,35 @@ func (o *outputs) addDetail(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "in text, show every round and what each limit means")
 }
 
+// What --fail-on takes.
+const (
+	failFail  = "fail"
+	failWarn  = "warn"
+	failNever = "never" // where a verdict can be asked for and not be the point
+)
+
+// addFailOn adds the flag that says from which status on a diagnosis is a failure for the shell.
+func (o *outputs) addFailOn(cmd *cobra.Command) {
+	o.failOns = []string{failFail, failWarn}
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn")
+}
+
+func (o *outputs) checkFailOn() error {
+	if o.failOns != nil && !slices.Contains(o.failOns, o.failOn) {
+		return usagef("--fail-on %q: it takes %s", o.failOn, strings.Join(o.failOns, " or "))
+	}
+	return nil
+}
+
 // check finds every mistake before anything is measured. Plain text goes to
 // stdout unless something else does.
 func (o *outputs) check(ctx context.Context) error {
 	silent.begin(os.Stderr, cmp.Or(o.doing, "reading"))
 	if o.quiet && o.verbose {
 		return usagef("--quiet and --verbose are opposites: give one")
+	}
+	if err := o.checkFailOn(); err != nil {
+		return err
 	}
 	o.parsed = nil
 	taken := map[string]bool{}
@@ -147,9 +173,14 @@ func (o *outputs) saves() bool {
 	return false
 }
 
+// diagnose writes a diagnosis; its error is the exit code of the status.
+func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.Status) error {
+	return ending(o.write(cmd.Context(), cmd.OutOrStdout(), tells(d)), diagnosisCode(status, o.failOn == failWarn))
+}
+
 // report tells a report in as much detail as the user wants, and by what --fail-on says.
-func (o *outputs) report(r render.Report, failOn string) teller {
-	r.WarningsFail = failOn == failWarn
+func (o *outputs) report(r render.Report) teller {
+	r.WarningsFail = o.failOn == failWarn
 	switch {
 	case o.quiet:
 		r.Detail = render.Brief

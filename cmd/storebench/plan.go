@@ -21,7 +21,7 @@ type planFlags struct {
 }
 
 func newPlan() *cobra.Command {
-	f := &planFlags{checkFlags: checkFlags{failOn: failFail}}
+	f := &planFlags{}
 	cmd := &cobra.Command{
 		Use:   "plan DIR",
 		Short: "Find how much a volume carries: messages a second, streams, stored bytes, Raft groups",
@@ -97,7 +97,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	return runAndReport(cmd, *req, &f.out, f.failOn)
+	return runAndReport(cmd, *req, &f.out)
 }
 
 // search asks how far the workload can grow.

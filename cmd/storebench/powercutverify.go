@@ -44,7 +44,7 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 				return err
 			}
 			v := verified{r, args[0]}
-			return ending(out.write(cmd.Context(), cmd.OutOrStdout(), tells(v)), diagnosisCode(v.status(), false))
+			return out.diagnose(cmd, v, v.status())
 		},
 	}
 	out.addTo(cmd, pageFormats)

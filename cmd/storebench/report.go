@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,7 +12,6 @@ import (
 func newReport() *cobra.Command {
 	var out outputs
 	var limits, labels []string
-	var failOn string
 	var share bool
 	cmd := &cobra.Command{
 		Use:   "report [RUN]",
@@ -32,7 +30,7 @@ your own that includes its name and those of its steps.`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFailOn(failOn, failNever); err != nil {
+			if err := out.checkFailOn(); err != nil {
 				return err
 			}
 			if len(labels) > 0 && !share {
@@ -59,13 +57,13 @@ your own that includes its name and those of its steps.`,
 				return err
 			}
 			report := render.NewReport(run)
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report, failOn))
-			return ending(unwritten, verdictCode(run, report.Verdict, failOn))
+			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+			return ending(unwritten, verdictCode(run, report.Verdict, out.failOn))
 		},
 	}
 	out.addTo(cmd, render.Names())
 	out.addDetail(cmd)
-	addJudging(cmd, &limits, &failOn)
+	out.addJudging(cmd, &limits)
 	cmd.Flags().BoolVar(&share, "share", false, "leave out whatever says whose machine it is, labels included")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "with --share: keep the run's label KEY, or give it KEY=VALUE (repeatable)")
 	return cmd
@@ -94,21 +92,8 @@ func shared(run *results.Run, labels []string) (*results.Run, error) {
 }
 
 // addJudging adds the flags that decide how a run is judged.
-func addJudging(cmd *cobra.Command, limits *[]string, failOn *string) {
+func (o *outputs) addJudging(cmd *cobra.Command, limits *[]string) {
+	o.failOns = []string{failFail, failWarn, failNever}
 	cmd.Flags().StringArrayVar(limits, "limit", nil, `judge by this limit too, or instead of the profile's on the same statistic (repeatable), e.g. "block-write{mode=open} p99 < 5ms"`)
-	cmd.Flags().StringVar(failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn; with never it is 0 whatever the verdict, for runs that are only compared")
-}
-
-// What --fail-on takes.
-const (
-	failFail  = "fail"
-	failWarn  = "warn"
-	failNever = "never" // where a verdict can be asked for and not be the point
-)
-
-func checkFailOn(value string, more ...string) error {
-	if known := append([]string{failFail, failWarn}, more...); !slices.Contains(known, value) {
-		return usagef("--fail-on %q: it takes %s", value, strings.Join(known, " or "))
-	}
-	return nil
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn; with never it is 0 whatever the verdict, for runs that are only compared")
 }

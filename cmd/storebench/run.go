@@ -47,7 +47,7 @@ func (f *runFlags) putInto(req *engine.Request) (err error) {
 
 // runAndReport runs what was asked for, writes the report and saves the run; its
 // error is the exit code of the verdict.
-func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs, failOn string) error {
+func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 	if err := out.check(cmd.Context()); err != nil {
 		return err
 	}
@@ -65,11 +65,11 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs, failOn s
 		return err
 	}
 	report := render.NewReport(run)
-	unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report, failOn))
+	unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
 	if unwritten != nil || !out.saves() {
 		sayWhereKept(cmd.Context(), report.Document)
 	}
-	return ending(unwritten, verdictCode(run, report.Verdict, failOn))
+	return ending(unwritten, verdictCode(run, report.Verdict, out.failOn))
 }
 
 // sayWhereKept saves the run where the user did not or could not; that it cannot be saved

@@ -60,7 +60,7 @@ error, or does not persist data, 4 a cell has no data, 130 interrupted.`,
 			if err := f.raft.apply(cmd, &req.Options); err != nil {
 				return err
 			}
-			return runAndReport(cmd, *req, &f.out, failFail)
+			return runAndReport(cmd, *req, &f.out)
 		},
 	}
 	flags := cmd.Flags()
