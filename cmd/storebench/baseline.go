@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -27,10 +28,7 @@ func (f *baselineFlags) read(ctx context.Context) (*results.Baseline, error) {
 		}
 		return nil, nil
 	}
-	if f.failOn == "" {
-		f.failOn = usualRegression
-	}
-	threshold, err := parseThreshold(f.failOn)
+	threshold, err := parseThreshold(cmp.Or(f.failOn, usualRegression))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/internal/volume"
+	"storebench/results/page"
 	"storebench/results/render/html"
 )
 
@@ -40,10 +41,7 @@ it is mounted.`,
 				}
 			})
 			for _, c := range cleaned {
-				of := ""
-				if c.RunID != "" {
-					of = " of run " + html.Visible(c.RunID)
-				}
+				of := page.If(c.RunID != "", " of run %s", html.Visible(c.RunID))
 				if c.Err != nil {
 					fmt.Fprintf(out, "kept     %s%s: %s\n", html.Visible(c.Path), of, errorText(c.Err))
 					continue

@@ -65,22 +65,18 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	}
 	var all []results.Collected
 	for _, path := range paths {
-		found, err := collectFile(ctx, path)
+		f, err := openFile(ctx, path, "log")
+		if err != nil {
+			return nil, err
+		}
+		found, err := results.FromLog(path, f)
+		_ = f.Close() // it was only read
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, found...)
 	}
 	return all, nil
-}
-
-func collectFile(ctx context.Context, path string) ([]results.Collected, error) {
-	f, err := openFile(ctx, path, "log")
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return results.FromLog(path, f)
 }
 
 // saveCollected saves what can be read, and fails when something could not.

@@ -51,14 +51,12 @@ func (c codeError) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
 // exitCode is what the shell gets for an error.
 func exitCode(err error) int {
 	var code codeError
-	var usage usageError
-	var limit *profiles.LimitError
 	switch {
 	case err == nil:
 		return exitPass
 	case errors.As(err, &code):
 		return int(code)
-	case errors.As(err, &usage), errors.As(err, &limit), errors.Is(err, engine.ErrUsage):
+	case errors.As(err, new(usageError)), errors.As(err, new(*profiles.LimitError)), errors.Is(err, engine.ErrUsage):
 		return exitUsage
 	}
 	return exitTool
@@ -96,8 +94,7 @@ func withoutLogins(text string, args []string) string {
 
 // errorText is what a person reads about an error.
 func errorText(err error) string {
-	var code codeError
-	if err == nil || errors.As(err, &code) {
+	if err == nil || errors.As(err, new(codeError)) {
 		return ""
 	}
 	text := inName.ReplaceAllString(withoutLogins(err.Error(), os.Args), `\n$1`)

@@ -143,7 +143,7 @@ func (a classAnswer) Page() page.Page {
 	if a.Status == results.Fail {
 		p.Lines.Add("to do", "ask for a faster class, or put less on each server: `storebench plan DIR --needs` says what the workload asks of a disk, and which volumes that are sold give it")
 	}
-	files := 0
+	var files []string
 	for i, v := range a.Volumes {
 		if v.Why != "" {
 			p.Lines.Add(v.Name, v.Why+page.If(v.ToDo != "", ". To do: %s", v.ToDo))
@@ -154,23 +154,19 @@ func (a classAnswer) Page() page.Page {
 		}
 		ranked := a.choice.Ranked[i]
 		part.Rows = append(part.Rows, []string{v.Name, ranked.Verdict(), ranked.Headroom(), ranked.Closest(), v.Node})
-		files += len(v.Runs)
+		files = append(files, v.Runs...)
 	}
 	p.Lines.Add("together", a.Together)
 	p.Lines.Add("note", a.Notes...)
-	if files > 0 {
-		p.Lines.Add("reports", "`"+a.command()+"`")
+	if len(files) > 0 {
+		p.Lines.Add("reports", "`"+a.command(files)+"`")
 	}
 	p.Parts = []page.Part{part}
 	return p
 }
 
-// command shows more of the runs.
-func (a classAnswer) command() string {
-	var files []string
-	for _, v := range a.Volumes {
-		files = append(files, v.Runs...)
-	}
+// command shows more of the runs in these files.
+func (a classAnswer) command(files []string) string {
 	switch {
 	case a.Together != "":
 		return html.Command("storebench", "compare", "--interference", filepath.Join(a.dir, aloneCheck), "--", filepath.Join(a.dir, togetherCheck))

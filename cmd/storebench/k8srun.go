@@ -203,9 +203,7 @@ func (c *classCheck) follow(ctx context.Context, volumes []*classVolume, jobs []
 			v.ended = c.fetch(ctx, v) || v.fetched == maxFetches
 		case v.job.State == cluster.Waiting && (v.job.Why.Final || waited > c.wait):
 			v.ended, v.why = true, v.job.Why
-			if v.why.What == "" {
-				v.why.What = fmt.Sprintf("its pod did not begin within %v", c.wait)
-			}
+			v.why.What = cmp.Or(v.why.What, fmt.Sprintf("its pod did not begin within %v", c.wait))
 		}
 		c.tell(v)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -36,23 +35,26 @@ func (r *ranking) rank(cmd *cobra.Command, paths []string, out *outputs) error {
 	}
 	// All runs stay in memory: half as much garbage is enough beside them.
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
-	sources, failed := readSources(cmd.Context(), paths)
+	runs, errs := readRuns(cmd.Context(), paths)
+	failed := errors.Join(errs...)
+	var sources []results.Source
+	for i, run := range runs {
+		if run != nil { // what is no run, such as an earlier ranking, may be replaced
+			sources, out.found = append(sources, results.Source{File: paths[i], Run: run}), append(out.found, paths[i])
+		}
+	}
 	survey, err := results.NewSurvey(tool(), sources, r.by)
 	if err != nil {
 		return errors.Join(asUsage(err), failed)
 	}
-	survey.Unread = errorLines(failed)
-	out.names = render.SurveyNames()
-	for _, source := range sources { // not what is no run, such as an earlier ranking
-		out.found = append(out.found, source.File)
+	if failed != nil {
+		survey.Unread, failed = strings.Split(failed.Error(), "\n"), codeError(exitTool) // each is told in the ranking
 	}
+	out.names = render.SurveyNames()
 	if err := out.check(cmd.Context()); err != nil {
 		return err
 	}
 	unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), tellSurvey(survey, r.link))
-	if failed != nil {
-		failed = codeError(exitTool) // each is told in the ranking
-	}
 	return ending(unwritten, failed)
 }
 
@@ -124,23 +126,4 @@ func filesOf(arg string) ([]string, error) {
 		return nil, usagef("look for runs: %w", err)
 	}
 	return found, nil
-}
-
-// readSources reads documents, and names each that cannot be read.
-func readSources(ctx context.Context, paths []string) (sources []results.Source, failed error) {
-	runs, errs := readRuns(ctx, paths)
-	for i, run := range runs {
-		if run != nil {
-			sources = append(sources, results.Source{File: paths[i], Run: run})
-		}
-	}
-	return sources, errors.Join(errs...)
-}
-
-// errorLines are the errors that were joined, one a line.
-func errorLines(err error) []string {
-	if err == nil {
-		return nil
-	}
-	return strings.Split(err.Error(), "\n")
 }
