@@ -140,7 +140,7 @@ func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
 	turns := turnsOf(run, lines)
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Longest latency over time", x: "seconds of the run",
-		words: func(x float64) string { return fmt.Sprintf("%.1f s", turns.time(x)) },
+		words: func(x float64) string { return tenths(turns.time(x)) },
 	}
 	rows := map[float64][]*float64{}
 	row := func(at float64) []*float64 {
@@ -168,7 +168,12 @@ func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
 		c.Rounds = append(c.Rounds, [2]float64{t.at, t.from})
 	}
 	c.Series, c.Data, c.Syncs = labelsOf(lines), thinned(columnsOf(rows, len(lines)), maxPoints), syncTimes(run, turns, step)
-	c.Stalls = joinSpans(c.Stalls)
+	if c.Stalls = joinSpans(c.Stalls); len(c.Stalls) > 0 {
+		c.marks = append(c.marks, htmlMark{"stall", "stall of 0.5 s and more"})
+	}
+	if len(c.Syncs) > 0 {
+		c.marks = append(c.marks, htmlMark{"sync", "sync"})
+	}
 	return c.fewTicks()
 }
 
@@ -198,9 +203,9 @@ func turnsOf(run *results.Run, lines []latencyLine) turns {
 
 // at is where a second of the run stands, which lies in a round.
 func (all turns) at(second float64) float64 {
-	for i := len(all) - 1; i >= 0; i-- {
-		if tenth(second) >= all[i].from {
-			return all[i].at + tenth(second) - all[i].from
+	for _, t := range slices.Backward(all) {
+		if tenth(second) >= t.from {
+			return t.at + tenth(second) - t.from
 		}
 	}
 	return 0
@@ -208,9 +213,9 @@ func (all turns) at(second float64) float64 {
 
 // time is the second of the run that stands somewhere.
 func (all turns) time(at float64) float64 {
-	for i := len(all) - 1; i >= 0; i-- {
-		if at >= all[i].at {
-			return all[i].from + at - all[i].at
+	for _, t := range slices.Backward(all) {
+		if at >= t.at {
+			return t.from + at - t.at
 		}
 	}
 	return 0

@@ -111,11 +111,7 @@ func (c *composition) foldSmall(columns int) {
 func (c composition) cells(r compositionRow) []string {
 	var all []string
 	for _, x := range r.values {
-		cell := ""
-		if x != 0 {
-			cell = figure(&x, c.unit)
-		}
-		all = append(all, cell)
+		all = append(all, page.If(x != 0, "%s", figure(&x, c.unit)))
 	}
 	return all
 }

@@ -35,21 +35,15 @@ func surveyCSV(w io.Writer, s Survey) error {
 			rows = append(rows, row)
 		}
 	}
-	out := csv.NewWriter(w)
-	if err := out.Write(columns); err != nil {
-		return fmt.Errorf("write the survey: %w", err)
-	}
+	records := [][]string{columns}
 	for _, row := range rows {
 		var cells []string
 		for _, name := range columns {
 			cells = append(cells, spreadsheetSafe(row[name]))
 		}
-		if err := out.Write(cells); err != nil {
-			return fmt.Errorf("write the survey: %w", err)
-		}
+		records = append(records, cells)
 	}
-	out.Flush()
-	return out.Error()
+	return csv.NewWriter(w).WriteAll(records)
 }
 
 func csvVolume(add func(name, value string), v results.Volume) {

@@ -18,9 +18,7 @@ type loadMarks struct {
 func (s story) curves() html.Figure {
 	var all []chart
 	for _, c := range s.Run.Curves() {
-		over := curveChart(c)
-		over.marks = curveMarks(c)
-		all = append(all, over)
+		all = append(all, curveChart(c))
 	}
 	return s.draw(all...)
 }
@@ -33,7 +31,7 @@ func curveChart(c results.Curve) chart {
 		Kind: "load", Unit: measure.Seconds, caption: d.Words() + ", and how long " + c.Step + " took", x: d.Name,
 		words:  func(x float64) string { return measure.Amount(x, d.Unit) },
 		Series: []string{c.Metric + " p99"}, Data: make([][]*float64, 2),
-		Load: &loadMarks{Unit: d.Unit, Limit: c.Limit.Bound, Carried: c.Carried, Knee: c.Knee},
+		Load: &loadMarks{Unit: d.Unit, Limit: c.Limit.Bound, Carried: c.Carried, Knee: c.Knee}, marks: curveMarks(c),
 	}
 	other := c.Limit.Stat.String() != "p99"
 	if other {

@@ -24,13 +24,13 @@ func factLines(run *results.Run) (lines page.Lines) {
 		lines.Add("varied", varied)
 		lines.Add("fixed", fixed)
 	case results.Planning:
-		lines.Add("varied", searchedWords(run))
+		lines.Add("varied", searched(run)+": one at a time, until a limit is not met")
 		fallthrough
 	default:
 		lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
 	}
 	lines.Add("host", strings.Join(hostWords(run), ", "))
-	lines.Add("I/O slots", slotsWords(run.Slots))
+	lines.Add("I/O slots", page.If(len(run.Slots.Judged) > 0, "max_concurrent_io %s (%s)", joinInts(run.Slots.Judged), run.Slots.Source))
 	lines.Add("raft", raftWords(run.Raft))
 	lines.Add("targets", targetWords(run.Raft))
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
@@ -43,10 +43,7 @@ func factLines(run *results.Run) (lines page.Lines) {
 
 // watchedWords says for how long the volume was looked at between what the steps measured.
 func watchedWords(run *results.Run) string {
-	if run.Watched() == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%.1f s, between what the steps measured, with one small durable write at a time", run.Watched())
+	return page.If(run.Watched() != 0, "%.1f s, between what the steps measured, with one small durable write at a time", run.Watched())
 }
 
 // startWords says how close to the moment that was asked for a run began.
@@ -58,13 +55,6 @@ func startWords(run *results.Run) string {
 		return "the run ended before the moment asked for, " + run.StartAt.Format(time.RFC3339)
 	}
 	return fmt.Sprintf("%s, %v after the moment asked for", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
-}
-
-func slotsWords(s results.Slots) string {
-	if len(s.Judged) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("max_concurrent_io %s (%s)", joinInts(s.Judged), s.Source)
 }
 
 // raftWords says which servers the Raft groups were made of, where those stood that

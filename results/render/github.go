@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -38,10 +39,7 @@ func annotate(w io.Writer, all []annotation) error {
 
 // renderGitHub annotates what is not met, and of a run in which all is met the verdict.
 func renderGitHub(w io.Writer, r Report) error {
-	place := r.Run.Volume.Path
-	if labels := joinLabels(r.Run.Labels); labels != "" {
-		place = labels
-	}
+	place := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path)
 	title := "storebench " + verdictWord(r.Verdict)
 	var all []annotation
 	for _, f := range notMet(r.Verdict) {

@@ -57,27 +57,11 @@ func (s story) draw(charts ...chart) html.Figure {
 // stepCharts draw the latencies of a step, and what its largest values were made of.
 func stepCharts(run *results.Run, step results.Step) (all []chart) {
 	if lines := latencyLines(step); len(lines) > 0 {
-		over := timeChart(run, lines, step)
-		over.marks = marksOf(over)
-		all = append(all, percentileChart(lines), over)
+		all = append(all, percentileChart(lines), timeChart(run, lines, step))
 	}
-	for _, c := range stackCharts(step) {
-		c.marks = []htmlMark{{"sync", "begin and end"}}
-		all = append(all, c)
-	}
+	all = append(all, stackCharts(step)...)
 	for i := range all {
 		all[i].caption += ", " + step.Title()
 	}
 	return all
-}
-
-func marksOf(c chart) []htmlMark {
-	var marks []htmlMark
-	if len(c.Stalls) > 0 {
-		marks = append(marks, htmlMark{"stall", "stall of 0.5 s and more"})
-	}
-	if len(c.Syncs) > 0 {
-		marks = append(marks, htmlMark{"sync", "sync"})
-	}
-	return marks
 }

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 )
@@ -26,13 +25,8 @@ func compareJSON(w io.Writer, c Comparison) error { return writeJSON(w, c.Compar
 func surveyJSON(w io.Writer, s Survey) error { return writeJSON(w, s.Survey) }
 
 func writeJSON(w io.Writer, data any) error {
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
+	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", " ")
-	if err := enc.Encode(data); err != nil {
-		return err
-	}
-	_, err := w.Write(out.Bytes())
-	return err
+	return enc.Encode(data)
 }

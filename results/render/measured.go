@@ -19,7 +19,7 @@ func (s story) measured() page.Part {
 		if s.drawing != nil {
 			charts = append(charts, stepCharts(s.Run, step)...)
 		}
-		p.Lines.Add(step.Title(), strings.TrimPrefix(stepLine(step), step.Title()+": "))
+		p.Lines.Add(step.Title(), stepLine(step))
 		for _, m := range figuresOf(step) {
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
 			if gone := measure.MergedRounds(m.Rounds).LostWords(); gone != "" {
@@ -60,9 +60,9 @@ func firstTouch(t results.FirstTouch) string {
 		figure(&t.First, measure.Seconds), figure(&t.Later, measure.Seconds), figure(&t.Most, measure.Seconds))
 }
 
-// stepLine names a step that measured something, with what it asks and how often it ran.
+// stepLine says of a step that measured something what it asks and how often it ran.
 func stepLine(s results.Step) string {
-	line := s.Title() + ": " + strings.TrimPrefix(s.Asked+", ", ", ") + measure.Counted(len(s.Measurements[0].Rounds), "round")
+	line := strings.TrimPrefix(s.Asked+", ", ", ") + measure.Counted(len(s.Measurements[0].Rounds), "round")
 	if s.Extended {
 		line += " (more than planned, since those did not decide a limit)"
 	}

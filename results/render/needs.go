@@ -132,16 +132,6 @@ func roomWords(n *results.Need) string {
 
 // workRow has a figure for each thing that is asked at all.
 func workRow(name string, w results.Work, volume string) []string {
-	row := []string{name}
-	for i, x := range []float64{w.Reads, w.Writes, w.Flushes, w.Bytes} {
-		unit, text := measure.PerSecond, ""
-		if i == 3 {
-			unit = measure.BytesPerSecond
-		}
-		if x > 0 {
-			text = measure.Amount(x, unit)
-		}
-		row = append(row, text)
-	}
-	return append(row, volume)
+	cell := func(x float64, unit measure.Unit) string { return page.If(x > 0, "%s", measure.Amount(x, unit)) }
+	return []string{name, cell(w.Reads, measure.PerSecond), cell(w.Writes, measure.PerSecond), cell(w.Flushes, measure.PerSecond), cell(w.Bytes, measure.BytesPerSecond), volume}
 }

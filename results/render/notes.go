@@ -32,10 +32,7 @@ func notes(r Report) []string {
 			}
 		}
 	}
-	for _, warning := range warnings(run) {
-		tell(warning)
-	}
-	for _, note := range outOfTime(r) {
+	for _, note := range slices.Concat(warnings(run), outOfTime(r)) {
 		tell(note)
 	}
 	for _, t := range r.Verdict.FirstTouch {

@@ -24,13 +24,9 @@ func (s story) planned() []page.Part {
 	p := page.Part{Title: "What this volume carries", Columns: []string{"what", "#asked", "#carried", "#the edge", "#headroom"}}
 	why := page.Part{Title: "What breaks first"}
 	for _, f := range capacities(s.Verdict) {
-		first := f.Reason()
-		if cause := causeOf(f); cause != "" {
-			first += " (" + cause + ")"
-		}
 		p.Rows = append(p.Rows, []string{titleOf(f), strings.TrimPrefix(bound(f), ">= "), observed(f), interval(f), margin(f)})
 		p.Marks, p.Headroom = append(p.Marks, f.Status.String()), append(p.Headroom, reach(f))
-		why.Lines.Add(titleOf(f), first)
+		why.Lines.Add(titleOf(f), f.Reason()+page.If(causeOf(f) != "", " (%s)", causeOf(f)))
 	}
 	why.Lines.Add("At most", saturationWords(s.Verdict.Saturation, s.Run.Profile.Workload))
 	why.Lines.Add("But only", unsharedWords(s.Verdict.Saturation))
@@ -76,11 +72,7 @@ func unsharedWords(s *results.Saturation) string {
 		measure.Amount(s.Unshared, measure.Count), measure.Amount(float64(s.Publishers)/s.Unshared, measure.Seconds))
 }
 
-// searchedWords say what a plan made larger, and how.
-func searchedWords(run *results.Run) string {
-	return searched(run) + ": one at a time, until a limit is not met"
-}
-
+// searched says what a plan made larger.
 func searched(run *results.Run) string {
 	var names []string
 	for _, d := range run.Plan.Dimensions {

@@ -5,6 +5,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/page"
 )
 
 // maxStacked is how many parts a chart shows, besides one for all others: with it there
@@ -58,13 +59,10 @@ func partsOver(parts []results.Part, whole *measure.Round) []partOver {
 // stackChart draws parts on top of each other, the largest at the bottom, and marks where
 // the round began and ended.
 func stackChart(m measure.Measurement, round *measure.Round, parts []partOver) chart {
-	of := ""
-	if len(m.Labels) > 0 {
-		of = " (" + strings.Join(valuesIn(m.Labels), " ") + ")"
-	}
+	of := page.If(len(m.Labels) > 0, " (%s)", strings.Join(valuesIn(m.Labels), " "))
 	c := chart{
 		Kind: "stack", Unit: m.Unit, caption: capital(m.Metric) + of + " over time, by what it is for",
-		x: "seconds since the beginning", words: tenths, Syncs: []float64{0, round.Elapsed},
+		x: "seconds since the beginning", words: tenths, Syncs: []float64{0, round.Elapsed}, marks: []htmlMark{{"sync", "begin and end"}},
 	}
 	c.Data = make([][]*float64, len(parts)+2)
 	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], short(x)) }

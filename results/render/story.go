@@ -281,11 +281,7 @@ func bound(f results.Finding) string {
 	if f.Limit == nil {
 		return ""
 	}
-	unit := f.Unit
-	if unit == "" {
-		unit = f.Limit.Unit
-	}
-	words := string(f.Limit.Op) + " " + measure.Amount(f.Limit.Bound, unit)
+	words := string(f.Limit.Op) + " " + measure.Amount(f.Limit.Bound, cmp.Or(f.Unit, f.Limit.Unit))
 	if f.Status == results.Pass && f.Limit.Level == profiles.LevelWarn {
 		words += " (warn)" // the number of the verdict is none of these
 	}

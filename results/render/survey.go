@@ -138,10 +138,7 @@ func volumeName(by []string, labels map[string]string) string {
 			values = append(values, labels[name])
 		}
 	}
-	if len(values) == 0 {
-		return "(no label)"
-	}
-	return strings.Join(values, " ")
+	return cmp.Or(strings.Join(values, " "), "(no label)")
 }
 
 // failsWords say why a volume does not hold; empty where it does.

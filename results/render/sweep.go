@@ -33,8 +33,8 @@ func (s story) foundLines() (lines page.Lines) {
 func (s story) findings() (parts []page.Part) {
 	why := page.Part{Title: "What was found, and why"}
 	for _, f := range s.found {
-		if f.Conf != "" {
-			parts = append(parts, page.Part{Title: "For nats.conf, based on these measurements", Code: f.Conf})
+		if f.conf != "" {
+			parts = append(parts, page.Part{Title: "For nats.conf, based on these measurements", Code: f.conf})
 			continue
 		}
 		why.Lines.Add(f.name, f.what+": "+f.reason)
@@ -67,7 +67,7 @@ func sweptWords(run *results.Run) (varied, fixed string) {
 // found is what the matrix of a sweep shows: a knee, or what nats.conf should say.
 type found struct {
 	name, what string
-	Conf       string // to be pasted into nats.conf
+	conf       string // to be pasted into nats.conf
 	reason     string
 }
 
@@ -76,7 +76,7 @@ type found struct {
 func foundBy(d results.Document) []found {
 	if d.Plan != nil {
 		if conf := natsConf(supported(d)...); conf != "" {
-			return []found{{Conf: conf}}
+			return []found{{conf: conf}}
 		}
 	}
 	if d.Matrix == nil {
@@ -88,7 +88,7 @@ func foundBy(d results.Document) []found {
 	case slots.Line == "":
 		all = append(all, found{name: "slots", what: "cannot be recommended", reason: slots.Reason + ". More --rounds, a longer --duration or a quieter machine may decide it."})
 	default:
-		all = append(all, found{name: "slots", what: slots.Line + ", the fewest that reach 95 % of the best throughput", Conf: natsConf(setting{fmt.Sprintf("max_concurrent_io: %d", slots.Enough), slots.Reason, slotsVersions})})
+		all = append(all, found{name: "slots", what: slots.Line + ", the fewest that reach 95 % of the best throughput", conf: natsConf(setting{fmt.Sprintf("max_concurrent_io: %d", slots.Enough), slots.Reason, slotsVersions})})
 	}
 	for _, p := range d.Matrix.Predictions {
 		all = append(all, predicted(p))

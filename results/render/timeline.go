@@ -1,7 +1,6 @@
 package render
 
 import (
-	"fmt"
 	"time"
 
 	"storebench/internal/measure"
@@ -20,10 +19,7 @@ func after(s float64) time.Duration { return time.Duration(s * float64(time.Seco
 
 // stood is a share of time in which operations stood still; none is no word.
 func stood(share float64) string {
-	if share == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%.2g %%", 100*share)
+	return page.If(share != 0, "%.2g %%", 100*share)
 }
 
 // clock is the time of day so many seconds into the run.
