@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -83,10 +84,7 @@ func parseDisk(name string, document []byte) (Disk, error) {
 		}
 		return Disk{}, errors.New("the disk tells none")
 	}
-	disk := Disk{Name: name, Model: s.Model, Errors: s.Grown, Celsius: s.Temperature.Current}
-	if disk.Model == "" {
-		disk.Model = s.Scsi
-	}
+	disk := Disk{Name: name, Model: cmp.Or(s.Model, s.Scsi), Errors: s.Grown, Celsius: s.Temperature.Current}
 	if s.Status != nil {
 		disk.Healthy = &s.Status.Passed
 	}

@@ -68,18 +68,12 @@ func (l *Limits) device(fields []string) {
 	if i >= 0 {
 		limit = l.IO[i]
 	}
+	of := map[string]*int64{"rbps": &limit.ReadBytes, "wbps": &limit.WriteBytes, "riops": &limit.Reads, "wiops": &limit.Writes}
 	for _, field := range fields[1:] {
 		key, value, _ := strings.Cut(field, "=")
 		n, _ := strconv.ParseInt(value, 10, 64) // 0 for "max"
-		switch key {
-		case "rbps":
-			limit.ReadBytes = lower(limit.ReadBytes, n)
-		case "wbps":
-			limit.WriteBytes = lower(limit.WriteBytes, n)
-		case "riops":
-			limit.Reads = lower(limit.Reads, n)
-		case "wiops":
-			limit.Writes = lower(limit.Writes, n)
+		if to := of[key]; to != nil {
+			*to = lower(*to, n)
 		}
 	}
 	switch {
@@ -93,8 +87,7 @@ func (l *Limits) device(fields []string) {
 // lower is the lower of two limits, of which 0 is none.
 func lower(a, b int64) int64 {
 	if a <= 0 || b > 0 && b < a {
-		b = max(0, b)
-		return b
+		return max(0, b)
 	}
 	return a
 }

@@ -162,7 +162,7 @@ func (m machine) server(p *process, configured ReadSettings, mostConfigured int6
 		}
 	}
 	if status, err := p.NewStatus(); err == nil {
-		s.User = new(uint32(status.UIDs[3]))
+		s.User, s.CPUs = new(uint32(status.UIDs[3])), float64(len(status.CpusAllowedList))
 	}
 	var err error
 	s.Version, err = p.version()
@@ -170,7 +170,9 @@ func (m machine) server(p *process, configured ReadSettings, mostConfigured int6
 	p.hide("GOMEMLIMIT and GOMAXPROCS", p.readEnvironment(&s), "")
 	s.Limits, err = m.limits(strconv.Itoa(p.PID))
 	p.hide("limits of its cgroups", err, "mount /sys/fs/cgroup")
-	s.CPUs = p.cpus(s.Limits)
+	if l := s.Limits; l != nil && l.CPUs > 0 && (s.CPUs == 0 || l.CPUs < s.CPUs) {
+		s.CPUs = l.CPUs
+	}
 	p.readStore(&s, configured, mostConfigured)
 	s.Pod = p.pod()
 	return shown{s, p.hidden}
@@ -259,16 +261,4 @@ func (p *process) variable(name string) (value string, set bool) {
 		}
 	}
 	return "", false
-}
-
-// cpus is how many processors a process may use.
-func (p *process) cpus(l *Limits) float64 {
-	allowed := 0.0
-	if status, err := p.NewStatus(); err == nil {
-		allowed = float64(len(status.CpusAllowedList))
-	}
-	if l != nil && l.CPUs > 0 && (allowed == 0 || l.CPUs < allowed) {
-		return l.CPUs
-	}
-	return allowed
 }

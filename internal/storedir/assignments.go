@@ -1,6 +1,7 @@
 package storedir
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 
@@ -76,11 +77,7 @@ func (a *assignments) take(s streamAssignment) {
 	if err != nil || json.Unmarshal(s.Config, &named) != nil {
 		return
 	}
-	account := s.Client.Account
-	if s.Client.Service != "" {
-		account = s.Client.Service
-	}
-	name := asset(account, named.Name)
+	name := asset(cmp.Or(s.Client.Service, s.Client.Account), named.Name)
 	a.configs[name] = config
 	a.assets[s.Group.Name] = name
 	for _, c := range s.Consumers {

@@ -167,8 +167,7 @@ func (c *counter) result(state *State) *Counted {
 		n.Deleted = n.Last - n.First + 1 - n.Msgs
 	}
 	if !c.tooMany {
-		subjects := uint64(len(c.subjects))
-		n.Subjects = &subjects
+		n.Subjects = new(uint64(len(c.subjects)))
 	}
 	return &n
 }

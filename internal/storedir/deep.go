@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/maphash"
 	"io"
 	"io/fs"
@@ -234,12 +235,8 @@ var (
 )
 
 type recordReader struct {
-	in   *bufio.Reader
-	hash interface {
-		io.Writer
-		Reset()
-		Sum([]byte) []byte
-	}
+	in      *bufio.Reader
+	hash    hash.Hash
 	offset  int64
 	last    uint64
 	subject []byte

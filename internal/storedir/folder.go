@@ -238,8 +238,7 @@ func (w *walk) unread(path string, err error) {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		err = at.Err
 	}
 	w.store.Unread.note(Item{path, err.Error(), isDamage(err)})

@@ -145,14 +145,12 @@ func (s *State) decrypt(in io.ReaderAt, open func([]byte) ([]byte, error), lost 
 // parse reads what lies before the hash (recoverFullState in filestore.go).
 func (s *State) parse(in *fields, lost func(held) bool) error {
 	magic, version := in.byte(), in.byte()
-	switch {
-	case in.err != nil || magic != stateMagic || version == 0:
+	if in.err != nil || magic != stateMagic || version == 0 {
 		return errDamaged
-	case version > stateMaxVersion:
-		s.Version = int(version)
+	}
+	if s.Version = int(version); version > stateMaxVersion {
 		return errNewer
 	}
-	s.Version = int(version)
 	s.Msgs, s.MsgBytes, s.First = in.uvarint(), in.uvarint(), in.uvarint()
 	s.FirstTime = moment(in.varint())
 	s.Last, s.LastTime = in.uvarint(), moment(in.varint())
@@ -233,26 +231,18 @@ func (f *fields) uvarint() uint64 {
 	}
 	ahead, _ := f.in.Peek(int(min(maxVarint, f.left)))
 	v, n := binary.Uvarint(ahead)
-	f.advance(n)
-	return v
-}
-
-func (f *fields) varint() int64 {
-	if f.err != nil {
-		return 0
-	}
-	ahead, _ := f.in.Peek(int(min(maxVarint, f.left)))
-	v, n := binary.Varint(ahead)
-	f.advance(n)
-	return v
-}
-
-func (f *fields) advance(n int) {
 	if n <= 0 {
 		f.err = errDamaged
-		return
+		return 0
 	}
 	f.skip(uint64(n))
+	return v
+}
+
+// varint has its sign in the lowest bit.
+func (f *fields) varint() int64 {
+	v := f.uvarint()
+	return int64(v>>1) ^ -int64(v&1)
 }
 
 // count is a number of things that take at least a byte each.

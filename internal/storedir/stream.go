@@ -142,29 +142,18 @@ func cipherOf(size int64) Cipher {
 // parseConfig reads a stream's meta.inf. An encrypted one gives nothing; what it begins
 // with tells nothing, since that is random.
 func parseConfig(data []byte, encrypted bool) (*Config, error) {
-	// The names in the file are StreamConfig's in stream.go; Replicas is num_replicas.
+	// The names in the file are StreamConfig's in stream.go, as are those of Config but for one.
 	var in struct {
-		Retention   string `json:"retention"`
-		Replicas    int    `json:"num_replicas"`
-		Compression string `json:"compression"`
-		MaxBytes    int64  `json:"max_bytes"`
-		MaxMsgs     int64  `json:"max_msgs"`
-		MaxMsgsPer  int64  `json:"max_msgs_per_subject"`
-		MaxMsgSize  int64  `json:"max_msg_size"`
-		Discard     string `json:"discard"`
-		Rollup      bool   `json:"allow_rollup_hdrs"`
-		Persist     string `json:"persist_mode"`
-
-		MaxAge time.Duration `json:"max_age"`
+		Config
+		NumReplicas int `json:"num_replicas"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil && encrypted {
 		return nil, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("%w: not the JSON of a stream, or encrypted and without meta.key", errDamaged)
 	}
-	c := Config(in)
-	c.Compression = cmp.Or(c.Compression, "none")
-	return &c, nil
+	in.Replicas, in.Compression = in.NumReplicas, cmp.Or(in.Compression, "none")
+	return &in.Config, nil
 }
 
 func (w *walk) consumers(d folder, s *Stream) {

@@ -104,11 +104,8 @@ func (w *walk) seen() func() (files, bytes int64) {
 }
 
 func fits(pattern, name string) bool {
-	if pattern == "" {
-		return true
-	}
-	ok, err := path.Match(pattern, name)
-	return ok && err == nil
+	ok, _ := path.Match(pattern, name) // a wrong pattern fits nothing
+	return ok || pattern == ""
 }
 
 func (w *walk) account(d folder, account string) {
@@ -172,9 +169,7 @@ func (w *walk) assign() {
 	of, whole := map[string]string{}, w.store.Whole()
 	for i := range w.store.Groups {
 		g := &w.store.Groups[i]
-		if g.Asset == "" {
-			g.Asset = w.known.assets[g.Name]
-		}
+		g.Asset = cmp.Or(g.Asset, w.known.assets[g.Name])
 		if g.Kind == "stream" {
 			of[g.Asset] = g.Name
 		}
