@@ -107,11 +107,7 @@ func (k kernel) numberOf(name string) (deviceNumber, bool) {
 
 // diskstatsName looks a device up in /proc/diskstats, where its counters are.
 func (k kernel) diskstatsName(n deviceNumber) string {
-	data, err := os.ReadFile(filepath.Join(k.proc, "diskstats"))
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(linux.Text(filepath.Join(k.proc, "diskstats"))) {
 		fields := strings.Fields(line)
 		if len(fields) > 2 && fields[0]+":"+fields[1] == n.String() {
 			return fields[2]

@@ -58,11 +58,7 @@ func askUUID(dir string) (string, error) {
 // udevUUID is what udev has found on a block device; empty where there is no udev, as in most
 // containers.
 func udevUUID(number string) string {
-	data, err := os.ReadFile("/run/udev/data/b" + number)
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(linux.Text("/run/udev/data/b" + number)) {
 		if uuid, ok := strings.CutPrefix(line, "E:ID_FS_UUID="); ok {
 			return strings.TrimSpace(uuid)
 		}

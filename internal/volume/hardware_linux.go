@@ -69,10 +69,7 @@ func kindOf(dir string) string {
 // nvmeKind names the network that lies between, if there is one. With several paths the
 // controllers lie below the device.
 func nvmeKind(dir string) string {
-	files, err := filepath.Glob(filepath.Join(dir, "device/nvme*/transport"))
-	if err != nil {
-		files = nil
-	}
+	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport")) // none after an error
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {
 		if transport := linux.Text(file); transport != "" && transport != "pcie" {
 			return "NVMe over " + transport

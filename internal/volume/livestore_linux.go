@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/linux"
@@ -150,7 +149,7 @@ func newFileSystem(path string) (fileSystem, error) {
 	if err != nil {
 		return "", err
 	}
-	return fileSystem(deviceNumber{uint32(m.Major), uint32(m.Minor)}.String()), nil
+	return fileSystem(numberOf(m)), nil
 }
 
 // holds reports whether an open file lies on the file system. It asks nothing of the file's own,
@@ -177,18 +176,13 @@ func (f openFile) pathOnly() bool {
 // on, from the process's own mount table, or "".
 func (f openFile) mountDevice() string {
 	id := f.info("mnt_id:")
-	table, err := os.Open(fmt.Sprintf("/proc/%d/mountinfo", f.pid))
-	if err != nil {
-		return ""
+	mounts, _ := readMounts(strconv.Itoa(f.pid)) // none where they cannot be read
+	for _, m := range mounts {
+		if strconv.Itoa(m.ID) == id {
+			return numberOf(m)
+		}
 	}
-	defer table.Close()
-	mounts, err := mountinfo.GetMountsFromReader(table, func(m *mountinfo.Info) (skip, stop bool) {
-		return strconv.Itoa(m.ID) != id, false
-	})
-	if err != nil || len(mounts) == 0 {
-		return ""
-	}
-	return deviceNumber{uint32(mounts[0].Major), uint32(mounts[0].Minor)}.String()
+	return ""
 }
 
 // openBelow reports whether some process that can be looked at has a file in

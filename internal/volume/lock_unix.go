@@ -40,20 +40,26 @@ func tryLock(f *os.File, mode lockMode) error {
 }
 
 func flock(f *os.File, how int) error {
+	return withFD(f, func(fd int) error {
+		for {
+			if err := unix.Flock(fd, how); !errors.Is(err, unix.EINTR) {
+				return err
+			}
+		}
+	})
+}
+
+// withFD calls do with the descriptor of f, which stays open meanwhile.
+func withFD(f *os.File, do func(fd int) error) error {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return err
 	}
-	var result error
-	err = conn.Control(func(fd uintptr) {
-		for {
-			result = unix.Flock(int(fd), how)
-			if !errors.Is(result, unix.EINTR) {
-				return
-			}
-		}
-	})
-	return errors.Join(err, result)
+	var done error
+	if err := conn.Control(func(fd uintptr) { done = do(int(fd)) }); err != nil {
+		return err
+	}
+	return done
 }
 
 // syncDir makes the entries of a directory durable. File systems that cannot

@@ -2,11 +2,13 @@ package volume
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -108,10 +110,7 @@ func (t mountTable) longest(path string, major, minor uint32) *mountinfo.Info {
 			other = longer(other, m)
 		}
 	}
-	if exact != nil {
-		return exact
-	}
-	return other
+	return cmp.Or(exact, other)
 }
 
 func longer(a, b *mountinfo.Info) *mountinfo.Info {
@@ -135,45 +134,21 @@ func upperDir(options string) string {
 // unescapeOverlay takes the backslashes away with which whoever mounted an
 // overlay protected commas and the like: the kernel shows them as they were
 // given.
-func unescapeOverlay(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+1 < len(s) {
-			i++
-		}
-		b.WriteByte(s[i])
-	}
-	return b.String()
-}
+func unescapeOverlay(s string) string { return protected.ReplaceAllString(s, "$1") }
 
 // unescapeOctal undoes the kernel's \ooo for the characters that separate
 // fields and options; mountinfo does so for names but not for options.
 func unescapeOctal(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if c, ok := octal(s[i:]); ok {
-			b.WriteByte(c)
-			i += 3
-			continue
-		}
-		b.WriteByte(s[i])
-	}
-	return b.String()
+	return octal.ReplaceAllStringFunc(s, func(escaped string) string {
+		c, _ := strconv.ParseUint(escaped[1:], 8, 8) // as the pattern has it
+		return string([]byte{byte(c)})
+	})
 }
 
-func octal(s string) (byte, bool) {
-	if len(s) < 4 || s[0] != '\\' {
-		return 0, false
-	}
-	n := 0
-	for _, digit := range []byte(s[1:4]) {
-		if digit < '0' || digit > '7' {
-			return 0, false
-		}
-		n = n<<3 | int(digit-'0')
-	}
-	return byte(n), n < 256
-}
+var (
+	protected = regexp.MustCompile(`(?s)\\(.)`)
+	octal     = regexp.MustCompile(`\\[0-3][0-7]{2}`)
+)
 
 // mountPoint says whether something is mounted on path, which is absolute and without
 // symbolic links. It asks the kernel's table and never the mount itself, which may hang.

@@ -9,7 +9,7 @@ import (
 // plainOptions are the mount options without a value that say something about
 // speed or durability. All others are dropped: a mount's options hold user
 // names, passwords, addresses and paths.
-var plainOptions = names(`
+var plainOptions = strings.Fields(`
 	rw ro sync async dirsync
 	noatime relatime nodiratime strictatime lazytime
 	barrier nobarrier volatile
@@ -22,7 +22,7 @@ var plainOptions = names(`
 `)
 
 // valuedOptions are those with a value.
-var valuedOptions = names(`
+var valuedOptions = strings.Fields(`
 	data barrier commit discard stripe dax
 	logbufs logbsize sunit swidth allocsize
 	compress compress-force fsync fsync_mode
@@ -33,14 +33,6 @@ var valuedOptions = names(`
 // safeValue is what the value of a listed option may look like: a word or a
 // number, never a path or an address with a user.
 var safeValue = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,32}$`)
-
-func names(list string) map[string]bool {
-	set := make(map[string]bool)
-	for _, name := range strings.Fields(list) {
-		set[name] = true
-	}
-	return set
-}
 
 // listedOptions keeps of comma-separated mount options those on the list, each
 // once, in the order given.
@@ -63,9 +55,9 @@ func listedOptions(groups ...string) []string {
 func listed(option string) bool {
 	name, value, valued := strings.Cut(option, "=")
 	if !valued {
-		return plainOptions[name]
+		return slices.Contains(plainOptions, name)
 	}
-	return valuedOptions[name] && safeValue.MatchString(value)
+	return slices.Contains(valuedOptions, name) && safeValue.MatchString(value)
 }
 
 // noBarrier names the option that lets the file system skip flushing the

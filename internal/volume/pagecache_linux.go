@@ -99,16 +99,3 @@ func InMetadata(f *os.File) (is bool, err error) {
 	err = withFD(f, func(fd int) error { return unix.Fstatfs(fd, &fs) })
 	return fs.Type == unix.BTRFS_SUPER_MAGIC, err
 }
-
-// withFD calls do with the descriptor of f, which stays open meanwhile.
-func withFD(f *os.File, do func(fd int) error) error {
-	conn, err := f.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var done error
-	if err := conn.Control(func(fd uintptr) { done = do(int(fd)) }); err != nil {
-		return err
-	}
-	return done
-}

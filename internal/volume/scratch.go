@@ -170,55 +170,39 @@ func (d *folder) scratch(m Marker, noLocks bool) (*Scratch, error) {
 // when somebody put another directory in its place, and ErrNotScratch when it is no longer
 // storebench's.
 func Join(ctx context.Context, place Place) (*Scratch, error) {
-	d, err := openFolder(place.Path)
-	if err != nil {
-		return nil, fmt.Errorf("join the scratch directory: %w", err)
-	}
-	s, err := d.join(ctx, place)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("join the scratch directory: %w", err), d.Close())
-	}
-	return s, nil
-}
-
-func (d *folder) join(ctx context.Context, place Place) (*Scratch, error) {
-	if err := place.check(d.file); err != nil {
-		return nil, err
-	}
-	err := waitLock(ctx, d.file, shared)
-	noLocks := errors.Is(err, errNoLocks)
-	if err != nil && !noLocks {
-		return nil, err
-	}
-	m, err := d.marker() // only now: it may have been cleared while we waited
-	if err != nil {
-		return nil, err
-	}
-	return d.scratch(m, noLocks)
+	return openScratch("join", place, func(dir *os.File) error { return waitLock(ctx, dir, shared) })
 }
 
 // Reopen opens the scratch directory of a run that has ended, for as long as nobody clears it.
 // The error wraps ErrLocked while a process of the run lives, and ErrUnmarked when the marker
 // is gone.
 func Reopen(path string) (*Scratch, error) {
-	d, err := openFolder(path)
+	return openScratch("open", Place{Path: path}, func(dir *os.File) error { return tryLock(dir, exclusive) })
+}
+
+// openScratch opens one that is there, and locks it. Errors begin with the verb.
+func openScratch(verb string, place Place, lock func(dir *os.File) error) (*Scratch, error) {
+	d, err := openFolder(place.Path)
 	if err != nil {
-		return nil, fmt.Errorf("open the scratch directory: %w", err)
+		return nil, fmt.Errorf("%s the scratch directory: %w", verb, err)
 	}
-	s, err := d.reopen()
+	s, err := d.take(place, lock)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open the scratch directory: %w", err), d.Close())
+		return nil, errors.Join(fmt.Errorf("%s the scratch directory: %w", verb, err), d.Close())
 	}
 	return s, nil
 }
 
-func (d *folder) reopen() (*Scratch, error) {
-	err := tryLock(d.file, exclusive)
+func (d *folder) take(place Place, lock func(dir *os.File) error) (*Scratch, error) {
+	if err := place.check(d.file); err != nil {
+		return nil, err
+	}
+	err := lock(d.file)
 	noLocks := errors.Is(err, errNoLocks)
 	if err != nil && !noLocks {
 		return nil, err
 	}
-	m, err := d.marker()
+	m, err := d.marker() // only now: it may have been cleared while we waited
 	if err != nil {
 		return nil, err
 	}
