@@ -17,7 +17,7 @@ const tail = 0.9
 // by its step's flushes alone. By the others it is a warning at most, and an undecided one unless the volume was
 // slow for too much of the whole run even if it was fast in all of the time that nobody watched, and no lack of CPU
 // can explain that.
-func between(run *Run, f Finding, m measure.Measurement, step Step, sure measure.Confidence) Finding {
+func between(run *Run, f Finding, m measure.Measurement, sure measure.Confidence) Finding {
 	switch {
 	case m.Kind != measure.FileSync || f.Limit.Stat.Name != profiles.StatQuantile:
 		return f

@@ -135,7 +135,7 @@ func (v *Verdict) judgeLimit(run *Run, limit *profiles.Limit, sure measure.Confi
 			case step.Informative:
 				v.Informative = append(v.Informative, judgeOne(run, limit, m, step, sure))
 			default:
-				v.Findings = append(v.Findings, between(run, judgeOne(run, limit, m, step, sure), m, step, sure))
+				v.Findings = append(v.Findings, between(run, judgeOne(run, limit, m, step, sure), m, sure))
 			}
 		}
 		if step.judgedBy(limit) {

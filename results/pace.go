@@ -75,7 +75,7 @@ func pace(run *Run) []Finding {
 			within = append(within, c.of(step, m, moments))
 		}
 	}
-	if all := append(lasting(run, across), within...); len(all) > 0 {
+	if all := append(lasting(across), within...); len(all) > 0 {
 		return []Finding{paceFinding(run, all)}
 	}
 	return nil
@@ -200,7 +200,7 @@ func (c change) of(step Step, m measure.Measurement, moments []moment) change {
 
 // lasting keeps the changes that are not of one round alone: those that a second
 // round shows too, or another step.
-func lasting(run *Run, all []change) []change {
+func lasting(all []change) []change {
 	steps := map[string]bool{}
 	for _, c := range all {
 		steps[c.step.Title()] = true
