@@ -33,8 +33,6 @@ var (
 	rewrites = []string{"Encrypting stream", "Converting to"}
 )
 
-func newLog() *log { return &log{ready: make(chan struct{})} }
-
 // read reads the log to its end.
 func (l *log) read(from io.Reader) {
 	ready := false
@@ -55,17 +53,15 @@ func (l *log) read(from io.Reader) {
 
 // keep counts lines that say the same of several streams as one.
 func (l *log) keep(e serverlog.Event) {
-	same := func(i int) bool {
-		return l.grave[i].Text == strings.TrimSpace(e.Text) || e.Kind != serverlog.Other && l.kinds[i] == e.Kind
-	}
-	for i := range l.grave {
-		if same(i) {
+	text := strings.TrimSpace(e.Text)
+	for i, said := range l.grave {
+		if said.Text == text || e.Kind != serverlog.Other && l.kinds[i] == e.Kind {
 			l.grave[i].Count++
 			return
 		}
 	}
 	if len(l.grave) < mostSaid {
-		l.grave, l.kinds = append(l.grave, Said{Level: e.Level.String(), Text: strings.TrimSpace(e.Text), Grave: e.Grave(), Count: 1}), append(l.kinds, e.Kind)
+		l.grave, l.kinds = append(l.grave, Said{Level: e.Level.String(), Text: text, Grave: e.Grave(), Count: 1}), append(l.kinds, e.Kind)
 	}
 }
 

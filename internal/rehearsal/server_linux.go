@@ -86,7 +86,7 @@ func (v inside) launch(s step) (*run, error) {
 		return nil, err
 	}
 	defer give.Close()
-	r := &run{log: newLog(), ended: make(chan struct{}), most: v.Memory}
+	r := &run{log: &log{ready: make(chan struct{})}, ended: make(chan struct{}), most: v.Memory}
 	r.cmd = exec.Command("/proc/self/fd/4", "-c", "/dev/fd/3")
 	if s.Linked {
 		r.cmd.Args = []string{"nats-server", Command, "/dev/fd/3"}

@@ -82,22 +82,17 @@ func eachServer(ask func(e *examining, s host.Server, pid string)) func(*examini
 
 // sentence says the same once, with whom it is true of.
 func sentence(facts []fineFact) string {
-	var order []string
-	of := map[string][]string{}
-	for _, f := range facts {
-		if !slices.Contains(order, f.what) {
-			order = append(order, f.what)
+	var said []string
+	for _, same := range results.GroupBy(facts, func(f fineFact) string { return f.what }) {
+		var of []string
+		for _, f := range same {
+			if f.of != "" {
+				of = append(of, f.of)
+			}
 		}
-		if f.of != "" {
-			of[f.what] = append(of[f.what], f.of)
-		}
+		said = append(said, same[0].what+page.If(of != nil, " (%s)", page.Names(of)))
 	}
-	for i, what := range order {
-		if of[what] != nil {
-			order[i] += " (" + page.Names(of[what]) + ")"
-		}
-	}
-	return strings.Join(order, "; ")
+	return strings.Join(said, "; ")
 }
 
 // factRules are asked one after another for what JetStream suffers from and for what is fine. One that

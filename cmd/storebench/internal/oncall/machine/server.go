@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"storebench/internal/host"
 	"storebench/internal/measure"
 	"storebench/internal/natsfs"
+	"storebench/results"
 	"storebench/results/page"
 )
 
@@ -85,19 +87,8 @@ func storeMounts(e *examining, s host.Server, pid string) {
 
 // sharedVolumes finds servers that store on one file system.
 func sharedVolumes(e *examining) {
-	on := map[string][]host.Server{}
-	var order []string
-	for _, s := range e.machine.Servers {
-		if s.Mount == nil {
-			continue
-		}
-		if on[s.Mount.Number] == nil {
-			order = append(order, s.Mount.Number)
-		}
-		on[s.Mount.Number] = append(on[s.Mount.Number], s)
-	}
-	for _, number := range order {
-		servers := on[number]
+	mounted := slices.DeleteFunc(slices.Clone(e.machine.Servers), func(s host.Server) bool { return s.Mount == nil })
+	for _, servers := range results.GroupBy(mounted, func(s host.Server) string { return s.Mount.Number }) {
 		if len(servers) == 1 {
 			e.isFine("alone on the volume", strconv.Itoa(servers[0].PID))
 			continue
