@@ -142,8 +142,7 @@ func (g *raftGroup) noSnapshot(ctx context.Context, begin time.Time, sampler *me
 // withoutLeader says whether a request to the meta group found no leader that could
 // carry it out: none answered in time, or a server refused it for want of one.
 func withoutLeader(err error) bool {
-	var refused *jetstream.APIError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return refused.Code == http.StatusServiceUnavailable
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrTimeout) || errors.Is(err, nats.ErrNoResponders)

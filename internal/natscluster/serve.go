@@ -94,8 +94,7 @@ func guard(t task, commands io.Reader, answers io.Writer) error {
 	}
 	err = cmd.Wait()
 	killGroup(cmd.Process.Pid) // a script may have left its nats-server behind
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if errors.As(err, new(*exec.ExitError)) {
 		err = nil // that is the state
 	}
 	_, failed := fmt.Fprintln(answers, cmd.ProcessState)

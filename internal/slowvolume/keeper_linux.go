@@ -220,20 +220,6 @@ func runsAs(pid int, name string) bool {
 	return err == nil && strings.HasPrefix(string(cmdline), name+"\x00")
 }
 
-// processState returns the letter of a process's state, 0 when it is gone.
-func processState(pid int) byte {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-	// The name before it, in parentheses, may hold anything.
-	_, rest, ok := strings.Cut(string(stat[strings.LastIndexByte(string(stat), ')')+1:]), " ")
-	if !ok || rest == "" {
-		return 0
-	}
-	return rest[0]
-}
-
 // waitFor polls until ok or until the time is over, and returns the last
 // answer.
 func waitFor(limit time.Duration, ok func() bool) bool {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -181,7 +182,7 @@ func (v *volume) Stop() error {
 		return fmt.Errorf("stop FUSE server: %w", err)
 	}
 	pid := v.cmd.Process.Pid
-	if !waitFor(callLimit, func() bool { return processState(pid) == 'T' }) {
+	if !waitFor(callLimit, func() bool { return stopped(pid) }) {
 		return fmt.Errorf("FUSE server, process %d, does not stop", pid)
 	}
 	return nil
@@ -297,3 +298,13 @@ func CanBlock(fs string) error {
 
 // CanFile says why file volumes cannot be made here; nil when they can.
 func CanFile() error { return fileKind.possible() }
+
+// stopped says whether a signal has stopped a process.
+func stopped(pid int) bool {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	stat, err := p.Stat()
+	return err == nil && stat.State == "T"
+}
