@@ -117,7 +117,11 @@ func (p Part) Tables() (tables []Part) {
 	if len(p.Rows) == 0 {
 		return nil
 	}
-	for _, piece := range p.pieces(paper) {
+	room := paper
+	if p.Whole { // a browser folds its cells
+		room = math.MaxInt32
+	}
+	for _, piece := range p.pieces(room) {
 		t := Part{Title: p.Title, Marks: p.Marks}
 		if tables == nil {
 			t.Headroom = p.Headroom

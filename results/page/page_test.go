@@ -158,7 +158,7 @@ func TestTableStaysWhole(t *testing.T) {
 		{"drain", "+1 %", "2 s", "2 s", "too few rounds (4, 3)"},
 	}}}}
 	var out strings.Builder
-	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^drain .* 2 s  too few rounds \(4, 3\)$`).MatchString(out.String()) {
+	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^raw-sync-sequential .* short of CPU \(29 %, 28 %\)$`).MatchString(out.String()) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }

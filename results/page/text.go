@@ -21,7 +21,7 @@ const (
 	widestText = 120 // columns of a sentence, which is hard to read in longer lines
 	gap        = 2   // columns between those of a table
 	narrow     = 24  // columns that text in a table needs
-	narrowest  = 16  // and those that it gets where the table is to stay whole
+	narrowest  = 20  // and those that it gets where the table is to stay whole
 )
 
 // room is how many columns there are for tables and for sentences: as COLUMNS says, else as many as the
@@ -215,7 +215,8 @@ func cells(row []string, piece []int) (some table.Row) {
 	return some
 }
 
-// fitted aligns some columns, and makes those of words as narrow as the room asks for, the last one first.
+// fitted aligns some columns, and makes those of words as narrow as the room asks for, the last one first;
+// of a table that stays whole the first one, which names the rows.
 func (p Part) fitted(piece []int, room int) []table.ColumnConfig {
 	widths, over := p.widths(), -room-gap
 	configs := make([]table.ColumnConfig, len(piece))
@@ -225,12 +226,13 @@ func (p Part) fitted(piece []int, room int) []table.ColumnConfig {
 			configs[n].Align, configs[n].AlignHeader = text.AlignRight, text.AlignRight
 		}
 	}
-	for least := narrow; least >= narrowest; least-- {
-		for n, c := range slices.Backward(piece) {
-			if less := min(over, widths[c]-least); less > 0 && p.Word(c) {
-				widths[c], over = widths[c]-less, over-less
-				configs[n].WidthMax, configs[n].WidthMaxEnforcer = widths[c], text.WrapSoft
-			}
+	order, least := slices.Backward(piece), narrow
+	if p.Whole {
+		order, least = slices.All(piece), narrowest
+	}
+	for n, c := range order {
+		if less := min(over, widths[c]-least); less > 0 && p.Word(c) {
+			configs[n].WidthMax, configs[n].WidthMaxEnforcer, over = widths[c]-less, text.WrapSoft, over-less
 		}
 	}
 	return configs
