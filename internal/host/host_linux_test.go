@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/procfs"
 
 	"storebench/internal/linux"
 )
@@ -252,6 +253,28 @@ func TestEarlierLife(t *testing.T) {
 		}
 		if !slices.Equal(earlier, test.earlier) {
 			t.Errorf("%s: %v, want %v", name, earlier, test.earlier)
+		}
+	}
+}
+
+// TestStoreByOpenFiles: the store is found also where its own path, an account or a stream is called jetstream.
+func TestStoreByOpenFiles(t *testing.T) {
+	for _, test := range [][2]string{
+		{"data/jetstream", "$G/streams/S/msgs/1.blk"}, {"jetstream/n1", "$SYS/_js_/_meta_/tav.idx"}, {"data", "jetstream/streams/jetstream/msgs/1.blk"},
+	} {
+		dir := filepath.Join(t.TempDir(), test[0])
+		name := filepath.Join(dir, "jetstream", test[1])
+		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		file, err := os.Create(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var s Server
+		p := process{kernel: linux.Running, Proc: procfs.Proc{PID: os.Getpid()}}
+		if err := errors.Join(p.readFiles(&s), file.Close()); err != nil || s.StoreDir != dir {
+			t.Errorf("%s: the store is %s, %v", name, s.StoreDir, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -172,14 +173,19 @@ func parseArguments(args []string) (told arguments) {
 	return told
 }
 
+// inStore finds the store_dir above a block or a vote. Its own path may have a directory jetstream, too.
+var inStore = regexp.MustCompile(`^(.*)/jetstream/[^/]+/(?:streams|_js_)/[^/]+/(?:msgs/\d+\.blk|tav\.idx)$`)
+
 // readFiles counts the open files, and finds the store by those of its blocks and votes.
 func (p *process) readFiles(s *Server) error {
 	found := false
 	err := p.kernel.OpenFiles(p.PID, func(file linux.OpenFile) {
 		s.OpenFiles++
-		dir, _, ok := strings.Cut(file.Target, "/jetstream/")
-		if !found && ok && (strings.HasSuffix(file.Target, ".blk") || strings.HasSuffix(file.Target, "/tav.idx")) {
-			s.StoreDir, found = dir, true
+		if found {
+			return
+		}
+		if m := inStore.FindStringSubmatch(file.Target); m != nil {
+			s.StoreDir, found = m[1], true
 		}
 	})
 	if err != nil {
