@@ -280,6 +280,7 @@ type Mount struct {
 // Store is what lies in a server's store directory, and what room it has, in bytes.
 type Store struct {
 	Used       int64 `json:"used"`
+	Gone       bool  `json:"gone,omitempty"` // it has no file, and nothing that was not read
 	Available  int64 `json:"available"`
 	VolumeSize int64 `json:"volume_size"`
 	// Inodes is how many more files fit, where the file system has a number of them.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -219,16 +220,22 @@ func chooseSlots(s *host.Server) {
 	}
 }
 
-// store adds up a server's store.
-func (w *worker) store(ctx context.Context, t storeTask) error {
-	free, err := volume.FreeSpace(t.Dir)
+// addUp adds up a server's store, and gives a sign of life each second.
+func (t storeTask) addUp(ctx context.Context, send func(event)) error {
+	on := t.Dir
+	if _, err := os.Lstat(on); errors.Is(err, fs.ErrNotExist) {
+		on = filepath.Dir(on)
+	}
+	free, err := volume.FreeSpace(on)
 	if err != nil {
 		return err
 	}
 	found := &host.Store{Available: free.Bytes, VolumeSize: free.Size, Pool: free.Pool, Inodes: free.Inodes, InodesKnown: free.InodesKnown}
 	dir, err := storedir.Find(t.Dir)
-	if _, empty := errors.AsType[*storedir.NotStoreError](err); empty {
-		w.send(event{Store: found}) // no stream yet
+	if _, none := errors.AsType[*storedir.NotStoreError](err); none || on != t.Dir { // no stream yet, or one behind a link
+		_, err := os.Lstat(t.Dir + "/jetstream")
+		found.Gone = errors.Is(err, fs.ErrNotExist)
+		send(event{Store: found})
 		return nil
 	} else if err != nil {
 		return err
@@ -237,13 +244,14 @@ func (w *worker) store(ctx context.Context, t storeTask) error {
 	read, err := storedir.Read(ctx, dir, storedir.Options{Progress: func(int64, int64) {
 		if time.Since(last) >= time.Second {
 			last = time.Now()
-			w.send(event{}) // a sign of life
+			send(event{}) // a sign of life
 		}
 	}})
 	if err != nil {
 		return err
 	}
-	found.Used = read.Bytes
+	unread := slices.ContainsFunc(read.Unread.Items, func(i storedir.Item) bool { return !i.Damaged })
+	found.Used, found.Gone = read.Bytes, read.Bytes == 0 && !unread
 	for _, s := range read.Streams {
 		if s.Config == nil || s.Config.MaxBytes <= 0 {
 			found.Unbounded++
@@ -251,6 +259,6 @@ func (w *worker) store(ctx context.Context, t storeTask) error {
 		}
 		found.Promised += s.Config.MaxBytes
 	}
-	w.send(event{Store: found})
+	send(event{Store: found})
 	return nil
 }

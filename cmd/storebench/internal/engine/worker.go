@@ -42,7 +42,7 @@ func (w *worker) do(ctx context.Context, t task) error {
 		w.host(ctx, *t.Host)
 		return nil
 	case t.Store != nil:
-		return w.store(ctx, *t.Store)
+		return t.Store.addUp(ctx, w.send)
 	case t.Watch != nil:
 		return w.watch(ctx, *t.Watch)
 	case t.Follow != nil:

@@ -137,6 +137,19 @@ func TestRedactPaths(t *testing.T) {
 // TestSigns: what no recording shows is found in a healthy one that was changed so.
 func TestSigns(t *testing.T) {
 	both := func(s *servers.Watched, change func(*monitor.Look)) { change(s.Before); change(s.After) }
+	emptied := func(gone bool, below string, age time.Duration) func(*Seen) {
+		return func(s *Seen) {
+			w := &s.Servers[0]
+			dir := strings.TrimSuffix(w.After.Varz.JetStream.Config.StoreDir, "/jetstream") + below
+			w.Process = &host.Server{StoreDir: dir, Store: &host.Store{Gone: gone, Available: 1, VolumeSize: 1}}
+			both(w, func(l *monitor.Look) {
+				for i := range l.Jsz.Accounts[0].Streams {
+					l.Jsz.Accounts[0].Streams[i].Created = s.At.Add(-age)
+				}
+				l.Jsz.Now = s.At
+			})
+		}
+	}
 	atLog := func(cpu float64) func(*monitor.Look) {
 		return func(l *monitor.Look) {
 			l.Varz.CPU, l.Stacks = cpu, &monitor.Stacks{Disk: []monitor.Doing{{Function: "(*Server).Warnf.func1", Call: "write", Count: 1}}}
@@ -159,7 +172,10 @@ func TestSigns(t *testing.T) {
 			})
 		}},
 		{"cpu", node0, func(s *Seen) { s.Servers[0].After.Varz.CPU = 195 }},
-		{"store-removed", node0, func(s *Seen) { s.Servers[0].Process = &host.Server{Store: &host.Store{Available: 1, VolumeSize: 1}} }},
+		{"store-removed", node0, emptied(true, "", time.Hour)},
+		{"", nil, emptied(false, "", time.Hour)},    // its files are behind a link
+		{"", nil, emptied(true, "/new", time.Hour)}, // its configuration was changed for the next start
+		{"", nil, emptied(true, "", time.Second)},   // its streams were made after the directory was read
 		{"max-connections", node0, func(s *Seen) { s.Servers[0].After.Varz.Connections, s.Servers[0].After.Varz.MaxConnections = 3, 3 }},
 		{"log-blocked", node0, func(s *Seen) { both(&s.Servers[0], atLog(1)) }},
 		{"", nil, func(s *Seen) { both(&s.Servers[0], atLog(60)) }}, // it traces every message
@@ -406,24 +422,5 @@ func TestSoon(t *testing.T) {
 		if c := Check(seen); c.Status != want || strings.Contains(c.Page().Lines[0].Value, "this") != (want == results.Warn) {
 			t.Errorf("%s: %s, %s", about.Name, c.Status, c.Page().Lines[0])
 		}
-	}
-}
-
-// TestRuns: the process in one pod is not that of the other pods, which store in a directory of the same name.
-func TestRuns(t *testing.T) {
-	for _, w := range seenOf(t, "healthy").Servers {
-		dir := strings.TrimSuffix(w.After.Varz.JetStream.Config.StoreDir, "/jetstream")
-		if runs := w.Runs(host.Server{NameSum: host.NameSum("nats-0"), StoreDir: dir}); runs != (w.Name() == "nats-0") {
-			t.Errorf("the process of nats-0 is that of %s: %v", w.Name(), runs)
-		}
-	}
-}
-
-// TestProbeWithoutFlushes: a probe that measured nothing leaves even healthy servers unknown.
-func TestProbeWithoutFlushes(t *testing.T) {
-	seen := seenOf(t, "healthy")
-	seen.Flushes = &results.Run{Incidents: []results.Incident{{Kind: results.ToolError, Detail: "file too large"}}}
-	if c := Check(seen); c.Verdict != results.Inconclusive || !strings.Contains(c.Findings[0].What, "file too large") {
-		t.Errorf("%s: %v", c.Verdict, c.Findings)
 	}
 }

@@ -5,6 +5,7 @@ package servers
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -38,18 +39,32 @@ func (w Watched) Name() string {
 	return cmp.Or(w.After.Server, w.Before.Server)
 }
 
-// Runs says whether a process is that server: by its monitoring port, or by its store and its name. The
-// servers of a cluster mostly have the same store_dir, each on its own machine.
+// startsWithin is how long after its process a server may say that it started.
+const startsWithin = 3 * time.Second
+
+// Runs says whether a process is that server: by its monitoring port, or by two of its name, its store and its start, as
+// servers elsewhere may have any one of them. One whose /varz hangs tells its name alone.
 func (w Watched) Runs(p host.Server) bool {
 	if p.Monitor != "" && (w.Before.Server == p.Monitor || w.After.Server == p.Monitor) {
 		return true
 	}
-	for _, l := range []*monitor.Look{w.After, w.Before} {
-		if l.Varz != nil && l.Varz.JetStream.Config != nil && p.StoreDir != "" && l.Varz.JetStream.Config.StoreDir == p.StoreDir+"/jetstream" {
-			return p.NameSum == 0 || p.NameSum == host.NameSum(l.Varz.Name)
-		}
+	v := w.varz()
+	if v == nil {
+		return p.Name != "" && p.Name == w.Name()
 	}
-	return false
+	store, start := w.storesIn(p.StoreDir), v.Start.Sub(p.Started).Abs() < startsWithin
+	return p.Name == v.Name && (store || start) || p.Name == "" && store && start
+}
+
+// storesIn says whether it names a directory as its store_dir, which may be relative.
+func (w Watched) storesIn(dir string) bool {
+	v := w.varz()
+	if v == nil || v.JetStream.Config == nil {
+		return false
+	}
+	named := v.JetStream.Config.StoreDir
+	dir = path.Join(dir, "jetstream")
+	return dir == named || strings.HasSuffix(dir, "/"+named)
 }
 
 // Cluster is the servers that are compared with each other. One that is in no cluster is alone.
@@ -125,12 +140,7 @@ func once(watched []Watched) (all []*server) {
 }
 
 // varz is what it says of itself; nil where it did not answer.
-func (s *server) varz() *monitor.Varz {
-	if s.After.Varz != nil {
-		return s.After.Varz
-	}
-	return s.Before.Varz
-}
+func (w Watched) varz() *monitor.Varz { return cmp.Or(w.After.Varz, w.Before.Varz) }
 
 // inNone says whether it tells that it is in no cluster.
 func (s *server) inNone() bool { return s.varz() != nil && s.varz().Cluster.Name == "" }

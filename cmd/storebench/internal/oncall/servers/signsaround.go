@@ -124,13 +124,20 @@ func littleRoom(s *server) string {
 	return full.What
 }
 
-// storeGone: it counts stored bytes, and its store directory has none: the files were removed, or something is mounted over them.
+// storeGone: its streams hold bytes, and the directory that it names has none: the files were removed, or something is mounted over them.
+// The directory was read just before the first look, so new streams do not count.
 func storeGone(s *server) string {
-	if s.Process == nil || s.Process.Store == nil || s.Before.Jsz == nil || s.After.Jsz == nil {
+	p := s.Process
+	if p == nil || p.Store == nil || !p.Store.Gone || !s.storesIn(p.StoreDir) {
 		return ""
 	}
-	stored := min(s.Before.Jsz.Store, s.After.Jsz.Store)
-	return page.If(stored > 0 && s.Process.Store.Used == 0, "it has stored %s, and %s holds no store", page.Size(int64(stored)), s.Process.StoreDir)
+	var stored uint64
+	for _, c := range s.streams {
+		if c.Config != nil && c.Config.Storage == "file" && s.Before.Jsz.Now.Sub(c.Created) > settled {
+			stored += c.State.Bytes
+		}
+	}
+	return page.If(stored > 0, "it has stored %s, and %s holds no store", page.Size(int64(stored)), p.StoreDir)
 }
 
 // Signs of what is between servers.

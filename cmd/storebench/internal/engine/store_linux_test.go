@@ -1,0 +1,28 @@
+package engine
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// TestStoreGone: a store is gone where nothing is left of it, and not where it lies behind a link.
+func TestStoreGone(t *testing.T) {
+	for change, want := range map[string]bool{
+		"true": false, "rm -r data": true, "rm -r data/jetstream": true, "rm -r data/jetstream/A": true, "find data -type f -delete": true,
+		"mv data/jetstream far; ln -s ../far data/jetstream":                           false,
+		"mv data/jetstream/A far; ln -s ../../far data/jetstream/A":                    false,
+		"mv data/jetstream/A/streams/S far; ln -s $PWD/far data/jetstream/A/streams/S": false,
+	} {
+		prepare := exec.CommandContext(t.Context(), "sh", "-ec", "mkdir -p data/jetstream/A/streams/S/msgs; echo 1 >data/jetstream/A/streams/S/msgs/1.blk; "+change)
+		prepare.Dir = t.TempDir()
+		if said, err := prepare.CombinedOutput(); err != nil {
+			t.Fatal(err, string(said))
+		}
+		var last event
+		err := storeTask{Dir: filepath.Join(prepare.Dir, "data")}.addUp(t.Context(), func(ev event) { last = ev })
+		if err != nil || last.Store.Gone != want {
+			t.Errorf("%s: %+v, %v", change, last.Store, err)
+		}
+	}
+}

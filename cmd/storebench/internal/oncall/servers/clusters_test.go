@@ -1,0 +1,38 @@
+package servers
+
+import (
+	"testing"
+	"time"
+
+	"storebench/internal/host"
+	"storebench/internal/monitor"
+)
+
+// TestRuns: a process is not that of servers elsewhere, which may have the same store_dir, or the same name.
+func TestRuns(t *testing.T) {
+	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
+	for name, test := range map[string]struct {
+		store string // as /varz has it; empty where that hangs
+		of    host.Server
+		want  bool
+	}{
+		"its own":                    {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/data"}, true},
+		"another pod":                {"/data/jetstream", host.Server{Name: "n1", StoreDir: "/data", Started: now}, false},
+		"another cluster":            {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/srv/data"}, false},
+		"its name is not known":      {"/data/jetstream", host.Server{StoreDir: "/data", Started: now}, true},
+		"another one without a name": {"/data/jetstream", host.Server{StoreDir: "/data"}, false},
+		"a relative store_dir":       {"data/jetstream", host.Server{Name: "n0", StoreDir: "/srv/data"}, true},
+		"store_dir is a link":        {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/mnt/a", Started: now}, true},
+		"/varz hangs":                {"", host.Server{Name: "n0"}, true},
+		"that of another one does":   {"", host.Server{Name: "n1"}, false},
+	} {
+		l := &monitor.Look{Routes: &monitor.Routez{Name: "n0"}}
+		if test.store != "" {
+			l.Varz = &monitor.Varz{Name: "n0", Start: now}
+			l.Varz.JetStream.Config = &monitor.JetStreamConfig{StoreDir: test.store}
+		}
+		if got := (Watched{Watched: monitor.Watched{Before: l, After: l}}).Runs(test.of); got != test.want {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
