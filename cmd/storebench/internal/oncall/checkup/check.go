@@ -156,14 +156,14 @@ const logsStaleAfter = 10 * time.Minute
 // soon are warnings of a store and a machine that end in lost messages, or in JetStream that stops.
 var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer, finding.ForeignFiles}
 
-// addOthers adds what no cause has taken up: of logs all, of a store and a machine what fails, or will soon. These see the same
-// volume, of which is told once.
+// addOthers adds what no cause has taken up: of logs all, of a store and a machine what fails, will soon, or is not known. These
+// see the same volume, of which is told once.
 func (c *Checkup) addOthers(others []*other) {
 	healthy := !slices.ContainsFunc(c.Seen.Servers, func(w servers.Watched) bool { return w.After.Health.Reasons() != nil })
 	for _, o := range others {
 		f, ofLogs := &o.Finding, o.from != ofStore && o.from != ofMachine
 		known := slices.ContainsFunc(c.Findings, func(k *finding.Finding) bool { return k.Name == f.Name && k.Status == f.Status })
-		if o.told || !ofLogs && (f.Status != results.Fail && !f.Is(soon...) && !f.Is(finding.NotRead) || known) {
+		if o.told || !ofLogs && (f.Status <= results.Warn && !f.Is(soon...) || known) {
 			continue
 		}
 		if ofLogs && len(c.Seen.Servers) > 0 && !f.Is(finding.StreamDeleted) { // streams stay deleted

@@ -5,11 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/cmd/storebench/internal/oncall/machine"
+	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/internal/host"
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
+	"storebench/internal/storedir"
 	"storebench/internal/volume"
+	"storebench/results"
 )
 
 // TestFullPool: a full thin pool comes before the hang that it causes. A full file system causes none.
@@ -55,5 +59,15 @@ func TestPingsWithoutCPU(t *testing.T) {
 		if found := Check(seen).Findings; (len(found) > 0) != slow || slow && (found[0].Name != "network" || found[0].Against == nil) {
 			t.Errorf("%s: %+v", rtt, found)
 		}
+	}
+}
+
+// TestStoreUnknown: what inspect cannot tell of a store, doctor does not call clear.
+func TestStoreUnknown(t *testing.T) {
+	seen, f := seenOf(t, "healthy"), finding.NoMetaSnapshot.Says("this")
+	f.Status = results.Inconclusive
+	seen.Store = &store.Inspection{Store: &storedir.Store{}, Findings: []*finding.Finding{f}}
+	if c := Check(seen); c.Verdict != results.Inconclusive {
+		t.Errorf("%s: %+v", c.Verdict, c.Findings)
 	}
 }
