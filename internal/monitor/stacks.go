@@ -172,7 +172,7 @@ func (g *goroutine) doing() (kind int, d Doing) {
 	case g.own == "":
 	case g.slot, g.state == "chan receive" && disk.MatchString(g.source):
 		return 1, d
-	case g.call != "" && g.state == "syscall":
+	case g.call != "" && g.state == "syscall", g.state == "IO wait" && logging.MatchString(g.own): // a log may be a pipe or a socket that Go polls
 		d.Call = g.call
 		return 0, d
 	case strings.HasPrefix(g.state, "sync.Mutex") || strings.HasPrefix(g.state, "sync.RWMutex"):

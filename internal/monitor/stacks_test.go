@@ -74,3 +74,13 @@ func TestStacks(t *testing.T) {
 		t.Error("a page is taken for stacks")
 	}
 }
+
+// TestLogging: a write to a pipe that does not block waits in Go, and not in the kernel.
+func TestLogging(t *testing.T) {
+	for state, want := range map[string]bool{"syscall": true, "IO wait": true, "runnable": false} {
+		got, err := readStacks(strings.NewReader("goroutine 7 [" + state + "]:\nos.(*File).Write(0x1)\n" + serverPackage + "(*Server).Warnf.func1(0x1)\n"))
+		if err != nil || got.Logging() != want {
+			t.Errorf("%s: %+v, %v", state, got, err)
+		}
+	}
+}
