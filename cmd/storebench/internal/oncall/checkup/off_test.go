@@ -73,3 +73,18 @@ func TestAlone(t *testing.T) {
 		}
 	}
 }
+
+// TestGoneBesideCore: a server without JetStream does not stand in for a member that is gone.
+func TestGoneBesideCore(t *testing.T) {
+	c := Check(threeServers(3, func(server string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+		switch l.Jsz.Accounts = nil; server {
+		case "n0":
+			l.Jsz.Meta.Replicas = []monitor.Replica{{Name: "n1", Current: true}, {Name: "n3", Active: time.Minute}}
+		case "n2":
+			l.Jsz = &monitor.Jsz{Now: l.At, Disabled: true}
+		}
+	}))
+	if len(c.Findings) != 1 || !c.Findings[0].Is(finding.ServerGone) {
+		t.Errorf("%s: %+v", c.Verdict, c.Findings)
+	}
+}

@@ -335,7 +335,7 @@ const (
 
 // miscounted: it counts an account far above what all servers of its cluster store of it.
 func miscounted(s *server) string {
-	if s.After.Jsz == nil || s.After.Jsz.Meta != nil && s.After.Jsz.Meta.Size > len(s.others)+1 {
+	if s.After.Jsz == nil || s.After.Jsz.Meta != nil && s.After.Jsz.Meta.Size > s.members(s.others) {
 		return "" // others may store the rest
 	}
 	held := map[string]uint64{}

@@ -142,21 +142,29 @@ func storeGone(s *server) string {
 
 // Signs of what is between servers.
 
+// members counts this server and those of some others that answered and belong to a meta group. A cluster may have servers without JetStream.
+func (s *server) members(others []*server) int {
+	n := 1
+	for _, o := range others {
+		if j := o.After.Jsz; o != s && o.After.Answered() && (j == nil || j.Meta != nil || o.off()) {
+			n++
+		}
+	}
+	return n
+}
+
 // lostServers are those that were not asked, or did not answer, and of which the meta group or a stream hears nothing.
 func lostServers(s *server) (gone []monitor.Replica) {
 	j := s.After.Jsz
 	if j == nil || j.Meta == nil {
 		return nil
 	}
-	answered := 1
 	for _, o := range s.others {
-		if o.After.Answered() {
-			answered++
-		} else if s.Before.Routes.To(o.name) && s.After.Routes != nil && !s.After.Routes.To(o.name) { // it ended between the looks
+		if !o.After.Answered() && s.Before.Routes.To(o.name) && s.After.Routes != nil && !s.After.Routes.To(o.name) { // it ended between the looks
 			gone = append(gone, monitor.Replica{Name: o.name})
 		}
 	}
-	if answered >= j.Meta.Size { // where a route is cut, the leader may not know a server's name
+	if s.members(s.others) >= j.Meta.Size { // where a route is cut, the leader may not know a server's name
 		return nil
 	}
 	for _, r := range j.Meta.Replicas {
