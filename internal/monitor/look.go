@@ -25,7 +25,7 @@ type Look struct {
 	Routes  *Routez          `json:"routez,omitempty"`
 	Stacks  *Stacks          `json:"stacksz,omitempty"`
 	// Unloaded is as Server.Unloaded has it.
-	Unloaded []string `json:"unloaded,omitempty"`
+	Unloaded map[string]uint64 `json:"unloaded,omitempty"`
 }
 
 // Timing is how an endpoint answered.
@@ -60,7 +60,7 @@ func Take(ctx context.Context, s *Server, wait time.Duration) *Look {
 		t.ask(ctx, "raftz "+account, t.groups(account))
 	}
 	if v, j := l.Varz, l.Jsz; v != nil && v.System != "" && j != nil && j.Meta != nil && j.API.Level > 0 {
-		t.ask(ctx, "subsz", into(func(ctx context.Context) ([]string, error) { return s.Unloaded(ctx, v.System, j) }, &l.Unloaded))
+		t.ask(ctx, "subsz", into(func(ctx context.Context) (map[string]uint64, error) { return s.Unloaded(ctx, v.System, j) }, &l.Unloaded))
 	}
 	t.all.Wait()
 	return l

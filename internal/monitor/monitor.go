@@ -173,18 +173,20 @@ func (s *Server) Ipqueuesz(ctx context.Context) (map[string]Queue, error) {
 
 // Unloaded are the streams, as ACCOUNT > STREAM, for which a server of a cluster answers others, and which are not in its jsz.
 // Those that need a newer server show in this alone (setupInfoSub in jetstream_cluster.go). No other subject is kept.
-func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (names []string, err error) {
+// One that is made at this moment looks the same. Each has the number of the client that answers for it: one that is made anew gets another.
+func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (map[string]uint64, error) {
 	var v struct {
 		Subs []struct {
 			Subject string `json:"subject"`
+			Client  uint64 `json:"cid"`
 		} `json:"subscriptions_list"`
 	}
 	own := Server{Name: s.Name, ask: s.ask, memory: bounded.NewMemory(mostKept / 8)} // several for each Raft group, which are not kept
-	err = own.get(ctx, question{
+	err := own.get(ctx, question{
 		"subsz", url.Values{"subs": {"true"}, "acc": {system}, "limit": {allSubs}},
 		map[string]any{"subscriptions": true, "account": system, "limit": json.Number(allSubs)},
 	}, &v)
-	has := map[string]bool{}
+	has, names := map[string]bool{}, map[string]uint64{}
 	for _, a := range j.Accounts {
 		for _, stream := range a.Streams {
 			has[a.ID+"."+stream.Name] = true
@@ -192,7 +194,7 @@ func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (names []s
 	}
 	for _, sub := range v.Subs {
 		if name, is := strings.CutPrefix(sub.Subject, "$JSC.SI."); is && !has[name] && !strings.ContainsAny(name, "*>") {
-			names = append(names, strings.Replace(name, ".", " > ", 1))
+			names[strings.Replace(name, ".", " > ", 1)] = sub.Client
 		}
 	}
 	return names, err

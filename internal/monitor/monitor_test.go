@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,8 +114,8 @@ func TestLook(t *testing.T) {
 		if l.Health.Status != "ok" || !l.Answered() {
 			t.Errorf("%+v", l.Health)
 		}
-		if names, err := one.Unloaded(t.Context(), l.Varz.System, l.Jsz); err != nil || !slices.Equal(names, []string{"APP > NEWER"}) {
-			t.Errorf("%q, %v", names, err)
+		if names, err := one.Unloaded(t.Context(), l.Varz.System, l.Jsz); err != nil || len(names) != 1 || names["APP > NEWER"] == 0 {
+			t.Errorf("%v, %v", names, err)
 		}
 		stacks, err := one.Stacksz(t.Context())
 		if err != nil || stacks.Goroutines < 10 {

@@ -181,9 +181,12 @@ func (r redactor) look(l *monitor.Look) {
 	if l.Varz != nil {
 		l.Varz.System = r.hide("account", l.Varz.System)
 	}
-	for i, name := range l.Unloaded {
-		l.Unloaded[i] = strings.Trim(r.reason("'"+name+"'"), "'")
+	unloaded := map[string]uint64{}
+	for _, name := range slices.Sorted(maps.Keys(l.Unloaded)) {
+		account, stream, _ := strings.Cut(name, " > ")
+		unloaded[r.hide("account", account)+" > "+r.hide("stream", stream)] = l.Unloaded[name]
 	}
+	l.Unloaded = unloaded
 	if l.Jsz != nil {
 		for i := range l.Jsz.Accounts {
 			a := &l.Jsz.Accounts[i]

@@ -256,7 +256,7 @@ func TestStreams(t *testing.T) {
 	unloaded := func(name string, since uint64) answers { // on n2
 		return func(server string, look uint64, l *monitor.Look, _ *monitor.Stream) {
 			if l.Varz.System, l.Jsz.Accounts[0].ID = "SECRET", "ID"; server == "n2" && look >= since {
-				l.Unloaded = []string{name}
+				l.Unloaded = map[string]uint64{name: 7}
 			}
 		}
 	}
@@ -411,6 +411,16 @@ func TestStreams(t *testing.T) {
 		{"2.10 does not ask", 1, needs(2, 0), "", pass},
 		{"a cluster has not loaded a stream", 3, unloaded("SECRET > SECRET", 0), "offline [n2]", fail},
 		{"it is made at this moment", 3, unloaded("SECRET > SECRET", 1), "", pass},
+		{"it is made anew in each look", 3, func(_ string, look uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Unloaded = map[string]uint64{"A > T": 7 + look}
+		}, "", pass},
+		{"a server that was not asked may have it", 2, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
+			l.Unloaded = map[string]uint64{"A > T": 7}
+		}, "not-loaded [n0 n1]", results.Inconclusive},
+		{"an archive tells of one moment", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			unloaded("A > T", 0)(server, look, l, s)
+			l.Jsz.Now = time.Time{}
+		}, "not-loaded [n2]", results.Inconclusive},
 		{"newer servers have, and count on this one", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
 			unloaded("ID > S", 0)(server, look, l, s)
 			unmade(false, 1)(server, look, l, s)

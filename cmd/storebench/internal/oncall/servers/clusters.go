@@ -98,6 +98,7 @@ func Clusters(watched []Watched) (list []*Cluster) {
 		s.cluster.servers = append(s.cluster.servers, s)
 	}
 	for _, s := range all {
+		s.asked = all
 		s.others = slices.DeleteFunc(slices.Clone(s.cluster.servers), func(o *server) bool { return o == s })
 	}
 	if len(list) == 1 {

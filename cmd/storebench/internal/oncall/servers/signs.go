@@ -18,6 +18,7 @@ type server struct {
 	name    string
 	cluster *Cluster
 	others  []*server // of its cluster
+	asked   []*server // all, of other clusters too
 	streams map[string]stream
 	served  map[string]*monitor.Cluster // the streams of all clusters, by the ids of their accounts
 	sick    bool                        // a cause was found there already

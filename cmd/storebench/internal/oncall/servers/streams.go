@@ -235,10 +235,9 @@ func moving(s *server, _ string, c stream) string {
 	return "is being moved or scaled"
 }
 
-// offline: it has not loaded streams that need a newer server. Alone it lists them as empty. In a cluster it says the same of
-// those that are not placed on it.
+// offline: it has not loaded streams that need a newer server. Alone it lists them as empty.
 func offline(s *server) string {
-	var found []string
+	found, _ := s.unloaded()
 	for name, c := range s.streams {
 		if has := s.After.Jsz.API.Level; c.Config != nil && has > 0 && c.State.Last == 0 {
 			if needs, _ := strconv.Atoi(c.Config.Metadata.Level); needs > has {
@@ -246,15 +245,31 @@ func offline(s *server) string {
 			}
 		}
 	}
-	for _, name := range s.After.Unloaded {
-		c := s.served[name]
-		placed := c == nil || slices.ContainsFunc(c.Replicas, func(r monitor.Replica) bool { return r.Name == s.name })
-		if placed && slices.Contains(s.Before.Unloaded, name) {
-			found = append(found, name+" is known to it and not loaded"+page.If(c == nil, ", nor on another server that was asked"))
-		}
-	}
 	slices.Sort(found)
 	return some(found, "nats stream report")
+}
+
+// notLoaded: the same in a cluster, where it cannot be told whether they are offline.
+func notLoaded(s *server) string {
+	_, found := s.unloaded()
+	return some(found, "nats stream report")
+}
+
+// unloaded are the streams that a server of a cluster knows and has not loaded. It says the same of those that are placed on newer
+// servers, and for a moment of one that it makes: so all members must have answered, at two times.
+func (s *server) unloaded() (offline, unsure []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.After.Unloaded)) {
+		c, text := s.served[name], name+" is known to it and not loaded"
+		switch {
+		case s.Before.Unloaded[name] != s.After.Unloaded[name] || s.Before.Jsz == nil || s.After.Jsz == nil || s.After.Jsz.Meta == nil:
+		case c != nil && !slices.ContainsFunc(c.Replicas, func(r monitor.Replica) bool { return r.Name == s.name }):
+		case !s.apart(), c == nil && s.members(s.asked) < s.After.Jsz.Meta.Size:
+			unsure = append(unsure, text)
+		default:
+			offline = append(offline, text+page.If(c == nil, ", nor on another server"))
+		}
+	}
+	return offline, unsure
 }
 
 func origins(s *monitor.Stream) []monitor.Origin {
