@@ -14,9 +14,13 @@ func TestArchived(t *testing.T) {
 	archive := func(files map[string]string) *zip.Reader {
 		var data bytes.Buffer
 		w := zip.NewWriter(&data)
-		for _, name := range []string{"variables/0001", "health/0001", "jetstream_info/0001", "jetstream_info/0002"} {
+		for _, name := range []string{"variables/0001", "health/0001", "jetstream_info/0001", "jetstream_info/0002", "account_subs/0001", "account_subs/0002"} {
 			if text := files[name]; text != "" {
-				out, err := w.Create("capture/clusters/east/nats-0/" + name + ".json")
+				dir := "capture/clusters/east/nats-0/"
+				if strings.HasPrefix(name, "account_") {
+					dir = "capture/accounts/SYS/servers/east__nats-0/"
+				}
+				out, err := w.Create(dir + name + ".json")
 				if err == nil {
 					_, err = out.Write([]byte(text))
 				}
@@ -45,6 +49,13 @@ func TestArchived(t *testing.T) {
 	look := Watch(t.Context(), servers, 0, time.Minute)[0].After
 	if look.Varz == nil || look.Varz.Version != "2.12.4" || look.Jsz == nil || len(look.Jsz.Accounts) != 2 || look.Health.Reasons() == nil || look.Routes != nil {
 		t.Errorf("%+v", look)
+	}
+	servers, _ = Archived(archive(map[string]string{
+		"variables/0001": `{"server_id":"A","system_account":"SYS"}`, "jetstream_info/0001": `{"now":"2026-05-02T03:00:00Z","meta_cluster":{},"api":{"level":2}}`,
+		"account_subs/0001": `{"subscriptions_list":[{"subject":"$JSC.SI.A.ONE","cid":7}]}`, "account_subs/0002": `{"subscriptions_list":[{"subject":"$JSC.SI.A.TWO","cid":8}]}`,
+	}))
+	if look := Take(t.Context(), servers[0], time.Minute); look.Timing("subsz").Error != "" || len(look.Unloaded) != 2 {
+		t.Errorf("the subscriptions of the system account: %+v", look)
 	}
 	bomb := archive(map[string]string{"jetstream_info/0001": "{}", "jetstream_info/0002": "{}"})
 	for _, page := range bomb.File {
