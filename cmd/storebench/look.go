@@ -236,6 +236,10 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 // refused names what a server that answers did not tell of its health, its streams and its groups: a
 // proxy may let only some requests through. Only /raftz is missing by itself: before 2.10.18, and without groups.
 func (l *looking) refused(w servers.Watched) {
+	if w.Before.Answered() && !w.After.Answered() && !w.After.Timings[0].Hung {
+		l.miss(w.Name(), errors.New("it answered the first look and is gone in the second: it has ended, or restarts"), true)
+		return
+	}
 	for _, look := range []*monitor.Look{w.After, w.Before} {
 		missed := len(l.seen.Missed)
 		for _, t := range look.Timings {
