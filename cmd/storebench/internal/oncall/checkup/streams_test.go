@@ -416,11 +416,11 @@ func TestStreams(t *testing.T) {
 		}, "", pass},
 		{"a server that was not asked may have it", 2, func(_ string, _ uint64, l *monitor.Look, _ *monitor.Stream) {
 			l.Unloaded = map[string]uint64{"A > T": 7}
-		}, "not-loaded [n0 n1]", results.Inconclusive},
+		}, "maybe-offline [n0 n1]", results.Inconclusive},
 		{"an archive tells of one moment", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
 			unloaded("A > T", 0)(server, look, l, s)
 			l.Jsz.Now = time.Time{}
-		}, "not-loaded [n2]", results.Inconclusive},
+		}, "maybe-offline [n2]", results.Inconclusive},
 		{"newer servers have, and count on this one", 3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
 			unloaded("ID > S", 0)(server, look, l, s)
 			unmade(false, 1)(server, look, l, s)

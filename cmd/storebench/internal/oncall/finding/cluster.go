@@ -205,7 +205,7 @@ var (
 		"look again in a minute, and stop no server meanwhile; was a server removed? `nats stream report`", "as many servers as a stream has replicas, each with room for it"))
 	NoMember = elsewhere(plain("no-member", results.Warn, "the meta group does not count %s: no stream is placed there, and a majority needs more of the others",
 		"look again in a minute, and stop no other server meanwhile; has it just joined, or was it removed? `nats server report jetstream`", "if it stays so, its log and the leader's may say why: `storebench logs FILE`"))
-	NotLoaded = plain("not-loaded", results.Inconclusive, "it is not known whether streams are offline that %s did not load: they may need a newer nats-server",
+	MaybeOffline = plain("maybe-offline", results.Inconclusive, "it is not known whether streams are offline that %s did not load: they may need a newer nats-server",
 		"ask all running servers, with an --interval over 2s, or see whether streams are listed as offline: `nats stream report`", "if they are: start the newer version again, and delete nothing")
 	Moving = elsewhere(plain("stream-moving", results.Warn, "a move or scaling of streams on %s has not ended",
 		"look again in a minute, and stop no server meanwhile; do the new replicas catch up? `nats stream info STREAM`", "if not: do their servers run, with room for the stream? Their logs say it: `storebench logs FILE`"))

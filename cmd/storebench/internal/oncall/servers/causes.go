@@ -94,7 +94,7 @@ var reasons = []reason{
 	{about: finding.Behind, effect: true, proofs: []evidence{behindOthers}},
 	{about: finding.Unknown, effect: true, proofs: []evidence{noAnswer}},
 	{about: finding.Degraded, effect: true, certain: true, proofs: []evidence{ofStreams(degraded), ofConsumers(degradedConsumer)}},
-	{about: finding.NotLoaded, effect: true, certain: true, proofs: []evidence{notLoaded}},
+	{about: finding.MaybeOffline, effect: true, certain: true, proofs: []evidence{maybeOffline}},
 	{about: finding.Moving, effect: true, certain: true, proofs: []evidence{ofStreams(moving)}},
 	{about: finding.ReplicasDiffer, certain: true, proofs: []evidence{ofStreams(fewerMessages)}, excuses: mayLag},
 	{about: finding.ConsumerAhead, certain: true, proofs: []evidence{ofConsumers(ahead)}, excuses: mayLag},

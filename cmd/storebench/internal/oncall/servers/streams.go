@@ -249,8 +249,8 @@ func offline(s *server) string {
 	return some(found, "nats stream report")
 }
 
-// notLoaded: the same in a cluster, where it cannot be told whether they are offline.
-func notLoaded(s *server) string {
+// maybeOffline: the same in a cluster, where it cannot be told whether they are offline.
+func maybeOffline(s *server) string {
 	_, found := s.unloaded()
 	return some(found, "nats stream report")
 }
