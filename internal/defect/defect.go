@@ -18,6 +18,7 @@ import (
 type Defect struct {
 	Name     string   `yaml:"name"`  // in kebab-case; stable
 	Loses    string   `yaml:"loses"` // "the stream", "consumers"; empty where no data is lost
+	Stops    bool     `yaml:"stops"` // JetStream does not run at all
 	What     string   `yaml:"what"`
 	Affected Versions `yaml:"affected"`
 	// Mended has the first release of each line that is repaired, "2.14.10, 2.15.3"; empty while there is none.

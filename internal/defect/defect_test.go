@@ -16,8 +16,9 @@ import (
 var update = flag.Bool("update", false, "write docs/known-defects.md anew")
 
 const (
-	orders = "/data/jetstream/SHOP/streams/ORDERS"
-	ofRaft = "RAFT [aB3dE5fG - S-R3F-hJ7kL9mN] "
+	orders        = "/data/jetstream/SHOP/streams/ORDERS"
+	unknownPolicy = `[WRN]     Error unmarshalling consumer metafile "` + orders + `/obs/copy/meta.inf": can not unmarshal "\"flow_control\""`
+	ofRaft        = "RAFT [aB3dE5fG - S-R3F-hJ7kL9mN] "
 )
 
 // shown has for each defect that a log or a store can show a version that has it, one that has not, and a line as
@@ -58,6 +59,8 @@ var shown = map[string]struct {
 	"reset-removes-its-own-files":       {"2.10.29", "2.11.5", "[WRN] Detected stream cluster node skew 'SHOP > ORDERS'", nil},
 	"write-full-state-minutes":          {"2.10.18", "2.14.0", "[WRN] Filestore [ORDERS] WriteFullState took 2m1s (137235 bytes)", nil},
 	"damaged-index-stops-start":         {"2.14.9", "2.14.10", "panic: makeslice: len out of range\ngoroutine 1 [running]:\ngithub.com/nats-io/nats-server/v2/server.(*fileStore).recoverFullState(0xc00021c008)", nil},
+	"flow-control-downgrade-deletes":    {"2.12.0", "2.12.1", unknownPolicy, []Fact{"clustered"}},
+	"flow-control-downgrade-stops":      {"2.12.15", "2.14.0", unknownPolicy, []Fact{"clustered"}},
 	"unfinished-snapshot-chosen":        {"2.12.8", "2.12.9", "", []Fact{"unfinished-snapshot"}},
 	"shrinking-max-storage":             {"2.14.5", "2.14.6", "", []Fact{"no-max-file-store"}},
 	"leader-keeps-all-pending":          {"2.11.8", "2.11.9", "[WRN] " + ofRaft + "250000 append entries pending", nil},

@@ -6,6 +6,7 @@
 # affected    closed ranges of versions; one without a beginning goes back to versions that nobody looked at
 # mended      the first release of each line that has the repair; lines that are not named have none
 # loses       what is gone, or empty
+# stops       true where nothing is gone, and JetStream does not run at all
 # lines       what a log shows of it, one is enough: the kind of internal/serverlog, and words of the line; with
 #             ahead where it is yet to come then, and with ask where this line has other causes too
 # ahead       what shows that it is to come, one is enough; each is a question below
@@ -22,6 +23,7 @@ questions:
   empty-last-block: Is the last block of a stream 0 bytes long, and not 1.blk?
   encrypted: Are the streams encrypted (jetstream.key, or a meta.key beside meta.inf)?
   first-seq: Was a stream made with first_seq, and does its first message still have that sequence?
+  flow-control-consumer: Has a consumer ack_policy flow_control, as those that 2.14 and later make for mirrors and sources of work queues and interest streams?
   key-rewritten: Is a stream's meta.key newer than its meta.inf?
   large-payload: Is max_payload over 32 MB?
   no-max-file-store: Is max_file_store missing in the configuration?
@@ -74,6 +76,19 @@ defects:
   before: While the server still runs, change the description of every stream on it, which makes meta.inf and meta.key fit again. A copy of meta.key that is made now may be of the wrong key.
   now: Put meta.key back from a copy that is older than the start without index.db. Without one keep the files, and take the stream from a replica that is current.
   sources: [pull/7678]
+  known: seen
+- name: flow-control-downgrade-deletes
+  loses: all streams
+  what: A cluster that is downgraded with a consumer of ack_policy flow_control deletes all streams after 30 s
+  affected: ..2.11.9, 2.12.0..2.12.0
+  mended: 2.14.0
+  lines: [{kind: consumer-lost, text: can not unmarshal, ahead: true}]
+  ahead: [flow-control-consumer]
+  facts: [clustered]
+  when: start
+  before: If the older version runs, stop all servers now and copy their stores. Stay on 2.14 or later, or first delete the consumers with ack_policy flow_control; mirrors and sources of work queues and interest streams make them, so remove those too.
+  now: Restore a backup.
+  sources: [blob/v2.10.29/server/jetstream_cluster.go]
   known: seen
 - name: raised-limit-then-kill
   loses: messages
@@ -592,6 +607,22 @@ defects:
   now: Copy the stream's directory, move its msgs/index.db away, and start again. Up to 2.12.3 an encrypted stream then has the defect encrypted-meta-key-reset.
   sources: [compare/v2.14.8...v2.14.9, compare/v2.14.9...v2.14.10]
   known: read
+- name: flow-control-downgrade-stops
+  stops: true
+  what: A cluster that is downgraded with a consumer of ack_policy flow_control panics at each start, or from 2.12.5 on elects no meta leader
+  affected: 2.11.10..2.11.17, 2.12.1..2.12.15
+  mended: 2.14.0
+  lines:
+  - {kind: consumer-lost, text: can not unmarshal}
+  - {kind: apply-failed, text: "cluster entries: can not unmarshal"}
+  - {kind: stack, text: "processClusterCreateConsumer(", ask: "Did 2.14 or later run on this store before?"}
+  ahead: [flow-control-consumer]
+  facts: [clustered]
+  when: start
+  before: Stay on 2.14 or later, or first delete the consumers with ack_policy flow_control; mirrors and sources of work queues and interest streams make them, so remove those too.
+  now: Start the newer version again, and delete nothing; all streams come back.
+  sources: [blob/v2.12.4/server/jetstream_cluster.go]
+  known: seen
 - name: unfinished-snapshot-chosen
   what: A crash leaves half of a Raft snapshot, which the next start takes for the newest one
   affected: ..2.12.8, 2.14.0..2.14.0

@@ -6,6 +6,7 @@ import (
 
 	"storebench/internal/defect"
 	"storebench/results"
+	"storebench/results/page"
 )
 
 // ahead is what sets a defect off.
@@ -17,14 +18,14 @@ var ahead = map[string]string{
 // OfDefect is a known defect of nats-server on a node.
 func OfDefect(m defect.Match, node string) *Finding {
 	f := &Finding{
-		Name: m.Name, What: m.What, Certainty: Certain, Status: results.Warn, Storage: m.Loses != "",
+		Name: m.Name, What: m.What, Certainty: Certain, Status: results.Warn, Storage: m.Loses != "" || m.Stops,
 		Since: m.Event.At, Until: m.Event.At, Nodes: []string{node}, Now: []string{m.Now}, After: []string{upgradeTo(m.Defect)},
 	}
 	switch {
 	case m.Ahead:
 		f.What, f.Now = ahead[m.When]+" may set off a defect of nats-server: "+strings.ToLower(f.What[:1])+f.What[1:], []string{m.Before}
-	case m.Loses != "":
-		f.What += " (lost: " + m.Loses + ")"
+	case f.Storage:
+		f.What += page.If(m.Loses != "", " (lost: %s)", m.Loses)
 		if m.Certain() {
 			f.Status = results.Fail
 		}

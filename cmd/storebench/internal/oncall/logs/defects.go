@@ -10,7 +10,7 @@ import (
 	"storebench/results/page"
 )
 
-// addDefects adds the known defects of nats-server that the logs show for certain: those that lost data come first,
+// addDefects adds the known defects of nats-server that the logs show for certain: those that lost data or stop JetStream come first,
 // as they explain the others and do more harm. One that is only possible is a note; where the version would decide
 // about it, the first finding asks for it.
 func (d *Diagnosis) addDefects(nodes []*node) {
@@ -27,7 +27,7 @@ func (d *Diagnosis) addDefects(nodes []*node) {
 				}
 				possible = append(possible, m.Name)
 				continue
-			case m.Loses != "" && !m.Ahead:
+			case (m.Loses != "" || m.Stops) && !m.Ahead:
 				list = &first
 			}
 			f := finding.OfDefect(m, n.key)

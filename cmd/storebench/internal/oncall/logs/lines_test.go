@@ -66,6 +66,10 @@ func TestLinesOfTheirOwn(t *testing.T) {
 		{"an old server that is well", []string{"v2.9.25", "[INF] Server is ready"}, results.Inconclusive, "too-old", "before 2.10", ""},
 		{"messages that are gone", []string{"v2.15.3", "[WRN] JetStream consumer 'SHOP > ORDERS > mailer' delivered sequence 900 past last stream sequence of 700"}, results.Fail, "messages-lost", "messages are lost", ""},
 		{"a stream deleted by a defect", []string{"v2.14.6", `[WRN]   Error recreating stream "ORDERS": open ` + orders + ": permission denied (10077)"}, results.Fail, "unopenable-stream-deleted", "lost: the stream", ""},
+		{"a cluster stopped by a downgrade", []string{
+			"v2.12.4", `[INF]   Store Directory: "/data/jetstream"`, "[INF] JetStream cluster recovering state", "[INF] Server is ready",
+			`[WRN] Error applying JetStream cluster entries: can not unmarshal "\"flow_control\""`,
+		}, results.Fail, "flow-control-downgrade-stops", "downgraded", "lost:"},
 		{"the same without the defect", []string{"v2.14.10", `[WRN]   Error recreating stream "ORDERS": open ` + orders + ": permission denied (10077)"}, results.Fail, "permission", "may not write", "lost:"},
 		{"a stop that will lose a stream", []string{"v2.12.3", `[INF]   Store Directory: "/data/jetstream"`, "[INF]   Encryption:      AES-GCM", "[INF] Server is ready", "[WRN] Filestore [ORDERS] Recovering stream state from index errored: corrupt state file"}, results.Warn, "unclean-stop", "killed", ""},
 		{"killed while it restored", []string{"v2.15.3", "[INF]   Starting restore for stream 'SHOP > CARTS'", "[INF]   Starting restore for stream 'SHOP > ORDERS'", "[INF]   Restored 900 messages for stream 'SHOP > CARTS' in 3ms", "v2.15.3", "[INF] Server is ready"}, results.Fail, "killed-in-start", "while it restored SHOP > ORDERS,", ""},

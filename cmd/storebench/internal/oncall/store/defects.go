@@ -4,8 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/defect"
+	"storebench/internal/rehearsal"
 	"storebench/internal/storedir"
+	"storebench/results"
 )
 
 // Facts are those of the store that set off defects of nats-server.
@@ -40,4 +43,25 @@ func (i *Inspection) Facts() map[defect.Fact]bool {
 		}
 	}
 	return facts
+}
+
+// downgrades are the defects that a rehearsed version will meet in a cluster, where it does not know the ack_policy of a consumer.
+// The rehearsal does not get so far: it has no other servers.
+func (i *Inspection) downgrades() (found []*finding.Finding) {
+	for _, s := range i.Rehearsal.Starts {
+		facts := map[defect.Fact]bool{
+			"clustered": slices.ContainsFunc(i.Store.Groups, storedir.Group.Meta),
+			"flow-control-consumer": slices.ContainsFunc(s.Said, func(said rehearsal.Said) bool {
+				return strings.Contains(said.Text, "consumer metafile") && strings.Contains(said.Text, "can not unmarshal")
+			}),
+		}
+		for _, m := range defect.Find(defect.Seen{Version: s.Version, Facts: facts}) {
+			if !slices.ContainsFunc(found, func(f *finding.Finding) bool { return f.Name == m.Name }) {
+				f := finding.OfDefect(m, "nats-server "+s.Version)
+				f.Status = results.Fail
+				found = append(found, f)
+			}
+		}
+	}
+	return found
 }

@@ -16,7 +16,7 @@ import (
 // AddRehearsal adds what a rehearsed restart showed.
 func (i *Inspection) AddRehearsal(r *rehearsal.Report) {
 	i.Rehearsal = r
-	found := append(lostByStarts(r), failedStarts(r)...)
+	found := slices.Concat(i.downgrades(), lostByStarts(r), failedStarts(r))
 	for _, f := range found {
 		f.Where = f.Where[:min(len(f.Where), mostWhere)]
 		i.Status = max(i.Status, f.Status)
