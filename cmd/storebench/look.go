@@ -225,7 +225,7 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 			}
 		}
 		l.refused(w)
-		if at := slices.IndexFunc(l.processes, w.Runs); at >= 0 {
+		if at := w.Among(l.processes); at >= 0 {
 			w.Process, w.Around = &l.processes[at], &around[at]
 		}
 		l.seen.Servers = append(l.seen.Servers, w)

@@ -42,18 +42,33 @@ func (w Watched) Name() string {
 // startsWithin is how long after its process a server may say that it started.
 const startsWithin = 3 * time.Second
 
-// Runs says whether a process is that server: by its monitoring port, or by two of its name, its store and its start, as
-// servers elsewhere may have any one of them. One whose /varz hangs tells its name alone.
-func (w Watched) Runs(p host.Server) bool {
-	if p.Monitor != "" && (w.Before.Server == p.Monitor || w.After.Server == p.Monitor) {
-		return true
+// Among finds the server's process: the one that fits best, and none of two that fit alike. It is -1 for none.
+func (w Watched) Among(processes []host.Server) int {
+	at, best := -1, 0
+	for i, p := range processes {
+		switch n := w.fits(p); {
+		case n > best:
+			at, best = i, n
+		case n == best:
+			at = -1
+		}
 	}
-	v := w.varz()
-	if v == nil {
-		return p.Name != "" && p.Name == w.Name()
+	return at
+}
+
+// fits counts what a process has of the server; 0 where that is too little. Servers elsewhere may have its name, its store or its
+// start, so it takes two of these, or its monitoring port. One whose /varz hangs tells its name alone.
+func (w Watched) fits(p host.Server) int {
+	count := func(signs ...bool) int { return len(slices.DeleteFunc(signs, func(holds bool) bool { return !holds })) }
+	v, name := w.varz(), p.Name != "" && p.Name == w.Name()
+	n := count(name, w.storesIn(p.StoreDir), v != nil && v.Start.Sub(p.Started).Abs() < startsWithin)
+	switch {
+	case p.Monitor != "" && (w.Before.Server == p.Monitor || w.After.Server == p.Monitor):
+		return n + 4 // more than all three
+	case p.Name != "" && !name, v != nil && n < 2:
+		return 0
 	}
-	store, start := w.storesIn(p.StoreDir), v.Start.Sub(p.Started).Abs() < startsWithin
-	return p.Name == v.Name && (store || start) || p.Name == "" && store && start
+	return n
 }
 
 // storesIn says whether it names a directory as its store_dir, which may be relative.

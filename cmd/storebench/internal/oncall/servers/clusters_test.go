@@ -8,8 +8,8 @@ import (
 	"storebench/internal/monitor"
 )
 
-// TestRuns: a process is not that of servers elsewhere, which may have the same store_dir, or the same name.
-func TestRuns(t *testing.T) {
+// TestAmong: a process is not that of servers elsewhere, which may have the same store_dir, or the same name.
+func TestAmong(t *testing.T) {
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
 		store string // as /varz has it; empty where that hangs
@@ -31,8 +31,15 @@ func TestRuns(t *testing.T) {
 			l.Varz = &monitor.Varz{Name: "n0", Start: now}
 			l.Varz.JetStream.Config = &monitor.JetStreamConfig{StoreDir: test.store}
 		}
-		if got := (Watched{Watched: monitor.Watched{Before: l, After: l}}).Runs(test.of); got != test.want {
+		w := Watched{Watched: monitor.Watched{Before: l, After: l}}
+		if got := w.Among([]host.Server{test.of}) == 0; got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+		if at := w.Among([]host.Server{test.of, test.of}); at >= 0 {
+			t.Errorf("%s: one of two that are alike is taken", name)
+		}
+		if at := w.Among([]host.Server{test.of, {Name: "n0", StoreDir: "/data", Started: now}}); at != 1 && l.Varz != nil {
+			t.Errorf("%s: it is taken before one that fits better", name)
 		}
 	}
 }
