@@ -424,3 +424,12 @@ func TestSoon(t *testing.T) {
 		}
 	}
 }
+
+// TestProbeWithoutFlushes: a probe that measured nothing leaves even healthy servers unknown.
+func TestProbeWithoutFlushes(t *testing.T) {
+	seen := seenOf(t, "healthy")
+	seen.Flushes = &results.Run{Incidents: []results.Incident{{Kind: results.ToolError, Detail: "file too large"}}}
+	if c := Check(seen); c.Verdict != results.Inconclusive || !strings.Contains(c.Findings[0].What, "file too large") {
+		t.Errorf("%s: %v", c.Verdict, c.Findings)
+	}
+}

@@ -60,12 +60,12 @@ func (w Watched) Among(processes []host.Server) int {
 // start, so it takes two of these, or its monitoring port. One whose /varz hangs tells its name alone.
 func (w Watched) fits(p host.Server) int {
 	count := func(signs ...bool) int { return len(slices.DeleteFunc(signs, func(holds bool) bool { return !holds })) }
-	v, name := w.varz(), p.Name != "" && p.Name == w.Name()
+	v, name := w.varz(), p.NameSum != 0 && p.NameSum == host.NameSum(w.Name())
 	n := count(name, w.storesIn(p.StoreDir), v != nil && v.Start.Sub(p.Started).Abs() < startsWithin)
 	switch {
 	case p.Monitor != "" && (w.Before.Server == p.Monitor || w.After.Server == p.Monitor):
 		return n + 4 // more than all three
-	case p.Name != "" && !name, v != nil && n < 2:
+	case p.NameSum != 0 && !name, v != nil && n < 2:
 		return 0
 	}
 	return n

@@ -16,15 +16,15 @@ func TestAmong(t *testing.T) {
 		of    host.Server
 		want  bool
 	}{
-		"its own":                    {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/data"}, true},
-		"another pod":                {"/data/jetstream", host.Server{Name: "n1", StoreDir: "/data", Started: now}, false},
-		"another cluster":            {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/srv/data"}, false},
+		"its own":                    {"/data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/data"}, true},
+		"another pod":                {"/data/jetstream", host.Server{NameSum: host.NameSum("n1"), StoreDir: "/data", Started: now}, false},
+		"another cluster":            {"/data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/srv/data"}, false},
 		"its name is not known":      {"/data/jetstream", host.Server{StoreDir: "/data", Started: now}, true},
 		"another one without a name": {"/data/jetstream", host.Server{StoreDir: "/data"}, false},
-		"a relative store_dir":       {"data/jetstream", host.Server{Name: "n0", StoreDir: "/srv/data"}, true},
-		"store_dir is a link":        {"/data/jetstream", host.Server{Name: "n0", StoreDir: "/mnt/a", Started: now}, true},
-		"/varz hangs":                {"", host.Server{Name: "n0"}, true},
-		"that of another one does":   {"", host.Server{Name: "n1"}, false},
+		"a relative store_dir":       {"data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/srv/data"}, true},
+		"store_dir is a link":        {"/data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/mnt/a", Started: now}, true},
+		"/varz hangs":                {"", host.Server{NameSum: host.NameSum("n0")}, true},
+		"that of another one does":   {"", host.Server{NameSum: host.NameSum("n1")}, false},
 	} {
 		l := &monitor.Look{Routes: &monitor.Routez{Name: "n0"}}
 		if test.store != "" {
@@ -38,7 +38,7 @@ func TestAmong(t *testing.T) {
 		if at := w.Among([]host.Server{test.of, test.of}); at >= 0 {
 			t.Errorf("%s: one of two that are alike is taken", name)
 		}
-		if at := w.Among([]host.Server{test.of, {Name: "n0", StoreDir: "/data", Started: now}}); at != 1 && l.Varz != nil {
+		if at := w.Among([]host.Server{test.of, {NameSum: host.NameSum("n0"), StoreDir: "/data", Started: now}}); at != 1 && l.Varz != nil {
 			t.Errorf("%s: it is taken before one that fits better", name)
 		}
 	}
