@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -182,6 +183,12 @@ func (f *doctorFlags) gathered(ctx context.Context, name string) error {
 	return nil
 }
 
+// configMaps is one ConfigMap, or the list that kubectl prints where none is named.
+type configMaps struct {
+	Data  map[string]string
+	Items []configMaps
+}
+
 // readSettings reads a nats.conf, or the one in a ConfigMap.
 func readSettings(ctx context.Context, name string) (natsfs.Config, error) {
 	if filepath.Ext(name) == ".conf" {
@@ -199,14 +206,15 @@ func readSettings(ctx context.Context, name string) (natsfs.Config, error) {
 	if len(text) > maxConfigMap {
 		return natsfs.Config{}, usagef("%s is larger than a ConfigMap: name the one with nats.conf alone", name)
 	}
-	var m struct{ Data map[string]string }
+	var m configMaps
 	if err := yaml.Unmarshal(text, &m); err != nil { // its words quote the text
 		return natsfs.Config{}, usagef("%s: %snot a ConfigMap as kubectl get configmap NAME -o yaml prints it", name, lineOfError.FindString(err.Error()))
 	}
-	if m.Data["nats.conf"] == "" {
-		return natsfs.Config{}, usagef("%s: there is no nats.conf in this ConfigMap", name)
+	found := slices.DeleteFunc(append(m.Items, m), func(m configMaps) bool { return m.Data["nats.conf"] == "" })
+	if len(found) != 1 {
+		return natsfs.Config{}, usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
 	}
-	c, err := natsfs.ConfigSource{Variable: os.LookupEnv, Files: m.Data, Most: maxConfigMap}.Read("nats.conf")
+	c, err := natsfs.ConfigSource{Variable: os.LookupEnv, Files: found[0].Data, Most: maxConfigMap}.Read("nats.conf")
 	if err != nil {
 		err = usagef("%s: %w", name, err)
 	}

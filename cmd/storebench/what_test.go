@@ -62,6 +62,8 @@ func TestDoctorWhat(t *testing.T) {
 		"a recorded cluster":        {[]string{"internal/oncall/checkup/testdata/checkups/full.tar.zst"}, exitFail, "JetStream went off on nats-0: a full volume"},
 		"an archive":                {[]string{archive}, exitFail, "'A > ORDERS' could not be recovered"},
 		"a ConfigMap":               {[]string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    jetstream { store_dir: /tmp/js, max_file: 1G }\n")}, exitPass, "temporary directory"},
+		"a list of ConfigMaps":      {[]string{file("l.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "temporary directory"},
+		"two of NATS":               {[]string{file("two.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, ""},
 		"a nats.conf":               {[]string{file("nats.conf", "jetstream { store_dir: /tmp/js, max_file: 1G }")}, exitPass, "temporary directory"},
 		"a log given twice":         {[]string{file("b.log", lived), file("b.log", lived)}, exitPass, "CLEAR"},
 		"a log among others":        {[]string{file("a.log", ready), file("notes.txt", strings.Repeat("x\n", 20))}, exitInconclusive, "most of these lines are not nats-server's"},
