@@ -170,13 +170,13 @@ func (e *engine) startKeeper(ctx context.Context, g *ground) error {
 	if err != nil {
 		return err
 	}
-	stood := e.standstills(g, keeper)
+	stood := e.standstills(g, keeper, false)
 	first, err := e.firstWord(ctx, keeper)
 	stood("while the scratch directory was made")
 	if err == nil {
 		g.keeper, g.scratch = keeper, first.Scratch
 		if g.kind == groundTarget {
-			g.stood = e.standstills(g, keeper)
+			g.stood = e.standstills(g, keeper, false)
 		}
 		if first.Lockless {
 			e.note("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", g)
@@ -244,7 +244,7 @@ func (e *engine) close() {
 			continue
 		}
 		if g.stood == nil && e.halted == nil {
-			g.stood = e.standstills(g, g.keeper)
+			g.stood = e.standstills(g, g.keeper, false)
 		}
 		ends.Go(func() error {
 			kept[i] = g.keeper.Finish(wait)

@@ -57,18 +57,28 @@ func (e *engine) judges(g *ground) bool {
 	return g.kind != groundMemory && e.plan.checks() && !e.req.Needs
 }
 
-// standstills looks at a worker on a ground where no canary is judged. end says whether the ground stood still until then, and tells the run.
-func (e *engine) standstills(g *ground, p *process) (end func(when string) bool) {
+// standstills looks at a worker on a ground where no canary is judged, and tells the run of one at its end. That says whether it
+// still lasts. A worker that waits for the data of others, too, stands still only while the device has a request: the data may
+// move on another device, or on one that counts nothing.
+func (e *engine) standstills(g *ground, p *process, forOthers bool) (end func(when string) (lasts bool)) {
 	if !e.judges(g) {
 		return func(string) bool { return false }
 	}
-	stop := p.Standstill(measure.Completions(g.Facts.Device.Name))
-	return func(when string) bool {
-		longest := stop() + 2*processes.LookEvery
-		if longest >= standstill {
-			e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("%s stood still for about %.1f s %s", g, longest.Seconds(), when)))
+	completed, idle := measure.Completions(g.Facts.Device.Name), uint64(0)
+	stop := p.Standstill(func() uint64 {
+		requests, more := completed()
+		if forOthers && !more {
+			idle++
 		}
-		return longest >= standstill
+		return requests + idle
+	})
+	return func(when string) bool {
+		const unseen = 2 * processes.LookEvery
+		longest, now := stop()
+		if longest+unseen >= standstill {
+			e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("%s stood still for about %.1f s %s", g, (longest+unseen).Seconds(), when)))
+		}
+		return now+unseen >= standstill
 	}
 }
 
@@ -83,9 +93,7 @@ func (e *engine) settle(ctx context.Context) {
 		return
 	}
 	defer p.Stop(100 * time.Millisecond)
-	if g := e.main(); g.Facts.Device.Name != "" { // only a device shows that the data of others moves meanwhile
-		defer e.standstills(g, p)("in the last sync")
-	}
+	defer e.standstills(e.main(), p, true)("in the last sync")
 	err = await(ctx, p, max(e.within(silence), standstill+answerWait), func(event) {})
 	if we, ok := errors.AsType[*workerError](err); ok && we.Kind == kindVolume {
 		e.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))

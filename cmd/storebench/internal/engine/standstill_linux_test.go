@@ -82,17 +82,41 @@ func TestStandstills(t *testing.T) {
 	}
 }
 
+// TestStandstillThatEnded: a target that stood still once does not fail for a removal that takes long.
+func TestStandstillThatEnded(t *testing.T) {
+	t.Parallel()
+	v := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
+	e := engineOf(t, Options{Targets: []string{v.Path()}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", probes.Need{Bytes: 1, Files: 1}))
+	opened(t, e)
+	if err := v.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(3*standstill, func() { _ = v.Continue() })
+	g, began := e.grounds[1], time.Now()
+	for range g.keeper.Messages {
+		if time.Since(began) > 4*standstill {
+			break
+		}
+	}
+	e.lastAnswer(g, errNoAnswer)
+	e.close()
+	if in := e.run.Incidents; len(in) != 1 || in[0].Kind != results.Waited {
+		t.Errorf("incidents %+v", in)
+	}
+}
+
 // TestLastSync: it also writes out the data of others, so a long one takes the pass away only where a device shows that nothing moved.
 func TestLastSync(t *testing.T) {
 	t.Parallel()
-	for _, seen := range []bool{true, false} {
-		t.Run(map[bool]string{true: "with a device", false: "without"}[seen], func(t *testing.T) {
+	for _, device := range []string{"its own", "", "one that counts nothing"} {
+		t.Run(device, func(t *testing.T) {
 			t.Parallel()
 			v := slowtest.Block(t, slowvolume.BlockConfig{FS: "ext4", Size: 1 << 30, Dir: t.TempDir()})
 			e := engineOf(t, Options{}, v.Path())
 			opened(t, e)
+			seen := device == "its own"
 			if !seen {
-				e.main().Facts.Device.Name = ""
+				e.main().Facts.Device.Name = device
 			}
 			if err := os.WriteFile(filepath.Join(v.Path(), "of-others"), make([]byte, 1<<20), 0o600); err != nil {
 				t.Fatal(err)

@@ -26,23 +26,25 @@ func (w *waiting) look(pid int, progress uint64) (longest time.Duration) {
 }
 
 // Standstill looks at the worker until stop, which is called once. That returns the longest time in which a thread of it waited for
-// a volume without running once, and the volume's device completed no request. A lack of CPU and a signal that stops it are no such wait.
-func (p *Process[E]) Standstill(completed func() (requests uint64, more bool)) (stop func() time.Duration) {
-	found := make(chan time.Duration)
+// a volume without running once while progress stayed the same, and how long such a wait has lasted now. A lack of CPU and a
+// signal that stops it are no such wait.
+func (p *Process[E]) Standstill(progress func() uint64) (stop func() (longest, now time.Duration)) {
+	var longest, now time.Duration
+	stopped := make(chan struct{})
 	go func() {
-		var seen waiting
-		for longest := time.Duration(0); ; {
+		for seen := (waiting{}); ; {
 			select {
-			case found <- longest:
+			case stopped <- struct{}{}:
 				return
 			case <-p.Exited:
-				found <- longest
+				now = 0
+				close(stopped)
 				return
 			case <-time.After(LookEvery):
-				requests, _ := completed()
-				longest = max(longest, seen.look(p.PID(), requests))
+				now = seen.look(p.PID(), progress())
+				longest = max(longest, now)
 			}
 		}
 	}()
-	return func() time.Duration { return <-found }
+	return func() (_, _ time.Duration) { <-stopped; return longest, now }
 }
