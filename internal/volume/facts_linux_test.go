@@ -443,9 +443,14 @@ func TestQuotaGroup(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "file"), make([]byte, 8<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	require("with data in memory", QuotaPool, 10<<20, 12<<20)
 	command(t, "sync", "-f", dir)
 	require("with data on the disk", QuotaPool, 10<<20, 12<<20)
 	command(t, "btrfs", "qgroup", "limit", "-e", "10M", dir)
 	require("with a limit on what is its alone", QuotaPool, 1<<20, 2<<20)
+	command(t, "btrfs", "qgroup", "limit", "-e", "none", dir)
+	for range 3 {
+		command(t, "dd", "if=/dev/zero", "of="+filepath.Join(dir, "brief"), "bs=1M", "count=1", "conv=fsync")
+		command(t, "rm", filepath.Join(dir, "brief"))
+	}
+	require("after files that came and went", QuotaPool, 10<<20, 12<<20)
 }

@@ -32,7 +32,8 @@ func poolsBelow(dir string) []pool {
 }
 
 // quotaPools has the quota group of the btrfs subvolume of dir, which statfs does not tell of; nothing where there is none.
-// Linux shows it from 5.9 on, but not which higher groups it is a member of.
+// Linux shows it from 5.9 on, but not which higher groups it is a member of. What is used is that of the last commit.
+// What is reserved since (rsv_*) does not count: it grows with each write, also of files that are gone, and is taken back at the limit.
 func quotaPools(dir string, device Device) []pool {
 	const subvolumeAt = 8 // root_objectid of struct btrfs_fid, in fs/btrfs/export.h
 	found, _ := filepath.Glob(filepath.Join(thisKernel.sys, "fs/btrfs/*/devices", device.Name))
@@ -54,8 +55,7 @@ func quotaPools(dir string, device Device) []pool {
 			if limit <= 0 || limit == math.MaxInt64 {
 				return Free{Bytes: math.MaxInt64}, true
 			}
-			taken := figure(used) + figure("rsv_data") + figure("rsv_meta_pertrans") + figure("rsv_meta_prealloc")
-			return Free{Bytes: max(0, limit-taken), Size: limit, Pool: QuotaPool}, true
+			return Free{Bytes: max(0, limit-figure(used)), Size: limit, Pool: QuotaPool}, true
 		}
 	}
 	return []pool{limitOn("referenced"), limitOn("exclusive")}
