@@ -176,7 +176,7 @@ func Besides(lines page.Lines, f *Finding) page.Lines {
 	at, steps := len(lines), f.steps()
 	lines = slices.Concat(lines, page.Lines{{Name: "besides", Value: f.Whole()}}, layOut(steps))
 	f.cut(&lines[at], (*Finding).Whole, func() bool { return len(lines[:at+1+firstStep(steps)].Text()) <= MostLines })
-	for len(lines.Text()) > MostLines {
+	for len(lines) > at && len(lines.Text()) > MostLines {
 		lines = lines[:len(lines)-1]
 	}
 	return lines
