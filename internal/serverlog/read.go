@@ -77,8 +77,14 @@ func tailHeader(line string) (name string, is bool) {
 		return "", false
 	}
 	name, _, _ = strings.Cut(strings.TrimSuffix(name, " <=="), ".log")
+	if pod := ofPod.FindStringSubmatch(name); pod != nil {
+		name = pod[1]
+	}
 	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxName), true
 }
+
+// ofPod finds the pod in the path of a container's log: kubelet numbers a file for each of its lives.
+var ofPod = regexp.MustCompile(`([^/_]+)_[0-9a-f-]+/[^/]+/\d+$`)
 
 // readSize is how much is read at once; longer lines are put together.
 const readSize = 64 << 10

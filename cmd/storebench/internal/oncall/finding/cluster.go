@@ -119,7 +119,7 @@ var (
 
 // A store that is gone, damaged or closed.
 var (
-	StoreRemoved = know(About{Name: "store-removed", Status: results.Fail, What: "files of the store are gone while the server runs: a cleaner, a moved directory, a lost mount", Stops: true,
+	StoreRemoved = know(About{Name: "store-removed", Status: results.Fail, What: "files of the store are gone while the server runs: a cleaner, a second server in that directory, a move, a lost mount", Stops: true,
 		Now:   []string{"does STORE_DIR still exist, and is it mounted? `findmnt -T STORE_DIR`", "stop whatever deletes its files"},
 		After: []string{"then restart that server: in a cluster it catches up from the others; streams and consumers with one replica there are lost unless the files come back. " + quietFirst}})
 	EmptyVolume = know(About{Name: "empty-volume", Status: results.Fail, What: "a server came back with an empty store: its volume is lost, not mounted, or it uses another directory",

@@ -184,7 +184,7 @@ func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*fin
 		found = append(found, f.Says("%s %s", page.Names(k.Nodes), f.What))
 	}
 	for _, n := range nodes {
-		found = append(found, n.unregistered()...)
+		found = slices.Concat(found, n.turnedOff(), n.unregistered())
 	}
 	if f := mixedDomains(nodes); f != nil {
 		found = append(found, f)

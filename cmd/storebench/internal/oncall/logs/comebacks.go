@@ -19,35 +19,108 @@ import (
 // emptyVolume finds a server that came back without what it had stored.
 func emptyVolume(in *incident) *finding.Finding {
 	f := finding.EmptyVolume.On("")
+	kept, missed := true, false
 	for _, v := range in.servers {
-		for i, s := range v.starting {
-			if !s.empty {
+		empty := chosen(v.starting, func(s start) bool { return s.empty })
+		named := chosen(empty, func(s start) bool { return v.several() && v.hadFiles(s, true) })
+		if len(named) > 0 { // of several servers in one stream, the others may have had their first start
+			empty = named
+		}
+		for _, s := range empty {
+			before, streams, others := v.hadFiles(s, false), v.restoredIn(s), in.recoveredOn(v.key, s.at)
+			if !before && !streams && (len(others) == 0 || s != v.starting[0]) {
 				continue
 			}
-			before := slices.ContainsFunc(v.lives, func(o start) bool { return o.at.Before(s.at) && (o.recovered || o.empty) })
-			others := in.recoveredOn(v.key, s.at)
-			if !before && (len(others) == 0 || i > 0) {
-				continue
-			}
-			if before {
+			if before || streams {
 				f.Certainty = finding.Certain
 			}
-			f.AddFor(before, "%s started without Raft files at %s, and had some at an earlier start", v.key, page.Clock(s.at))
-			f.AddFor(!before, "%s started without Raft files at %s, while %s still had theirs", v.key, page.Clock(s.at), page.Names(others))
-			f.Nodes = append(f.Nodes, v.key)
+			name := cmp.Or(page.If(len(named) > 0, "%s", s.name), v.key)
+			f.AddFor(before, "%s started without Raft files at %s, and had some at an earlier start", name, page.Clock(s.at))
+			f.AddFor(streams, "%s restored streams at %s, and found no Raft files", name, page.Clock(s.at))
+			f.AddFor(!before && !streams, "%s started without Raft files at %s, while %s still had theirs", name, page.Clock(s.at), page.Names(others))
+			f.Nodes = append(f.Nodes, name)
 			f.Since, f.Until = earliest(f.Since, s.at), latest(f.Until, s.at)
+			kept, missed = kept && streams, missed || v.refilled(s) != "" || in.missedBefore(v, others, s.at)
 			v.cleaned(f)
 		}
 	}
-	if f.Nodes == nil {
+	if f.Nodes = unique(f.Nodes); len(f.Nodes) == 0 {
+		return knownButEmpty(in)
+	}
+	sayEmpty(f, kept, missed, len(f.Nodes) > 1 && len(f.Nodes) == len(in.servers))
+	return in.mixed(f)
+}
+
+// sayEmpty fits the finding to servers that have kept their streams, that another one had missed, or that are all there are.
+func sayEmpty(f *finding.Finding, kept, missed, all bool) {
+	switch {
+	case kept:
+		f.What = "a server started with its streams, but without Raft files: it ran alone or with another system account before, or they were removed"
+		f.Now, f.After = []string{"copy STORE_DIR now: a cluster deletes streams that it does not know", "was its cluster block or system_account changed? Then put the old configuration back, and restart"}, nil
+	case f.Certainty == "" && !missed:
+		f.What, f.Status, f.Certainty = "a server joined with an empty store, while the others missed none: it is new in the cluster", results.Warn, finding.Likely
+		f.Against = []string{"one that left before these logs begin, and is in nobody's routes, looks the same"}
+		f.Now, f.After = []string{"nothing, if it is new; if not, its volume is lost, or not mounted: `findmnt -T STORE_DIR`"}, nil
+	case f.Certainty == "":
+		f.What, f.Certainty = "a server started with an empty store: it is new in the cluster, or its volume is lost, or not mounted at store_dir", finding.Possible
+		f.Against = []string{"a new server in the cluster looks the same"}
+	case all:
+		f.What = "all came back with empty stores: their volumes are lost, not mounted, or they use other directories"
+		f.Now[0] = "unless another server has the streams, let no client create them anew"
+	}
+}
+
+// refilled is the line of a replica that caught up right after a start; else it is empty. A new server has no replicas yet.
+func (n *node) refilled(s start) string {
+	for _, l := range n.refills {
+		if l.at.After(s.at) && l.at.Sub(s.at) <= s.took+writeDeadline {
+			return l.line
+		}
+	}
+	return ""
+}
+
+// knownButEmpty finds such a start without Raft files, where no other start shows more: a pod that was replaced has no older lines.
+func knownButEmpty(in *incident) *finding.Finding {
+	began := chosen(in.servers, func(v *view) bool { return len(v.starting) > 0 && v.starting[0].empty })
+	if len(began) != 1 || began[0].several() || began[0].refilled(began[0].starting[0]) == "" { // several are a new cluster
 		return nil
 	}
-	if f.Certainty == "" {
-		f.What = "a server started with an empty store: it is new in the cluster, or its volume is lost, or not mounted at store_dir"
+	v, s := began[0], began[0].starting[0]
+	f := finding.EmptyVolume.Says("%s started with an empty store, and at once had a replica to fill: it has lost its volume, unless a stream was restored or moved just then", v.key)
+	f.Nodes, f.Since, f.Status, f.Certainty, f.For = []string{v.key}, s.at, results.Warn, finding.Possible, []string{v.refilled(s)}
+	return f
+}
+
+// hadFiles says whether an earlier start found or made Raft files: any, or one under the same name.
+func (n *node) hadFiles(s start, named bool) bool {
+	return slices.ContainsFunc(n.lives, func(o start) bool {
+		return o.at.Before(s.at) && (o.recovered || o.empty) && (!named || o.name == s.name)
+	})
+}
+
+// restoredIn says whether a start is known to have found a stream.
+func (n *node) restoredIn(s start) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(n.restored)), func(r sample) bool { return r.at.After(s.at) && r.at.Sub(s.at) <= s.took })
+}
+
+// missedBefore says whether a server that starts may have been in the cluster before. It was not where another one had run
+// for a while, and none had named it, lost a route just then, or dialled in vain.
+func (in *incident) missedBefore(starts *view, others []string, at time.Time) bool {
+	watched := false
+	for _, v := range chosen(in.servers, func(v *view) bool { return v != starts }) {
+		life := span(v.marks, time.Time{}, at)
+		if last := len(life) - 1; last >= 0 && slices.Contains(others, v.key) {
+			watched = watched || life[last].kind == serverlog.Ready && at.Sub(life[last].at) > spareRoute && v.last.After(at)
+		}
+		went := func(l link) bool {
+			return l.at.Before(at) && (at.Sub(l.at) <= spareRoute || peerOf(l.line) == starts.key)
+		}
+		if slices.ContainsFunc(v.left, went) || slices.ContainsFunc(v.losses, went) || v.dialsAt(at) || len(v.left) >= maxMarks {
+			return true
+		}
 	}
-	f.AddAgainst(f.Certainty == "", "a new server in the cluster looks the same")
-	f.Certainty, f.Nodes = cmp.Or(f.Certainty, finding.Possible), slices.Compact(f.Nodes)
-	return in.mixed(f)
+	return !watched
 }
 
 // noStreams finds a server without a cluster that had streams at one start, and none at the next. No line warns of that.
@@ -78,6 +151,41 @@ func withoutJetStream(in *incident) *finding.Finding {
 				f.Nodes, f.Since, f.Certainty = []string{v.key}, last.at, finding.Likely
 				return f
 			}
+		}
+	}
+	return nil
+}
+
+// turnedOff finds that a reload has ended JetStream, and no stop or start came since. No line warns of that.
+func (n *node) turnedOff() []*finding.Finding {
+	if n.reloadedOff.IsZero() || n.stopped() || len(span(n.marks, n.reloadedOff, n.last)) > 0 {
+		return nil
+	}
+	f := finding.WithoutJetStream.Says("a reload has turned JetStream off on %s: its streams and replicas do not run", n.key)
+	f.Nodes, f.Since = []string{n.key}, n.reloadedOff
+	return []*finding.Finding{f}
+}
+
+// madeAnew finds a server that leads a stream right after a start that did not find it. No line warns of that.
+// Streams in memory are never restored, so only those count that some start had restored by then.
+func madeAnew(in *incident) *finding.Finding {
+	for _, v := range in.servers {
+		s := v.lastStart()
+		if !s.recovered || !s.ready || !slices.Contains(v.starting, s) || len(v.restored) >= maxMarks || v.several() {
+			continue
+		}
+		lost := chosen(slices.Sorted(maps.Keys(v.led)), func(stream string) bool {
+			stored := func(o *view) bool {
+				return !o.restored[stream].at.IsZero() && o.restored[stream].at.Sub(v.led[stream]) <= spareRoute
+			}
+			return v.led[stream].After(s.at) && v.led[stream].Sub(s.at) <= s.took+spareRoute && v.restored[stream].at.Before(s.at) && slices.ContainsFunc(in.servers, stored)
+		})
+		if len(lost) > 0 {
+			f := finding.EmptyVolume.Says("%s leads %s, which its start did not find and began empty: it has another's volume or an old copy, or files were removed", v.key, few(lost))
+			f.Nodes, f.Since, f.Status, f.Certainty = []string{v.key}, s.at, results.Warn, finding.Possible
+			f.Against = []string{"a stream that a client deleted, and created anew just then, looks the same"}
+			f.Now, f.After = []string{"are its messages there? If not, copy the stores of all servers, and see which volume each has: `nats stream info STREAM`; `findmnt -T STORE_DIR`"}, nil
+			return f
 		}
 	}
 	return nil

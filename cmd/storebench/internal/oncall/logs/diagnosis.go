@@ -209,7 +209,7 @@ func (in *incident) findings() []*finding.Finding {
 		add(noStreams(in))
 	}
 	for _, find := range []func(*incident) *finding.Finding{
-		emptyVolume, olderCopy, withoutJetStream, renamed, notApplying, slowStorage, suspected, unhealthy, starvation, restarts, applyQueue, ingest.find, lostServer, slowWithoutStorage, metaLayer, catchups, uncleanStop,
+		emptyVolume, madeAnew, olderCopy, withoutJetStream, renamed, notApplying, slowStorage, suspected, unhealthy, starvation, restarts, applyQueue, ingest.find, lostServer, slowWithoutStorage, metaLayer, catchups, uncleanStop,
 	} {
 		add(find(in))
 	}

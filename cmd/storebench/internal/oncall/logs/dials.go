@@ -141,7 +141,8 @@ func (r *reach) movedOn(from target) bool {
 // given up after one attempt, so its attempts have to go on, unless it broke just before.
 func (n *node) misses(to target, end time.Time) bool {
 	a, made := n.reach.failed[to], n.reach.made[to.peer()].at
-	if n.stopped() || made.After(a.last) && !n.neverReached(to) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
+	answers := func(l link) bool { return l.address() == to.address && strings.Contains(l.line, "Handshake Failure") }
+	if n.stopped() || slices.ContainsFunc(span(n.links, a.last, n.last), answers) || made.After(a.last) && !n.neverReached(to) || !n.ranUntil(a.last).Equal(n.last) || a.repeated() && n.reach.reload.After(a.last) {
 		return false
 	}
 	if to.kind != "rid" { // it was lost, or a log that would show the connection goes on without one
@@ -150,6 +151,17 @@ func (n *node) misses(to target, end time.Time) bool {
 	goesOn := a.repeated() && end.Sub(a.last) <= retryWithin
 	broke := func(l link) bool { return !l.at.After(a.since) && a.since.Sub(l.at) <= spareRoute }
 	return (goesOn || !a.repeated() && a.whole && slices.ContainsFunc(n.losses, broke)) && !n.reach.movedOn(to) || n.neverReached(to)
+}
+
+// dialsAt says whether a route that was dialled in vain was still not made at a time.
+func (n *node) dialsAt(at time.Time) bool {
+	for to, a := range n.reach.failed {
+		made := func(l link) bool { return !l.ends && l.address() == to.address }
+		if to.kind == "rid" && a.first.Before(at) && (!a.repeated() || at.Sub(a.last) <= retryWithin) && !slices.ContainsFunc(span(n.links, a.last, at), made) {
+			return true
+		}
+	}
+	return false
 }
 
 // neverReached says whether a route of the configuration has failed since the server's start. Such a one is dialled at the start, for

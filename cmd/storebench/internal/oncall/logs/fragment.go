@@ -133,9 +133,9 @@ func (n *node) fragment() *finding.Finding {
 		f.Since = n.leaders[len(n.leaders)-1].at
 		return f
 	}
-	if n.marks == nil && n.lines <= shortLog && n.left.at.Sub(n.reach.made[target{kind: "rid"}].at) > spareRoute {
-		f := finding.ServerAway.Says("%s closed its route, as at a stop or a kill; these lines do not show that it is back", cmp.Or(peerOf(n.left.line), "another server"))
-		f.Since, f.Line = n.left.at, n.left.line
+	if i := len(n.left) - 1; i >= 0 && n.marks == nil && n.lines <= shortLog && n.left[i].at.Sub(n.reach.made[target{kind: "rid"}].at) > spareRoute {
+		f := finding.ServerAway.Says("%s closed its route, as at a stop or a kill; these lines do not show that it is back", cmp.Or(peerOf(n.left[i].line), "another server"))
+		f.Since, f.Line = n.left[i].at, n.left[i].line
 		return f
 	}
 	return nil
@@ -166,6 +166,9 @@ func (n *node) inStart() (at time.Time, is bool) {
 		return at, false
 	}
 	last := n.marks[len(n.marks)-1]
+	if n.reach.reload.After(last.at) { // which has turned JetStream on
+		return at, false
+	}
 	switch last.kind {
 	case serverlog.Starting, serverlog.Version, serverlog.ServerName, serverlog.MonitorListener, serverlog.StoreDirectory, serverlog.MaxStorage, serverlog.Recovering, serverlog.Bootstrapping:
 		for _, t := range n.cells {

@@ -71,6 +71,9 @@ func (n *node) takeLink(e serverlog.Event) {
 		return
 	case strings.HasPrefix(e.Text, "Reloaded server configuration"):
 		r.reload = latest(r.reload, e.At)
+		if n.closedStore(e.At.Add(-stopsWithin), e.At) {
+			n.reloadedOff = e.At
+		}
 	case strings.Contains(e.Text, "Leafnode connection created for account"): // one that is accepted names none
 		r.connect(target{kind: "lid"}, link{at: e.At})
 	case strings.Contains(e.Text, "utbound gateway connection"):
@@ -93,8 +96,8 @@ func (n *node) signed(s sign, e serverlog.Event, step time.Duration) {
 		who, _ := end(e.Text)
 		n.losses = append(n.losses, link{at: e.At, of: who, line: brief(e.Text)})
 	}
-	if s == routeLeft && !e.At.Before(n.left.at) {
-		n.left = link{at: e.At, line: brief(e.Text)}
+	if s == routeLeft && len(n.left) < maxMarks {
+		n.left = append(n.left, link{at: e.At, line: brief(e.Text)})
 	}
 	if s == routeLost && peerOf(e.Text) != "" {
 		e.Subject = peerOf(e.Text)

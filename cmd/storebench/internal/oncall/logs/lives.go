@@ -17,10 +17,11 @@ import (
 // start is one start of a server.
 type start struct {
 	at        time.Time
-	unclean   bool // the life before it ended without a word
-	asked     bool // it ended with one
-	orderly   bool // that life became ready, and was asked to stop
-	ready     bool // it came to its end
+	name      string // its server_name
+	unclean   bool   // the life before it ended without a word
+	asked     bool   // it ended with one
+	orderly   bool   // that life became ready, and was asked to stop
+	ready     bool   // it came to its end
 	took      time.Duration
 	killed    bool // the next one began before this was ready, without a word
 	stores    bool // it named the directory of JetStream
@@ -70,6 +71,8 @@ func (n *node) starts() []start {
 		switch m.kind {
 		case serverlog.Ready:
 			list[last].ready, list[last].took = true, m.at.Sub(list[last].at)
+		case serverlog.ServerName:
+			list[last].name = m.name
 		case serverlog.StoreDirectory:
 			list[last].stores = true
 		case serverlog.Recovering:
@@ -159,7 +162,7 @@ func restarts(in *incident) *finding.Finding {
 		}
 		killed += unready
 		disorderly = max(disorderly, unready, len(chosen(v.starting[1:], func(s start) bool { return !s.orderly })))
-		f.Nodes = append(f.Nodes, v.key)
+		f.Nodes = append(f.Nodes, cmp.Or(v.looping(), v.key))
 		f.Since, f.Until = earliest(f.Since, v.starting[0].at), latest(f.Until, v.starting[len(v.starting)-1].at)
 		f.AddFor(true, "%s: %s, %d after a stop without a message, %d ended before the server was ready", v.key, measure.Counted(len(v.starting), "start"), unclean, unready)
 	}
@@ -181,6 +184,16 @@ func restarts(in *incident) *finding.Finding {
 	t := in.sum(serverlog.Panic, serverlog.Died)
 	f.AddFor(t.count > 0, "the server says why: %s", t.example)
 	return in.mixed(f)
+}
+
+// looping is the one of several servers in a stream that starts three times in a row without a stop in order; else it is empty.
+func (v *view) looping() string {
+	for i, s := range v.starting {
+		if i >= 2 && !s.orderly && !v.starting[i-1].orderly && s.name == v.starting[i-1].name && s.name == v.starting[i-2].name && v.several() {
+			return s.name
+		}
+	}
+	return ""
 }
 
 // longStart is after how long a start is worth a look at the volume's reads: it is when
@@ -258,6 +271,9 @@ func (in *incident) restartedFor() *finding.Finding {
 			continue
 		}
 		f := in.findingOn([]string{v.key}, finding.EndedSilently, serverlog.Starting)
+		if !killedAfter(v.starting, all.first) {
+			f.Says("%s was restarted; only its log before that start tells a stop from a kill", v.key)
+		}
 		f.Since = all.first
 		f.For = []string{"the others lost their routes just before it started: " + all.example}
 		return f

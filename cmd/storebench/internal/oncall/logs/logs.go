@@ -113,6 +113,10 @@ func (s *Source) Add(e serverlog.Event) {
 		return
 	}
 	l.guessed = l.guessed || e.Guessed
+	if n.source != s {
+		n.source, n.run = s, period{}
+	}
+	n.run.from, n.run.to = earliest(n.run.from, e.At), e.At
 	before := len(n.cells)
 	n.take(e, l)
 	l.cells += len(n.cells) - before

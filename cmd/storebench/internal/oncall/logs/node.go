@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/defect"
 	"storebench/internal/serverlog"
+	"storebench/results/page"
 )
 
 // node is what the lines of one server tell.
@@ -22,6 +23,7 @@ type node struct {
 	cluster     string
 	domain      string // of JetStream, at its last start
 	domainAt    time.Time
+	reloadedOff time.Time // when a reload last ended JetStream
 	crashes     crashes
 	encrypted   bool
 	maxStorage  int64
@@ -29,12 +31,14 @@ type node struct {
 	routed      bool // another server of the cluster was reached
 	lines       int64
 	first, last time.Time
-	final       time.Time // of the line that came last
+	source      *Source // of the line that came last
+	run         period  // from the first line of that source to that one
 	cells       cells
 	marks       []mark
 	leaders     []mark // those of leaderKinds
 	losses      []link // of routes that were lost or not read
-	left        link   // the last route that the other server closed
+	left        []link // routes that the other server closed
+	refills     []link // in each life, the first line of a replica that is filled from its leader's first message on
 	endings     []ending
 	pending     map[string][]sample
 	applied     map[string]sample // of a group, since when it has applied so many entries
@@ -58,6 +62,7 @@ type node struct {
 type mark struct {
 	at   time.Time
 	kind serverlog.Kind
+	name string // that the server gives itself there
 }
 
 // ending is a slow line: what it tells of ended when it was written.
@@ -150,7 +155,7 @@ func readingOf(e serverlog.Event) reading {
 // take counts a line.
 func (n *node) take(e serverlog.Event, l *Lines) {
 	n.lines++
-	n.first, n.last, n.final = earliest(n.first, e.At), latest(n.last, e.At), e.At
+	n.first, n.last = earliest(n.first, e.At), latest(n.last, e.At)
 	n.learn(e)
 	n.crashes.take(e)
 	n.known.Add(e)
@@ -159,7 +164,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		return
 	}
 	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
-		n.marks = append(n.marks, mark{e.At, e.Kind})
+		n.marks = append(n.marks, mark{e.At, e.Kind, page.If(e.Kind == serverlog.ServerName && len(e.Subject) != idLength, "%s", e.Subject)})
 	}
 	if e.Kind == serverlog.NotStorage && strings.Contains(e.Text, " - authentication error") {
 		n.refused[n.lines%int64(len(n.refused))] = e.Subject
@@ -194,7 +199,7 @@ func (n *node) take(e serverlog.Event, l *Lines) {
 		l.undated++
 	}
 	if leaderKinds[e.Kind] && len(n.leaders) < maxMarks && !e.At.IsZero() {
-		n.leaders = append(n.leaders, mark{e.At, e.Kind})
+		n.leaders = append(n.leaders, mark{at: e.At, kind: e.Kind})
 	}
 	n.takeLink(e)
 	n.wroteIn(e, l.step)
@@ -275,6 +280,10 @@ func (n *node) learn(e serverlog.Event) {
 	case serverlog.Stack:
 		if m := moduleVersion.FindStringSubmatch(e.Text); m != nil {
 			n.version = cmp.Or(n.version, m[1])
+		}
+	case serverlog.Harmless:
+		if n.refills == nil && strings.Contains(e.Text, "' resetting first sequence") {
+			n.refills = []link{{at: e.At, line: brief(e.Text)}}
 		}
 	case serverlog.Encryption:
 		n.encrypted = true

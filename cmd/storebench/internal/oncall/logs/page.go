@@ -74,8 +74,10 @@ func refusesRoute(f *finding.Finding) bool {
 	return f.Status != results.Pass && betweenOf(f.Line) == 0 && slices.ContainsFunc(finding.Meanings(), func(m *finding.Meaning) bool { return m.Name == f.Name && lasting(m) })
 }
 
-// lasting says whether a meaning is a cause that stays.
-func lasting(m *finding.Meaning) bool { return m.Marked(finding.Cause) && m.Marked(finding.Stays) }
+// lasting says whether a meaning is a cause that stays, on a route.
+func lasting(m *finding.Meaning) bool {
+	return m.Marked(finding.Cause) && (m.Marked(finding.Stays) || m.Marked(finding.Link))
+}
 
 // heldLong says whether a finding is of a wait that outlasts the deadlines of connections, and so explains their trouble.
 func heldLong(f *finding.Finding) bool { return reread(f.Line).Took >= writeDeadline }

@@ -34,7 +34,7 @@ func sharedName(parts []*node) string {
 			if len(a.names) == 1 && len(name) != idLength && slices.ContainsFunc(parts, func(b *node) bool {
 				other, is := b.name(), len(b.names) == 1
 				if len(b.names) == 0 { // its log began later than its life, and goes on behind that start
-					return b.first.Before(started) && b.final.After(started)
+					return b.run.from.Before(started) && b.run.to.After(started)
 				}
 				return is && other != name && len(other) != idLength && started.Before(b.last) && b.names[other].Before(a.last)
 			}) {
@@ -63,11 +63,21 @@ func namesOf(parts []*node) (names []string) {
 	return names
 }
 
-// mixed takes from a finding that compares the starts of one server its certainty, where these have several names.
+// several says whether lines may be of servers that ran together: one starts under another name, behind no end of the one before.
+func (n *node) several() bool {
+	for i, s := range n.lives {
+		if i > 0 && s.name != n.lives[i-1].name && !s.asked {
+			return true
+		}
+	}
+	return false
+}
+
+// mixed takes from a finding that compares the starts in one stream its certainty, where these may be of several servers.
 func (in *incident) mixed(f *finding.Finding) *finding.Finding {
 	for _, v := range in.servers {
 		names := chosen(slices.Sorted(maps.Keys(v.names)), func(name string) bool { return len(name) != idLength })
-		if len(names) > 1 && f != nil && slices.Equal(f.Nodes, []string{v.key}) {
+		if len(names) > 1 && v.several() && slices.Equal(f.Nodes, []string{v.key}) {
 			f.Status, f.Certainty, f.Symptom = min(f.Status, results.Inconclusive), "", true
 			f.What = "these lines have starts of " + few(names) + ", and do not tell them apart; if that is one server: " + f.What
 			f.Now = slices.Insert(f.Now, 0, "if they are several, give a file for each, or lines with their server's name, as kubectl logs --prefix writes them")
@@ -93,6 +103,7 @@ func (n *node) merge(o *node) {
 	}
 	n.storeDir, n.cluster, n.maxStorage = cmp.Or(newer.storeDir, older.storeDir), cmp.Or(newer.cluster, older.cluster), cmp.Or(newer.maxStorage, older.maxStorage)
 	n.inDomain(o.domain, o.domainAt)
+	n.reloadedOff = latest(n.reloadedOff, o.reloadedOff)
 	n.crashes.all = append(n.crashes.all, o.crashes.all...)
 	n.encrypted, n.temporary, n.routed = n.encrypted || o.encrypted, n.temporary || o.temporary, n.routed || o.routed
 	n.lines += o.lines
@@ -103,9 +114,7 @@ func (n *node) merge(o *node) {
 	n.marks = append(n.marks, o.marks...)
 	n.leaders = append(n.leaders, o.leaders...)
 	n.losses, n.resets = append(n.losses, o.losses...), append(n.resets, o.resets...)
-	if !o.left.at.Before(n.left.at) {
-		n.left = o.left
-	}
+	n.left, n.refills = append(n.left, o.left...), append(n.refills, o.refills...)
 	n.endings = append(n.endings, o.endings...)
 	n.links = append(n.links, o.links...)
 	for name, at := range o.led {
@@ -157,6 +166,7 @@ func (n *node) settle(step time.Duration) {
 	n.reconnects(step)
 	n.countResets(step)
 	slices.SortStableFunc(n.losses, byTime)
+	slices.SortStableFunc(n.left, byTime)
 	n.totals = tallies{}
 	for key, t := range n.cells {
 		n.totals.add(key.sign, *t)
