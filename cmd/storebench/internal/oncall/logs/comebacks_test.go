@@ -93,7 +93,6 @@ func TestComebacks(t *testing.T) {
 		{"whose routes break", []log{{n0, again(made, route+"Router connection closed: Read Error", expired)}}, "WARNING not storage: n0: the other side's certificate is refused", ""},
 		{"another system account", []log{{n0, again(made, `[ERR] 10.0.0.3:6222 - rid:9 - Unable to lookup account "OPS": account missing`)}}, "WARNING", "the other's system account"},
 		{"a route to a port for clients", []log{{n0, again(made, `[ERR] 10.0.0.3:6222 - rid:9 - Not possible to have a dedicated route for account "OPS" between those servers`)}}, "WARNING", "a port for clients"},
-		{"names fill the answer", []log{{life(0, strings.Repeat("a", 250), "[WRN] Plaintext passwords detected, use nkeys or bcrypt")}, {life(0, strings.Repeat("b", 250))}, {life(0, strings.Repeat("c", 250))}}, "CLEAR", ""},
 	} {
 		logs := map[string][]string{}
 		for i, log := range tt.logs {
@@ -129,5 +128,16 @@ func TestTailOfAPod(t *testing.T) {
 	}
 	if d := diagnose(t, map[string][]string{"all": lines}); len(d.Findings) == 0 || !strings.Contains(d.Findings[0].What, "again and again") {
 		t.Errorf("%+v on %+v", d.Findings, d.Nodes)
+	}
+}
+
+// TestLongNames: good news stays, also where the servers' names leave no room beside it.
+func TestLongNames(t *testing.T) {
+	logs := map[string][]string{}
+	for _, letter := range "ABCDEF" {
+		logs[string(letter)] = life(0, strings.Repeat(string(letter), 60), "[WRN] Plaintext passwords detected, use nkeys or bcrypt")
+	}
+	if lines := diagnose(t, logs).Page().Lines; len(lines) == 0 || lines[0].Name != "CLEAR" {
+		t.Errorf("%q", lines)
 	}
 }
