@@ -47,6 +47,7 @@ var shown = map[string]struct {
 	"stale-index-missing-block":         {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] loadBlock error: message block data missing", nil},
 	"encrypted-plaintext-after-restart": {"2.11.5", "2.11.6", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
 	"cipher-change-damages-blocks":      {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
+	"key-change-loses-consumers":        {"2.15.3", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: cipher: message authentication failed (10104)", nil},
 	"consumer-state-zeroed":             {"2.12.4", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
 	"active-consumer-deleted":           {"2.14.0", "2.14.1", `[WRN] Healthcheck failed: "JetStream consumer 'SHOP > ORDERS > mailer' is not current: consumer not found"`, nil},
 	"consumer-lost-old-update":          {"2.12.4", "2.12.5", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on store update from snapshot entry: old update ignored", nil},

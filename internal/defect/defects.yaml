@@ -381,6 +381,18 @@ defects:
   now: Let the other servers give that one its streams back.
   sources: [pull/8105, pull/8166, pull/7099]
   known: read
+- name: key-change-loses-consumers
+  loses: consumers
+  what: A new key with prev_key converts streams, but not their consumers, which then do not run; a cluster of 2.12.4 or 2.15.3 did not start at all
+  affected: ..2.15.3
+  mended: ""
+  lines: [{kind: key-missing, text: store for consumer}]
+  ask: Was the key changed, with the old one as prev_key?
+  when: change
+  before: Copy the stores, and try the new configuration first with storebench inspect STORE_DIR --rehearse --nats-config FILE.
+  now: Copy the stores, then start with the old key as key and the new one as prev_key; the old one alone no longer opens the streams. 2.12.4 has deleted the consumers' files, and only a cluster brings them back.
+  sources: [blob/v2.15.3/server/filestore.go]
+  known: seen
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
   what: A start drops a consumer whose state is damaged, as by a power loss
