@@ -221,11 +221,12 @@ func TestHung(t *testing.T) {
 }
 
 // TestSettle: a consumer that is not current for a moment leaves a server healthy, and so does a probe in which it did
-// not get to look at its listeners. Nothing else does.
+// not get to look at its listeners. So does a stream that is missing for a moment. Nothing else does.
 func TestSettle(t *testing.T) {
 	texts := map[byte]string{'.': `{"status":"ok"}`, 'c': `{"errors":[{"error":"JetStream consumer 'A > S > C' is not current"}]}`, 's': `{"errors":[{"error":"JetStream stream 'A > S' is not current"}]}`}
 	texts['n'], texts['l'] = `{"error":"failed to be ready for connections after 1ms: "}`, `{"error":"failed to be ready for connections after 1ms: server"}`
-	for answers, healthy := range map[string]bool{".n.": true, ".nn": false, ".l.": false, "..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
+	texts['m'] = `{"error":"JetStream stream 'A > S' could not be recovered"}`
+	for answers, healthy := range map[string]bool{".m.": true, "mmml.": true, ".mmmmm": false, ".m?": false, ".n.": true, ".nn": false, ".l.": false, "..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
 		n := 0
 		ask := func(_ context.Context, q question) (io.ReadCloser, error) {
 			if q.endpoint != "healthz" {
@@ -255,5 +256,12 @@ func TestAnswerOfTooManyThings(t *testing.T) {
 	}
 	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "in account_details.stream_detail they need more than") {
 		t.Errorf("5,000,000 streams without a name: %v", err)
+	}
+}
+
+// TestLoginAtMaxConnections: the server closes the connection, mostly before a client has read why.
+func TestLoginAtMaxConnections(t *testing.T) {
+	if err := explainLogin(errors.New("write tcp: write: broken pipe")); !strings.Contains(err.Error(), "max_connections") {
+		t.Error(err)
 	}
 }

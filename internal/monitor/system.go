@@ -73,6 +73,8 @@ func explainLogin(err error) error {
 	switch {
 	case strings.Contains(text, "authorization violation"), strings.Contains(text, "authentication"):
 		return fmt.Errorf("log in: %w: the server does not take these credentials", ErrRefused)
+	case strings.Contains(text, "maximum connections"), strings.Contains(text, "broken pipe"), strings.Contains(text, "connection reset"):
+		return errors.New("log in: the server closed the connection at once, as it does at max_connections: name its monitoring port, or another server")
 	case errors.Is(err, nats.ErrNoServers), strings.Contains(text, "connection refused"):
 		return fmt.Errorf("log in: %w: no server listens at the address given (it is that of clients, mostly port 4222)", ErrUnreachable)
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -62,18 +63,39 @@ func Watch(ctx context.Context, servers []*Server, interval, wait time.Duration)
 	return all
 }
 
-// settle asks a server once more that was healthy, and has only consumers to blame now: 2.10 does so for each one that is
-// just made or deleted. Only an answer that is all well takes the place of the second.
-func (w Watched) settle(ctx context.Context, s *Server, after, wait time.Duration) {
-	why := w.After.Health.Reasons()
-	if why == nil || w.Before.Health == nil || w.Before.Health.Reasons() != nil || slices.ContainsFunc(why, func(text string) bool { return !strings.HasPrefix(text, "JetStream consumer ") }) {
-		return
+// missing finds what /healthz says of a stream that is lost, and for a moment of one that is just made or deleted.
+var missing = regexp.MustCompile(`could not be recovered|stream not found`)
+
+// ofOne finds a complaint about one stream or consumer. After another, /healthz may not have looked at the streams.
+var ofOne = regexp.MustCompile(`^JetStream (stream|consumer) `)
+
+// settle asks a server again whose complaints may be of things that come and go. A stream is missing only if four more answers say so too.
+// Of a server that was healthy, and has only consumers to blame now, one more answer that is all well takes the place of the second: 2.10
+// blames each consumer that is just made or deleted.
+func (w Watched) settle(ctx context.Context, s *Server, within, wait time.Duration) {
+	again := func(times int, taken func(why []string) bool) {
+		for range times {
+			pause(ctx, within/time.Duration(times))
+			ctx, stop := context.WithTimeout(ctx, wait)
+			h, err := s.Healthz(ctx)
+			stop()
+			if err != nil {
+				return
+			}
+			if taken(h.Reasons()) {
+				w.After.Health = h
+				return
+			}
+		}
 	}
-	pause(ctx, after)
-	ctx, stop := context.WithTimeout(ctx, wait)
-	defer stop()
-	if h, err := s.Healthz(ctx); err == nil && h.Reasons() == nil {
-		w.After.Health = h
+	switch why := w.After.Health.Reasons(); {
+	case slices.ContainsFunc(why, missing.MatchString):
+		again(4, func(why []string) bool {
+			return !slices.ContainsFunc(why, func(text string) bool { return missing.MatchString(text) || !ofOne.MatchString(text) })
+		})
+	case why == nil, w.Before.Health == nil, w.Before.Health.Reasons() != nil:
+	case !slices.ContainsFunc(why, func(text string) bool { return !strings.HasPrefix(text, "JetStream consumer ") }):
+		again(1, func(why []string) bool { return why == nil })
 	}
 }
 
