@@ -41,6 +41,7 @@ type Settings struct {
 	// Monitor is the address of the monitoring port, LogFile where the log goes.
 	Monitor, LogFile string
 	Name             string // server_name
+	Host, BasePath   string // where it listens unless Monitor has a host; http_base_path
 }
 
 // Facts is what is known of a machine. What could not be read is empty, and named in Unread.

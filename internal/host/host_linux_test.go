@@ -217,6 +217,24 @@ func TestMonitorOfThisMachine(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", told, facts.Servers, want)
 		}
 	}
+	plant(t, m.Proc, "7/environ", "TMPDIR=/scratch\x00")
+	for _, test := range []struct {
+		args string
+		told Settings
+		want string
+	}{
+		{"", Settings{Monitor: ":8222", Host: "127.0.0.2", BasePath: "nats/"}, "http://127.0.0.2:8222/nats"},
+		{"", Settings{Monitor: "localhost:8222", Host: "127.0.0.2", BasePath: "/"}, "http://localhost:8222"},
+		{"-a ::1 --http_base_path /n", Settings{Monitor: ":8222", Host: "127.0.0.2"}, "http://[::1]:8222/n"},
+		{"", Settings{Monitor: ":8222", Host: "192.0.2.1"}, ""},
+		{"", Settings{Monitor: ":8222", BasePath: "/delete?all"}, ""},
+	} {
+		plant(t, m.Proc, "7/cmdline", strings.ReplaceAll("nats-server -js -c /nats.conf "+test.args+" -D", " ", "\x00"))
+		facts := m.look(t.Context(), Question{Configured: func(string, int64, func(string) (string, bool)) (Settings, error) { return test.told, nil }})
+		if s := facts.Servers[0]; s.Monitor != test.want || s.StoreDir != "/scratch/nats" {
+			t.Errorf("%+v: %+v", test, s)
+		}
+	}
 }
 
 // TestConfiguredByItsEnvironment: variables in a server's configuration are those of its

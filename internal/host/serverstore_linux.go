@@ -16,10 +16,6 @@ import (
 	"storebench/internal/linux"
 )
 
-// temporaryStore is where nats-server stores without a store_dir (EnableJetStream in its
-// jetstream.go), with the usual TMPDIR.
-const temporaryStore = "/tmp/nats"
-
 // readStore finds where a server stores, and what it was told of that. The files that it
 // has open tell the truth; arguments and configuration those of a server that has none open.
 func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured int64) {
@@ -30,10 +26,12 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 		s.MaxFileStore, s.Slots = settings.MaxFileStore, settings.Slots
 		told.monitor, told.log = cmp.Or(told.monitor, settings.Monitor), cmp.Or(told.log, settings.LogFile)
 		told.storeDir, told.name = cmp.Or(told.storeDir, settings.StoreDir), cmp.Or(told.name, settings.Name)
+		told.host, told.basePath = cmp.Or(told.host, settings.Host), cmp.Or(told.basePath, settings.BasePath)
 		told.jetStream = told.jetStream || settings.JetStream
 	}
 	if s.StoreDir = told.storeDir; s.StoreDir == "" && told.jetStream {
-		s.StoreDir = temporaryStore
+		temporary, _ := p.variable("TMPDIR")
+		s.StoreDir = filepath.Join(cmp.Or(temporary, "/tmp"), "nats") // EnableJetStream in nats-server's jetstream.go
 	}
 	if s.StoreDir != "" && !filepath.IsAbs(s.StoreDir) {
 		s.StoreDir = filepath.Join(p.link("cwd"), s.StoreDir)
@@ -41,7 +39,7 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 	if told.log != "" && !filepath.IsAbs(told.log) {
 		told.log = filepath.Join(p.link("cwd"), told.log)
 	}
-	s.NameSum, s.Monitor, s.Log = NameSum(told.name), p.reachable(told.monitor), told.log
+	s.NameSum, s.Monitor, s.Log = NameSum(told.name), p.reachable(told), told.log
 	p.hide("open files", p.readFiles(s), "")
 	if s.StoreDir != "" {
 		s.Mount = p.mountOf(s.StoreDir)
@@ -77,7 +75,8 @@ func (p *process) link(name string) string {
 
 // reachable is a monitoring port as this process reaches it: not in another network
 // namespace, where the same address is another server's or nobody's, nor on another machine.
-func (p *process) reachable(address string) string {
+func (p *process) reachable(told arguments) string {
+	address := told.monitor
 	own, err := os.Readlink(filepath.Join(filepath.Dir(p.dir), "self/ns/net"))
 	if address == "" || err != nil || p.link("ns/net") != own {
 		return ""
@@ -90,14 +89,19 @@ func (p *process) reachable(address string) string {
 	if err != nil {
 		return ""
 	}
+	host = cmp.Or(host, strings.Trim(told.host, "[]"))
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	if !ofThisMachine(host) {
+	base := strings.TrimSuffix(filepath.Join("/", told.basePath), "/")
+	if !ofThisMachine(host) || !plainPath.MatchString(base) {
 		return ""
 	}
-	return scheme + "://" + net.JoinHostPort(host, port)
+	return scheme + "://" + net.JoinHostPort(host, port) + base
 }
+
+// plainPath has no query, so that only the endpoints of monitoring are asked for below it.
+var plainPath = regexp.MustCompile(`^[\w/.-]{0,100}$`)
 
 // ofThisMachine says whether a server can listen at a host. Anybody can name a process
 // nats-server, and must not have this program ask others. No name is looked up for him.
@@ -122,6 +126,7 @@ type arguments struct {
 	storeDir, config string
 	monitor, log     string
 	name             string
+	host, basePath   string
 }
 
 func (p *process) arguments() arguments {
@@ -160,6 +165,10 @@ func parseArguments(args []string) (told arguments) {
 			told.monitor = ":" + value
 		case "ms", "https_port":
 			told.monitor = "https://:" + value
+		case "a", "addr", "net":
+			told.host = value
+		case "http_base_path":
+			told.basePath = value
 		case "n", "name", "server_name":
 			told.name = value
 		case "l", "log":

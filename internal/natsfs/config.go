@@ -35,6 +35,8 @@ type Config struct {
 	// speaks TLS; empty if there is none. LogFile is where the log goes, as written.
 	Monitor, LogFile string
 	Name             string // server_name
+	// Host is where it listens for clients, and for monitoring unless Monitor has a host. BasePath is http_base_path.
+	Host, BasePath string
 	// Cipher is the one in force: a cipher without a key encrypts nothing, and a
 	// key without a cipher means chacha.
 	Cipher Cipher
@@ -168,6 +170,14 @@ func (r *configReader) readTop(whole *block) error {
 			err = r.readStoreDir(s)
 		case "http", "http_port", "monitor_port", "https", "https_port":
 			r.cfg.Monitor = monitorAddress(s)
+		case "host", "net":
+			r.cfg.Host, _ = s.value.(string)
+		case "listen":
+			if host, _, err := net.SplitHostPort(fmt.Sprint(s.value)); err == nil {
+				r.cfg.Host = host
+			}
+		case "http_base_path":
+			r.cfg.BasePath, _ = s.value.(string)
 		case "log_file", "logfile":
 			r.cfg.LogFile, _ = s.value.(string)
 		case "server_name":

@@ -34,6 +34,8 @@ func TestReadConfig(t *testing.T) {
 		{"empty", "", Config{Cipher: CipherNone}},
 		{"no jetstream", "port: 4222\n", Config{Cipher: CipherNone}},
 		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: CipherNone}},
+		{"listen and a path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: CipherNone}},
+		{"host", "host: 10.0.0.1", Config{Host: "10.0.0.1", Cipher: CipherNone}},
 		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: CipherNone}},
 		{"monitoring at any port", "http_port: -1", Config{Cipher: CipherNone}},
 		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: CipherNone}},

@@ -127,7 +127,7 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			within, stop := context.WithTimeoutCause(ctx, share, large)
 			defer stop()
 			wait := processes.Patience{Silence: storeHangs}
-			failed[i] = ask(within, s.StoreDir, task{Store: &storeTask{Dir: s.Reach(s.StoreDir)}}, wait, func(ev event) {
+			failed[i] = ask(within, s.StoreDir, task{Store: &storeTask{Root: s.Reach(""), Dir: s.StoreDir}}, wait, func(ev event) {
 				if ev.Store != nil {
 					s.Store = ev.Store
 				}
@@ -200,7 +200,7 @@ func configured(file string, most int64, variable func(string) (string, bool)) (
 	config, err := natsfs.ConfigSource{Variable: variable, Open: volume.OpenRegular, Most: most}.Read(file)
 	return host.Settings{
 		JetStream: config.JetStream, StoreDir: config.StoreDir, MaxFileStore: config.MaxFileStore, Slots: config.Slots,
-		Monitor: config.Monitor, LogFile: config.LogFile, Name: config.Name,
+		Monitor: config.Monitor, LogFile: config.LogFile, Name: config.Name, Host: config.Host, BasePath: config.BasePath,
 	}, err
 }
 
@@ -220,8 +220,31 @@ func chooseSlots(s *host.Server) {
 	}
 }
 
+// mostLinks is how many links Linux follows in a path (path_resolution(7)).
+const mostLinks = 40
+
+// reach is the path of the store for this process. The kernel would follow an absolute link of a container from our root, not from its own.
+func (t storeTask) reach() string {
+	at, rest := "/", strings.Split(t.Dir, "/")
+	for links := 0; len(rest) > 0; {
+		next := filepath.Join(at, rest[0])
+		rest = rest[1:]
+		target, err := os.Readlink(t.Root + next)
+		if err != nil || links == mostLinks || next == "/" {
+			at = next
+			continue
+		}
+		if links++; filepath.IsAbs(target) {
+			at = "/"
+		}
+		rest = append(strings.Split(target, "/"), rest...)
+	}
+	return t.Root + at
+}
+
 // addUp adds up a server's store, and gives a sign of life each second.
 func (t storeTask) addUp(ctx context.Context, send func(event)) error {
+	t.Dir = t.reach()
 	on := t.Dir
 	if _, err := os.Lstat(on); errors.Is(err, fs.ErrNotExist) {
 		on = filepath.Dir(on)

@@ -48,7 +48,8 @@ type hostTask struct {
 
 // storeTask adds up a JetStream store.
 type storeTask struct {
-	Dir string `json:"dir"`
+	Root string `json:"root"` // of the server, as this process reaches it
+	Dir  string `json:"dir"`  // as the server names it
 }
 
 // inspectTask looks at a directory before anything is written there.

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"os/exec"
-	"path/filepath"
 	"testing"
 )
 
@@ -10,6 +9,7 @@ import (
 func TestStoreGone(t *testing.T) {
 	for change, want := range map[string]bool{
 		"true": false, "rm -r data": true, "rm -r data/jetstream": true, "rm -r data/jetstream/A": true, "find data -type f -delete": true,
+		"mv data far; ln -s /far data": false, "mv data far; ln -s /near data; ln -s ../far near": false, "mkdir far; rm -r data; ln -s /far data": true,
 		"mv data/jetstream far; ln -s ../far data/jetstream":                           false,
 		"mv data/jetstream/A far; ln -s ../../far data/jetstream/A":                    false,
 		"mv data/jetstream/A/streams/S far; ln -s $PWD/far data/jetstream/A/streams/S": false,
@@ -20,7 +20,7 @@ func TestStoreGone(t *testing.T) {
 			t.Fatal(err, string(said))
 		}
 		var last event
-		err := storeTask{Dir: filepath.Join(prepare.Dir, "data")}.addUp(t.Context(), func(ev event) { last = ev })
+		err := storeTask{Root: prepare.Dir, Dir: "/data"}.addUp(t.Context(), func(ev event) { last = ev })
 		if err != nil || last.Store.Gone != want {
 			t.Errorf("%s: %+v, %v", change, last.Store, err)
 		}
