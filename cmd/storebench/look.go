@@ -58,8 +58,11 @@ func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
 		func(l *looking) error { return l.inspect(ctx) },
 		func(l *looking) error { return l.settings(ctx) },
 	}
-	if !f.named() {
-		asked = l.local()
+	switch {
+	case !f.named():
+		asked = l.local(l.processes)
+	case f.store != "" && f.server == "" && f.context == "" && len(asked) == 0:
+		asked = l.local(storingIn(f.store, l.processes))
 	}
 	past := len(asked) > 0 && len(asked) == len(f.archived) // an archive does not change
 	if past {
@@ -218,7 +221,10 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 			if first.Hung {
 				why = fmt.Sprintf("no answer within %v", endpointWait)
 			}
-			sign := first.Hung && someAnswer // of the server, not of the way to it
+			if asked[i].Queued && why == monitor.ErrNoEndpoint.Error() {
+				why = "nobody answers for it in the system account: it has ended, or its routes are cut"
+			}
+			sign := first.Hung && (someAnswer || asked[i].Found) // of the server, not of the way to it
 			l.miss(asked[i].Name, errors.New(why), l.named() && !sign)
 			if !sign {
 				continue

@@ -61,9 +61,17 @@ func (l *looking) hidden(around host.Facts) {
 // loopback finds the addresses of this machine.
 var loopback = regexp.MustCompile(`^(https?://)?([^/@]*@)?(localhost|127\.|\[::1\])`)
 
-// local are the servers of this machine, with their logs in found.
-func (l *looking) local() (asked []*monitor.Server) {
-	for _, p := range l.processes {
+// storingIn are the processes that have a directory as their store_dir, or as the directory jetstream in it.
+func storingIn(dir string, processes []host.Server) []host.Server {
+	dir, _ = filepath.Abs(dir)
+	return slices.DeleteFunc(slices.Clone(processes), func(p host.Server) bool {
+		return p.StoreDir == "" || filepath.Clean(p.StoreDir) != dir && filepath.Join(p.StoreDir, "jetstream") != dir
+	})
+}
+
+// local are the servers of processes of this machine, with their logs in found.
+func (l *looking) local(processes []host.Server) (asked []*monitor.Server) {
+	for _, p := range processes {
 		if p.Log != "" {
 			l.found = append(l.found, p.Reach(p.Log))
 		}

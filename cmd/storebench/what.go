@@ -43,8 +43,8 @@ const (
 // findKind is the name of the work.
 const findKind = "find-kind"
 
-// port finds an address such as nats-0:8222.
-var port = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
+// port finds an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
+var port = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`)
 
 // kindOf says what an argument is. Files may lie on a dead volume, so a worker looks at them.
 func kindOf(ctx context.Context, name string) (kind, error) {

@@ -56,6 +56,8 @@ func TestDoctorWhat(t *testing.T) {
 	}{
 		"a log":                     {[]string{file("a.log", ready)}, exitPass, "logs 1 line"},
 		"a server":                  {[]string{server}, exitPass, "healthy: alpha"},
+		"an endpoint":               {[]string{server + "/varz"}, exitPass, "healthy: alpha"},
+		"by IPv6":                   {[]string{server, "[::1]:1"}, exitInconclusive, "http://[::1]:1 could not"},
 		"a log and a server":        {[]string{server, file("a.log", ready)}, exitPass, "healthy: alpha"},
 		"a store":                   {[]string{filepath.Join(dir, "pv")}, exitFail, "messages are partly gone"},
 		"a heap profile":            {[]string{recordedHeap}, exitPass, "catchup-blocks"},
