@@ -152,7 +152,7 @@ func TestOtherVolumes(t *testing.T) {
 	for ended := drained(said); !closed(ended); {
 		for process := range ours(t) {
 			mounts, err := os.ReadFile(filepath.Join(process, "mountinfo"))
-			if err != nil || !bytes.Contains(mounts, []byte(" overlay ")) {
+			if err != nil || !bytes.Contains(mounts, []byte("/"+viewDir+" ")) {
 				continue // it has ended, or has not begun
 			}
 			if looked++; bytes.Contains(mounts, []byte(volume.Path())) {
