@@ -19,9 +19,9 @@ import (
 var (
 	// lostStream: it was in the store and was not loaded, or JetStream went off with all of them.
 	lostStream = regexp.MustCompile(`could not be recovered|JetStream not enabled`)
-	// absentStream: the cluster has placed it on this server, which does not have it, or its account. One that has just
-	// started may still make it, so this counts when it is said twice.
-	absentStream = regexp.MustCompile(`stream not found|account missing`)
+	// absentStream: the cluster has placed it on this server, which does not have it or its account, or could not open it. One
+	// that has just started may still make it, so this counts when it is said twice.
+	absentStream = regexp.MustCompile(`stream not found|account missing|error creating store for stream`)
 	refusedWrite = regexp.MustCompile(` (write|apply) error`)
 	// withoutLeader: JetStream answers nobody there. An election makes this for seconds, so it counts when it
 	// is said twice.
