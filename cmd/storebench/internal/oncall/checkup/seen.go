@@ -124,7 +124,7 @@ func (c *Checkup) besides() (lines page.Lines) {
 			}
 		}
 		if warned != nil {
-			lines.Add(of, page.Names(warned)+" (`storebench "+command+" "+cmp.Or(dir, "DIR")+"`)")
+			lines.Add(of, page.Names(warned)+" (`storebench "+command+" "+finding.Argument(cmp.Or(dir, "DIR"))+"`)")
 		}
 	}
 	if e := c.Seen.Facts; e != nil {

@@ -264,12 +264,18 @@ func MoveLeaders(name string, commands ...string) string {
 	return fmt.Sprintf("have other servers take over what %s leads, which stops nothing: `nats stream find --leader %s`; %s", name, Argument(name), strings.Join(commands, "; "))
 }
 
-// plainArgument is what a shell takes as it stands.
-var plainArgument = regexp.MustCompile(`^[\w.=-]+$`)
+// plainArgument is what a shell takes as it stands, or a path of Windows. noArgument would be taken for a flag, or end its command on a page.
+var (
+	plainArgument = regexp.MustCompile(`^([\w./=-]+|[A-Za-z]:\\[\w./\\ -]*)$`)
+	noArgument    = regexp.MustCompile("^-|[`[:cntrl:]]")
+)
 
-// Argument is a name as a shell takes it: those of MQTT's streams begin with a dollar sign.
+// Argument is a name or a path as a shell takes it: MQTT's streams begin with a dollar sign, and any process or log can tell a path.
 func Argument(name string) string {
-	if plainArgument.MatchString(name) {
+	switch {
+	case noArgument.MatchString(name):
+		return "NAME"
+	case plainArgument.MatchString(name):
 		return name
 	}
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"

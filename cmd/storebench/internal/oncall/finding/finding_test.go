@@ -133,3 +133,17 @@ func TestThreshold(t *testing.T) {
 		}
 	}
 }
+
+// TestPasted: whoever tells a path cannot add to the command that it stands in.
+func TestPasted(t *testing.T) {
+	for dir, want := range map[string]string{
+		"/var/lib/nats-1.b": "/var/lib/nats-1.b", `C:\Program Files\nats`: `C:\Program Files\nats`,
+		"/x;reboot": "'/x;reboot'", "/'$(reboot)": `'/'\''$(reboot)'`, `C:\a;reboot`: `'C:\a;reboot'`,
+		"/a`; `reboot #": "NAME", "/a\nreboot": "NAME", "-delete": "NAME",
+	} {
+		f := Finding{Now: []string{"`find STORE_DIR`"}}
+		if f.At(dir); f.Now[0] != "`find "+want+"`" {
+			t.Errorf("%q: %s", dir, f.Now[0])
+		}
+	}
+}

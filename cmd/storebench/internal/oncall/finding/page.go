@@ -303,7 +303,7 @@ func (f *Finding) At(storeDir string) {
 			if strings.Contains(storeDir, `:\`) {
 				text = unixOnly.ReplaceAllString(text, "")
 			}
-			list[i] = strings.ReplaceAll(text, "STORE_DIR", storeDir)
+			list[i] = strings.ReplaceAll(text, "STORE_DIR", Argument(storeDir))
 		}
 	}
 }

@@ -19,7 +19,7 @@ func frozen(e *examining, s host.Server, _ string) {
 		f := finding.Frozen.On(nameOf(s))
 		f.Leads = true
 		for i, step := range f.Now {
-			f.Now[i] = strings.ReplaceAll(step, "STORE_DIR", s.Reach(cmp.Or(s.StoreDir, "/STORE_DIR")))
+			f.Now[i] = strings.ReplaceAll(step, "STORE_DIR", finding.Argument(s.Reach(cmp.Or(s.StoreDir, "/STORE_DIR"))))
 		}
 		e.find(f)
 	}

@@ -19,7 +19,7 @@ import (
 // Kubernetes gives to a pod of a StatefulSet (POD.SERVICE.NAMESPACE.svc). Nil for any other.
 func (s *server) pod() *host.Pod {
 	if s.Process != nil && s.Process.Pod != nil {
-		return s.Process.Pod
+		return &host.Pod{Name: finding.Argument(s.Process.Pod.Name), Namespace: finding.Argument(s.Process.Pod.Namespace)}
 	}
 	at, err := url.Parse(s.After.Server)
 	if err != nil {
@@ -44,7 +44,7 @@ func exact(text string, nodes []string, servers []*server) string {
 		if v := s.After.Varz; v != nil && v.JetStream.Config != nil {
 			dir = strings.TrimSuffix(v.JetStream.Config.StoreDir, "/jetstream")
 		}
-		return strings.ReplaceAll(text, "STORE_DIR", cmp.Or(dir, "STORE_DIR"))
+		return strings.ReplaceAll(text, "STORE_DIR", finding.Argument(cmp.Or(dir, "STORE_DIR")))
 	}
 	return text
 }
