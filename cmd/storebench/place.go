@@ -223,7 +223,7 @@ func lookHere(ctx context.Context, found *workload.Found, say func(string, ...an
 		if p.StoreDir == "" || dir != found.StoreDir {
 			continue
 		}
-		server, err := monitor.At(p.Monitor)
+		server, err := monitor.Found(p.Monitor)
 		switch ofStore := found.Cipher != ""; {
 		case ofStore && err == nil:
 			if told, err := lookAtServer(ctx, server); err == nil && len(told.Streams) > 0 {

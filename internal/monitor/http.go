@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -25,17 +26,25 @@ const DefaultPort = "8222"
 // At is the server with this monitoring port, such as http://127.0.0.1:8222; a scheme and
 // a port may be left out. A path is that of http_base_path; the name of an endpoint in it
 // is left out. It says of what is no such address how to write one.
-func At(address string) (*Server, error) {
+func At(address string) (*Server, error) { return through(client, address) }
+
+// Found is At for the port that a process of this machine names.
+func Found(address string) (*Server, error) { return through(local, address) }
+
+func through(c *http.Client, address string) (*Server, error) {
 	at, err := parse(address)
 	if err != nil {
 		return nil, err
 	}
-	return &Server{Name: place(at), ask: func(ctx context.Context, q question) (io.ReadCloser, error) {
+	return &Server{Name: place(at), Found: c == local, ask: func(ctx context.Context, q question) (io.ReadCloser, error) {
 		to := at.JoinPath(q.endpoint)
 		to.RawQuery = q.query.Encode()
-		return fetch(ctx, to, q.endpoint == "healthz")
+		return fetch(ctx, c, to, q.endpoint == "healthz")
 	}}, nil
 }
+
+// endpoint finds /varz and its like at the end of a path.
+var endpoint = regexp.MustCompile(`/(var|js|health|conn|route|subs|subscriptions|gateway|leaf|account|accstat|raft|stacks|ipqueues|expvar)z$`)
 
 func parse(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
@@ -51,7 +60,7 @@ func parse(address string) (*url.URL, error) {
 	if at.Port() == "" && at.Scheme == "http" {
 		at.Host = net.JoinHostPort(at.Hostname(), DefaultPort)
 	}
-	if strings.HasSuffix(at.Path, "z") { // /varz and its like
+	if endpoint.MatchString(at.Path) {
 		at.Path = path.Dir(at.Path)
 	}
 	at.RawQuery, at.Fragment = "", ""
@@ -66,7 +75,7 @@ func place(at *url.URL) string {
 // Fetch asks any port of a server over HTTP and gives the answer to read, such as a
 // profile's. An error names the address without what is secret in it.
 func Fetch(ctx context.Context, at *url.URL, read func(io.Reader) error) error {
-	answer, err := fetch(ctx, at, false)
+	answer, err := fetch(ctx, client, at, false)
 	if err != nil {
 		return fmt.Errorf("ask %s: %w", place(at), err)
 	}
@@ -76,21 +85,29 @@ func Fetch(ctx context.Context, at *url.URL, read func(io.Reader) error) error {
 
 // client reuses connections, as an engine's probes ask many times a second. It asks nobody but
 // who was named.
-var client = &http.Client{
-	Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-	},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+var client = newClient(http.ProxyFromEnvironment, nil)
+
+// local asks what was found on this machine: past any proxy, and whatever its certificate, which is for a name that others know the
+// server by. Nothing secret is sent, and the answer is trusted no more than one without TLS.
+var local = newClient(nil, &tls.Config{InsecureSkipVerify: true})
+
+func newClient(proxy func(*http.Request) (*url.URL, error), secure *tls.Config) *http.Client {
+	return &http.Client{
+		Transport: &http.Transport{
+			Proxy: proxy, TLSClientConfig: secure, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second, MaxResponseHeaderBytes: 64 << 10,
+		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 // fetch returns the body of an answer. One of health has one whatever its status, but where there is no such
 // endpoint.
-func fetch(ctx context.Context, at *url.URL, health bool) (io.ReadCloser, error) {
+func fetch(ctx context.Context, c *http.Client, at *url.URL, health bool) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at.String(), nil)
 	if err != nil {
 		return nil, errNotMonitoring // an error would name the whole address
 	}
-	answer, err := client.Do(request)
+	answer, err := c.Do(request)
 	if err != nil {
 		return nil, explain(err)
 	}

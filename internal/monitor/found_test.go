@@ -1,0 +1,32 @@
+package monitor
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+// TestFound: a server of this machine is asked below any http_base_path and whatever its certificate; one that is named must prove itself.
+func TestFound(t *testing.T) {
+	endpoints := http.NewServeMux()
+	endpoints.HandleFunc("/biz/varz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"server_id":"N"}`) })
+	port := httptest.NewUnstartedServer(endpoints)
+	port.Config.ErrorLog = log.New(io.Discard, "", 0)
+	port.StartTLS()
+	defer port.Close()
+	for _, path := range []string{"/biz", "/biz/jsz"} {
+		found, _ := Found(port.URL + path)
+		if _, err := found.Varz(t.Context()); err != nil || !found.Found {
+			t.Errorf("%s: %v", path, err)
+		}
+		named, _ := At(port.URL + path)
+		if _, err := named.Varz(t.Context()); err == nil || named.Found {
+			t.Errorf("%s: an unknown certificate is taken", path)
+		}
+	}
+	if local.Transport.(*http.Transport).Proxy != nil {
+		t.Error("a proxy is asked for a port of this machine")
+	}
+}
