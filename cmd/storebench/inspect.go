@@ -213,28 +213,11 @@ func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*stor
 	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
 }
 
-// userOf is the user of the server that runs on a store; nil where none is seen. Links and mounts give a store several paths,
-// and a path several stores, so the directories are compared. That of another server may hang.
+// userOf is the user of the server that runs on a store; nil where none is seen.
 func userOf(dir string, servers []host.Server) *uint32 {
-	dir, _ = storedir.Find(dir) // else none fits
-	named, _ := os.Stat(dir)
-	users := make(chan *uint32, len(servers))
-	for _, s := range servers {
-		go func() {
-			if its, _ := os.Stat(s.Reach(s.StoreDir + "/jetstream")); s.StoreDir == "" || !os.SameFile(named, its) {
-				s.User = nil
-			}
-			users <- s.User
-		}()
-	}
-	for range servers {
-		select {
-		case user := <-users:
-			if user != nil {
-				return user
-			}
-		case <-time.After(time.Second):
-			return nil
+	for i, its := range (pathsTask{dir, servers}).follow() {
+		if its.OnDir && servers[i].User != nil {
+			return servers[i].User
 		}
 	}
 	return nil

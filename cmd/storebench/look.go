@@ -35,6 +35,7 @@ type looking struct {
 	*doctorFlags
 	seen      *checkup.Seen
 	processes []host.Server // nats-servers on this machine
+	paths     []paths       // of each
 	found     []string      // their logs
 	dir       string        // the store to be read, as this process reaches it
 	root      string        // what of that a server does not see
@@ -58,11 +59,8 @@ func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
 		func(l *looking) error { return l.inspect(ctx) },
 		func(l *looking) error { return l.settings(ctx) },
 	}
-	switch {
-	case !f.named():
-		asked = l.local(l.processes)
-	case f.store != "" && f.server == "" && f.context == "" && len(asked) == 0:
-		asked = l.local(storingIn(f.store, l.processes))
+	if !f.named() || f.storeAlone() {
+		asked = l.local()
 	}
 	past := len(asked) > 0 && len(asked) == len(f.archived) // an archive does not change
 	if past {

@@ -25,21 +25,10 @@ func TestEndsBetweenLooks(t *testing.T) {
 
 // TestFoundAndSilent: no network is to blame where the only server of this machine gives no answer, so its quiet log does not make it clear.
 func TestFoundAndSilent(t *testing.T) {
-	l := looking{doctorFlags: &doctorFlags{}, seen: &checkup.Seen{}}
+	l := looking{doctorFlags: &doctorFlags{}, seen: &checkup.Seen{}, processes: []host.Server{{Monitor: "http://127.0.0.1:1"}}}
 	late, stop := context.WithTimeout(t.Context(), 0)
 	defer stop()
-	if err := l.watch(late, l.local([]host.Server{{Monitor: "http://127.0.0.1:1"}})); err != nil || len(l.seen.Servers) != 1 {
+	if err := l.watch(late, l.local()); err != nil || len(l.seen.Servers) != 1 {
 		t.Errorf("%+v, %v", l.seen, err)
-	}
-}
-
-// TestStoringIn: with a store the server is asked that runs on it, and no other.
-func TestStoringIn(t *testing.T) {
-	dir := t.TempDir()
-	processes := []host.Server{{PID: 1}, {PID: 2, StoreDir: dir + "/a/"}, {PID: 3, StoreDir: dir + "/b"}}
-	for store, want := range map[string]int{"/a": 1, "/a/jetstream/": 1, "/copy": 0, "": 0} {
-		if got := storingIn(dir+store, processes); len(got) != want || want == 1 && got[0].PID != 2 {
-			t.Errorf("%s: %+v", store, got)
-		}
 	}
 }

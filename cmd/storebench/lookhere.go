@@ -22,10 +22,12 @@ func (l *looking) machine(ctx context.Context) func(*looking) error {
 	around, rest := engine.Machine(ctx, l.store)
 	l.processes = around.Servers
 	l.hidden(around)
+	if len(l.processes) > 0 && (!l.named() || l.storeAlone()) {
+		l.paths = pathsTask{l.store, l.processes}.ask(ctx)
+	}
 	only := l.store == "" && len(l.processes) == 1 && l.processes[0].StoreDir != ""
 	if only && !l.named() {
-		p := l.processes[0]
-		l.dir, l.root = p.Reach(p.StoreDir), p.Reach("")
+		l.dir, l.root = l.paths[0].Store, l.processes[0].Reach("")
 	}
 	return func(l *looking) error {
 		on, around, err := rest()
@@ -61,21 +63,21 @@ func (l *looking) hidden(around host.Facts) {
 // loopback finds the addresses of this machine.
 var loopback = regexp.MustCompile(`^(https?://)?([^/@]*@)?(localhost|127\.|\[::1\])`)
 
-// storingIn are the processes that have a directory as their store_dir, or as the directory jetstream in it.
-func storingIn(dir string, processes []host.Server) []host.Server {
-	dir, _ = filepath.Abs(dir)
-	return slices.DeleteFunc(slices.Clone(processes), func(p host.Server) bool {
-		return p.StoreDir == "" || filepath.Clean(p.StoreDir) != dir && filepath.Join(p.StoreDir, "jetstream") != dir
-	})
+// storeAlone says that a store is named, and no server.
+func (f *doctorFlags) storeAlone() bool {
+	return f.store != "" && f.server == "" && f.context == "" && len(f.monitors)+len(f.archived) == 0
 }
 
-// local are the servers of processes of this machine, with their logs in found.
-func (l *looking) local(processes []host.Server) (asked []*monitor.Server) {
-	for _, p := range processes {
-		if p.Log != "" {
-			l.found = append(l.found, p.Reach(p.Log))
+// local are the servers of this machine, or the one that runs on the store that is given, with their logs in found.
+func (l *looking) local() (asked []*monitor.Server) {
+	for i, p := range l.processes {
+		if l.named() && !l.paths[i].OnDir {
+			continue
 		}
-		s, err := monitor.At(p.Monitor)
+		if p.Log != "" {
+			l.found = append(l.found, l.paths[i].Log)
+		}
+		s, err := monitor.Found(p.Monitor)
 		if p.Monitor == "" || err != nil {
 			l.seen.Missed = append(l.seen.Missed, checkup.Missed{
 				What: fmt.Sprintf("monitoring of nats-server (process %d)", p.PID), Why: "no port of it is known: http_port: 8222 in nats.conf opens one, --monitor names it",
@@ -85,7 +87,6 @@ func (l *looking) local(processes []host.Server) (asked []*monitor.Server) {
 		if slices.ContainsFunc(asked, func(other *monitor.Server) bool { return other.Name == s.Name }) {
 			continue // a server is not asked more often for a process that names its port
 		}
-		s.Found = true
 		asked = append(asked, s)
 	}
 	return asked

@@ -129,6 +129,7 @@ var works = map[string]worker.Work{
 	readProfile:   answers(profiles.Read),
 	readConfig:    answers(natsfs.ReadConfig),
 	askVersion:    looks(sendVersion),
+	followPaths:   looks(sendPaths),
 	findKind:      answers(lookAtKind),
 
 	rehearseRestart: looks(sendRehearsal),

@@ -34,10 +34,10 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 		s.StoreDir = filepath.Join(cmp.Or(temporary, "/tmp"), "nats") // EnableJetStream in nats-server's jetstream.go
 	}
 	if s.StoreDir != "" && !filepath.IsAbs(s.StoreDir) {
-		s.StoreDir = filepath.Join(p.link("cwd"), s.StoreDir)
+		s.StoreDir = filepath.Join(p.own(p.link("cwd")), s.StoreDir)
 	}
 	if told.log != "" && !filepath.IsAbs(told.log) {
-		told.log = filepath.Join(p.link("cwd"), told.log)
+		told.log = filepath.Join(p.own(p.link("cwd")), told.log)
 	}
 	s.NameSum, s.Monitor, s.Log = NameSum(told.name), p.reachable(told), told.log
 	p.hide("open files", p.readFiles(s), "")
@@ -71,6 +71,14 @@ func (p *process) link(name string) string {
 		return "/"
 	}
 	return target
+}
+
+// own is a path that the kernel tells as the process has it: that of one in a chroot begins with its root directory.
+func (p *process) own(path string) string {
+	if rest, below := strings.CutPrefix(path+"/", p.link("root")+"/"); below {
+		return filepath.Join("/", rest)
+	}
+	return path
 }
 
 // reachable is a monitoring port as this process reaches it: not in another network
@@ -194,7 +202,7 @@ func (p *process) readFiles(s *Server) error {
 			return
 		}
 		if m := inStore.FindStringSubmatch(file.Target); m != nil {
-			s.StoreDir, found = m[1], true
+			s.StoreDir, found = p.own(m[1]), true
 		}
 	})
 	if err != nil {

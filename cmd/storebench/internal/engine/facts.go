@@ -223,28 +223,32 @@ func chooseSlots(s *host.Server) {
 // mostLinks is how many links Linux follows in a path (path_resolution(7)).
 const mostLinks = 40
 
-// reach is the path of the store for this process. The kernel would follow an absolute link of a container from our root, not from its own.
-func (t storeTask) reach() string {
-	at, rest := "/", strings.Split(t.Dir, "/")
+// Follow is the path by which this process reaches one below another root directory. The kernel would follow an absolute link of a
+// container from our root, not from its own. It touches the volume.
+func Follow(root, path string) string {
+	at, rest := "/", strings.Split(path, "/")
 	for links := 0; len(rest) > 0; {
 		next := filepath.Join(at, rest[0])
 		rest = rest[1:]
-		target, err := os.Readlink(t.Root + next)
-		if err != nil || links == mostLinks || next == "/" {
+		target, err := os.Readlink(root + next)
+		switch {
+		case next == "/", errors.Is(err, syscall.EINVAL): // no link
 			at = next
 			continue
+		case err != nil, links == mostLinks: // whoever opens it is told why
+			return root + filepath.Join(next, strings.Join(rest, "/"))
 		}
 		if links++; filepath.IsAbs(target) {
 			at = "/"
 		}
 		rest = append(strings.Split(target, "/"), rest...)
 	}
-	return t.Root + at
+	return root + at
 }
 
 // addUp adds up a server's store, and gives a sign of life each second.
 func (t storeTask) addUp(ctx context.Context, send func(event)) error {
-	t.Dir = t.reach()
+	t.Dir = Follow(t.Root, t.Dir)
 	on := t.Dir
 	if _, err := os.Lstat(on); errors.Is(err, fs.ErrNotExist) {
 		on = filepath.Dir(on)

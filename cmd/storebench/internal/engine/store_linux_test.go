@@ -2,6 +2,7 @@ package engine
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 )
 
@@ -24,5 +25,13 @@ func TestStoreGone(t *testing.T) {
 		if err != nil || last.Store.Gone != want {
 			t.Errorf("%s: %+v, %v", change, last.Store, err)
 		}
+	}
+}
+
+// TestFollowEndsAtWhatIsMissing: any process can name a path of a million parts.
+func TestFollowEndsAtWhatIsMissing(t *testing.T) {
+	root, path := t.TempDir(), strings.Repeat("/a", 1<<20)
+	if Follow(root, path) != root+path {
+		t.Error("it leads elsewhere")
 	}
 }

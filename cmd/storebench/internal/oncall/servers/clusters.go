@@ -78,6 +78,9 @@ func (w Watched) storesIn(dir string) bool {
 		return false
 	}
 	named := v.JetStream.Config.StoreDir
+	for strings.HasPrefix(named, "../") {
+		named = named[len("../"):]
+	}
 	dir = path.Join(dir, "jetstream")
 	return dir == named || strings.HasSuffix(dir, "/"+named)
 }

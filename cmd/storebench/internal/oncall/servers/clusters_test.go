@@ -22,6 +22,7 @@ func TestAmong(t *testing.T) {
 		"its name is not known":      {"/data/jetstream", host.Server{StoreDir: "/data", Started: now}, true},
 		"another one without a name": {"/data/jetstream", host.Server{StoreDir: "/data"}, false},
 		"a relative store_dir":       {"data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/srv/data"}, true},
+		"one above its directory":    {"../data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/srv/data"}, true},
 		"store_dir is a link":        {"/data/jetstream", host.Server{NameSum: host.NameSum("n0"), StoreDir: "/mnt/a", Started: now}, true},
 		"/varz hangs":                {"", host.Server{NameSum: host.NameSum("n0")}, true},
 		"that of another one does":   {"", host.Server{NameSum: host.NameSum("n1")}, false},
