@@ -3,6 +3,7 @@ package logrecord
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -215,9 +216,19 @@ func (s *site) api(subject, body string) *site {
 	if !strings.Contains(subject, ".API.") { // else it begins with a domain
 		subject = "API." + subject
 	}
+	const notMember = 10044
+	unanswered := false // such a request may have removed its server all the same
+	try := func() error {
+		err := s.request(login, "$JS."+subject, body)
+		if refused, is := errors.AsType[*nats.APIError](err); is && refused.ErrorCode == notMember && unanswered {
+			return nil
+		}
+		unanswered = unanswered || errors.Is(err, nats.ErrTimeout)
+		return err
+	}
 	var err error
 	for range 6 {
-		if err = again(s.Context(), func() error { return s.request(login, "$JS."+subject, body) }); err == nil {
+		if err = again(s.Context(), try); err == nil {
 			return s
 		}
 	}
