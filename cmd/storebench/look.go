@@ -223,7 +223,7 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 				why = "nobody answers for it in the system account: it has ended, or its routes are cut"
 			}
 			sign := first.Hung && (someAnswer || asked[i].Found) // of the server, not of the way to it
-			l.miss(asked[i].Name, errors.New(why), l.named() && !sign)
+			l.miss(asked[i].Name, errors.New(why), !sign)
 			if !sign {
 				continue
 			}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"storebench/cmd/storebench/internal/oncall/checkup"
+	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/cmd/storebench/internal/oncall/servers"
 	"storebench/internal/host"
 	"storebench/internal/monitor"
@@ -30,5 +31,16 @@ func TestFoundAndSilent(t *testing.T) {
 	defer stop()
 	if err := l.watch(late, l.local()); err != nil || len(l.seen.Servers) != 1 {
 		t.Errorf("%+v, %v", l.seen, err)
+	}
+}
+
+// TestFoundAndRefused: neither is it clear where its port refuses connections.
+func TestFoundAndRefused(t *testing.T) {
+	l := looking{doctorFlags: &doctorFlags{}, seen: &checkup.Seen{}, processes: []host.Server{{Monitor: "http://127.0.0.1:1"}}}
+	if err := l.watch(t.Context(), l.local()); err != nil {
+		t.Fatal(err)
+	}
+	if c := checkup.Check(l.seen); c.Findings[0].Name != finding.NotLookedAt.Name {
+		t.Errorf("%v: %+v", c.Verdict, c.Findings)
 	}
 }

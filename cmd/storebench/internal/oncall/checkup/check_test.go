@@ -257,6 +257,9 @@ func TestSigns(t *testing.T) {
 		{"", nil, func(s *Seen) { // the other pings between the two were fast
 			s.Servers[1].Around, s.Servers[1].After.Routes.Routes[0].RTT = nil, "250ms"
 		}},
+		{"", nil, waiting(0, 50<<20)}, // for a moment
+		{"network", []string{"nats-1"}, waiting(2<<20, 50<<20)},
+		{"network", []string{"nats-1"}, waiting(0, 0)},
 		{"meta-layer", allNodes, func(s *Seen) {
 			for i := range s.Servers {
 				both(&s.Servers[i], func(l *monitor.Look) { l.Jsz.Meta.Leader, l.Jsz.Meta.Replicas = "", nil })
@@ -431,5 +434,16 @@ func TestProbeWithoutFlushes(t *testing.T) {
 	seen.Flushes = &results.Run{Incidents: []results.Incident{{Kind: results.ToolError, Detail: "file too large"}}}
 	if c := Check(seen); c.Verdict != results.Inconclusive || !strings.Contains(c.Findings[0].What, "file too large") {
 		t.Errorf("%s: %v", c.Verdict, c.Findings)
+	}
+}
+
+// waiting lets 3 MiB wait for a route of nats-1, where so many did in the first look, and so many were sent since.
+func waiting(before, sent int64) func(*Seen) {
+	return func(s *Seen) {
+		w := s.Servers[1]
+		now := &w.After.Routes.Routes[0]
+		first := &w.Before.Routes.Routes[slices.IndexFunc(w.Before.Routes.Routes, func(r monitor.Route) bool { return r.ID == now.ID })]
+		first.Pending, now.Pending = before, 3<<20
+		now.OutBytes = first.OutBytes - first.Pending + sent + now.Pending
 	}
 }

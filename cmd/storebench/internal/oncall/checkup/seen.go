@@ -59,7 +59,7 @@ func (s *Seen) SetStores(of map[int]*host.Store) {
 type Missed struct {
 	What  string `json:"what"`
 	Why   string `json:"why"`             // with what lets it be looked at
-	Named bool   `json:"named,omitempty"` // somebody asked to look at it
+	Named bool   `json:"named,omitempty"` // somebody asked to look at it, or it is a server that was asked
 	Hangs bool   `json:"hangs,omitempty"` // its volume gives no answer
 }
 

@@ -245,7 +245,7 @@ func slowRoutes(s *server) string {
 		switch {
 		case rtt >= slowRoute && !s.lateOnce(r.Remote) && (withheldCPU(s) == "" || rtt >= starvedRoute):
 			text = fmt.Sprintf("a ping to %s took %s", r.Remote, page.Duration(rtt))
-		case r.Pending >= routeWaits:
+		case r.Pending >= routeWaits && !s.keptUp(r):
 			text = fmt.Sprintf("%s wait to be sent to %s", page.Size(r.Pending), r.Remote)
 		default:
 			continue
@@ -258,6 +258,13 @@ func slowRoutes(s *server) string {
 		}
 	}
 	return strings.Join(found, "; ")
+}
+
+// keptUp says whether little waited for a route in the first look, and it has sent on since: one large message fills it for a moment.
+func (s *server) keptUp(now monitor.Route) bool {
+	return s.Before.Routes != nil && slices.ContainsFunc(s.Before.Routes.Routes, func(r monitor.Route) bool {
+		return r.ID == now.ID && r.Pending < routeWaits && r.OutBytes-r.Pending < now.OutBytes-now.Pending
+	})
 }
 
 // lateOnce says whether just one of the last pings between two servers was late, as in a busy moment. Each end of each
