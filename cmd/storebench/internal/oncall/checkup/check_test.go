@@ -54,6 +54,9 @@ var clusters = []recordedCluster{
 	{name: "full", status: results.Fail, first: "went-off", nodes: node0}, // monitoring alone does not tell it from a permission error
 	{name: "cpu", status: results.Pass, first: "cpu", nodes: allNodes},
 	{name: "route", status: results.Pass, first: "network", nodes: allNodes[:2]},
+	{name: "route-of-pool", status: results.Pass, first: "network", nodes: allNodes[:2]},
+	{name: "route-of-system", status: results.Pass, first: "network", nodes: allNodes[:2]},
+	{name: "route-no-leader", status: results.Pass, first: "network", nodes: allNodes[:2]},
 	{name: "stream", status: results.Pass, first: "stream-load", nodes: []string{"nats-1"}},
 }
 

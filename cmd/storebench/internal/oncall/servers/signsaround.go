@@ -286,8 +286,8 @@ func (s *server) lateOnce(other string) bool {
 	return late == 1 && all > 1
 }
 
-// unheard says why it hears nothing of another server: there is no route, or both send and it receives nothing. Silence alone
-// is no sign: two followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
+// unheard says why it hears nothing of another server: there is no route, or both send on one and it receives nothing there. Silence
+// alone is no sign: two followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
 func (s *server) unheard(o *server) string {
 	if s.After.Routes != nil && !s.After.Routes.To(o.name) {
 		return "it has no route to " + o.name
@@ -295,24 +295,28 @@ func (s *server) unheard(o *server) string {
 	if s.elapsed() < settled || slices.Contains([]*monitor.Routez{s.Before.Routes, s.After.Routes, o.Before.Routes, o.After.Routes}, nil) {
 		return ""
 	}
-	in, out := s.routed(o)
-	_, sent := o.routed(s)
-	return page.If(s.Before.Routes.To(o.name) && in == 0 && out > 0 && sent > 0, "%s sent it %s within %s, and it received nothing", o.name, page.Size(sent), page.Duration(s.elapsed()))
+	heard, sent := s.routed(o)
+	heardThere, sentThere := o.routed(s)
+	// The looks at two servers are not of one moment, so one route of a pool must be deaf at both ends.
+	deaf := s.Before.Routes.To(o.name) && sent > 0 && heard < sentThere && (heard == 0 || heardThere < sent)
+	return page.If(deaf, "within %s %s sent to it on %s, and it received on %d", page.Duration(s.elapsed()), o.name, measure.Counted(sentThere, "route"), heard)
 }
 
-// routed is how many bytes it received from another server between its two looks, and how many it sent there.
-func (s *server) routed(o *server) (in, out int64) {
-	sum := func(l *monitor.Look) (in, out int64) {
-		for _, r := range l.Routes.Routes {
-			if r.Remote == o.name {
-				in, out = in+r.InBytes, out+r.OutBytes
-			}
-		}
-		return in, out
+// routed is on how many of its routes to another server it received between its two looks, and on how many it sent.
+func (s *server) routed(o *server) (heard, sent int) {
+	before := map[uint64]monitor.Route{}
+	for _, r := range s.Before.Routes.Routes {
+		before[r.ID] = r
 	}
-	inBefore, outBefore := sum(s.Before)
-	in, out = sum(s.After)
-	return in - inBefore, out - outBefore
+	for _, r := range s.After.Routes.Routes {
+		if r.Remote == o.name && r.InBytes > before[r.ID].InBytes {
+			heard++
+		}
+		if r.Remote == o.name && r.OutBytes > before[r.ID].OutBytes {
+			sent++
+		}
+	}
+	return heard, sent
 }
 
 // cutRoutes: it hears nothing of other servers that are well, and still answer.
