@@ -99,8 +99,10 @@ func fewerMessages(s *server, name string, c stream) string {
 	return ""
 }
 
-// lagging says whether a copy may still get what it lacks: its Raft group catches up, or any where that one did not tell.
+// lagging says whether a copy may still get what it lacks: its Raft group catches up, or any where that one did not tell, or
+// it is still carrying out what was committed by the first look.
 func (s *server) lagging(c stream) bool {
 	g, told := s.After.Groups[c.Group]
-	return g.CatchingUp || g.Paused || !told && catchingUp(s) != ""
+	was := s.Before.Groups[c.Group]
+	return g.CatchingUp || g.Paused || was.Applied < g.Applied && g.Applied < was.Committed || !told && catchingUp(s) != ""
 }
