@@ -57,6 +57,7 @@ var clusters = []recordedCluster{
 	{name: "route-of-pool", status: results.Pass, first: "network", nodes: allNodes[:2]},
 	{name: "route-of-system", status: results.Pass, first: "network", nodes: allNodes[:2]},
 	{name: "route-no-leader", status: results.Pass, first: "network", nodes: allNodes[:2]},
+	{name: "route-no-leader-2.12.4", status: results.Pass, first: "network", nodes: allNodes[:2]},
 	{name: "stream", status: results.Pass, first: "stream-load", nodes: []string{"nats-1"}},
 	{name: "stream-leader-behind", status: results.Pass, first: "stream-load", nodes: node0},
 }

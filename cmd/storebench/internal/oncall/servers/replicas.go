@@ -60,9 +60,10 @@ func (o *server) keepsUp(s *server, c, other stream) bool {
 		!slices.ContainsFunc(c.Consumers, func(n monitor.Consumer) bool { return n.Cluster != nil && behind(n.Cluster.Group) })
 }
 
-// endsEarlier says whether a copy ends before another, and both stood still. Without a leader nobody tells it what was committed.
+// endsEarlier says whether a copy ends before another, and both stood still. Without a leader nobody tells it what was
+// committed, and it may still name one that has stepped down.
 func (c stream) endsEarlier(other stream) bool {
-	return !leaderless(c) && c.State.Last < other.State.Last && c.State.Last == c.was.State.Last && other.State.Last == other.was.State.Last
+	return !leaderless(c) && !leaderless(other) && c.State.Last < other.State.Last && c.State.Last == c.was.State.Last && other.State.Last == other.was.State.Last
 }
 
 // fewer says whether a copy has removed more messages than another, and not just those that expire at this time.
