@@ -286,7 +286,7 @@ func (s *server) lateOnce(other string) bool {
 	return late == 1 && all > 1
 }
 
-// unheard says why it hears nothing of another server: there is no route, or both send on one and it receives nothing there. Silence
+// unheard says why it hears nothing of another server: there is no route, or what that one sends on one does not arrive. Silence
 // alone is no sign: two followers may have nothing to say for 10 s, and answers may go through a gateway or a leaf node.
 func (s *server) unheard(o *server) string {
 	if s.After.Routes != nil && !s.After.Routes.To(o.name) {
@@ -295,28 +295,53 @@ func (s *server) unheard(o *server) string {
 	if s.elapsed() < settled || slices.Contains([]*monitor.Routez{s.Before.Routes, s.After.Routes, o.Before.Routes, o.After.Routes}, nil) {
 		return ""
 	}
-	heard, sent := s.routed(o)
-	heardThere, sentThere := o.routed(s)
-	// The looks at two servers are not of one moment, so one route of a pool must be deaf at both ends.
-	deaf := s.Before.Routes.To(o.name) && sent > 0 && heard < sentThere && (heard == 0 || heardThere < sent)
-	return page.If(deaf, "within %s %s sent to it on %s, and it received on %d", page.Duration(s.elapsed()), o.name, measure.Counted(sentThere, "route"), heard)
+	mine, theirs := s.routesTo(o), o.routesTo(s)
+	heard, sent := len(mine)-howMany(mine, route.silent), howMany(theirs, route.sends)
+	deaf := heard < sent && (heard == 0 && slices.ContainsFunc(mine, route.sends) || lacks(mine, theirs))
+	return page.If(deaf, "within %s %s sent to it on %s, and it received on %d", page.Duration(s.elapsed()), o.name, measure.Counted(sent, "route"), heard)
 }
 
-// routed is on how many of its routes to another server it received between its two looks, and on how many it sent.
-func (s *server) routed(o *server) (heard, sent int) {
+// lacks says whether a silent route has not received what was sent before the first look. Both ends count the same bytes. The looks
+// at two servers are not of one moment, but both first ones are before both second ones. So the figure of a silent route that
+// works lies between the two of its other end. No answer tells which end that is.
+func lacks(mine, theirs []route) bool {
+	return slices.ContainsFunc(mine, func(one route) bool {
+		got := one.now.InBytes
+		return howMany(mine, func(r route) bool { return r.silent() && r.now.InBytes == got }) >
+			howMany(theirs, func(r route) bool { return r.was.OutBytes <= got && got <= r.now.OutBytes })
+	})
+}
+
+// route is one end of one in both looks; was is empty where it is new.
+type route struct{ now, was monitor.Route }
+
+// silent says whether it was there in the first look, and has received nothing since.
+func (r route) silent() bool { return r.was.Remote == r.now.Remote && r.was.InBytes == r.now.InBytes }
+
+func (r route) sends() bool { return r.now.OutBytes > r.was.OutBytes }
+
+// routesTo are its routes to another server.
+func (s *server) routesTo(o *server) (all []route) {
 	before := map[uint64]monitor.Route{}
 	for _, r := range s.Before.Routes.Routes {
 		before[r.ID] = r
 	}
 	for _, r := range s.After.Routes.Routes {
-		if r.Remote == o.name && r.InBytes > before[r.ID].InBytes {
-			heard++
-		}
-		if r.Remote == o.name && r.OutBytes > before[r.ID].OutBytes {
-			sent++
+		if r.Remote == o.name {
+			all = append(all, route{r, before[r.ID]})
 		}
 	}
-	return heard, sent
+	return all
+}
+
+// howMany routes are such.
+func howMany(all []route, such func(route) bool) (n int) {
+	for _, r := range all {
+		if such(r) {
+			n++
+		}
+	}
+	return n
 }
 
 // cutRoutes: it hears nothing of other servers that are well, and still answer.
