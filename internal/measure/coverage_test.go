@@ -242,9 +242,6 @@ func TestLookingOftenAtBursts(t *testing.T) {
 // TestShareOfTimeCovers: a volume is slow in bursts, and every second moment of its time is looked at. The
 // interval is to hold its share of slow moments on each side, however long the bursts are.
 func TestShareOfTimeCovers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	const runs, slices, slot, share = 2000, 140, 10, 0.05
 	for _, burst := range []float64{1, 3, 10, 50, 200} {
 		random, low, high := rand.New(rand.NewPCG(1, 1)), 0, 0

@@ -9,9 +9,6 @@ import (
 // TestOutliersByChance draws classes of equal volumes: the test must name one in about
 // as many of them as it says.
 func TestOutliersByChance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	const classes, level = 1000, 0.05
 	for _, n := range []int{5, 6, 8, 12, 20, 60} {
 		random := rand.New(rand.NewPCG(1, uint64(n)))

@@ -449,9 +449,6 @@ func TestLinkedSymbols(t *testing.T) {
 // TestLinkedSymbolsChange shows that the comparison sees a nats-server that
 // changed: each case is a copy of its source with one change.
 func TestLinkedSymbolsChange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	tests := []struct{ name, file, old, new string }{
 		{"parameter added", "server/raft.go", "func writeTermVote(dios *diskIOSemaphore, sd string, wtv []byte) error", "func writeTermVote(dios *diskIOSemaphore, sd string, wtv []byte, sync bool) error"},
 		{"parameter type", "server/dios.go", "func newDiskIOSemaphore(n int)", "func newDiskIOSemaphore(n int32)"},

@@ -11,9 +11,6 @@ import (
 // TestBaseline holds runs of virtual volumes against a baseline: the same volume is not called slower, and one that takes
 // twice as long for each commit is, though quick plans fewer rounds than that takes. Both get more rounds until it is decided.
 func TestBaseline(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	quick := virtualProfiles[0]
 	run := func(seed uint64, commit float64, baseline *results.Baseline) *results.Run {
 		v := &virtual.Volume{Commit: virtual.Law{Kind: "lognormal", Median: commit, Spread: 0.3}, Times: 1, Bandwidth: 5e8, Read: 1e-3}

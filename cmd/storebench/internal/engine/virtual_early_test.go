@@ -11,9 +11,6 @@ import (
 // TestToldEarly: a volume that is sick all of the time is told within 10 s by quick and within 30 s by the
 // others, one with spells once a round met one. A pass takes all rounds.
 func TestToldEarly(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	flush := func(seconds float64) func(*virtual.Volume) {
 		return func(v *virtual.Volume) { v.Commit.Median = seconds }
 	}

@@ -122,9 +122,6 @@ func TestVirtualStallAnywhere(t *testing.T) {
 // TestVirtualShortStallAnywhere: a single stall of 0.7 s, a twentieth of a run, is no pass in whichever step it begins.
 // The periodic sync is left out: it has nothing in flight between its syncs, and its own flush may take as long.
 func TestVirtualShortStallAnywhere(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	quick := virtualProfileOf("quick")
 	v, m := healthy()
 	calm, _ := virtualRun(t, quick, 1, v, m)
@@ -143,9 +140,6 @@ func TestVirtualShortStallAnywhere(t *testing.T) {
 // TestVirtualCanaryLooksLonger: the canary gets rounds of its own where a slow flush was seen, and the step that has met its
 // limit gets none. One short stall then passes, and many warn.
 func TestVirtualCanaryLooksLonger(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	quick := virtualProfileOf("quick")
 	for _, row := range []struct {
 		name   string

@@ -195,9 +195,6 @@ func TestReadiness(t *testing.T) {
 
 // TestMemory: what a year of writes leaves in memory is no more than what a day does.
 func TestMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it computes for long")
-	}
 	s := newScene()
 	random := rand.New(rand.NewPCG(1, 1))
 	heap := func(beats int) uint64 {
