@@ -11,9 +11,17 @@ cd "$(dirname "$0")/.."
 
 readonly module=github.com/nats-io/nats-server/v2 list=internal/serverlog/testdata/lines.txt
 
-# source_of prints the directory of a version's source.
+# source_of prints the directory of a version's source. Of a version that needs a newer Go, the download ends with
+# an error after the source is unpacked. That will do, as it is only read.
 source_of() {
-	(cd / && go mod download -json "$module@$1" | sed -n 's/^\t"Dir": "\(.*\)",*$/\1/p')
+	local dir said
+	dir=$(go env GOMODCACHE)/$module@$1
+	said=$(cd / && GOTOOLCHAIN=local go mod download "$module@$1" 2>&1) || [[ $said == *"requires go >="* ]] || dir=
+	if [[ ! -d $dir ]]; then
+		echo "no source of nats-server $1: $said" >&2
+		return 1
+	fi
+	echo "$dir"
 }
 
 for version in $(sed -n 's/^# versions: //p' "$list"); do
@@ -23,5 +31,6 @@ go test ./internal/serverlog -run '^Test(List|Errors)$' -count 1 -update
 git --no-pager diff --stat -- "$list"
 
 version=${1:-$(cd / && go list -m -f '{{.Version}}' "$module@latest")}
+dir=$(source_of "$version") # on a line of its own, so that a failure ends the script
 echo "compared with $version:"
-go test ./internal/serverlog -run '^TestOtherVersion$' -count 1 -nats-server "$(source_of "$version")"
+go test ./internal/serverlog -run '^TestOtherVersion$' -count 1 -nats-server "$dir"
