@@ -36,7 +36,7 @@ var shown = map[string]struct {
 	"custom-first-sequence-purged":      {"2.10.25", "2.10.28", "", []Fact{"first-seq"}},
 	"block-key-truncated":               {"2.14.3", "2.14.4", `[WRN]   Error recreating stream "ORDERS": encryption bad key size (10077)`, []Fact{"encrypted"}},
 	"record-taken-for-compressed":       {"2.12.15", "2.14.7", "", []Fact{"big-record"}},
-	"interest-stream-scaled-up":         {"2.15.3", "2.15.0", "[WRN] All consumers not online for 'SHOP > ORDERS': expected 3 but only have 0", nil},
+	"interest-stream-scaled-up":         {"2.15.4", "2.15.0", "[WRN] All consumers not online for 'SHOP > ORDERS': expected 3 but only have 0", nil},
 	"disk-full-drops-metadata":          {"2.12.8", "2.12.9", "[ERR] JetStream out of resources, will be DISABLED", nil},
 	"permission-drops-metadata":         {"2.10.25", "2.10.24", "[WRN] Filesystem permission denied while writing msg, disabling JetStream: open " + orders + "/msgs/3.blk: permission denied", []Fact{"clustered"}},
 	"damaged-metadata-snapshot":         {"2.12.15", "2.14.0", "[WRN] RAFT [aB3dE5fG - _meta_] Snapshot corrupt, checksums did not match", nil},
@@ -47,8 +47,8 @@ var shown = map[string]struct {
 	"stale-index-missing-block":         {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] loadBlock error: message block data missing", nil},
 	"encrypted-plaintext-after-restart": {"2.11.5", "2.11.6", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
 	"cipher-change-damages-blocks":      {"2.11.6", "2.11.7", "[WRN] Filestore [ORDERS] indexCacheBuf corrupt state in " + orders + "/msgs/3.blk: mb.first 9 mb.last 3", []Fact{"encrypted"}},
-	"key-change-loses-consumers":        {"2.15.3", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: cipher: message authentication failed (10104)", nil},
-	"consumer-state-zeroed":             {"2.12.4", "2.15.4", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
+	"key-change-loses-consumers":        {"2.15.4", "2.9.25", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: cipher: message authentication failed (10104)", nil},
+	"consumer-state-zeroed":             {"2.15.4", "2.9.25", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
 	"active-consumer-deleted":           {"2.14.0", "2.14.1", `[WRN] Healthcheck failed: "JetStream consumer 'SHOP > ORDERS > mailer' is not current: consumer not found"`, nil},
 	"consumer-lost-old-update":          {"2.12.4", "2.12.5", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on store update from snapshot entry: old update ignored", nil},
 	"work-queue-source-acks-too-much":   {"2.14.5", "2.14.6", "", []Fact{"work-queue-source"}},
@@ -67,7 +67,7 @@ var shown = map[string]struct {
 	"leader-keeps-all-pending":          {"2.11.8", "2.11.9", "[WRN] " + ofRaft + "250000 append entries pending", nil},
 	"health-ok-though-broken":           {"2.14.9", "2.14.10", "[ERR] JetStream stream 'SHOP > ORDERS' critical write error: input/output error", []Fact{"one-replica", "clustered"}},
 	"false-quorum-alarm":                {"2.12.1", "2.12.2", "[WRN] JetStream cluster consumer 'SHOP > ORDERS > mailer' has NO quorum, stalled.", nil},
-	"downgrade":                         {"2.12.4", "2.15.0", "[WRN] Filestore [ORDERS] Stream state magic and version mismatch", nil},
+	"downgrade":                         {"2.12.4", "2.9.25", "[WRN] Filestore [ORDERS] Stream state magic and version mismatch", nil},
 }
 
 // eventsOf are those of a log that begins with a version, where one is named.
@@ -294,9 +294,27 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// TestOnlyARepairEndsADefect: a release is not free of a defect for being newer than the table.
+func TestOnlyARepairEndsADefect(t *testing.T) {
+	maintained := version{2, 14, 0} // the oldest line that still gets releases
+	for _, d := range All() {
+		// 2.14.0 changed write-full-state-minutes into a lesser trouble.
+		if d.Mended == "" && !MayHave(d.Name, "9.0.0") && d.Name != "write-full-state-minutes" {
+			t.Errorf("%s has no repair, and ends: %s", d.Name, d.Affected)
+		}
+		for _, r := range d.Affected {
+			end := r[1]
+			if end.compare(maintained) >= 0 && end[2] != anyPatch && !strings.Contains(d.Mended, fmt.Sprintf("%d.%d.", end[0], end[1])) {
+				t.Errorf("%s ends with %s, and that line has no repair", d.Name, end)
+			}
+		}
+	}
+}
+
 func TestVersions(t *testing.T) {
 	for text, want := range map[string]string{
 		"..2.10.29, 2.12.0..2.12.3": "up to 2.10.29, 2.12.0 to 2.12.3", "2.12.5..2.12.5": "2.12.5", "2.10.0..": "2.10.0 and later",
+		"2.14.0..2.14.x": "2.14.0 to 2.14.x", "2.14.x..": "",
 		"2.12.3..2.12.0": "", "2.12": "", "..": "", "": "", "a..b": "", "2.12.0..2.12": "",
 	} {
 		var v Versions

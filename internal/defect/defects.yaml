@@ -1,9 +1,10 @@
-# Known defects of nats-server 2.10.0 to 2.15.3 that concern storage, Raft, recovery and memory: state of
+# Known defects of nats-server 2.10.0 to 2.15.4 that concern storage, Raft, recovery and memory: state of
 # December 2026. Those that lose data come first. docs/known-defects.md is made from this file; after a change:
 #
 #   go test ./internal/defect -update
 #
-# affected    closed ranges of versions; one without a beginning goes back to versions that nobody looked at
+# affected    closed ranges of versions; one without a beginning goes back to versions that nobody looked at.
+#             Without a repair it has no end, "2.15.1..", or ends with its line, "2.14.0..2.14.x"
 # mended      the first release of each line that has the repair; lines that are not named have none
 # loses       what is gone, or empty
 # stops       true where nothing is gone, and JetStream does not run at all
@@ -93,7 +94,7 @@ defects:
 - name: raised-limit-then-kill
   loses: messages
   what: A stream's limit is raised, and all servers are killed within two minutes; at the start the old limit is back and drops what is above it
-  affected: 2.11.12..2.11.17, 2.12.0..2.12.15, 2.14.0..2.14.10, 2.15.0..2.15.0
+  affected: 2.11.12..2.11.17, 2.12.0..2.12.15, 2.14.0..2.14.x, 2.15.0..2.15.0
   mended: 2.15.1
   when: kill
   before: Kill no server within two minutes of such a change; a clean stop does no harm.
@@ -242,7 +243,7 @@ defects:
 - name: interest-stream-scaled-up
   loses: messages that are published while an interest stream goes from one replica to three
   what: The new replicas of an interest stream wait 10 s in vain for their consumers, and then skip what was published meanwhile as if nobody wanted it; they count as current, and once one of them leads, these messages cannot be read
-  affected: 2.15.1..2.15.3
+  affected: "2.15.1.."
   mended: ""
   lines: [{kind: harmless, text: All consumers not online}]
   ask: Did this interest stream get more replicas just before, while messages were published?
@@ -254,7 +255,7 @@ defects:
 - name: interest-replica-starts-empty
   loses: messages of an interest stream, on one replica
   what: A server that starts without its files applies the messages of an interest stream before it has their consumers, and drops them; the replica counts as current
-  affected: ..2.15.3
+  affected: "2.10.0.."
   mended: ""
   when: start
   before: Stop the publishers of interest streams 3 minutes before such a start. Then compare the replicas (storebench doctor).
@@ -263,8 +264,8 @@ defects:
   known: seen
 - name: damaged-leader-deletes-on-all
   loses: messages that another consumer waits for, on all replicas
-  what: The leader of an interest stream with a wildcard or several subjects takes a message that it lacks for one that nobody wants, and deletes it on all replicas when one consumer acknowledges it
-  affected: 2.14.0..2.15.3
+  what: The leader of an interest stream with a wildcard or several subjects takes a message that it lacks for one that nobody wants, and deletes it on all replicas when one consumer acknowledges it; from 2.14.11 and 2.15.4 on where the waiting consumers have filters, whatever the stream's subjects
+  affected: "2.14.0.."
   mended: ""
   when: run
   before: Where replicas differ, stop the stream's readers, and let a replica lead that has all (docs/on-call.md, Repairs).
@@ -384,7 +385,7 @@ defects:
 - name: key-change-loses-consumers
   loses: consumers
   what: A new key with prev_key converts streams, but not their consumers, which then do not run; a cluster of 2.12.4 or 2.15.3 did not start at all
-  affected: ..2.15.3
+  affected: "2.10.0.."
   mended: ""
   lines: [{kind: key-missing, text: store for consumer}]
   ask: Was the key changed, with the old one as prev_key?
@@ -396,7 +397,7 @@ defects:
 - name: consumer-state-zeroed
   loses: consumers, and on interest streams what they waited for
   what: A start drops a consumer whose state is damaged, as by a power loss
-  affected: ..2.15.3
+  affected: "2.10.0.."
   mended: ""
   lines: [{kind: consumer-lost, text: corrupt state file}]
   ahead: [zeroed-consumer]
@@ -580,7 +581,7 @@ defects:
   known: read
 - name: write-full-state-minutes
   what: Streams with millions of subjects or deletes are locked for minutes while their state is written; publishers time out and memory grows
-  affected: 2.10.0..2.12.15
+  affected: 2.10.0..2.12.x
   mended: ""
   lines: [{kind: state-write-slow, text: WriteFullState took}]
   ask: Has the stream over a million subjects or interior deletes (storebench inspect STORE_DIR)?
@@ -726,7 +727,7 @@ defects:
   known: read
 - name: downgrade
   what: An older server shows streams with newer settings as empty, and before 2.14 reads every block at its first start; the files stay
-  affected: ..2.14.10
+  affected: "2.10.0.."
   mended: ""
   lines: [{kind: state-damaged, text: magic and version mismatch}, {kind: unsupported, text: Detected unsupported}]
   ask: Did a newer version run on this store before?

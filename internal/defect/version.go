@@ -2,6 +2,7 @@ package defect
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +30,15 @@ func parseVersion(text string) (v version, ok bool) {
 
 func (v version) compare(o version) int { return slices.Compare(v[:], o[:]) }
 
-func (v version) String() string { return fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2]) }
+// anyPatch is the x of "2.14.x": a range that ends so has the releases of that line that are yet to come.
+const anyPatch = math.MaxInt
+
+func (v version) String() string {
+	if v[2] == anyPatch {
+		return fmt.Sprintf("%d.%d.x", v[0], v[1])
+	}
+	return fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2])
+}
 
 // Versions are closed ranges. The first version of one is zero where it is not known, the last one where there is
 // no end yet.
@@ -45,10 +54,11 @@ func begins(r [2]version) version {
 	return r[0]
 }
 
-// UnmarshalText reads "..2.10.29, 2.12.0..2.12.3, 2.14.0..".
+// UnmarshalText reads "..2.10.29, 2.12.0..2.12.x, 2.14.0..".
 func (list *Versions) UnmarshalText(text []byte) error {
 	for part := range strings.SplitSeq(string(text), ", ") {
 		first, last, ok := strings.Cut(part, "..")
+		last = strings.Replace(last, ".x", "."+strconv.Itoa(anyPatch), 1)
 		var r [2]version
 		for i, end := range []string{first, last} {
 			if end == "" {
