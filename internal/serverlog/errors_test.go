@@ -21,12 +21,12 @@ var tellingFiles = []struct {
 	files *regexp.Regexp
 }{
 	{StartFailed, regexp.MustCompile(`^(?:opts|reload|parse)\.go$`)},
-	{RequestFailed, regexp.MustCompile(`^(?:errors\.json|stream.*\.go|consumer\.go|jetstream.*\.go|\w*store\.go|raft\.go)$`)},
+	{RequestFailed, regexp.MustCompile(`^(?:errors\.json|stream.*\.go|consumer\.go|jetstream.*\.go|(?:file|mem)?store\.go|raft\.go)$`)},
 	{NotStorage, regexp.MustCompile(`^\w+\.go$`)},
 }
 
 // checksOptions finds the functions that refuse a configuration, in whichever file they stand.
-var checksOptions = regexp.MustCompile(`^validate(?:\w*Options|Cluster\w*|LeafNode|Auth|NoAuthUser|TrustedOperators|PinnedCerts)\(`)
+var checksOptions = regexp.MustCompile(`^validate(?:\w*Options|Cluster\w*|LeafNode|Auth|NoAuthUser|TrustedOperators|PinnedCerts|AllowedAlgorithms)(?:With\w+)?\(`)
 
 // TestErrors holds errors.txt against nats-server's source; with -update it is written anew, of the versions in the list.
 func TestErrors(t *testing.T) {
@@ -118,7 +118,7 @@ func readErrors(t *testing.T, dir string) map[string]Kind {
 			for function := range strings.SplitSeq(string(source), "\nfunc ") {
 				for _, m := range errorCall.FindAllStringSubmatch(function, -1) {
 					format, err := strconv.Unquote(m[1])
-					if err == nil && (checksOptions.MatchString(function) || strings.HasSuffix(format, " gateway definitions")) {
+					if err == nil && (checksOptions.MatchString(function) || strings.HasSuffix(format, " gateway definitions") || strings.HasPrefix(format, "server name cannot")) {
 						add("opts.go", format)
 					} else if err == nil {
 						add(filepath.Base(path), format)

@@ -106,8 +106,8 @@ func TestList(t *testing.T) {
 		writeList(t, module, l.versions)
 		l = readList(t)
 	}
-	if l.versions[len(l.versions)-1] != current {
-		t.Fatalf("%s ends with %s, and this is built with %s: add that to its first line, then run scripts/log-lines.sh", listFile, l.versions[len(l.versions)-1], current)
+	if !slices.Contains(l.versions, current) {
+		t.Fatalf("%s lacks %s, which this is built with: add that to its versions, then run scripts/log-lines.sh", listFile, current)
 	}
 	lines, err := readSource(dir)
 	if err != nil {
@@ -188,6 +188,7 @@ func (s *Server) a(err error) {
 	s.RateLimitWarnf(refused, err)
 	lerr := fmt.Errorf("five > %s", err)
 	mset.srv.RateLimitWarnf("%s", lerr.Error())
+	warnf("six")
 	s.Debugf("not asked for")
 }
 func (s *Server) Warnf(format string, v ...any) { s.log.Warnf(format, v...) }
@@ -205,7 +206,7 @@ func (s *Server) Warnf(format string, v ...any) { s.log.Warnf(format, v...) }
 	}
 	want := map[logLine]bool{
 		{Warning, server, "one: %v"}: true, {Error, connection, "two and a half"}: true, {Warning, store, "three"}: true, {Error, raft, "four"}: true,
-		{Warning, server, "refused %q"}: true, {Warning, server, "five > %s"}: true, {Debug, server, "not asked for"}: true,
+		{Warning, server, "refused %q"}: true, {Warning, server, "five > %s"}: true, {Warning, server, "six"}: true, {Debug, server, "not asked for"}: true,
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)

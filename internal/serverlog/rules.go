@@ -15,7 +15,7 @@ package serverlog
 //
 // Without words it is about the stream or consumer that is named in it, '%s > %s'.
 //
-// A rule with a version is of a line that v2.15.3 does not have any more: the
+// A rule with a version is of a line that v2.15.4 does not have any more: the
 // version is the newest one of testdata/lines.txt that has it. That file, of all
 // that nats-server warns of, is what tests hold the rules against.
 var rules = []rule{
@@ -47,6 +47,7 @@ var rules = []rule{
 	{StateDamaged, store, "Stream state could not recover last msg block", "", "v2.10.18"},
 	{StateDamaged, store, "Stream state could not recover msg block %d", "", "v2.10.18"},
 	{StateDamaged, store, "Stream state could not adjust accounting", "", "v2.10.3"},
+	{StateDamaged, store, "Could not enforce max messages per subject for %q, subject count unchanged after removing seq %d", "", ""},
 	{StateDamaged, store, "Could not read stream state file: %v", "", ""},
 	{StateDamaged, store, "Error decoding TTL state: %s", "", ""},
 	{StateDamaged, store, "Error decoding message scheduling state: %s", "", ""},
@@ -149,9 +150,9 @@ var rules = []rule{
 	{ApplyFailed, raft, "Leader snapshot [%d:%d] mismatches our log term %d, ignoring", "", ""},
 	{ApplyFailed, raft, "Got error on apply commit during replay: %v", "", ""},
 	{ApplyFailed, server, "Error applying %s entries to '%s > %s': %v", "", ""},
-	{ApplyFailed, server, "Error applying entries to '%s > %s': %v", "", "v2.14.10"},
+	{ApplyFailed, server, "Error applying entries to '%s > %s': %v", "", "v2.14.11"},
 	{ApplyFailed, server, "Error applying entries to '%s > %s'", "", "v2.2.6"},
-	{ApplyFailed, server, "Error applying consumer entries to '%s > %s'", "", "v2.14.10"},
+	{ApplyFailed, server, "Error applying consumer entries to '%s > %s'", "", "v2.14.11"},
 	{ApplyFailed, server, "Error applying JetStream cluster entries: %v", "", ""},
 	{ApplyFailed, server, "Error preparing WAL replay recovery for stream '%s > %s': %v", "", ""},
 	{ApplyFailed, server, "JetStream cluster could not decode %s for '%s > %s > %s' [%s]", "", ""},
@@ -174,10 +175,13 @@ var rules = []rule{
 	{DataDamaged, server, "  Missing stream metafile for %q", "subject", ""},
 	{DataDamaged, server, "  Missing stream checksum file %q", "subject", ""},
 	{DataDamaged, server, "  Missing stream checksum for %q", "subject", "v2.7.4"},
-	{DataDamaged, server, "  Stream metafile %q: checksums do not match %q vs %q", "subject - -", ""},
+	{DataDamaged, server, "  Stream metafile %q: checksums do not match %q vs %q", "subject - -", "v2.15.3"},
+	{DataDamaged, server, "  Stream metafile %q: checksums do not match", "subject", ""},
 	{DataDamaged, server, "  Stream metafile checksums do not match %q vs %q", "", "v2.7.4"},
 	{DataDamaged, server, "  Error reading metafile %q: %v", "subject -", ""},
-	{DataDamaged, server, "  Error reading Stream metafile checksum %q: %v", "subject -", ""},
+	{DataDamaged, server, "  Error reading Stream metafile checksum %q: %v", "subject -", "v2.15.3"},
+	{DataDamaged, server, "  Error checking stream metafile checksum %q: %v", "subject -", ""},
+	{DataDamaged, server, "  Error recovering stream metafile %q: %v", "subject -", ""},
 	{DataDamaged, server, "  Error unmarshalling stream metafile %q: %v", "subject -", ""},
 	{DataDamaged, server, "  Error unmarshalling stream metafile: %v", "", "v2.7.4"},
 	{DataDamaged, server, "  Error recreating stream %q: %v", "subject -", ""},
@@ -189,6 +193,9 @@ var rules = []rule{
 	{ConsumerLost, server, "    Error restoring consumer %q state: %v", "subject -", "v2.12.0"},
 	{ConsumerLost, server, "    Error reading consumer metafile %q: %v", "subject -", ""},
 	{ConsumerLost, server, "    Error unmarshalling consumer metafile %q: %v", "subject -", ""},
+	{ConsumerLost, server, "    Error recovering consumer metafile %q: %v", "subject -", ""},
+	{ConsumerLost, server, "    Error checking consumer metafile checksum %q: %v", "subject -", ""},
+	{ConsumerLost, server, "    Consumer metafile %q: checksums do not match", "subject", ""},
 	{ConsumerLost, server, "    Missing consumer metafile %q", "subject", ""},
 	{ConsumerLost, server, "    Missing consumer checksum for %q", "subject", ""},
 	{ConsumerLost, server, "    Removing consumer '%s > %s > %s' with reserved deliver subject %q", "", ""},

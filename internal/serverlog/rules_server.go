@@ -78,7 +78,7 @@ var serverRules = []rule{
 
 	{PlacementFailed, server, "%s (HA Asset Count: %d) exceeds max ha asset limit%s", "", ""},
 	{PlacementFailed, server, "%s (Max Bytes: %d) exceeds available %s storage of %d bytes", "", ""},
-	{PlacementFailed, server, "Maximum HA Assets limit reached: %d", "", "v2.14.10"},
+	{PlacementFailed, server, "Maximum HA Assets limit reached: %d", "", "v2.14.11"},
 	{CleanUpLate, server, "Consumer assignment for '%s > %s > %s' not cleaned up, retrying", "", ""},
 	{CleanUpLate, server, "Consumer assignment not cleaned up, retrying", "", "v2.8.4"},
 	{PlacementFailed, server, "Retrying cluster placement for stream '%s > %s' %s", "", ""},

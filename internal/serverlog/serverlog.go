@@ -1,6 +1,6 @@
 // Package serverlog reads the lines that a nats-server logs as typed events:
 // what happened, to what, how long it took, how much it was. Each warning and error of
-// nats-server v2.2 to v2.15.3 has a meaning, if only that it is harmless or tells nothing of storage, and
+// nats-server v2.2 to v2.15.4 has a meaning, if only that it is harmless or tells nothing of storage, and
 // so have the lines of a server's start and end. A meaning is a line of the tables in rules.go and
 // rules_server.go, written as the format string that nats-server itself prints with. It also knows what
 // systemd, the kernel and Go's runtime say of a server's end. Every other line is kept as Other with its text:
@@ -55,7 +55,7 @@ type Event struct {
 	Took    time.Duration // 0 where the line tells no duration
 	Count   int64         // entries, chunks, requests, messages; 0 where the line tells none
 	Bytes   int64         // 0 where the line tells none; nats-server prints sizes rounded to 3 or more digits
-	// Until is the newest version that writes such a line, "v2.9.25", as far as they are known; empty where v2.15.3
+	// Until is the newest version that writes such a line, "v2.9.25", as far as they are known; empty where v2.15.4
 	// does.
 	Until string
 	// Text is the line behind its level. Control characters, and those that

@@ -33,7 +33,7 @@ type logLine struct {
 }
 
 // logCall finds the functions that log, by their level.
-var logCall = regexp.MustCompile(`^(?:\w*?(Debug|Notice|Warn|Error|Fatal)f|(debug|warn|error)|rateLimit(Warn)|sendErrAnd(Err)|(Error))$`)
+var logCall = regexp.MustCompile(`^(?:\w*?(Debug|Notice|Warn|Error|Fatal)f|(debug|warn|error)|(warn)f|rateLimit(Warn)|sendErrAnd(Err)|(Error))$`)
 
 // names are what constants, variables and the like may stand for.
 type names map[string][]ast.Expr
@@ -144,7 +144,7 @@ func speakerOf(through, function string) speaker {
 	switch {
 	case through == "fs" || through == "mb.fs":
 		return store
-	case through == "n" && strings.ToLower(function) == function:
+	case through == "n" && strings.ToLower(function) == function && function != "warnf": // that is the server's, passed as an argument
 		return raft
 	case throughClient.MatchString(through):
 		return connection
