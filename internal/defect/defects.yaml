@@ -200,6 +200,20 @@ defects:
   now: Keep the block; a newer version reads it.
   sources: [compare/v2.14.6...v2.14.7]
   known: seen
+- name: compressed-block-appended-to
+  loses: the messages of a block, and those that are added to it; an encrypted stream is not loaded
+  what: After a crash that leaves the newest block of a compressed stream empty, the server adds messages to the compressed block before it, which then cannot be read
+  affected: ..2.14.10, 2.15.0..2.15.3
+  mended: 2.14.11, 2.15.4
+  lines: [{kind: data-damaged, text: "s2: corrupt input"}]
+  ahead: [empty-last-block]
+  facts: [compressed]
+  ask: Was the server killed, or the power lost, while the last block of a compressed stream was empty?
+  when: start
+  before: After a crash copy STORE_DIR, and let the first start be one of 2.14.11, 2.15.4 or later.
+  now: Copy the stream's directory, and take the messages from a replica or a backup; a newer version does not read that block either.
+  sources: [compare/v2.15.3...v2.15.4]
+  known: seen
 - name: default-sync-power-loss
   loses: messages of the last two minutes at most
   what: What was acknowledged reaches the disk at the next sync; a power loss of one server loses it where there is one replica, one of several servers at once everywhere
@@ -406,6 +420,18 @@ defects:
   before: Look for such files after a power loss, and copy the obs directories. From 2.11.12 and 2.12.4 up to 2.14.5 the start deletes them.
   now: Create it again, with a start sequence from the application's own records. Of a consumer with replicas that does not come back, move the directory below obs away while this server is stopped.
   sources: [pull/7691]
+  known: seen
+- name: consumer-checksum-refused
+  loses: consumers, and on interest streams what only they waited for
+  what: A start leaves out a consumer whose meta.inf does not fit its meta.sum; older versions loaded it, so an edit or a crash of long ago may show at the upgrade
+  affected: 2.14.11..2.14.x, 2.15.4..
+  mended: ""
+  lines: [{kind: consumer-lost, text: checksums do not match}]
+  facts: [single-server]
+  when: stop
+  before: Copy STORE_DIR before the upgrade. While the older version runs, change the description of such a consumer, which writes both files anew.
+  now: Stop the stream's publishers and readers, copy its directory, and create the consumer again with the same name and settings. What an interest stream has dropped needs a backup.
+  sources: [compare/v2.15.3...v2.15.4]
   known: seen
 - name: consumer-deleted-at-shutdown
   loses: consumers, in the whole cluster
