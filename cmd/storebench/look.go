@@ -132,7 +132,7 @@ func (l *looking) read(ctx context.Context) error {
 			return err
 		}
 	} else {
-		lines.Since = l.seen.At.Add(-24 * time.Hour)
+		lines.Since, lines.Whole = l.seen.At.Add(-24*time.Hour), true
 		l.readFound(ctx, lines)
 	}
 	if ours, _ := lines.Recognised(); ours > 0 {

@@ -2,6 +2,7 @@ package logrecord
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -33,11 +34,27 @@ type everyday struct {
 	run   func(*site)
 }
 
-// The commands that are asked: of all logs, of all servers that run, and of each store.
-const ofLogs, doctor, inspect, deep = "logs", "doctor", "inspect", "inspect-deep"
+// The commands that are asked: of all logs, of all servers that run, and of each store. together is doctor with the logs, the
+// servers and a store, at the end of a case.
+const ofLogs, doctor, inspect, deep, together = "logs", "doctor", "inspect", "inspect-deep", "doctor-together"
 
-// rights are the right answers by command. One that has none is not graded; deep has that of inspect, if it has no other.
+// rights are the right answers by command. One that has none is not graded.
 type rights map[string]right
+
+// of is the right answer of a command. deep has that of inspect, if it has no other. Of together only the first word counts: CLEAR
+// where both the logs and the servers are to be, and another where one of them is not.
+func (r rights) of(command string) (want right, asked bool) {
+	troubled := func(command string) bool { return r[command] != right{} && r[command] != good }
+	switch want, asked = r[command]; {
+	case !asked && command == deep:
+		return r.of(inspect)
+	case command != together:
+		return want, asked
+	case troubled(ofLogs) || troubled(doctor):
+		return is(bad+"|UNKNOWN", "", "").or(r[doctor].unseen), true
+	}
+	return good, r[ofLogs] == good && r[doctor] == good
+}
 
 // right is an answer as regular expressions.
 type right struct {
@@ -71,11 +88,8 @@ func TestEveryday(t *testing.T) {
 				if _, err := os.Stat(dir); err != nil {
 					c.record(t, dir)
 				}
-				for _, command := range []string{ofLogs, doctor, inspect, deep} {
-					want, asked := c.right[command]
-					if !asked && command == deep {
-						want, asked = c.right[inspect]
-					}
+				for _, command := range []string{ofLogs, doctor, inspect, deep, together} {
+					want, asked := c.right.of(command)
 					if !asked {
 						continue
 					}
@@ -85,7 +99,7 @@ func TestEveryday(t *testing.T) {
 					counts[fmt.Sprintf("%s, %s, %s, %s", command, table, map[bool]string{true: "healthy", false: "trouble"}[want.word == healthy], grade)]++
 					counting.Unlock()
 					t.Logf("%s, %s: %s\n%s", filepath.Base(dir), command, grade, strings.Join(said.Lines.Text(), "\n"))
-					if why := beyond[strings.Replace(command, deep, inspect, 1)+" "+c.name]; why != "" && grade != "right" {
+					if why := excuse(command, c.name); why != "" && grade != "right" {
 						t.Log(why)
 					} else if grade != "right" && grade != saysUnseen {
 						t.Errorf("%s: want %s, %s, %s", command, want.word, want.what, want.who)
@@ -94,6 +108,14 @@ func TestEveryday(t *testing.T) {
 			})
 		}
 	}
+}
+
+// excuse is why a command, or one that it is made of, is known to miss the right answer of a case.
+func excuse(command, name string) (why string) {
+	for _, part := range append(map[string][]string{deep: {inspect}, together: {ofLogs, doctor, inspect}}[command], command) {
+		why = cmp.Or(beyond[part+" "+name], why)
+	}
+	return why
 }
 
 // record runs a case. Stores are inspected where it says so, else at its end; healthy ones also after a stop.
@@ -105,9 +127,7 @@ func (c everyday) record(t *testing.T, dir string) {
 	s := newSite(t, program)
 	c.run(s)
 	s.pass(3)
-	if _, asked := c.right[doctor]; asked {
-		s.ask()
-	}
+	s.ask()
 	if _, inspected := s.said[inspect]; !inspected {
 		s.inspect()
 	}
@@ -141,13 +161,19 @@ func (s *site) ask() {
 		s.must(err)
 		asked = append(asked, at)
 	}
-	s.seen = &checkup.Seen{At: time.Now()}
+	seen := checkup.Seen{At: time.Now()}
 	for _, w := range monitor.Watch(s.Context(), asked, 5*time.Second, 5*time.Second) {
-		s.seen.Servers = append(s.seen.Servers, servers.Watched{Watched: w})
+		if w.Answered() {
+			seen.Servers = append(seen.Servers, servers.Watched{Watched: w})
+		}
 	}
-	s.seen.Servers = slices.DeleteFunc(s.seen.Servers, func(w servers.Watched) bool { return !w.Answered() })
-	c := checkup.Check(s.seen)
-	s.said[doctor] = saidOn(c.Page(), c.Verdict)
+	s.seen = []checkup.Seen{seen}
+	for i := range s.configs { // as on the machine of each
+		if found, err := storedir.Read(s.Context(), s.path(i, "/jetstream"), storedir.Options{}); err == nil {
+			seen.Store = store.Inspect(found, store.Volume{})
+			s.seen = append(s.seen, seen)
+		}
+	}
 }
 
 // inspect reads every store as it is now. The worst answer so far counts.
@@ -166,18 +192,41 @@ func (s *site) inspect() *site {
 	return s
 }
 
-// answerOf is what was kept of a command's answer. Logs are diagnosed anew.
+// answerOf is the answer of a command: inspect's as it was kept, the others are made anew from what was seen.
 func answerOf(t *testing.T, command, dir string) (a said) {
-	if command != ofLogs {
-		text, err := os.ReadFile(filepath.Join(dir, command+".json"))
+	kept := func(name string, into any) {
+		text, err := os.ReadFile(filepath.Join(dir, name+".json"))
 		if err == nil {
-			err = json.Unmarshal(text, &a)
+			err = json.Unmarshal(text, into)
 		}
 		if err != nil {
 			t.Fatalf("%v: remove the directory to record it anew", err)
 		}
+	}
+	switch command {
+	case ofLogs:
+		return said{Lines: diagnosis(t, dir).Page().Lines}
+	case inspect, deep:
+		kept(command, &a)
 		return a
 	}
+	var all []checkup.Seen
+	if kept("seen", &all); command == doctor {
+		all = all[:1]
+	}
+	for _, seen := range all { // the worst answer counts
+		if command == together {
+			seen.Logs = diagnosis(t, dir)
+		}
+		if c := checkup.Check(&seen); a.Lines == nil || c.Verdict >= a.Status {
+			a = saidOn(c.Page(), c.Verdict)
+		}
+	}
+	return a
+}
+
+// diagnosis is that of the logs of a case.
+func diagnosis(t *testing.T, dir string) *logs.Diagnosis {
 	paths, _ := filepath.Glob(filepath.Join(dir, "*.log"))
 	var l logs.Lines
 	for _, path := range paths {
@@ -189,7 +238,7 @@ func answerOf(t *testing.T, command, dir string) (a said) {
 			t.Fatal(err)
 		}
 	}
-	return said{Lines: l.Diagnose().Page().Lines}
+	return l.Diagnose()
 }
 
 const saysUnseen = "CLEAR, and says what it cannot see"

@@ -1,7 +1,6 @@
 package logrecord
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,7 +31,7 @@ type site struct {
 	configs map[int]string
 	running map[int]*exec.Cmd
 	said    map[string]said // by command
-	seen    *checkup.Seen   // by doctor
+	seen    []checkup.Seen  // by doctor: the servers alone, then with each store
 	login   nats.Option     // where a password is not enough
 }
 
@@ -323,18 +322,16 @@ func (s *site) logs() map[string][]byte {
 	return files
 }
 
-// keep writes files, and beside them the answers and doctor's bundle.
+// keep writes files, and beside them the answers and what doctor has seen.
 func (s *site) keep(dir string, files map[string][]byte) {
 	for command, a := range s.said {
 		text, err := json.Marshal(a)
 		s.must(err)
 		files[command+".json"] = text
 	}
-	if s.seen != nil {
-		var bundle bytes.Buffer
-		s.must(checkup.WriteBundle(&bundle, checkup.Check(s.seen), false))
-		files["bundle.tar"] = bundle.Bytes()
-	}
+	var err error
+	files["seen.json"], err = json.Marshal(s.seen)
+	s.must(err)
 	s.must(os.MkdirAll(dir, 0o755))
 	for name, text := range files {
 		s.must(os.WriteFile(filepath.Join(dir, name), text, 0o644))

@@ -54,12 +54,12 @@ func Check(seen *Seen) *Checkup {
 		return 1
 	}
 	slices.SortStableFunc(c.Findings, func(a, b *finding.Finding) int { return cmp.Or(decides(a)-decides(b), finding.Leading(a, b)) })
-	if len(c.Findings) == 0 && len(seen.Servers) == 0 && (seen.Logs == nil || seen.Logs.Verdict == results.Inconclusive) && seen.Flushes == nil {
+	if len(c.Findings) == 0 && len(seen.Servers) == 0 && seen.Logs == nil && seen.Flushes == nil {
 		c.Status = results.Inconclusive // a store alone tells nothing of what happens now
 	}
 	c.Verdict = finding.Verdict(c.Status, c.Findings)
 	if seen.logsAlone() { // an older bundle has only storage's part as the verdict of its logs
-		c.Verdict = finding.Verdict(seen.Logs.Verdict, slices.Concat(seen.Logs.Findings, seen.Logs.NotStorage))
+		c.Verdict = finding.Verdict(seen.Logs.Verdict, seen.Logs.Ranked())
 	}
 	return c
 }
@@ -74,8 +74,7 @@ type other struct {
 // others are what was found beside the servers. A store and a machine tell of now, unless they know since when.
 func (s *Seen) others() (all []*other) {
 	if s.Logs != nil {
-		failing := slices.DeleteFunc(slices.Clone(s.Logs.NotStorage), func(f *finding.Finding) bool { return f.Status != results.Fail })
-		for _, f := range slices.Concat(s.Logs.Findings, failing) {
+		for _, f := range s.Logs.Ranked() {
 			all = append(all, &other{*f, "the logs, " + page.Time(f.Since), false})
 		}
 	}
@@ -83,6 +82,9 @@ func (s *Seen) others() (all []*other) {
 		for _, f := range found {
 			now := *f
 			now.Since, now.Certainty = cmp.Or(f.Since, s.At), finding.Certain
+			if len(f.Where) > 0 {
+				now.Told = f.Where[0]
+			}
 			all = append(all, &other{now, from, false})
 		}
 	}
@@ -136,7 +138,11 @@ func whyOff(f servers.Cause, others []*other) {
 // addMissed adds what could not be looked at and must not be taken for healthy: a volume that gives no answer
 // fails, and of what somebody asked to look at it is not known how it is.
 func (c *Checkup) addMissed() {
-	for _, m := range c.Seen.Missed {
+	missed := c.Seen.Missed
+	if l := c.Seen.Logs; l != nil && l.Verdict == results.Inconclusive && l.Foreign > 0 && finding.Verdict(results.Pass, l.Ranked()) < l.Verdict {
+		missed = append(slices.Clone(missed), Missed{What: "the logs", Why: "most of their lines are not nats-server's, or were not understood", Named: true})
+	}
+	for _, m := range missed {
 		f := finding.NotLookedAt.Says("%s could not be looked at: %s", m.What, m.Why)
 		switch {
 		case m.Hangs:
@@ -153,21 +159,31 @@ func (c *Checkup) addMissed() {
 // where servers that were asked show nothing of it.
 const logsStaleAfter = 10 * time.Minute
 
-// soon are warnings of a store and a machine that end in lost messages, or in JetStream that stops.
-var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer, finding.ForeignFiles}
+// costly are the warnings of a store that tell of time or space alone. Its others tell of damage, or of a loss.
+var costly = []*finding.About{
+	finding.Mounts, finding.GroupsForSlots, finding.DamagedState, finding.StateBehind, finding.StateTooBig, finding.SmallBlocks, finding.OversizedBlocks,
+	finding.EncryptedBlocks, finding.ManyConsumers, finding.ConsumerState, finding.Leftovers,
+}
 
-// addOthers adds what no cause has taken up: of logs all, of a store and a machine what fails, will soon, or is not known. These
-// see the same volume, of which is told once.
+// soon are the warnings of a machine that end in lost messages, or in JetStream that stops.
+var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer}
+
+// canWait says whether a finding is something to change one day, and takes no good news away.
+func canWait(f *finding.Finding, from string) bool {
+	return f.Status <= results.Warn && (from == ofStore && f.Is(costly...) || from == ofMachine && !f.Is(soon...))
+}
+
+// addOthers adds what no cause has taken up, unless it can wait. A store and a machine see the same volume, of which is told once.
 func (c *Checkup) addOthers(others []*other) {
 	healthy := !slices.ContainsFunc(c.Seen.Servers, func(w servers.Watched) bool { return w.After.Health.Reasons() != nil })
 	for _, o := range others {
 		f, ofLogs := &o.Finding, o.from != ofStore && o.from != ofMachine
 		known := slices.ContainsFunc(c.Findings, func(k *finding.Finding) bool { return k.Name == f.Name && k.Status == f.Status })
-		if o.told || !ofLogs && (f.Status <= results.Warn && !f.Is(soon...) || known) {
+		if o.told || canWait(f, o.from) || !ofLogs && known {
 			continue
 		}
 		if ofLogs && len(c.Seen.Servers) > 0 && !f.Is(finding.StreamDeleted) { // streams stay deleted
-			if healthy {
+			if healthy && f.Storage { // monitoring does not tell of logins, leaf nodes or reloads
 				f.Against = append(slices.Clone(f.Against), "the servers show nothing of it now")
 			}
 			if c.Seen.At.Sub(f.Until) > logsStaleAfter {

@@ -104,7 +104,7 @@ func TestCheckup(t *testing.T) {
 }
 
 // TestMissed: a volume that gives no answer fails, whoever named it; other things that were asked for are not
-// known; what was found and may not be read is a note.
+// known; what was found and may not be read stands beside the good news.
 func TestMissed(t *testing.T) {
 	for name, test := range map[string]struct {
 		missed Missed
@@ -116,7 +116,7 @@ func TestMissed(t *testing.T) {
 	} {
 		seen := seenOf(t, "healthy")
 		seen.Missed = []Missed{test.missed}
-		if c := Check(seen); c.Status != test.status || (c.Status != results.Pass) != strings.Contains(c.Page().Lines[0].Value, "/x") {
+		if c := Check(seen); c.Status != test.status || !strings.Contains(c.Page().Lines[0].Value, "/x") {
 			t.Errorf("%s: %s, %q", name, c.Status, c.Page().Lines[0])
 		}
 	}

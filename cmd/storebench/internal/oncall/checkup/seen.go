@@ -93,20 +93,20 @@ func (c *Checkup) answer() (page.Lines, []page.Part) {
 		return finding.Answer(c.Status, c.Findings)
 	}
 	if c.Status == results.Inconclusive {
-		but := "that was no running server and no log"
-		if c.Seen.Logs != nil {
-			but = "most lines of the logs are not nats-server's"
-		}
-		return page.Lines{{Name: finding.Words[c.Status], Value: "nothing is wrong with what was looked at, but " + but + ": how JetStream is, is not known"}}, nil
+		return page.Lines{{Name: finding.Words[c.Status], Value: "nothing is wrong with what was looked at, but that was no running server and no log: how JetStream is, is not known"}}, nil
 	}
 	var names []string
 	for _, w := range c.Seen.Servers {
 		names = append(names, w.Name())
 	}
-	text := "healthy: " + cmp.Or(page.Names(names), "nothing is wrong with what was looked at")
+	text := "healthy: " + cmp.Or(finding.Servers(names), "nothing is wrong with what was looked at")
 	text += page.If(names != nil, "; monitoring may not show an earlier loss, applications that lag, or all limits")
 	if servers.Uncompared(c.Seen.Servers) {
 		text += "; not all replicas were compared (name every server, with an --interval over 2s)"
+	}
+	text += page.If(names == nil, "; no running server was asked") + page.If(c.Seen.Logs == nil, "; no log was read") + page.If(c.Seen.Store == nil, "; no store was read")
+	if missed := c.Seen.Missed; len(missed) > 0 {
+		text += "; not looked at: " + finding.Shorten(missed[0].What, 60) + page.If(len(missed) > 1, ", and %d more", len(missed)-1)
 	}
 	if c.Seen.Flushes == nil {
 		text += "; no disk was tested (storebench doctor --store DIR --probe 5s, beside a server)"
@@ -119,7 +119,7 @@ func (c *Checkup) besides() (lines page.Lines) {
 	add := func(of string, found []*finding.Finding, command, dir string) {
 		var warned []string
 		for _, f := range found {
-			if f.Status == results.Warn {
+			if f.Status == results.Warn && canWait(f, of) {
 				warned = append(warned, f.Name)
 			}
 		}
@@ -128,10 +128,10 @@ func (c *Checkup) besides() (lines page.Lines) {
 		}
 	}
 	if e := c.Seen.Facts; e != nil {
-		add("this machine", e.Findings, "info", e.Volume.Path)
+		add(ofMachine, e.Findings, "info", e.Volume.Path)
 	}
 	if i := c.Seen.Store; i != nil {
-		add("the store", i.Findings, "inspect", i.Store.Dir)
+		add(ofStore, i.Findings, "inspect", i.Store.Dir)
 	}
 	return lines
 }

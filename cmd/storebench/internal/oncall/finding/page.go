@@ -149,6 +149,9 @@ var accountKey = regexp.MustCompile(`\b(A[A-Z2-7]{7})[A-Z2-7]{48}\b`)
 // serverID finds the name of a server that was given none.
 var serverID = regexp.MustCompile(`\b(N[A-Z2-7]{7})[A-Z2-7]{48}\b`)
 
+// Servers are names in words, with those cut short that nats-server made up.
+func Servers(names []string) string { return serverID.ReplaceAllString(page.Names(names), "$1…") }
+
 // cut shortens the row that says a finding until an answer fits, as the first step matters more: first keys of accounts, then
 // the quoted line, and the middle of the sentence last.
 func (f *Finding) cut(row *page.Line, say func(*Finding) string, fits func() bool) {
@@ -242,7 +245,7 @@ func (f *Finding) part(answered bool) page.Part {
 func (f *Finding) Sentence() string {
 	text := f.Whole()
 	if len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, func(name string) bool { return strings.Contains(f.What, name) }) {
-		text = serverID.ReplaceAllString(page.Names(f.Nodes), "$1…") + ": " + text
+		text = Servers(f.Nodes) + ": " + text
 	}
 	if !f.Storage && !f.Symptom && f.Name != "" {
 		text = "not storage: " + text

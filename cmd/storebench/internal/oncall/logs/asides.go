@@ -172,10 +172,10 @@ func (a aside) finding(nodes []*node) *finding.Finding {
 
 // asides are what lines tell that are no trouble of storage. They take good news away where they were chosen for it, where
 // a server has found no other one, or where one of them stays or fails. What a finding has told is left out.
-func asides(nodes []*node, end time.Time, told []*finding.Finding) (found []*finding.Finding) {
+func asides(nodes []*node, end time.Time, told []*finding.Finding, whole bool) (found []*finding.Finding) {
 	all := asidesOf(nodes)
 	lonely := rowsOf(chosen(nodes, (*node).alone), unreachable)
-	matters := lonely != nil || isExcerpt(nodes, all)
+	matters := lonely != nil || !whole && isExcerpt(nodes, all)
 	lonely = chosen(lonely, func(k Kind) bool { // lines of a route behind it say why it was of no use to reach one
 		return !slices.ContainsFunc(all, func(a aside) bool { return betweenOf(a.Example) == 0 && a.Last.After(k.Last) })
 	})

@@ -84,8 +84,8 @@ func TestOtherCauses(t *testing.T) {
 		failed + "bad message":           "streams and consumers with one replica",
 		group + "Error sending snapshot to follower [kL9mN1pQ]: raft: no snapshot available": "back the stream up",
 	} {
-		if d := diagnoseFiles(t, []file{{"n0", line + "\n"}}, time.Time{}); !has(d.ranked()[0].After, want) {
-			t.Errorf("%s: then %q, want %q", line, d.ranked()[0].After, want)
+		if d := diagnoseFiles(t, []file{{"n0", line + "\n"}}, time.Time{}); !has(d.Ranked()[0].After, want) {
+			t.Errorf("%s: then %q, want %q", line, d.Ranked()[0].After, want)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestStepsNameLoss(t *testing.T) {
 			for i := range times {
 				log += "[7] " + time.Date(2026, 5, 2, 3, 0, 10*i, 0, time.UTC).Format("2006/01/02 15:04:05.000000 ") + tt.line
 			}
-			if f := diagnoseFiles(t, []file{{"n0", log}}, time.Time{}).ranked()[0]; !has(f.Now, tt.want) && !has(f.After, tt.want) {
+			if f := diagnoseFiles(t, []file{{"n0", log}}, time.Time{}).Ranked()[0]; !has(f.Now, tt.want) && !has(f.After, tt.want) {
 				t.Errorf("%d times %s%s: %q, then %q; want %q", times, tt.line, f.Name, f.Now, f.After, tt.want)
 			}
 		}

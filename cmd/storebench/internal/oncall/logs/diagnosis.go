@@ -119,9 +119,9 @@ func (l *Lines) Diagnose() *Diagnosis {
 		d.Status, d.Findings = results.Fail, slices.Concat(l.hung, d.Findings)
 	}
 	d.Kinds = kinds(nodes, isTrouble)
-	d.NotStorage = asides(nodes, d.To, d.Findings)
+	d.NotStorage = asides(nodes, d.To, d.Findings, l.Whole)
 	d.onlyOld()
-	if found := d.ranked(); len(found) > 0 && !found[0].Is(finding.Outside) && l.quoted == l.lines-l.foreign && l.others.kind != nil {
+	if found := d.Ranked(); len(found) > 0 && !found[0].Is(finding.Outside) && l.quoted == l.lines-l.foreign && l.others.kind != nil {
 		found[0].What += "; these lines are " + l.others.kind.What + ", and not the server's log"
 	}
 	d.Strip = strip(nodes, l.step, d.Kinds)
@@ -129,14 +129,14 @@ func (l *Lines) Diagnose() *Diagnosis {
 		d.Kinds[i].Kind = nameOf(d.Kinds[i].Kind)
 	}
 	d.note(l)
-	d.Verdict = finding.Verdict(d.Status, d.ranked())
+	d.Verdict = finding.Verdict(d.Status, d.Ranked())
 	return d
 }
 
 // Same says whether another diagnosis tells a person the same: the verdict, and the
 // findings with their nodes and how certain they are.
 func (d *Diagnosis) Same(o *Diagnosis) bool {
-	return d.Verdict == o.Verdict && slices.EqualFunc(d.ranked(), o.ranked(), func(a, b *finding.Finding) bool {
+	return d.Verdict == o.Verdict && slices.EqualFunc(d.Ranked(), o.Ranked(), func(a, b *finding.Finding) bool {
 		return a.Name == b.Name && a.Status == b.Status && a.Certainty == b.Certainty && slices.Equal(a.Nodes, b.Nodes)
 	})
 }

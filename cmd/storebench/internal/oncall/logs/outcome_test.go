@@ -124,7 +124,7 @@ func TestNoFalseLead(t *testing.T) {
 		{"one in memory", "[WRN] RAFT [aB3dE5fG - S-R3M-hJ7kL9mN" + missing, "not storage", ""},
 	})
 	d := diagnose(t, map[string][]string{"n0": {"[WRN] JetStream has not established contact with a meta leader"}})
-	if then := d.ranked()[0].After; has(then, "peer-remove") || !has(then, "majority") {
+	if then := d.Ranked()[0].After; has(then, "peer-remove") || !has(then, "majority") {
 		t.Errorf("without a meta leader: %q", then)
 	}
 }

@@ -39,9 +39,9 @@ func (d *Diagnosis) Page() page.Page {
 	return p
 }
 
-// ranked are all findings that make the answer, the gravest first: what is wrong with JetStream, then with connections and
+// Ranked are all findings that make the answer, the gravest first: what is wrong with JetStream, then with connections and
 // logins where the lines were chosen for that, then what is not known.
-func (d *Diagnosis) ranked() []*finding.Finding {
+func (d *Diagnosis) Ranked() []*finding.Finding {
 	found := slices.Clone(d.Findings)
 	for _, f := range d.NotStorage {
 		if f.Status != results.Pass {
@@ -87,8 +87,8 @@ func tellsMore(f *finding.Finding) bool { return !f.Is(finding.TooOld, finding.S
 
 // Answer is what the logs say, in a few lines.
 func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
-	stop := page.If(d.Stopped != nil, "%s was asked to stop", page.Names(d.Stopped))
-	if found := d.ranked(); len(found) > 0 {
+	stop := page.If(d.Stopped != nil, "%s was asked to stop", finding.Servers(d.Stopped))
+	if found := d.Ranked(); len(found) > 0 {
 		if d.Lines <= shortLog { // whatever so few lines tell may be why they were chosen
 			more := chosen(d.NotStorage, func(f *finding.Finding) bool {
 				return f.Status == results.Pass && (ofLine.MatchString(f.Line) || f.Name == "churn")
@@ -102,7 +102,7 @@ func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
 		}
 		return finding.Answer(d.Verdict, found)
 	}
-	text := "no trouble " + page.If(len(d.NotStorage) > 0, "with storage ") + "in the logs of " + page.Names(d.names()) +
+	text := "no trouble " + page.If(len(d.NotStorage) > 0, "with storage ") + "in the logs of " + finding.Servers(d.names()) +
 		page.If(d.Ready, ", which started and became ready%s", page.If(d.Again, " after a stop in order")) + page.If(stop != "", "; %s", stop) +
 		"; but logs cannot show a disk that is slow for less than a minute" + page.If(d.Guessed, ", and these have no levels: a new warning would be missed")
 	switch {
