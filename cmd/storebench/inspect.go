@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/cmd/storebench/internal/worker"
+	"storebench/internal/defect"
 	"storebench/internal/host"
 	"storebench/internal/measure"
 	"storebench/internal/rehearsal"
@@ -28,10 +30,10 @@ import (
 // inspectFlags are the flags of inspect.
 type inspectFlags struct {
 	storedir.Options
-	top, slots int
-	run        string
-	maxRead    string
-	rehearsal  rehearseFlags
+	top, slots   int
+	run, version string
+	maxRead      string
+	rehearsal    rehearseFlags
 }
 
 func newInspect() *cobra.Command {
@@ -42,7 +44,8 @@ func newInspect() *cobra.Command {
 		Short: "Show what a JetStream store holds, and what a restart or an election will cost",
 		Long: `Read a JetStream store directory of nats-server 2.10 to 2.15, of a live or a stopped
 server: streams, consumers, Raft groups, leftovers; what a restart, a sync or an
-election will cost; and what should be changed. STOREDIR is the store_dir of nats.conf
+election will cost; which known defects of nats-server it may set off; and what should
+be changed. STOREDIR is the store_dir of nats.conf
 or the directory jetstream in it. Nothing is opened for writing, no link is followed, no
 key is asked for but by --rehearse. Run it as the user of nats-server.
 
@@ -63,6 +66,7 @@ failed, 2 usage, or STOREDIR is no store.`,
   storebench inspect /var/lib/nats/jetstream --account ORDERS --top 5
   storebench inspect /var/lib/nats --stream ORDERS --deep --max-read 20MB/s
   storebench inspect /var/lib/nats --max-concurrent-io 16 --run run.json -o json=store.json
+  storebench inspect /var/lib/nats --nats-version 2.10.25
   storebench inspect /var/lib/nats --rehearse --nats-config /etc/nats.conf
   storebench inspect /var/lib/nats --rehearse --nats-server /usr/local/bin/nats-server`,
 		Args: cobra.ExactArgs(1),
@@ -91,7 +95,11 @@ failed, 2 usage, or STOREDIR is no store.`,
 			if err != nil {
 				return err
 			}
-			i.Top = flags.top
+			if flags.rehearsal.servers != nil {
+				i.Version = rehearse.Server.Version
+			}
+			i.Version, i.Top = cmp.Or(flags.version, i.Version), flags.top
+			i.AddDefects()
 			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
 				if f.Name == "csv" {
 					return i.CSV(w)
@@ -109,6 +117,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 	f.StringVar(&flags.maxRead, "max-read", "50MB/s", "how fast --deep reads; 0 for no limit")
 	f.IntVar(&flags.top, "top", 20, "rows of each table in text; 0 for all")
 	f.IntVar(&flags.slots, "max-concurrent-io", 0, "the server's I/O slots, by which elections are judged; 0 for not known")
+	f.StringVar(&flags.version, "nats-version", "", "the version whose known defects count, such as 2.12.4 (default: that of the server on this store)")
 	f.StringVar(&flags.run, "run", "", "a saved run of this volume, to give the costs in seconds, too")
 	out.addFailOn(cmd)
 	flags.rehearsal.addTo(cmd)
@@ -131,6 +140,9 @@ func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
 	f.MaxRead = int64(rate)
 	if f.top < 0 || f.slots < 0 {
 		return on, usagef("--top and --max-concurrent-io take numbers that are not negative")
+	}
+	if f.version != "" && !defect.IsVersion(f.version) {
+		return on, usagef("--nats-version %q: it takes a release such as 2.12.4, as nats-server --version prints it", f.version)
 	}
 	if f.run != "" {
 		run, err := readRun(ctx, f.run)
@@ -213,14 +225,14 @@ func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*stor
 	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
 }
 
-// userOf is the user of the server that runs on a store; nil where none is seen.
-func userOf(dir string, servers []host.Server) *uint32 {
+// serverOn is the server that runs on a store; the zero one where none is seen.
+func serverOn(dir string, servers []host.Server) host.Server {
 	for i, its := range (pathsTask{dir, servers}).follow() {
 		if its.OnDir && servers[i].User != nil {
-			return servers[i].User
+			return servers[i]
 		}
 	}
-	return nil
+	return host.Server{}
 }
 
 // sendStore is the worker's side.
@@ -231,7 +243,8 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 	if free, err := volume.FreeSpace(t.Dir); err == nil {
 		t.Volume.Free = &free
 	}
-	t.Options.Progress, t.Options.User = (&reporter{out: out}).seen, userOf(t.Dir, t.Servers)
+	server := serverOn(t.Dir, t.Servers)
+	t.Options.Progress, t.Options.User = (&reporter{out: out}).seen, server.User
 	found, err := readStore(ctx, t.Dir, t.Options)
 	if err != nil {
 		return err
@@ -241,7 +254,9 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 			out.Say(news[any]{Progress: "all of it is read"})
 		}
 	}()
-	out.Say(news[store.Inspection]{Found: store.Inspect(found, t.Volume)})
+	i := store.Inspect(found, t.Volume)
+	i.Version = server.Version
+	out.Say(news[store.Inspection]{Found: i})
 	return nil
 }
 

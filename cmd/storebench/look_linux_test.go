@@ -22,7 +22,7 @@ func TestUserOf(t *testing.T) {
 	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // that path does not lead to this store there
 	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, elsewhere, own}
 	for dir, want := range map[string]*uint32{data: root, link: root, other: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
-		if got := userOf(dir, processes); got != want {
+		if got := serverOn(dir, processes).User; got != want {
 			t.Errorf("%s: %v", dir, got)
 		}
 	}

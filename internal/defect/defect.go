@@ -27,7 +27,7 @@ type Defect struct {
 	Ahead  []Fact `yaml:"ahead"` // that show it to come; one is enough
 	Facts  []Fact `yaml:"facts"` // that must hold besides, all of them
 	Ask    string `yaml:"ask"`   // a question that neither a log nor facts can answer
-	When   string `yaml:"when"`  // what sets it off: start, stop, kill, change, request, run
+	When   string `yaml:"when"`  // what sets it off: start, stop, upgrade, kill, change, request, run
 	Before string `yaml:"before"`
 	Now    string `yaml:"now"`
 	// Sources are paths below nats-server's repository, "pull/7678", or URLs.

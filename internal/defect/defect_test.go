@@ -269,7 +269,7 @@ func TestTable(t *testing.T) {
 		if harmless = harmless || d.Loses == ""; harmless && d.Loses != "" {
 			t.Errorf("%s loses data and stands behind those that do not", d.Name)
 		}
-		if !slices.Contains([]string{"start", "stop", "kill", "change", "request", "run"}, d.When) || !slices.Contains([]string{"seen", "read", "told"}, d.Known) {
+		if !slices.Contains([]string{"start", "stop", "upgrade", "kill", "change", "request", "run"}, d.When) || !slices.Contains([]string{"seen", "read", "told"}, d.Known) {
 			t.Errorf("%s: when %q, known %q", d.Name, d.When, d.Known)
 		}
 		for _, l := range d.Lines {

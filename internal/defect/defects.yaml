@@ -13,8 +13,8 @@
 # ahead       what shows that it is to come, one is enough; each is a question below
 # facts       what must hold besides, all of it; questions as well
 # ask         a question that the log and the facts cannot answer; yes speaks for the defect
-# when        what sets it off: start, stop (and upgrade), kill (and power loss), change (of settings), request, run
-# known       seen: done on release binaries; read: read in the source or in the repair; told: reported
+# when        what sets it off: start, stop, upgrade (to a version that has it), kill (and power loss), change (of settings), request, run
+# known       seen: done on real servers; read: read in the source or in the repair; told: reported
 questions:
   big-record: Does a message with its headers and subject take exactly 7,368,035 or 24,145,251 bytes in its block?
   clustered: Is the server one of a cluster?
@@ -35,6 +35,7 @@ questions:
   stale-index: Was a stream's index.db missing or damaged at the last start?
   unfinished-snapshot: Does a Raft group's snapshots directory hold a .tmp file?
   unreadable-file: Is there a file below STORE_DIR that the server's user cannot read?
+  unsummed-consumer: Does a consumer's meta.inf not fit its meta.sum (storebench inspect STORE_DIR)?
   work-queue-source: Does a stream take messages from a work queue, with a subject filter?
   zeroed-consumer: Is a consumer's o.dat full of zeros?
 
@@ -423,12 +424,13 @@ defects:
   known: seen
 - name: consumer-checksum-refused
   loses: consumers, and on interest streams what only they waited for
-  what: A start leaves out a consumer whose meta.inf does not fit its meta.sum; older versions loaded it, so an edit or a crash of long ago may show at the upgrade
+  what: From 2.14.11 and 2.15.4 on, a start leaves out a consumer whose meta.inf does not fit its meta.sum, as after an edit or a crash of long ago
   affected: 2.14.11..2.14.x, 2.15.4..
   mended: ""
   lines: [{kind: consumer-lost, text: checksums do not match}]
   facts: [single-server]
-  when: stop
+  ahead: [unsummed-consumer]
+  when: upgrade
   before: Copy STORE_DIR before the upgrade. While the older version runs, change the description of such a consumer, which writes both files anew.
   now: Stop the stream's publishers and readers, copy its directory, and create the consumer again with the same name and settings. What an interest stream has dropped needs a backup.
   sources: [compare/v2.15.3...v2.15.4]

@@ -94,8 +94,12 @@ func (d Defect) find(events []serverlog.Event, version string, facts map[Fact]bo
 		}
 	}
 	if !ok && slices.ContainsFunc(d.Ahead, func(f Fact) bool { return facts[f] }) {
-		m, ok = d.judge(running(len(events)-1), serverlog.Event{}, facts)
-		m.Ahead, ok = true, ok && m.Version != "" // of an unknown one it is too early to speak
+		version = running(len(events) - 1)
+		if d.When == "upgrade" { // whichever runs now
+			version = d.Affected[0][0].String()
+		}
+		m, ok = d.judge(version, serverlog.Event{}, facts)
+		m.Ahead = true
 	}
 	return m, ok
 }
@@ -129,6 +133,12 @@ func (d Defect) judge(running string, e serverlog.Event, facts map[Fact]bool) (m
 }
 
 func questions() map[Fact]string { return known().Questions }
+
+// IsVersion says whether a text names a release, as "2.12.4" and "v2.12.0-RC.3" do.
+func IsVersion(text string) bool {
+	_, valid := parseVersion(text)
+	return valid
+}
 
 // MayHave says whether a version has the defect of this name; one that is not known may.
 func MayHave(name, version string) bool {

@@ -12,18 +12,18 @@ import (
 // moments are what sets a defect off, in words.
 var moments = map[string]string{
 	"start": "Before a start", "stop": "Before a stop or an upgrade", "kill": "Before a kill or a power loss",
-	"change": "Before the change", "request": "Before the request", "run": "To avoid it",
+	"upgrade": "Before an upgrade", "change": "Before the change", "request": "Before the request", "run": "To avoid it",
 }
 
 var sureness = map[string]string{
-	"seen": "seen on release binaries", "read": "read in the source or in the repair", "told": "reported, and not tried",
+	"seen": "seen on real servers", "read": "read in the source or in the repair", "told": "reported, and not tried",
 }
 
 // page is the table in Markdown.
 func page() string {
 	var text strings.Builder
 	text.WriteString("\n")
-	for _, when := range []string{"start", "stop", "kill", "change", "request", "run"} {
+	for _, when := range []string{"start", "stop", "upgrade", "kill", "change", "request", "run"} {
 		var links []string
 		for _, d := range All() {
 			if d.When == when {

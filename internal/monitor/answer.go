@@ -26,8 +26,9 @@ type Varz struct {
 
 	InBytes int64 `json:"in_bytes"` // of messages that came over connections, since the start
 
-	Connections    int `json:"connections,omitempty"` // of clients
-	MaxConnections int `json:"max_connections,omitempty"`
+	Connections    int   `json:"connections,omitempty"` // of clients
+	MaxConnections int   `json:"max_connections,omitempty"`
+	MaxPayload     int64 `json:"max_payload,omitempty"` // bytes
 
 	JetStream struct {
 		Config *JetStreamConfig `json:"config,omitempty"` // nil where JetStream is off
@@ -166,6 +167,15 @@ func (g *Given) UnmarshalJSON(value []byte) error {
 	return nil
 }
 
+// FlowControl says that an ack_policy is flow_control, as that of a consumer for a source or a mirror; 2.14.0.
+type FlowControl bool
+
+// UnmarshalJSON takes a policy, or what was kept of one.
+func (f *FlowControl) UnmarshalJSON(value []byte) error {
+	*f = string(value) == `"flow_control"` || string(value) == "true"
+	return nil
+}
+
 // StreamConfig is the part of a stream's configuration that says what it costs and keeps.
 type StreamConfig struct {
 	Replicas     int           `json:"num_replicas"`
@@ -173,6 +183,8 @@ type StreamConfig struct {
 	MaxBytes     int64         `json:"max_bytes"`
 	MaxMsgs      int64         `json:"max_msgs,omitempty"`
 	MaxMsgsPer   int64         `json:"max_msgs_per_subject,omitempty"`
+	MaxMsgSize   int64         `json:"max_msg_size,omitempty"`
+	FirstSeq     uint64        `json:"first_seq,omitempty"`
 	MaxAge       time.Duration `json:"max_age,omitempty"`
 	MaxConsumers int           `json:"max_consumers,omitempty"`
 	Sources      []Selection   `json:"sources,omitempty"`
@@ -203,11 +215,12 @@ type Consumer struct {
 	Name    string   `json:"name"`
 	Cluster *Cluster `json:"cluster,omitempty"`
 	Config  struct {
-		MaxPending int   `json:"max_ack_pending,omitempty"`
-		MaxDeliver int   `json:"max_deliver,omitempty"`
-		Durable    Given `json:"durable_name,omitzero"`
-		Filter     Given `json:"filter_subject,omitzero"`
-		Filters    Given `json:"filter_subjects,omitzero"`
+		MaxPending int         `json:"max_ack_pending,omitempty"`
+		MaxDeliver int         `json:"max_deliver,omitempty"`
+		Durable    Given       `json:"durable_name,omitzero"`
+		Filter     Given       `json:"filter_subject,omitzero"`
+		Filters    Given       `json:"filter_subjects,omitzero"`
+		Sourcing   FlowControl `json:"ack_policy,omitzero"`
 	} `json:"config,omitzero"`
 	Delivered Position `json:"delivered,omitzero"`
 	Acked     Position `json:"ack_floor,omitzero"`

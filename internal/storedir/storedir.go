@@ -114,6 +114,7 @@ type Config struct {
 	MaxMsgs     int64  `json:"max_msgs"`
 	MaxMsgsPer  int64  `json:"max_msgs_per_subject"`
 	MaxMsgSize  int64  `json:"max_msg_size"`
+	FirstSeq    uint64 `json:"first_seq,omitempty"`
 	// Discard is "old" when messages over max_bytes or max_msgs drop the first ones.
 	Discard string `json:"discard"`
 	// Rollup says that a message may replace others, as in buckets of keys and of objects.
@@ -166,6 +167,8 @@ type Consumer struct {
 	Name string `json:"name"`
 	// StateBytes is the size of o.dat, 0 when there is none yet.
 	StateBytes int64 `json:"state_bytes"`
+	// Unsummed says that meta.inf does not fit meta.sum, which servers before 2.14.11 and 2.15.4 do not look at.
+	Unsummed bool `json:"unsummed,omitempty"`
 	// State is nil when there is no o.dat, or it is encrypted or damaged.
 	State *ConsumerState `json:"state,omitempty"`
 }

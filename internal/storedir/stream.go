@@ -1,6 +1,7 @@
 package storedir
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
@@ -88,13 +89,28 @@ func (w *walk) meta(d folder, data string, parse func([]byte) error) {
 	w.bytes(d, "meta.inf", maxMeta, parse)
 }
 
-// summed says whether meta.sum, if it can be read, is the hash of a meta.inf.
+// summed says whether meta.sum, if it can be read, is the hash of a meta.inf, or of the one that is staged to take its place
+// (recoverStagedMeta in filestore.go, since 2.14.11 and 2.15.4).
 func (w *walk) summed(d folder, key string, meta []byte) error {
+	err := w.sums(d, key, bytes.NewReader(meta))
+	if err != nil && w.sumsFile(d, key, "meta.inf.new") == nil {
+		return nil
+	}
+	return err
+}
+
+func (w *walk) sumsFile(d folder, key, name string) error {
+	return w.tryRead(d, name, func(in opened, _ int64) error { return w.sums(d, key, in) })
+}
+
+func (w *walk) sums(d folder, key string, meta io.Reader) error {
 	hash, err := newHash(key)
 	if err != nil {
 		return err
 	}
-	_, _ = hash.Write(meta) // a hash takes all
+	if _, err := io.Copy(hash, io.LimitReader(meta, maxMeta)); err != nil {
+		return err
+	}
 	err = w.tryRead(d, "meta.sum", func(in opened, _ int64) error {
 		sum, err := io.ReadAll(io.LimitReader(in, 2*hashLength+1))
 		if err == nil && string(sum) != hex.EncodeToString(hash.Sum(nil)) {
@@ -120,6 +136,8 @@ func streamLeftover(name string) string {
 	switch {
 	case strings.HasSuffix(name, ".tmp"):
 		return "a write that did not finish"
+	case name == "meta.inf.new" || name == "meta.key.new":
+		return "a change that did not finish: keep it for the start of 2.14.11, 2.15.4 or later; an older version may not load what it belongs to"
 	case strings.HasPrefix(name, "_test_"):
 		return "the test file of a start that did not finish"
 	case name == "__msgs__" || name == "__new_msgs__":
@@ -190,11 +208,14 @@ func (w *walk) consumer(d folder, of *Stream, name string) Consumer {
 		w.needs(d, "o.dat", "meta.inf")
 	}
 	w.meta(d, "o.dat", func(data []byte) error {
-		switch {
+		switch key := of.Name + "/" + name; {
 		case encrypted:
-			return w.summed(d, of.Name+"/"+name, data)
-		case !json.Valid(data): // a start does not look at the hash
+			return w.summed(d, key, data)
+		case !json.Valid(data):
 			return fmt.Errorf("%w: not the JSON of a consumer", errDamaged)
+		case errors.Is(w.summed(d, key, data), errHash): // a live server writes one after the other
+			info, err := d.root.Lstat("meta.inf")
+			c.Unsummed = err == nil && w.lasts(info, func() bool { return errors.Is(w.sumsFile(d, key, "meta.inf"), errHash) })
 		}
 		return nil
 	})

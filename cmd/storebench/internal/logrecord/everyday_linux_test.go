@@ -184,6 +184,7 @@ func (s *site) inspect() *site {
 			found, err := storedir.Read(s.Context(), dir, storedir.Options{Deep: command == deep})
 			s.must(err)
 			i := store.Inspect(found, store.Volume{})
+			i.AddDefects()
 			if before, has := s.said[command]; !has || i.Status > before.Status {
 				s.said[command] = saidOn(i.Page(), i.Status)
 			}

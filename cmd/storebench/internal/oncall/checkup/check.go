@@ -36,7 +36,6 @@ func Check(seen *Seen) *Checkup {
 	})...)
 	c.addOthers(others)
 	c.addFlushes()
-	c.addDefects()
 	c.Findings = append(c.Findings, seen.Settings...)
 	servers.AddStops(c.Findings, clusters)
 	for _, f := range c.Findings {
@@ -54,6 +53,7 @@ func Check(seen *Seen) *Checkup {
 		return 1
 	}
 	slices.SortStableFunc(c.Findings, func(a, b *finding.Finding) int { return cmp.Or(decides(a)-decides(b), finding.Leading(a, b)) })
+	c.addDefects() // what may come stands behind what is wrong now
 	if len(c.Findings) == 0 && len(seen.Servers) == 0 && seen.Logs == nil && seen.Flushes == nil {
 		c.Status = results.Inconclusive // a store alone tells nothing of what happens now
 	}
@@ -258,21 +258,32 @@ func (c *Checkup) addFlushes() {
 	c.Findings = append(c.Findings, f)
 }
 
-// addDefects adds the defects that the state of the store announces, before a stop or a start sets them off.
+// addDefects adds the known defects that servers and a store announce, before a stop or a start sets them off. Where the store's
+// own server is not known, it may be any that was asked.
 func (c *Checkup) addDefects() {
-	if c.Seen.Store == nil {
-		return
-	}
-	facts := c.Seen.Store.Facts()
-	for _, w := range c.Seen.Servers {
-		if w.After.Varz == nil {
-			continue
+	add := func(version string, places []finding.Place, nodes ...string) {
+		for _, f := range finding.Ahead(version, places) {
+			if i := slices.IndexFunc(c.Findings, func(o *finding.Finding) bool { return o.Name == f.Name && o.What == f.What }); i >= 0 {
+				f = c.Findings[i]
+			} else {
+				c.Findings = append(c.Findings, f)
+			}
+			f.Nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Nodes, nodes))))
 		}
-		for _, m := range defect.Find(defect.Seen{Version: w.After.Varz.Version, Facts: facts}) {
-			f := finding.OfDefect(m, w.Name())
-			f.Since, f.Until = c.Seen.At, c.Seen.At
-			f.For = []string{fmt.Sprintf("%s runs nats-server %s, and its store is in the state that sets this off", w.Name(), m.Version)}
-			c.Findings = append(c.Findings, f)
+	}
+	var versions []string
+	for _, w := range c.Seen.Servers {
+		if v := w.After.Varz; v != nil && defect.IsVersion(v.Version) {
+			versions = append(versions, v.Version)
+			add(v.Version, w.Places(), w.Name())
+		}
+	}
+	if i := c.Seen.Store; i != nil {
+		if i.Version != "" || versions == nil {
+			versions = []string{i.Version}
+		}
+		for _, version := range slices.Compact(versions) {
+			add(version, i.Places(version != ""))
 		}
 	}
 }

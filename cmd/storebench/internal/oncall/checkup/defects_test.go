@@ -41,7 +41,7 @@ func TestDefectsAhead(t *testing.T) {
 func TestEmptyLastBlock(t *testing.T) {
 	for last, want := range map[uint64]bool{1: false, 7: true} {
 		of := &storedir.Store{Streams: []storedir.Stream{{Log: storedir.Log{Blocks: 1, LastBlock: last}}}}
-		if got := (&store.Inspection{Store: of}).Facts()["empty-last-block"]; got != want {
+		if got := (&store.Inspection{Store: of}).Places(false)[0].Facts["empty-last-block"]; got != want {
 			t.Errorf("an empty %d.blk: %v, want %v", last, got, want)
 		}
 	}
@@ -59,6 +59,42 @@ func TestEraseAhead(t *testing.T) {
 		c := &Checkup{Seen: &Seen{Store: &store.Inspection{Store: of}, Servers: []servers.Watched{{Watched: monitor.Watched{Before: look, After: look}}}}}
 		if c.addDefects(); len(c.Findings) != test.want || test.want > 0 && c.Findings[0].Name != "erase-in-compressed-stream" {
 			t.Errorf("%+v: %+v", test, c.Findings)
+		}
+	}
+}
+
+// TestSettingsAhead: monitoring alone tells the settings by which a version loses data, also in a bundle.
+func TestSettingsAhead(t *testing.T) {
+	const (
+		firstSeq = `{"config":{"first_seq":1}}`
+		sourced  = `{"config":{"retention":"workqueue"},"consumer_detail":[{"name":"C","config":{"ack_policy":"flow_control","filter_subject":"a"}}]}`
+	)
+	for _, test := range []struct {
+		version, stream string
+		payload         int64
+		want            string
+	}{
+		{"2.10.25", firstSeq, 0, "custom-first-sequence-purged"},
+		{"2.10.28", firstSeq, 0, ""},
+		{"2.10.25", `{"config":{"first_seq":1},"state":{"first_seq":2,"messages":99}}`, 0, ""},
+		{"2.14.5", sourced, 0, "work-queue-source-acks-too-much"},
+		{"2.14.5", strings.Replace(sourced, "flow_control", "explicit", 1), 0, ""},
+		{"2.12.4", `{}`, 64 << 20, "message-over-32-MB"},
+		{"2.12.4", `{"config":{"max_msg_size":1000}}`, 64 << 20, ""},
+	} {
+		seen, err := redact(threeServers(3, func(server string, look uint64, l *monitor.Look, s *monitor.Stream) {
+			l.Varz.Version, l.Varz.MaxPayload = test.version, test.payload
+			says("", test.stream)(server, look, l, s)
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, got := Check(seen), ""
+		for _, f := range c.Findings {
+			got += f.Name
+		}
+		if got != test.want || (c.Verdict == results.Warn) != (got != "") {
+			t.Errorf("%+v: %s, %q", test, c.Verdict, got)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // ahead is what sets a defect off.
 var ahead = map[string]string{
 	"start": "the next start", "stop": "the next stop", "kill": "a kill or a power loss", "change": "a change of settings",
-	"request": "a request", "run": "what the server does",
+	"upgrade": "an upgrade or a start", "request": "a request", "run": "what the server does",
 }
 
 // OfDefect is a known defect of nats-server on a node.
@@ -35,6 +35,44 @@ func OfDefect(m defect.Match, node string) *Finding {
 		f.Against = m.Ask
 	}
 	return f
+}
+
+// Place is a stream, a consumer or a file, with the facts of it that may announce a defect.
+type Place struct {
+	Name  string
+	Facts Facts
+}
+
+// Facts are those of internal/defect/defects.yaml. One that is left out is not known.
+type Facts = map[defect.Fact]bool
+
+// mostPlaces bounds those that a finding names.
+const mostPlaces = 10
+
+// Ahead are the known defects that places announce for a version, each once, the gravest first. Where the version is empty, the first step asks for it.
+func Ahead(version string, places []Place) (found []*Finding) {
+	for _, p := range places {
+		for _, m := range defect.Find(defect.Seen{Version: version, Facts: p.Facts}) {
+			i := slices.IndexFunc(found, func(f *Finding) bool { return f.Name == m.Name })
+			if i < 0 {
+				f := OfDefect(m, "")
+				f.Nodes, f.Against, f.Certainty, f.Told = nil, nil, "", p.Name // the sentence says "may"
+				f.For = []string{"versions with this defect: " + m.Affected.String() + page.If(version != "", "; this is %s", version)}
+				if m.Version == "" {
+					f.Now = slices.Insert(f.Now, 0, "is the version one of these: "+m.Affected.String()+"? `nats-server --version`")
+				}
+				i, found = len(found), append(found, f)
+			}
+			if f := found[i]; len(f.Where) < mostPlaces && !slices.Contains(f.Where, p.Name) {
+				f.Where = append(f.Where, p.Name)
+			}
+		}
+	}
+	row := func(f *Finding) int {
+		return slices.IndexFunc(defect.All(), func(d defect.Defect) bool { return d.Name == f.Name })
+	}
+	slices.SortFunc(found, func(a, b *Finding) int { return row(a) - row(b) })
+	return found
 }
 
 // Runs leaves out the steps that are for no server of the finding: those for a cluster where it is known to be alone, and the

@@ -63,7 +63,9 @@ func Answer(s results.Status, found []*Finding) (page.Lines, []page.Part) {
 	f.cut(&lines[0], (*Finding).Sentence, func() bool { return fits(append(layOut(steps[:first]), since)...) })
 	var told page.Lines // of what was seen itself where it is, and why it matters, if there is room beside the first step
 	if f.seenItself() {
-		told.Add("where", f.Where[:min(1, len(f.Where))]...)
+		if len(f.Where) > 0 && !strings.HasSuffix(lines[0].Value, f.Where[0]) {
+			told.Add("where", f.Where[0])
+		}
 		told.Add("reason", f.Reason)
 	} else {
 		quote := func(name string, cut func(width int) string) {

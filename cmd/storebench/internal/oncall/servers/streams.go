@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/measure"
 	"storebench/internal/monitor"
 	"storebench/results/page"
@@ -358,4 +359,24 @@ func accountFull(s *server) string {
 		}
 	}
 	return some(found, "nats server report jetstream")
+}
+
+// largestRecord is what a store reads back, in bytes (rlBadThresh in filestore.go).
+const largestRecord = 32 << 20
+
+// Places are the streams of a server that has told its Varz, with the settings that set off defects of nats-server.
+func (w Watched) Places() []finding.Place {
+	var all []finding.Place
+	streams := streamsOf(w)
+	for _, name := range slices.Sorted(maps.Keys(streams)) {
+		c, l := streams[name], cmp.Or(streams[name].Config, &monitor.StreamConfig{})
+		all = append(all, finding.Place{Name: name, Facts: finding.Facts{
+			"first-seq":     l.FirstSeq > 0 && l.Storage == "file" && c.State.First <= l.FirstSeq,
+			"large-payload": w.After.Varz.MaxPayload > largestRecord && l.Storage == "file" && (l.MaxMsgSize <= 0 || l.MaxMsgSize > largestRecord),
+			"work-queue-source": l.Retention == "workqueue" && slices.ContainsFunc(c.Consumers, func(o monitor.Consumer) bool {
+				return bool(o.Config.Sourcing) && bool(o.Config.Filter || o.Config.Filters)
+			}),
+		}})
+	}
+	return all
 }

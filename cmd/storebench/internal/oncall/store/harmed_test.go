@@ -130,6 +130,13 @@ func TestHarmedStores(t *testing.T) {
 		}, want: "block-gap", status: results.Warn},
 		{name: "meta.inf is cut", file: "meta.inf", harm: cut(20), want: "meta-damaged", status: results.Fail},
 		{name: "meta.inf was edited", file: "meta.inf", harm: change(func(b []byte) []byte { return append(b, '\n') }), want: "meta-damaged", status: results.Fail},
+		{name: "a change of meta.inf is staged", file: "meta.inf", harm: func(path string) error {
+			return errors.Join(os.Rename(path, path+".new"), os.WriteFile(path, []byte("{}"), 0o600))
+		}, want: "leftovers", status: results.Warn},
+		{name: "a consumer's meta.inf was edited", file: "obs/C/meta.inf", harm: change(func(b []byte) []byte { return append(b, '\n') }), want: "consumer-checksum-refused", status: results.Warn},
+		{name: "a kill left a compressed stream an empty block", file: "../Z/msgs/4.blk", harm: func(path string) error {
+			return os.WriteFile(path, nil, 0o600)
+		}, want: "compressed-block-appended-to", status: results.Warn},
 		{name: "meta.inf is gone", file: "meta.inf", harm: os.Remove, want: "meta-damaged", status: results.Fail},
 		{name: "meta.sum is gone", file: "meta.sum", harm: os.Remove, want: "meta-damaged", status: results.Fail},
 		{name: "a consumer's meta.inf is cut", file: "obs/C/meta.inf", harm: cut(20), want: "meta-damaged", status: results.Fail},
@@ -178,7 +185,7 @@ func TestHarmedStores(t *testing.T) {
 				t.Fatal(err)
 			}
 			i := Inspect(store, Volume{})
-			if i.Status != test.status || test.want != "" && i.Findings[0].Name != test.want {
+			if i.AddDefects(); i.Status != test.status || test.want != "" && i.Findings[0].Name != test.want {
 				t.Errorf("want %s, %s:\n%s", test.want, test.status, strings.Join(i.Page().Lines.Text(), "\n"))
 			}
 		})
@@ -301,6 +308,39 @@ func TestEncryptedRaftLog(t *testing.T) {
 		}
 		if got := Inspect(store, Volume{}).Page().Lines[0].Value; !strings.Contains(got, want) {
 			t.Errorf("%v: %s", sizes, got)
+		}
+	}
+}
+
+// TestDefectsByVersion: settings count for a version that has the defect, and good news asks for one that is not known.
+func TestDefectsByVersion(t *testing.T) {
+	numbered, cut := t.TempDir(), t.TempDir()
+	served(t, numbered, "", func(js nats.JetStreamContext) error {
+		_, err := js.AddStream(&nats.StreamConfig{Name: "S", FirstSeq: 1000})
+		_, unsent := js.Publish("S", nil)
+		return errors.Join(err, unsent)
+	})
+	served(t, cut, "the key of a test", entries("S", []int{9}))
+	if err := os.Truncate(filepath.Join(cut, "jetstream/$G/streams/S/msgs/1.key"), 9); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ dir, version, want string }{
+		{numbered, "2.10.25", "custom-first-sequence-purged"}, {numbered, "2.10.28", ""}, {numbered, "", ""},
+		{cut, "2.14.3", "meta-damaged block-key-truncated"}, {cut, "2.14.4", "meta-damaged"},
+	} {
+		store, err := storedir.Read(t.Context(), filepath.Join(test.dir, "jetstream"), storedir.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		i := Inspect(store, Volume{})
+		i.Version = test.version
+		i.AddDefects()
+		var got []string
+		for _, f := range i.Findings {
+			got = append(got, f.Name)
+		}
+		if first := i.Page().Lines[0].Value; strings.Join(got, " ") != test.want || strings.Contains(first, "--nats-version") != (test.version == "") {
+			t.Errorf("%q: %q, want %q: %s", test.version, got, test.want, first)
 		}
 	}
 }

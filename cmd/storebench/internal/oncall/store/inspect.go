@@ -27,6 +27,8 @@ type Inspection struct {
 	Free     *volume.Free       `json:"free,omitempty"` // nil when it is not known
 	Slots    int                `json:"max_concurrent_io,omitempty"`
 	Store    *storedir.Store    `json:"store"`
+	// Version is that of its nats-server; empty where it is not known.
+	Version string `json:"nats_version,omitempty"`
 	// Rehearsal is nil unless a restart was rehearsed.
 	Rehearsal *rehearsal.Report `json:"rehearsal,omitempty"`
 	// Top is how many rows a person wants of a table; JSON has them all.
