@@ -33,13 +33,7 @@ func (p *process) readStore(s *Server, configured ReadSettings, mostConfigured i
 		temporary, _ := p.variable("TMPDIR")
 		s.StoreDir = filepath.Join(cmp.Or(temporary, "/tmp"), "nats") // EnableJetStream in nats-server's jetstream.go
 	}
-	if s.StoreDir != "" && !filepath.IsAbs(s.StoreDir) {
-		s.StoreDir = filepath.Join(p.own(p.link("cwd")), s.StoreDir)
-	}
-	if told.log != "" && !filepath.IsAbs(told.log) {
-		told.log = filepath.Join(p.own(p.link("cwd")), told.log)
-	}
-	s.NameSum, s.Monitor, s.Log = NameSum(told.name), p.reachable(told), told.log
+	s.NameSum, s.Monitor, s.Log, s.StoreDir = NameSum(told.name), p.reachable(told), p.absolute(told.log), p.absolute(s.StoreDir)
 	p.hide("open files", p.readFiles(s), "")
 	if s.StoreDir != "" {
 		s.Mount = p.mountOf(s.StoreDir)
@@ -71,6 +65,14 @@ func (p *process) link(name string) string {
 		return "/"
 	}
 	return target
+}
+
+// absolute is a path of the process from its root directory; an empty one stays so.
+func (p *process) absolute(path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(p.own(p.link("cwd")), path)
 }
 
 // own is a path that the kernel tells as the process has it: that of one in a chroot begins with its root directory.
@@ -143,12 +145,8 @@ func (p *process) arguments() arguments {
 		return arguments{}
 	}
 	told := parseArguments(args[1:])
-	switch {
-	case told.config == "":
-	case filepath.IsAbs(told.config):
-		told.config = filepath.Join(p.dir, "root", told.config)
-	default:
-		told.config = filepath.Join(p.dir, "cwd", told.config)
+	if told.config != "" {
+		told.config = filepath.Join(p.dir, "root", p.absolute(told.config))
 	}
 	return told
 }

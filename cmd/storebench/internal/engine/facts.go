@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -197,11 +198,22 @@ func (w *worker) host(ctx context.Context, t hostTask) {
 
 // configured reads a server's configuration file for the host's facts.
 func configured(file string, most int64, variable func(string) (string, bool)) (host.Settings, error) {
-	config, err := natsfs.ConfigSource{Variable: variable, Open: volume.OpenRegular, Most: most}.Read(file)
+	config, err := natsfs.ConfigSource{Variable: variable, Open: openAsServer, Most: most}.Read(file)
 	return host.Settings{
 		JetStream: config.JetStream, StoreDir: config.StoreDir, MaxFileStore: config.MaxFileStore, Slots: config.Slots,
 		Monitor: config.Monitor, LogFile: config.LogFile, Name: config.Name, Host: config.Host, BasePath: config.BasePath,
 	}, err
+}
+
+// rootOfProcess finds the root directory at the beginning of a path.
+var rootOfProcess = regexp.MustCompile(`^/proc/\d+/root\b`)
+
+// openAsServer opens a regular file of a process, and follows links as that does.
+func openAsServer(name string) (*os.File, error) {
+	if root := rootOfProcess.FindString(name); root != "" {
+		name = Follow(root, name[len(root):])
+	}
+	return volume.OpenRegular(name)
 }
 
 // chooseSlots fills in those that a server takes by its version and its processors.
