@@ -96,9 +96,9 @@ failed, 2 usage, or STOREDIR is no store.`,
 				return err
 			}
 			if flags.rehearsal.servers != nil {
-				i.Version = rehearse.Server.Version
+				i.Server.Version = rehearse.Server.Version
 			}
-			i.Version, i.Top = cmp.Or(flags.version, i.Version), flags.top
+			i.Server.Version, i.Top = cmp.Or(flags.version, i.Server.Version), flags.top
 			i.AddDefects()
 			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
 				if f.Name == "csv" {
@@ -255,7 +255,7 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 		}
 	}()
 	i := store.Inspect(found, t.Volume)
-	i.Version = server.Version
+	i.Server = store.Server{Version: server.Version, Started: server.Started}
 	out.Say(news[store.Inspection]{Found: i})
 	return nil
 }

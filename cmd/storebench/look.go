@@ -54,7 +54,7 @@ func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
 	}
 	parts := []func(*looking) error{
 		l.machine(ctx),
-		func(l *looking) error { return l.read(ctx) },
+		func(l *looking) error { return l.read(ctx, len(asked) > 0) },
 		func(l *looking) error { return l.watch(ctx, asked) },
 		func(l *looking) error { return l.inspect(ctx) },
 		func(l *looking) error { return l.settings(ctx) },
@@ -112,8 +112,8 @@ func (l *looking) begin(do func(*looking) error) error {
 
 // read reads the logs that are named, or the last day of those that were found, of which none
 // need have a line.
-func (l *looking) read(ctx context.Context) error {
-	lines := &logs.Lines{Discreet: true}
+func (l *looking) read(ctx context.Context, besideServers bool) error {
+	lines := &logs.Lines{Discreet: true, Whole: besideServers || len(l.logs) == 0}
 	if len(l.logs) > 0 {
 		silent := false
 		files := logFiles{names: l.logs, stdin: os.Stdin, hung: func(err error) {
@@ -132,7 +132,7 @@ func (l *looking) read(ctx context.Context) error {
 			return err
 		}
 	} else {
-		lines.Since, lines.Whole = l.seen.At.Add(-24*time.Hour), true
+		lines.Since = l.seen.At.Add(-24 * time.Hour)
 		l.readFound(ctx, lines)
 	}
 	if ours, _ := lines.Recognised(); ours > 0 {

@@ -51,6 +51,7 @@ var shown = map[string]struct {
 	"consumer-state-zeroed":             {"2.15.4", "2.9.25", "[WRN]     Error adding consumer 'SHOP > ORDERS > mailer': error creating store for consumer: corrupt state file (10104)", []Fact{"single-server"}},
 	"consumer-checksum-refused":         {"2.14.11", "2.15.3", `[WRN]     Consumer metafile "` + orders + `/obs/mailer/meta.inf": checksums do not match`, []Fact{"single-server"}},
 	"compressed-block-appended-to":      {"2.15.3", "2.15.4", `[WRN]   Error recreating stream "ORDERS": error reading compression reader: s2: corrupt input (10077)`, []Fact{"compressed"}},
+	"staged-change-not-finished":        {"2.15.3", "2.15.4", "", []Fact{"staged-meta"}},
 	"active-consumer-deleted":           {"2.14.0", "2.14.1", `[WRN] Healthcheck failed: "JetStream consumer 'SHOP > ORDERS > mailer' is not current: consumer not found"`, nil},
 	"consumer-lost-old-update":          {"2.12.4", "2.12.5", "[WRN] Consumer 'SHOP > ORDERS > mailer' error on store update from snapshot entry: old update ignored", nil},
 	"work-queue-source-acks-too-much":   {"2.14.5", "2.14.6", "", []Fact{"work-queue-source"}},

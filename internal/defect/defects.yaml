@@ -32,6 +32,7 @@ questions:
   purge-interrupted: Does a stream's directory hold __msgs__?
   short-key: Is a .key file in a stream's msgs directory shorter than the others?
   single-server: Is it a single server, without a cluster?
+  staged-meta: Does the directory of a stream hold meta.inf.new?
   stale-index: Was a stream's index.db missing or damaged at the last start?
   unfinished-snapshot: Does a Raft group's snapshots directory hold a .tmp file?
   unreadable-file: Is there a file below STORE_DIR that the server's user cannot read?
@@ -75,7 +76,7 @@ defects:
   ahead: [key-rewritten, stale-index]
   facts: [encrypted]
   when: stop
-  before: While the server still runs, change the description of every stream on it, which makes meta.inf and meta.key fit again. A copy of meta.key that is made now may be of the wrong key.
+  before: While the server runs, or right after its next start, change the description of every stream on it, which makes meta.inf and meta.key fit again. A copy of meta.key that is made now may be of the wrong key.
   now: Put meta.key back from a copy that is older than the start without index.db. Without one keep the files, and take the stream from a replica that is current.
   sources: [pull/7678]
   known: seen
@@ -152,8 +153,8 @@ defects:
   affected: 2.10.0..2.10.27, 2.11.0..2.11.1
   mended: 2.10.28, 2.11.2
   ahead: [first-seq]
-  when: stop
-  before: Delete the message with that sequence, or back up the stream, before the server stops.
+  when: start
+  before: Let the next start be one of 2.10.28, 2.11.2 or later. Or, while the server still runs, back up the stream and delete the one message whose sequence is the configured first_seq.
   now: Restore a backup.
   sources: [pull/6753]
   known: seen
@@ -342,8 +343,8 @@ defects:
   affected: ..2.12.15
   mended: 2.14.0
   ahead: [purge-interrupted]
-  when: kill
-  before: Wait until __msgs__ is gone before the server is killed.
+  when: start
+  before: If the server runs, do not kill it until __msgs__ is gone. If it was killed, copy STORE_DIR, and look at the stream's last sequence after the start.
   now: What __msgs__ holds was purged on request, and the next start deletes it. If the stream is back at 0, create its consumers again. On an interest stream add each new one first, under another name, as the messages go with the old one.
   sources: [pull/7676]
   known: read
@@ -431,7 +432,7 @@ defects:
   facts: [single-server]
   ahead: [unsummed-consumer]
   when: upgrade
-  before: Copy STORE_DIR before the upgrade. While the older version runs, change the description of such a consumer, which writes both files anew.
+  before: Copy STORE_DIR before the upgrade. While an older version runs, change the description of such a consumer, which writes both files anew. A newer one has left it out already.
   now: Stop the stream's publishers and readers, copy its directory, and create the consumer again with the same name and settings. What an interest stream has dropped needs a backup.
   sources: [compare/v2.15.3...v2.15.4]
   known: seen
@@ -479,6 +480,17 @@ defects:
   now: Create it again with the right start sequence.
   sources: [pull/8491]
   known: read
+- name: staged-change-not-finished
+  loses: the use of the stream; its files stay
+  what: An older version does not load a stream whose change 2.14.11, 2.15.4 or later had not finished at a crash
+  affected: ..2.14.10, 2.15.0..2.15.3
+  mended: 2.14.11, 2.15.4
+  ahead: [staged-meta]
+  when: start
+  before: Let the first start after the crash be one of 2.14.11, 2.15.4 or later, which finishes the change.
+  now: Keep applications from creating the stream again, and start the newer version.
+  sources: [compare/v2.15.3...v2.15.4]
+  known: seen
 - name: work-queue-source-acks-too-much
   loses: messages of other subjects in the work queue
   what: A stream that takes messages from a work queue by a filter also removes those that do not fit it
@@ -486,7 +498,7 @@ defects:
   mended: 2.14.6, 2.15.0
   ahead: [work-queue-source]
   when: run
-  before: Do not run these versions with such a stream.
+  before: Upgrade to 2.14.6 or later; until then messages that do not fit the filter are lost.
   now: Delete the source, then upgrade.
   sources: [pull/8431]
   known: read

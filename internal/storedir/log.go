@@ -65,6 +65,10 @@ func (w *walk) log(d folder, l *Log, of store) {
 		w.each(d, list)
 		return l.Missing() > 0 || d.lacks(blockName(l.LastBlock))
 	})
+	if last := blockName(l.LastBlock); !of.configured.IsZero() && l.LastBlock > 1 && l.LastBlockBytes == 0 { // a live server fills it at once
+		info, err := d.root.Lstat(last)
+		l.EmptyLast = err == nil && w.lasts(info, func() bool { now, err := d.root.Lstat(last); return err == nil && now.Size() == 0 })
+	}
 	for _, info := range unfinished {
 		w.leftover(d, info.Name(), info, blockLeftover(info.Name()))
 	}

@@ -94,6 +94,8 @@ type Stream struct {
 	// is the meta snapshot's, as of then, where there is one.
 	Config *Config `json:"config,omitempty"`
 	Cipher Cipher  `json:"cipher,omitempty"`
+	// Configured is when meta.inf was written.
+	Configured time.Time `json:"configured,omitzero"`
 	// KeyRewritten says that meta.key is newer than the configuration that it opens.
 	KeyRewritten bool `json:"key_rewritten,omitempty"`
 	// Group is the Raft group that replicates it, empty when none is known.
@@ -115,6 +117,7 @@ type Config struct {
 	MaxMsgsPer  int64  `json:"max_msgs_per_subject"`
 	MaxMsgSize  int64  `json:"max_msg_size"`
 	FirstSeq    uint64 `json:"first_seq,omitempty"`
+	DenyDelete  bool   `json:"deny_delete,omitempty"`
 	// Discard is "old" when messages over max_bytes or max_msgs drop the first ones.
 	Discard string `json:"discard"`
 	// Rollup says that a message may replace others, as in buckets of keys and of objects.
@@ -139,6 +142,8 @@ type Log struct {
 	Oversized int64 `json:"oversized_blocks"`
 	// Empty are blocks too small for a record, or compressed and cut short, that are not the last one: what stood there is lost.
 	Empty int64 `json:"empty_blocks,omitempty"`
+	// EmptyLast says that a stream's last block stays empty, and is not the 1.blk of a new one.
+	EmptyLast bool `json:"empty_last_block,omitempty"`
 	// LikeCompressed are blocks that begin as a compressed one does, and are none: the length of their first record
 	// makes it so. It is known where every block was read.
 	LikeCompressed int64 `json:"blocks_like_compressed,omitempty"`

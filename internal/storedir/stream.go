@@ -53,6 +53,7 @@ func (w *walk) stream(d folder, account, name string) {
 			w.leftover(d, entry, info, streamLeftover(entry))
 		}
 	})
+	s.Configured = metaWritten
 	s.KeyRewritten = key && !metaWritten.IsZero() && keyWritten.Sub(metaWritten) > copiedWithin
 	var open func([]byte) ([]byte, error)
 	if key && w.opts.Decrypt != nil {
@@ -137,7 +138,7 @@ func streamLeftover(name string) string {
 	case strings.HasSuffix(name, ".tmp"):
 		return "a write that did not finish"
 	case name == "meta.inf.new" || name == "meta.key.new":
-		return "a change that did not finish: keep it for the start of 2.14.11, 2.15.4 or later; an older version may not load what it belongs to"
+		return "a change that did not finish: keep it for the next start"
 	case strings.HasPrefix(name, "_test_"):
 		return "the test file of a start that did not finish"
 	case name == "__msgs__" || name == "__new_msgs__":

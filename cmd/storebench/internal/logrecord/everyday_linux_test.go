@@ -206,7 +206,7 @@ func answerOf(t *testing.T, command, dir string) (a said) {
 	}
 	switch command {
 	case ofLogs:
-		return said{Lines: diagnosis(t, dir).Page().Lines}
+		return said{Lines: diagnosis(t, dir, false).Page().Lines}
 	case inspect, deep:
 		kept(command, &a)
 		return a
@@ -217,7 +217,7 @@ func answerOf(t *testing.T, command, dir string) (a said) {
 	}
 	for _, seen := range all { // the worst answer counts
 		if command == together {
-			seen.Logs = diagnosis(t, dir)
+			seen.Logs = diagnosis(t, dir, len(seen.Servers) > 0)
 		}
 		if c := checkup.Check(&seen); a.Lines == nil || c.Verdict >= a.Status {
 			a = saidOn(c.Page(), c.Verdict)
@@ -227,9 +227,9 @@ func answerOf(t *testing.T, command, dir string) (a said) {
 }
 
 // diagnosis is that of the logs of a case.
-func diagnosis(t *testing.T, dir string) *logs.Diagnosis {
+func diagnosis(t *testing.T, dir string, besideServers bool) *logs.Diagnosis {
 	paths, _ := filepath.Glob(filepath.Join(dir, "*.log"))
-	var l logs.Lines
+	l := logs.Lines{Whole: besideServers}
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err == nil {

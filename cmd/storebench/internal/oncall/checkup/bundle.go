@@ -209,7 +209,7 @@ func (r redactor) look(l *monitor.Look) {
 	for i := range l.Timings {
 		t := &l.Timings[i]
 		t.Endpoint, t.Behind = r.endpoint(t.Endpoint), r.endpoint(t.Behind)
-		t.Error = ""
+		t.Error = page.If(t.Error != "", "error")
 	}
 	if h := l.Health; h != nil {
 		h.Error = r.reason(h.Error)
@@ -278,6 +278,9 @@ func (r redactor) store(i *store.Inspection) {
 	}
 	for n := range s.Groups {
 		s.Groups[n].Account, s.Groups[n].Asset = r.hide("account", s.Groups[n].Account), ""
+	}
+	for n := range i.Files {
+		i.Files[n].Name = r.hide("file", i.Files[n].Name)
 	}
 	s.Leftovers.Items, s.Mounts.Items, s.Unread.Items, s.Foreign.Items = nil, nil, nil, nil
 	if s.Deep != nil {

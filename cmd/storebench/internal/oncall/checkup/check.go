@@ -11,6 +11,7 @@ import (
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/cmd/storebench/internal/oncall/servers"
+	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/internal/defect"
 	"storebench/internal/measure"
 	"storebench/results"
@@ -47,7 +48,8 @@ func Check(seen *Seen) *Checkup {
 		}
 	}
 	decides := func(f *finding.Finding) int { // whether the word and the exit code are its doing
-		if f.Storage && f.Status == c.Status {
+		standing := f.Status == results.Warn && slices.ContainsFunc(others, func(o *other) bool { return f == &o.Finding && !o.ofLogs() })
+		if f.Storage && f.Status == c.Status && !standing { // such a one must not hide what is wrong now
 			return 0
 		}
 		return 1
@@ -98,6 +100,8 @@ func (s *Seen) others() (all []*other) {
 }
 
 const ofStore, ofMachine = "the store", "this machine"
+
+func (o *other) ofLogs() bool { return o.from != ofStore && o.from != ofMachine }
 
 // confirm adds to a cause what is said of the same.
 func (o *other) confirm(f servers.Cause) {
@@ -177,7 +181,7 @@ func canWait(f *finding.Finding, from string) bool {
 func (c *Checkup) addOthers(others []*other) {
 	healthy := !slices.ContainsFunc(c.Seen.Servers, func(w servers.Watched) bool { return w.After.Health.Reasons() != nil })
 	for _, o := range others {
-		f, ofLogs := &o.Finding, o.from != ofStore && o.from != ofMachine
+		f, ofLogs := &o.Finding, o.ofLogs()
 		known := slices.ContainsFunc(c.Findings, func(k *finding.Finding) bool { return k.Name == f.Name && k.Status == f.Status })
 		if o.told || canWait(f, o.from) || !ofLogs && known {
 			continue
@@ -258,11 +262,10 @@ func (c *Checkup) addFlushes() {
 	c.Findings = append(c.Findings, f)
 }
 
-// addDefects adds the known defects that servers and a store announce, before a stop or a start sets them off. Where the store's
-// own server is not known, it may be any that was asked.
+// addDefects adds the known defects that servers and a store announce, before a stop or a start sets them off.
 func (c *Checkup) addDefects() {
-	add := func(version string, places []finding.Place, nodes ...string) {
-		for _, f := range finding.Ahead(version, places) {
+	add := func(found []*finding.Finding, nodes ...string) {
+		for _, f := range found {
 			if i := slices.IndexFunc(c.Findings, func(o *finding.Finding) bool { return o.Name == f.Name && o.What == f.What }); i >= 0 {
 				f = c.Findings[i]
 			} else {
@@ -271,19 +274,38 @@ func (c *Checkup) addDefects() {
 			f.Nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Nodes, nodes))))
 		}
 	}
-	var versions []string
 	for _, w := range c.Seen.Servers {
 		if v := w.After.Varz; v != nil && defect.IsVersion(v.Version) {
-			versions = append(versions, v.Version)
-			add(v.Version, w.Places(), w.Name())
+			add(finding.Ahead(v.Version, w.Places()), w.Name())
 		}
 	}
 	if i := c.Seen.Store; i != nil {
-		if i.Version != "" || versions == nil {
-			versions = []string{i.Version}
-		}
-		for _, version := range slices.Compact(versions) {
-			add(version, i.Places(version != ""))
+		for _, of := range c.Seen.serversOfStore() {
+			add(i.Defects(of))
 		}
 	}
+}
+
+// serversOfStore are those that may run on it, one for each version: its process, else those that were asked, else those of the logs.
+func (s *Seen) serversOfStore() (all []store.Server) {
+	own := s.Store.Server
+	add := func(version string, started time.Time) {
+		if own.Version == "" && defect.IsVersion(version) && !slices.ContainsFunc(all, func(o store.Server) bool { return o.Version == version }) {
+			all = append(all, store.Server{Version: version, Started: cmp.Or(own.Started, started)})
+		}
+	}
+	for _, w := range s.Servers {
+		if v := w.After.Varz; v != nil {
+			add(v.Version, v.Start)
+		}
+	}
+	if all == nil && s.Logs != nil {
+		for _, n := range s.Logs.Nodes {
+			add(n.Version, time.Time{})
+		}
+	}
+	if all == nil {
+		return []store.Server{own}
+	}
+	return all
 }

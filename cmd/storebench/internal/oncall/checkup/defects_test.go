@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/cmd/storebench/internal/oncall/logs"
 	"storebench/cmd/storebench/internal/oncall/servers"
 	"storebench/cmd/storebench/internal/oncall/store"
 	"storebench/internal/monitor"
@@ -22,7 +23,7 @@ func TestDefectsAhead(t *testing.T) {
 	for version, want := range map[string][]string{
 		"2.14.9": {"unopenable-stream-deleted", "consumer-state-zeroed"}, "2.15.3": {"consumer-state-zeroed"}, "2.9.25": nil,
 	} {
-		c := &Checkup{Seen: &Seen{Store: &store.Inspection{Store: of}, Servers: []servers.Watched{{Watched: monitor.Watched{Before: look(version), After: look(version)}}}}}
+		c := &Checkup{Seen: &Seen{Store: store.Inspect(of, store.Volume{}), Servers: []servers.Watched{{Watched: monitor.Watched{Before: look(version), After: look(version)}}}}}
 		c.addDefects()
 		var got []string
 		for _, f := range c.Findings {
@@ -37,12 +38,18 @@ func TestDefectsAhead(t *testing.T) {
 	}
 }
 
-// A stream that never had a message has an empty block, and no sequence to lose.
-func TestEmptyLastBlock(t *testing.T) {
-	for last, want := range map[uint64]bool{1: false, 7: true} {
-		of := &storedir.Store{Streams: []storedir.Stream{{Log: storedir.Log{Blocks: 1, LastBlock: last}}}}
-		if got := (&store.Inspection{Store: of}).Places(false)[0].Facts["empty-last-block"]; got != want {
-			t.Errorf("an empty %d.blk: %v, want %v", last, got, want)
+// TestVersionOfLogs: the log tells the version of a stopped server, and a bundle without names keeps the warning.
+func TestVersionOfLogs(t *testing.T) {
+	of := &storedir.Store{}
+	of.Leftovers.Items = []storedir.Item{{Path: "SHOP/streams/ORDERS/meta.inf.new", Why: "a change that did not finish"}}
+	for version, want := range map[string]results.Status{"2.15.3": results.Warn, "2.15.4": results.Pass, "": results.Warn} {
+		seen, err := redact(&Seen{Store: store.Inspect(of, store.Volume{}), Logs: &logs.Diagnosis{Verdict: results.Pass, Nodes: []logs.Node{{Version: version}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := Check(seen)
+		if text := strings.Join(c.Page().Lines.Text(), "\n"); c.Verdict != want || strings.Contains(text, "ORDERS") || strings.Contains(text, "which version") != (version == "") {
+			t.Errorf("%q:\n%s", version, text)
 		}
 	}
 }
@@ -54,7 +61,7 @@ func TestEraseAhead(t *testing.T) {
 		cipher  storedir.Cipher
 		want    int
 	}{{"2.10.29", storedir.Plain, 1}, {"2.10.29", storedir.AES, 0}, {"2.11.7", storedir.Plain, 0}} {
-		of := &storedir.Store{Streams: []storedir.Stream{{Cipher: test.cipher, Config: &storedir.Config{Compression: "s2"}}}}
+		of := &storedir.Store{Streams: []storedir.Stream{{Cipher: test.cipher, Log: storedir.Log{State: &storedir.State{Intact: true}}, Config: &storedir.Config{Compression: "s2"}}}}
 		look := &monitor.Look{Varz: &monitor.Varz{Name: "n0", Version: test.version}}
 		c := &Checkup{Seen: &Seen{Store: &store.Inspection{Store: of}, Servers: []servers.Watched{{Watched: monitor.Watched{Before: look, After: look}}}}}
 		if c.addDefects(); len(c.Findings) != test.want || test.want > 0 && c.Findings[0].Name != "erase-in-compressed-stream" {

@@ -51,3 +51,12 @@ func TestNoBetterThanItsParts(t *testing.T) {
 		}
 	}
 }
+
+// TestAcuteFirst: a warning of the store stands behind what is wrong with the servers now.
+func TestAcuteFirst(t *testing.T) {
+	seen := seenOf(t, "route")
+	seen.Store = &store.Inspection{Store: &storedir.Store{}, Findings: []*finding.Finding{finding.BlockGap.Says("this")}}
+	if found := Check(seen).Findings; !found[0].Is(finding.Network) || !found[len(found)-1].Is(finding.BlockGap) {
+		t.Errorf("first %s, last %s", found[0].Name, found[len(found)-1].Name)
+	}
+}

@@ -12,7 +12,7 @@ import (
 // ahead is what sets a defect off.
 var ahead = map[string]string{
 	"start": "the next start", "stop": "the next stop", "kill": "a kill or a power loss", "change": "a change of settings",
-	"upgrade": "an upgrade or a start", "request": "a request", "run": "what the server does",
+	"upgrade": "an upgrade or a start", "request": "a request", "run": "normal work",
 }
 
 // OfDefect is a known defect of nats-server on a node.
@@ -39,8 +39,8 @@ func OfDefect(m defect.Match, node string) *Finding {
 
 // Place is a stream, a consumer or a file, with the facts of it that may announce a defect.
 type Place struct {
-	Name  string
-	Facts Facts
+	Name  string `json:"name"`
+	Facts Facts  `json:"facts"`
 }
 
 // Facts are those of internal/defect/defects.yaml. One that is left out is not known.
@@ -59,7 +59,7 @@ func Ahead(version string, places []Place) (found []*Finding) {
 				f.Nodes, f.Against, f.Certainty, f.Told = nil, nil, "", p.Name // the sentence says "may"
 				f.For = []string{"versions with this defect: " + m.Affected.String() + page.If(version != "", "; this is %s", version)}
 				if m.Version == "" {
-					f.Now = slices.Insert(f.Now, 0, "is the version one of these: "+m.Affected.String()+"? `nats-server --version`")
+					f.Now = slices.Insert(f.Now, 0, "which version is it (affected: "+m.Affected.String()+")? `nats-server --version`")
 				}
 				i, found = len(found), append(found, f)
 			}

@@ -26,7 +26,7 @@ type Lines struct {
 	Node func(name string) bool
 	// Discreet leaves out the subjects of messages, which a ticket must not hold.
 	Discreet bool
-	// Whole says that nobody chose the lines, so that few of them are no excerpt about what they tell.
+	// Whole says that the question is how the servers are, and not what the lines mean: few of them are no excerpt then.
 	Whole bool
 	// Unread are files that were named for a node, and have no line of it: empty, or in a form that is not read.
 	Unread []string

@@ -372,7 +372,7 @@ func (w Watched) Places() []finding.Place {
 		c, l := streams[name], cmp.Or(streams[name].Config, &monitor.StreamConfig{})
 		all = append(all, finding.Place{Name: name, Facts: finding.Facts{
 			"first-seq":     l.FirstSeq > 0 && l.Storage == "file" && c.State.First <= l.FirstSeq,
-			"large-payload": w.After.Varz.MaxPayload > largestRecord && l.Storage == "file" && (l.MaxMsgSize <= 0 || l.MaxMsgSize > largestRecord),
+			"large-payload": w.After.Varz.MaxPayload > largestRecord && l.Storage == "file" && l.Replicas > 1 && (l.MaxMsgSize <= 0 || l.MaxMsgSize > largestRecord),
 			"work-queue-source": l.Retention == "workqueue" && slices.ContainsFunc(c.Consumers, func(o monitor.Consumer) bool {
 				return bool(o.Config.Sourcing) && bool(o.Config.Filter || o.Config.Filters)
 			}),

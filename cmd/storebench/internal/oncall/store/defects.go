@@ -2,8 +2,10 @@ package store
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/cmd/storebench/internal/oncall/finding"
 	"storebench/internal/defect"
@@ -12,50 +14,76 @@ import (
 	"storebench/results"
 )
 
-// AddDefects adds the known defects that the store announces for its Version.
+// Server is the nats-server of a store. What is not known of it is zero.
+type Server struct {
+	Version string    `json:"version,omitempty"`
+	Started time.Time `json:"started,omitzero"`
+}
+
+// AddDefects adds the known defects that the store announces for its Server.
 func (i *Inspection) AddDefects() {
-	found := finding.Ahead(i.Version, i.Places(i.Version != ""))
+	found := i.Defects(i.Server)
 	i.Findings, i.Status = append(i.Findings, found...), finding.Verdict(i.Status, found)
 }
 
-// wantsVersion says whether settings of the store set off a defect in some versions, and its own is not known.
-func (i *Inspection) wantsVersion() bool {
-	return i.Version == "" && len(finding.Ahead("", i.Places(true))) > 0
+// Defects are the known ones that the store announces for a server. What healthy stores have too, such as a setting, counts
+// only where the version is known.
+func (i *Inspection) Defects(of Server) []*finding.Finding {
+	return finding.Ahead(of.Version, i.places(of.Started, of.Version != ""))
 }
 
-// Places are its streams and files with what sets off defects of nats-server: what a crash or an edit has left, and if wanted,
-// settings. Healthy stores have those, so they count only where the version is known.
-func (i *Inspection) Places(settings bool) (all []finding.Place) {
-	type facts = finding.Facts
-	s, alone := i.Store, !slices.ContainsFunc(i.Store.Groups, storedir.Group.Meta)
-	add := func(name string, of facts) { all = append(all, finding.Place{Name: name, Facts: of}) }
+// wantsVersion says whether some versions lose data with this store, and its own is not known.
+func (i *Inspection) wantsVersion() bool {
+	return i.Server.Version == "" && finding.Ahead("", i.places(i.Server.Started, true)) != nil
+}
+
+// places have the facts that a crash or an edit leaves, and with usual also those of healthy stores.
+func (i *Inspection) places(started time.Time, usual bool) []finding.Place {
+	s, all := i.Store, slices.Clone(i.Files)
+	add := func(name string, of finding.Facts) { all = append(all, finding.Place{Name: name, Facts: of}) }
 	for _, stream := range s.Streams {
-		name, c, l, plain := stream.Account+" > "+stream.Name, cmp.Or(stream.Config, &storedir.Config{}), stream.Log, stream.Cipher == storedir.Plain
-		add(name, facts{
+		name, c, l := stream.Account+" > "+stream.Name, cmp.Or(stream.Config, &storedir.Config{}), stream.Log
+		plain, alone := stream.Cipher == storedir.Plain, len(s.Groups) == 0
+		meetsStart := started.IsZero() || stream.Configured.Before(started) // the next one, or it has met the last
+		add(name, finding.Facts{
+			"encrypted":           !plain,
 			"compressed":          c.Compression == "s2" || stream.Config == nil, // an encrypted one may be
 			"one-replica":         c.Replicas == 1 || alone,
-			"empty-last-block":    l.LastBlock > 1 && l.LastBlockBytes == 0, // a new stream's first one is empty, too
-			"compressed-in-clear": settings && c.Compression == "s2" && plain,
-			"first-seq":           settings && c.FirstSeq > 0 && (l.Holds() == nil || l.Holds().First <= c.FirstSeq),
+			"empty-last-block":    l.EmptyLast,
+			"stale-index":         usual && meetsStart && (l.State == nil || !l.State.Intact),
+			"compressed-in-clear": usual && c.Compression == "s2" && plain && !c.DenyDelete,
+			"first-seq":           usual && c.FirstSeq > 0 && (l.Holds() == nil || l.Holds().First <= c.FirstSeq),
 		})
 		for _, o := range stream.Consumers {
 			if zeroed := plain && o.State == nil && o.StateBytes > 0 && s.Whole(); zeroed || o.Unsummed {
-				add(name+" > "+o.Name, facts{"zeroed-consumer": zeroed, "unsummed-consumer": o.Unsummed, "single-server": c.Replicas <= 1})
+				add(name+" > "+o.Name, finding.Facts{"zeroed-consumer": zeroed, "unsummed-consumer": o.Unsummed, "single-server": alone})
 			}
 		}
 	}
 	for _, g := range s.Groups {
 		if g.Meta() && g.Snapshot != nil {
-			add(g.Name, facts{"damaged-meta-snapshot": !g.Snapshot.Intact})
+			add(g.Name, finding.Facts{"damaged-meta-snapshot": !g.Snapshot.Intact})
 		}
 	}
+	return all
+}
+
+// factsOfFiles are found in "PATH: what is wrong with it".
+var factsOfFiles = map[defect.Fact]*regexp.Regexp{
+	"unreadable-file":     regexp.MustCompile(` may not read`),
+	"short-key":           regexp.MustCompile(`\.key: too short$`),
+	"purge-interrupted":   regexp.MustCompile(`/__msgs__: a purge`),
+	"staged-meta":         regexp.MustCompile(`/streams/[^/]+/meta\.inf\.new: a change`),
+	"unfinished-snapshot": regexp.MustCompile(`/snapshots/[^/]+\.tmp: a write`),
+}
+
+func suspectFiles(s *storedir.Store) (all []finding.Place) {
 	for _, f := range slices.Concat(s.Foreign.Items, s.Leftovers.Items, s.Unread.Items) {
-		add(f.Path, facts{
-			"unreadable-file":     strings.Contains(f.Why, "may not read"),
-			"short-key":           f.Why == "too short" && strings.HasSuffix(f.Path, ".key"),
-			"purge-interrupted":   strings.HasSuffix(f.Path, "/__msgs__"),
-			"unfinished-snapshot": strings.Contains(f.Path, "/snapshots/") && strings.HasSuffix(f.Path, ".tmp"),
-		})
+		for fact, pattern := range factsOfFiles {
+			if pattern.MatchString(f.Path + ": " + f.Why) {
+				all = append(all, finding.Place{Name: f.Path, Facts: finding.Facts{fact: true}})
+			}
+		}
 	}
 	return all
 }

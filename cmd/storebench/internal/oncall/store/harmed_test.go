@@ -314,18 +314,22 @@ func TestEncryptedRaftLog(t *testing.T) {
 
 // TestDefectsByVersion: settings count for a version that has the defect, and good news asks for one that is not known.
 func TestDefectsByVersion(t *testing.T) {
-	numbered, cut := t.TempDir(), t.TempDir()
+	numbered, cut, killed, unused := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
 	served(t, numbered, "", func(js nats.JetStreamContext) error {
 		_, err := js.AddStream(&nats.StreamConfig{Name: "S", FirstSeq: 1000})
 		_, unsent := js.Publish("S", nil)
 		return errors.Join(err, unsent)
 	})
 	served(t, cut, "the key of a test", entries("S", []int{9}))
-	if err := os.Truncate(filepath.Join(cut, "jetstream/$G/streams/S/msgs/1.key"), 9); err != nil {
+	served(t, killed, "the key of a test", entries("S", []int{9}))
+	served(t, unused, "", entries("S", nil)) // it has an empty block, and no sequence to lose
+	const msgs = "jetstream/$G/streams/S/msgs"
+	if err := errors.Join(os.Truncate(filepath.Join(cut, msgs, "1.key"), 9), os.Remove(filepath.Join(killed, msgs, "index.db"))); err != nil {
 		t.Fatal(err)
 	}
 	for _, test := range []struct{ dir, version, want string }{
 		{numbered, "2.10.25", "custom-first-sequence-purged"}, {numbered, "2.10.28", ""}, {numbered, "", ""},
+		{killed, "2.10.29", "encrypted-meta-key-reset"}, {killed, "2.12.4", ""}, {unused, "2.10.29", ""},
 		{cut, "2.14.3", "meta-damaged block-key-truncated"}, {cut, "2.14.4", "meta-damaged"},
 	} {
 		store, err := storedir.Read(t.Context(), filepath.Join(test.dir, "jetstream"), storedir.Options{})
@@ -333,7 +337,7 @@ func TestDefectsByVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 		i := Inspect(store, Volume{})
-		i.Version = test.version
+		i.Server.Version = test.version
 		i.AddDefects()
 		var got []string
 		for _, f := range i.Findings {

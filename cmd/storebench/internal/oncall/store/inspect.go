@@ -27,8 +27,9 @@ type Inspection struct {
 	Free     *volume.Free       `json:"free,omitempty"` // nil when it is not known
 	Slots    int                `json:"max_concurrent_io,omitempty"`
 	Store    *storedir.Store    `json:"store"`
-	// Version is that of its nats-server; empty where it is not known.
-	Version string `json:"nats_version,omitempty"`
+	Server   Server             `json:"server,omitzero"`
+	// Files are those that may set off a defect of nats-server.
+	Files []finding.Place `json:"suspect_files,omitempty"`
 	// Rehearsal is nil unless a restart was rehearsed.
 	Rehearsal *rehearsal.Report `json:"rehearsal,omitempty"`
 	// Top is how many rows a person wants of a table; JSON has them all.
@@ -56,7 +57,7 @@ type Figures struct {
 
 // Inspect judges a store.
 func Inspect(store *storedir.Store, on Volume) *Inspection {
-	i := &Inspection{Store: store, Free: on.Free, Slots: on.Slots, Status: results.Pass, Findings: []*finding.Finding{}}
+	i := &Inspection{Store: store, Free: on.Free, Slots: on.Slots, Files: suspectFiles(store), Status: results.Pass, Findings: []*finding.Finding{}}
 	for _, rule := range storeRules {
 		if f := rule(store, on); f != nil {
 			f.Where = f.Where[:min(len(f.Where), mostWhere)]

@@ -39,7 +39,7 @@ func (i *Inspection) answer() (page.Lines, []page.Part) {
 	return page.Lines{{Name: finding.Words[i.Status], Value: "nothing about this store stands out; what was removed whole may leave no trace" +
 		page.If(encrypted, ", nor a lost block of its encrypted streams") +
 		page.If(i.Store.OnlyUser != 0, "; some files are open to user %d alone: whether the server runs as that is not known", i.Store.OnlyUser) +
-		page.If(i.wantsVersion(), "; some versions lose data with its settings: which is it (--nats-version)") +
+		page.If(i.wantsVersion(), "; some versions lose data with such a store (name yours: --nats-version)") +
 		page.If(i.Store.Deep == nil, "; its blocks were not read (--deep)") + page.If(i.Rehearsal == nil, "; no restart was tried (--rehearse)")}}, nil
 }
 
