@@ -191,6 +191,9 @@ func (c *Checkup) addOthers(others []*other) {
 				f.Against = append(slices.Clone(f.Against), "the servers show nothing of it now")
 			}
 			if c.Seen.At.Sub(f.Until) > logsStaleAfter {
+				if f.Name == "over-limit" { // servers tell whether they are at it now
+					continue
+				}
 				f.Status = results.Warn
 			}
 		}

@@ -111,13 +111,23 @@ func asidesOf(nodes []*node) (list []aside) {
 	for _, k := range kinds(nodes, func(s sign) bool { return meant(s) != nil && !meant(s).Own() }) {
 		a := aside{k, meant(sign(k.Kind)), reachedSince(nodes, targetOf(k.Example).kind)}
 		passed := !led.IsZero() && led.Add(time.Second).After(k.Last) && k.Last.Sub(k.First) < longLeaderless
-		if !a.Marked(finding.OfStart) || !passed && !joinedLate(nodes, k) {
+		if !a.reloadedSince(nodes) && (!a.Marked(finding.OfStart) || !passed && !joinedLate(nodes, k)) {
 			list = append(list, a)
 		}
 	}
 	list = append(list, repeated(nodes)...)
 	slices.SortStableFunc(list, func(a, b aside) int { return slices.Compare(a.rank(), b.rank()) })
 	return list
+}
+
+// reloadedSince says whether lines are of refused reloads, and each server has taken a configuration since. One that is
+// taken in part ends as a good one does.
+func (a aside) reloadedSince(nodes []*node) bool {
+	return strings.HasPrefix(a.Example, "Failed to reload") && !slices.ContainsFunc(nodes, func(n *node) bool {
+		own := n.totals[sign(a.Kind.Kind)]
+		ready := slices.ContainsFunc(n.marks, func(m mark) bool { return m.kind == serverlog.Ready && m.at.After(own.last) })
+		return own.count > 0 && (own.last.IsZero() || !ready && !n.reach.reload.After(own.last))
+	})
 }
 
 // joinedLate says whether lines came only before their server knew a meta leader, or once a start on servers that got a route,
