@@ -76,7 +76,7 @@ defects:
   ahead: [key-rewritten, stale-index]
   facts: [encrypted]
   when: stop
-  before: While the server runs, or right after its next start, change the description of every stream on it, which makes meta.inf and meta.key fit again. A copy of meta.key that is made now may be of the wrong key.
+  before: While the server runs, or right after its next start, change the description of every stream on it, so that meta.inf and meta.key fit again. A copy of meta.key is not enough.
   now: Put meta.key back from a copy that is older than the start without index.db. Without one keep the files, and take the stream from a replica that is current.
   sources: [pull/7678]
   known: seen

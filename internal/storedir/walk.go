@@ -189,8 +189,8 @@ func (w *walk) assign() {
 			s.Config = w.known.configs[name]
 		}
 	}
-	for _, g := range w.store.Groups { // one in the meta snapshot is neither new nor left over; S-R3F is of files, S-R3M of memory
-		if of[g.Asset] == g.Name && strings.Contains(g.Name, "F-") && w.known.assets[g.Name] != "" && whole {
+	for _, g := range w.store.Groups { // one in the meta snapshot is neither new nor left over; one in memory has no blocks
+		if of[g.Asset] == g.Name && g.Log.Blocks > 0 && w.known.assets[g.Name] != "" && whole {
 			w.unread(path.Join(g.Account, "_js_", g.Name), fmt.Errorf("%w: the directory of its stream %s", errMissing, g.Asset))
 		}
 	}

@@ -163,18 +163,12 @@ func (c *Checkup) addMissed() {
 // where servers that were asked show nothing of it.
 const logsStaleAfter = 10 * time.Minute
 
-// costly are the warnings of a store that tell of time or space alone. Its others tell of damage, or of a loss.
-var costly = []*finding.About{
-	finding.Mounts, finding.GroupsForSlots, finding.DamagedState, finding.StateBehind, finding.StateTooBig, finding.SmallBlocks, finding.OversizedBlocks,
-	finding.EncryptedBlocks, finding.ManyConsumers, finding.ConsumerState, finding.Leftovers,
-}
-
 // soon are the warnings of a machine that end in lost messages, or in JetStream that stops.
 var soon = []*finding.About{finding.MaxFileStore, finding.PromisedMore, finding.TemporaryStore, finding.ContainerLayer}
 
 // canWait says whether a finding is something to change one day, and takes no good news away.
 func canWait(f *finding.Finding, from string) bool {
-	return f.Status <= results.Warn && (from == ofStore && f.Is(costly...) || from == ofMachine && !f.Is(soon...))
+	return from == ofStore && f.OnlyCosts() || from == ofMachine && f.Status <= results.Warn && !f.Is(soon...)
 }
 
 // addOthers adds what no cause has taken up, unless it can wait. A store and a machine see the same volume, of which is told once.

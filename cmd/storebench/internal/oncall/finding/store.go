@@ -98,6 +98,12 @@ var (
 		"look again after a minute; keep them until you know that the streams are complete")
 )
 
+// OnlyCosts says whether it is a warning of a store that tells of time or space alone, and of no damage or loss.
+func (f *Finding) OnlyCosts() bool {
+	return f.Status <= results.Warn &&
+		f.Is(Mounts, GroupsForSlots, DamagedState, StateBehind, StateTooBig, SmallBlocks, OversizedBlocks, EncryptedBlocks, ManyConsumers, ConsumerState, Leftovers)
+}
+
 // ofStart is the source of every finding of a rehearsal.
 const ofStart = "a real nats-server, started on a view of the store"
 

@@ -20,10 +20,14 @@ type Server struct {
 	Started time.Time `json:"started,omitzero"`
 }
 
-// AddDefects adds the known defects that the store announces for its Server.
+// AddDefects adds the known defects that the store announces for its Server: behind what is damaged, before what only costs.
 func (i *Inspection) AddDefects() {
 	found := i.Defects(i.Server)
-	i.Findings, i.Status = append(i.Findings, found...), finding.Verdict(i.Status, found)
+	at := slices.IndexFunc(i.Findings, (*finding.Finding).OnlyCosts)
+	if at < 0 {
+		at = len(i.Findings)
+	}
+	i.Findings, i.Status = slices.Insert(i.Findings, at, found...), finding.Verdict(i.Status, found)
 }
 
 // Defects are the known ones that the store announces for a server. What healthy stores have too, such as a setting, counts

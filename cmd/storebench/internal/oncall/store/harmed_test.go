@@ -109,7 +109,7 @@ func TestHarmedStores(t *testing.T) {
 		{name: "the same without a consumer", file: "../Z/msgs", harm: os.RemoveAll, want: "meta-damaged", status: results.Fail},
 		{name: "a kill in the middle of a purge", file: "../Z/msgs", harm: func(dir string) error {
 			return os.Rename(dir, filepath.Join(dir, "../__msgs__"))
-		}, want: "leftovers", status: results.Warn},
+		}, want: "purge-then-kill", status: results.Warn},
 		{name: "Raft's log is gone", file: "../../_js_/S-R3F-A", harm: func(dir string) error {
 			return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "meta.inf"), []byte("{}"), 0o600))
 		}, want: "file-damaged", status: results.Warn},
@@ -132,7 +132,7 @@ func TestHarmedStores(t *testing.T) {
 		{name: "meta.inf was edited", file: "meta.inf", harm: change(func(b []byte) []byte { return append(b, '\n') }), want: "meta-damaged", status: results.Fail},
 		{name: "a change of meta.inf is staged", file: "meta.inf", harm: func(path string) error {
 			return errors.Join(os.Rename(path, path+".new"), os.WriteFile(path, []byte("{}"), 0o600))
-		}, want: "leftovers", status: results.Warn},
+		}, want: "staged-change-not-finished", status: results.Warn},
 		{name: "a consumer's meta.inf was edited", file: "obs/C/meta.inf", harm: change(func(b []byte) []byte { return append(b, '\n') }), want: "consumer-checksum-refused", status: results.Warn},
 		{name: "a kill left a compressed stream an empty block", file: "../Z/msgs/4.blk", harm: func(path string) error {
 			return os.WriteFile(path, nil, 0o600)
