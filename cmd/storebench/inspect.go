@@ -45,9 +45,9 @@ func newInspect() *cobra.Command {
 		Long: `Read a JetStream store directory of nats-server 2.10 to 2.15, of a live or a stopped
 server: streams, consumers, Raft groups, leftovers; what a restart, a sync or an
 election will cost; which known defects of nats-server it may set off; and what should
-be changed. STOREDIR is the store_dir of nats.conf
-or the directory jetstream in it. Nothing is opened for writing, no link is followed, no
-key is asked for but by --rehearse. Run it as the user of nats-server.
+be changed. STOREDIR is the store_dir of nats.conf or the directory jetstream in it.
+Nothing is opened for writing, no link is followed, no key is asked for but by --rehearse.
+Run it as the user of nats-server.
 
 For an encrypted stream it shows files, sizes and ages, but not messages and subjects;
 the configuration comes from the last snapshot of the meta group, if there is one.
