@@ -245,12 +245,12 @@ func TestAction(t *testing.T) {
 		t.Errorf("without a release the outputs are %q, %v", output, err)
 	}
 	write("storebench/storebench", "#!/bin/sh\nfor a; do echo \"<$a>\"; case $a in *=*/*) touch \"${a#*=}\";; esac; done\nexit 3\n")
-	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "BASELINE=old.json", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--budget=20s")
+	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "BASELINE=old.json", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--duration=20s")
 	var code *exec.ExitError
 	if !errors.As(err, &code) || code.ExitCode() != 3 {
 		t.Errorf("the step ends with %v, want exit code 3", err)
 	}
-	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--baseline>\n<old.json>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--budget=20s>\n"
+	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--baseline>\n<old.json>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--duration=20s>\n"
 	if !strings.HasPrefix(out, want) {
 		t.Errorf("it runs\n%s\nwant\n%s", out, want)
 	}

@@ -84,7 +84,7 @@ func runCheck(t *testing.T, words []string) {
 	dir := checkDir(t)
 	args := []string{"run", "./cmd/storebench", "check", dir}
 	if os.Getenv(fullEnv) != "1" {
-		args = append(args, "--budget", "5s")
+		args = append(args, "--duration", "5s")
 	}
 	cmd := exec.CommandContext(t.Context(), "go", args...)
 	cmd.Env = newUser(t)

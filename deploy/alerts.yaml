@@ -3,7 +3,7 @@ groups:
   # On the files that storebench check -o prometheus=FILE.prom writes into the directory of
   # node_exporter's textfile collector, say once a night:
   #
-  #   storebench check /var/lib/nats --beside-live-data -o prometheus=/var/lib/node_exporter/storebench.prom
+  #   storebench check /var/lib/nats --allow-live -o prometheus=/var/lib/node_exporter/storebench.prom
   - name: storebench
     rules:
       - alert: StorebenchVolumeFails

@@ -45,7 +45,7 @@ var askedWords = []struct{ parameter, one, more, unsaid string }{
 	{"sync", "", "sync %s", "default"},
 	{"cipher", "", "cipher %s", "none"},
 	{"compression", "", "compression %s", "none"},
-	{"max-concurrent-io", "", "%s I/O slots", "4096"},
+	{"io-semaphore", "", "%s I/O slots", "4096"},
 	{"route-bandwidth", "", "routes of %s a second", off},
 	{"route-delay", "", "routes with a delay of %s", "0s"},
 }

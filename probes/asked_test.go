@@ -12,12 +12,12 @@ func TestAsked(t *testing.T) {
 		parameters map[string]string
 		want       string
 	}{
-		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "max-concurrent-io": "4096", "bound": "4s"}, "2,000 Raft groups, each a voter, 4,096 I/O slots"},
-		{"write", map[string]string{"mode": "write", "groups": "2000", "role": "voter", "max-concurrent-io": "4096"}, ""},
+		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "bound": "4s"}, "2,000 Raft groups, each a voter, 4,096 I/O slots"},
+		{"write", map[string]string{"mode": "write", "groups": "2000", "role": "voter", "io-semaphore": "4096"}, ""},
 		{"open loop", map[string]string{"mode": "open", "rate": "1000", "message-size": "1KiB", "streams": "1", "concurrency": "4", "sync": "default", "cipher": "none"}, "1,000 messages/s, messages of 1 KiB, 1 stream, 4 writers"},
 		{"closed loop", map[string]string{"mode": "closed", "rate": "1000", "sync": "always", "cipher": "aes"}, "as fast as possible, sync always, cipher aes"},
 		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "writes of 2,300 B, 1 writer"},
-		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "max-concurrent-io": "16"}, "blocks of 2 MiB, 64 at once, 16 I/O slots"},
+		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "blocks of 2 MiB, 64 at once, 16 I/O slots"},
 		{"alone", map[string]string{"mode": "alone", "rate": "1000", "streams": "4", "blocks": "1", "concurrency": "4", "message-size": "1KiB"}, "messages of 1 KiB, 4 streams, 1 block each"},
 		{"a server's blocks", map[string]string{"of": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
 		{"stores have no consumers", map[string]string{"of": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, blocks of 4 MiB"},
@@ -44,8 +44,8 @@ func TestLoopOf(t *testing.T) {
 		{"block-write", map[string]string{"mode": "open"}, measure.AtRate},
 		{"block-write", map[string]string{"mode": "closed"}, measure.Closed},
 		{"block-sync", nil, measure.AtRate},
-		{"raw-sync", nil, measure.Closed},
-		{"raw-sync", map[string]string{"writes-per-second": "100"}, measure.AtRate},
+		{"fsync", nil, measure.Closed},
+		{"fsync", map[string]string{"writes-per-second": "100"}, measure.AtRate},
 		{"term-vote", map[string]string{"mode": "storm"}, measure.AtRate},
 		{"recovery", nil, measure.Once},
 	} {

@@ -21,7 +21,7 @@ type Canary struct {
 	Every time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
 }
 
-// CanaryBytes is the size of a canary's write: etcd's recipe, as raw-sync.
+// CanaryBytes is the size of a canary's write: etcd's recipe, as fsync.
 const CanaryBytes = 2300
 
 var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Every: 20 * time.Millisecond} })

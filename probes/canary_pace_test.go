@@ -102,7 +102,7 @@ func TestCanaryAsksWhenAnswersEnd(t *testing.T) {
 		const begins, ends = time.Second, 3500 * time.Millisecond
 		v := &pacedVolume{takes: func(at time.Duration) time.Duration { return max(time.Millisecond, ends-at) }, unseen: true}
 		w := v.watch()
-		resume := w.Pause((&probes.RawSync{Pattern: "append", Size: probes.CanaryBytes, Concurrency: 1}).Info())
+		resume := w.Pause((&probes.Fsync{Pattern: "append", Size: probes.CanaryBytes, Concurrency: 1}).Info())
 		for time.Since(v.began) < begins {
 			time.Sleep(5 * time.Millisecond)
 			w.Answered()

@@ -30,7 +30,7 @@ type Catchup struct {
 	Outstanding measure.Size  `param:"max-outstanding-catchup" min:"65536" help:"max_outstanding_catchup of the servers: what may be on its way to the server that catches up"`
 	Cipher      string        `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression string        `param:"compression" choices:"none,s2" help:"compression of full blocks"`
-	Slots       int           `param:"max-concurrent-io" min:"4" max:"8192" help:"I/O slots of the servers"`
+	Slots       int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the servers"`
 	Bandwidth   sizeOrOff     `param:"route-bandwidth" min:"65536" help:"bytes a second that pass between the server that catches up and the others, each way: off, or a size"`
 	Delay       time.Duration `param:"route-delay" max:"1s" help:"how long what these servers send each other is on its way; a ping takes twice that"`
 	GiveUp      time.Duration `param:"give-up" min:"1s" max:"1h" help:"how long the catch-up may take until it is given up"`

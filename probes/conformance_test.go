@@ -255,30 +255,30 @@ func TestParametersRefused(t *testing.T) {
 
 func TestOutOfRange(t *testing.T) {
 	tests := map[string][]string{
-		"concurrency":       {"0", "1025"},
-		"streams":           {"0"},
-		"max-concurrent-io": {"3", "8193"},
-		"groups":            {"0", "32001"},
-		"message-size":      {"0"},
-		"size":              {"0"},
-		"max-bytes":         {"1023KiB"},
-		"rate":              {"0"},
-		"syncs":             {"0"},
-		"blocks":            {"0"},
-		"block-size":        {"4095", "9MiB"},
-		"subjects":          {"-1", "1000001"},
-		"deletes":           {"-1", "10000001"},
-		"work-queue":        {"-1", "1000001"},
-		"keys":              {"-1", "1000001"},
-		"history":           {"0", "65"},
-		"burst":             {"0.9", "1001"},
-		"pending":           {"-1", "5000001"},
-		"stored":            {"4095"},
-		"consumers":         {"-1", "10001"},
-		"cut-after":         {"9ms", "11m"},
-		"form-bound":        {"999ms", "6m"},
-		"sync-every":        {"499ms", "11m"},
-		"bound":             {"0s", "-1s", "999us", "61s"},
+		"concurrency":  {"0", "1025"},
+		"streams":      {"0"},
+		"io-semaphore": {"3", "8193"},
+		"groups":       {"0", "32001"},
+		"message-size": {"0"},
+		"size":         {"0"},
+		"max-bytes":    {"1023KiB"},
+		"rate":         {"0"},
+		"syncs":        {"0"},
+		"blocks":       {"0"},
+		"block-size":   {"4095", "9MiB"},
+		"subjects":     {"-1", "1000001"},
+		"deletes":      {"-1", "10000001"},
+		"work-queue":   {"-1", "1000001"},
+		"keys":         {"-1", "1000001"},
+		"history":      {"0", "65"},
+		"burst":        {"0.9", "1001"},
+		"pending":      {"-1", "5000001"},
+		"stored":       {"4095"},
+		"consumers":    {"-1", "10001"},
+		"cut-after":    {"9ms", "11m"},
+		"form-bound":   {"999ms", "6m"},
+		"sync-every":   {"499ms", "11m"},
+		"bound":        {"0s", "-1s", "999us", "61s"},
 	}
 	wider := map[string][]string{"consumer-state.consumers": {"-1", "1000001"}, "mixed.consumers": {"-1", "1000001"}}
 	each(t, func(t *testing.T, name string) {
@@ -332,7 +332,7 @@ func TestUnknownNames(t *testing.T) {
 
 // TestCanonical: a value has one text form, and asking for it changes nothing.
 func TestCanonical(t *testing.T) {
-	p := newProbe(t, "raw-sync")
+	p := newProbe(t, "fsync")
 	before, _ := probes.Value(p, "size")
 	if got, err := probes.Canonical(p, "size", "8192B"); got != "8KiB" || err != nil {
 		t.Errorf("%q, %v", got, err)
@@ -403,7 +403,7 @@ func TestAdjust(t *testing.T) {
 		{"block-sync", map[string]string{"sync": "always"}, "dirty-for", "0s"},
 		{"block-sync", map[string]string{"sync": "always", "flushes": "shared"}, "dirty-for", "30s"},
 		{"block-sync", map[string]string{"dirty-for": "5m"}, "max-bytes", "150000KiB"},
-		{"raw-sync", map[string]string{"concurrency": "1"}, "concurrency", "1"},
+		{"fsync", map[string]string{"concurrency": "1"}, "concurrency", "1"},
 		{"full-state", map[string]string{"sync": "always"}, "dirty", "0B"},
 		{"full-state", map[string]string{"blocks": "10", "block-size": "4MiB", "dirty": "0"}, "max-bytes", "80MiB"},
 		{"recovery", map[string]string{"of": "stores"}, "consumers", "0"},

@@ -18,7 +18,7 @@ type LastChecksum struct {
 	BlockSize   measure.Size `param:"block-size" min:"65536" max:"8388608" help:"size of a block; a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB, for its Raft logs 4 MB"`
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"stores that are read at once, each with one full block"`
 	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest: an encrypted block is read whole for its 8 bytes of checksum"`
-	Slots       int          `param:"max-concurrent-io" min:"4" max:"8192" help:"I/O slots of the server"`
+	Slots       int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
 }
 
 var _ = register(func() Probe {

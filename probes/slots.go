@@ -8,7 +8,7 @@ import (
 	"storebench/internal/natsfs"
 )
 
-// SlotsOf reads a value of max-concurrent-io: a number of I/O slots, or a
+// SlotsOf reads a value of io-semaphore: a number of I/O slots, or a
 // version of nats-server ("2.12.12"), which stands for the slots that such a
 // server takes by itself on a machine with so many CPUs. The note says
 // whose slots they are; it is empty for a number.
@@ -16,7 +16,7 @@ func SlotsOf(value string, cpus int) (slots int, note string, err error) {
 	if !strings.ContainsRune(value, '.') {
 		slots, err = strconv.Atoi(value)
 		if err != nil {
-			return 0, "", fmt.Errorf("max-concurrent-io %q is neither a number nor a version of nats-server", value)
+			return 0, "", fmt.Errorf("io-semaphore %q is neither a number nor a version of nats-server", value)
 		}
 		return slots, "", nil
 	}

@@ -161,7 +161,7 @@ func TestLastChecksumWaitsForSlots(t *testing.T) {
 	volume := slow(t, "read 300ms") // so long that the work of 64 readers on a busy machine is little beside it
 	drain := func(readers, slots int) (seconds, waited float64) {
 		r := round(t, volume, "last-checksum", time.Millisecond, map[string]string{
-			"concurrency": strconv.Itoa(readers), "max-concurrent-io": strconv.Itoa(slots), "block-size": "128KiB", "cipher": "chacha",
+			"concurrency": strconv.Itoa(readers), "io-semaphore": strconv.Itoa(slots), "block-size": "128KiB", "cipher": "chacha",
 		})
 		cold(t, r["disk"])
 		return *r["drain"].Value, r["drain"].Context.Slots.Seconds

@@ -22,7 +22,7 @@ type storeParams struct {
 	MessageSize measure.Size `param:"message-size" min:"1" max:"8388608" help:"payload of a message"`
 	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression string       `param:"compression" choices:"none,s2" help:"compression of full blocks"`
-	Slots       int          `param:"max-concurrent-io" min:"4" max:"8192" help:"I/O slots of the server"`
+	Slots       int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
 }
 
 func defaultStores() storeParams {

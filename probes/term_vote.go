@@ -21,7 +21,7 @@ type TermVote struct {
 	Mode   string        `param:"mode" choices:"write,storm,capacity" help:"write: one after the other; storm: all groups at once; capacity: storms that double in size until one does not end in time"`
 	Groups int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
 	Role   string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
-	Slots  int           `param:"max-concurrent-io" min:"4" max:"8192" help:"I/O slots of the server"`
+	Slots  int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
 	Bound  time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
 }
 
@@ -143,7 +143,7 @@ func (p *TermVote) storm(ctx context.Context, env *Env, slots *natsfs.Slots) ([]
 	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
 	around := sampler.Stop()
 	around.Slots = slotWaits(slots.Waits())
-	labels := map[string]string{"max-concurrent-io": strconv.Itoa(p.Slots)}
+	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
 	measured := []measure.Measurement{timed("election", start, s.elapsed, around, s.distribution())}
 	measured[0].Rounds[0].Progress = s.progress
 	inBound := single("groups_elected", measure.Count, start, s.elapsed, around, float64(s.finished))
@@ -184,7 +184,7 @@ func (p *TermVote) capacity(ctx context.Context, env *Env) ([]measure.Measuremen
 			continue
 		}
 		m := single("groups_elected", measure.Count, start, s.elapsed, around, float64(s.finished))
-		m.Labels = map[string]string{"max-concurrent-io": strconv.Itoa(p.Slots)}
+		m.Labels = map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
 		if s.finished == maxGroups {
 			m.Warnings = []string{fmt.Sprintf("groups_elected may be higher: a storm of %d groups, the largest that is tried, ended in time", maxGroups)}
 		}

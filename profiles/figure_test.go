@@ -10,10 +10,10 @@ import (
 
 func TestParseFigure(t *testing.T) {
 	for text, want := range map[string]string{
-		"raw-sync.fdatasync{step=raw-sync}   p99": "raw-sync.fdatasync{step=raw-sync} p99",
-		"block-write rate":                        "block-write rate",
-		"raw-sync p99 < 10ms":                     "text after the statistic",
-		"raw-sync":                                "the statistic is missing",
+		"fsync.fdatasync{step=fsync}   p99": "fsync.fdatasync{step=fsync} p99",
+		"block-write rate":                  "block-write rate",
+		"fsync p99 < 10ms":                  "text after the statistic",
+		"fsync":                             "the statistic is missing",
 	} {
 		f, err := ParseFigure(text)
 		got := f.Of.Text
@@ -41,7 +41,7 @@ func TestFigureJSON(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", data, diff)
 		}
 	}
-	if err := new(Figure).UnmarshalJSON([]byte(`{"figure":"raw-sync p99 < 1s","title":"x"}`)); err == nil {
+	if err := new(Figure).UnmarshalJSON([]byte(`{"figure":"fsync p99 < 1s","title":"x"}`)); err == nil {
 		t.Error("a bound was taken")
 	}
 }
@@ -52,16 +52,16 @@ func TestFigureFaults(t *testing.T) {
 budget: 1s
 rounds: 1
 workload: {messages-per-second: 1, message-size: 1B, streams: 1, consumers: 0, raft-groups: 1, sync: default, cipher: none, compression: none}
-steps: [{name: a, probe: raw-sync, duration: 1s}]
+steps: [{name: a, probe: fsync, duration: 1s}]
 `
 	for body, want := range map[string]string{
-		"figures: [{figure: raw-sync p99}]":                                                        "p.yaml:6: figures[0].title: is missing",
-		"figures: [{figure: raw-sync, title: x}]":                                                  "p.yaml:6: figures[0].figure: the statistic is missing",
-		"figures: [{figure: raw-sync p99, title: x, asked: groups}]":                               "must be messages-per-second, streams, consumers or raft-groups",
-		"figures: [{figure: dir-sync p99, title: x}]":                                              `no step runs the probe "dir-sync"`,
-		"limits: [{limit: raw-sync p99 < 1s, title: \"a {B\", level: fail, why: y}]":               "limits[0].title: has braces without",
-		"figures: [{figure: raw-sync p99, title: \"of {size}\"}]":                                  "",
-		"limits: [{limit: raw-sync p99 < 1s, title: \"{groups} groups\", level: fail, why: some}]": "",
+		"figures: [{figure: fsync p99}]":                                                        "p.yaml:6: figures[0].title: is missing",
+		"figures: [{figure: fsync, title: x}]":                                                  "p.yaml:6: figures[0].figure: the statistic is missing",
+		"figures: [{figure: fsync p99, title: x, asked: groups}]":                               "must be messages-per-second, streams, consumers or raft-groups",
+		"figures: [{figure: dir-sync p99, title: x}]":                                           `no step runs the probe "dir-sync"`,
+		"limits: [{limit: fsync p99 < 1s, title: \"a {B\", level: fail, why: y}]":               "limits[0].title: has braces without",
+		"figures: [{figure: fsync p99, title: \"of {size}\"}]":                                  "",
+		"limits: [{limit: fsync p99 < 1s, title: \"{groups} groups\", level: fail, why: some}]": "",
 	} {
 		_, err := Parse("p.yaml", []byte(head+body))
 		switch {

@@ -16,7 +16,7 @@ workload:
   sync: default
   cipher: none
   compression: none
-  max-concurrent-io: 0 # the default of today's nats-server, 4096
+  io-semaphore: 0 # the default of today's nats-server, 4096
 planned: 335s
 budget: 8m
 rounds: 5
@@ -27,20 +27,20 @@ steps:
     probe: canary
     beside: true
   # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 900ms
     warmup: 100ms
   # Do flushes of several files share a commit of the file system's journal?
-  - name: raw-sync-parallel
-    probe: raw-sync
+  - name: fsync-parallel
+    probe: fsync
     set: {size: 4KiB, concurrency: 4, pattern: append}
     duration: 400ms
     rounds: 3
   # The bandwidth that catch-ups and snapshots have to share. Long rounds, to fill a cache.
-  - name: raw-sync-sequential
-    probe: raw-sync
+  - name: fsync-sequential
+    probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 1s
     rounds: 3
@@ -253,7 +253,7 @@ steps:
   # servers this volume does not carry. It changes nothing in the verdict.
   - name: election-storm-older
     probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s, max-concurrent-io: "2.12.12"}
+    set: {mode: storm, role: voter, bound: 4s, io-semaphore: "2.12.12"}
     duration: 600ms
     rounds: 2
     informative: true
@@ -296,7 +296,7 @@ limits:
       measured. While one takes this long, every Raft log, vote and stream on the
       volume waits: publishers run into timeouts and leaders are lost. From 2 s
       on nats-server itself warns (readLoopReport in client.go).
-  - limit: raw-sync.fdatasync{step=raw-sync} p50 < 150ms
+  - limit: fsync.fdatasync{step=fsync} p50 < 150ms
     title: Flush (fdatasync), p50
     level: fail
     why: >-
@@ -304,7 +304,7 @@ limits:
       leader does, several times for each group. Where a small durable write takes
       200 ms, leaders did not move to a real server within 15 s in five of eight tries;
       where it takes 100 ms they always did, in up to 10 s.
-  - limit: raw-sync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s
     title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
@@ -321,7 +321,7 @@ limits:
       first publishers wait, then nats-server drops messages from its ingest
       queue (at 100,000 messages or 128 MB) and publishers get errors. The
       number comes from the workload.
-  - limit: raw-sync.throughput value > 10MB/s
+  - limit: fsync.throughput value > 10MB/s
     title: Bytes written and flushed a second
     level: fail
     why: >-
@@ -482,7 +482,7 @@ limits:
       A leader that hands over is followed within some 100 ms. Over 4 s the
       shortest election timeout has passed, so the handover itself has failed
       and an ordinary election took its place (minElectionTimeout in raft.go).
-  - limit: raw-sync.throughput value > 25MB/s
+  - limit: fsync.throughput value > 25MB/s
     title: Bytes written and flushed a second
     level: warn
     why: >-
@@ -495,7 +495,7 @@ limits:
       The same, half as long. A restart that takes this long here reads some hundred times from a disk
       that needs 10 ms for each, as one that turns does. On such a disk the groups of a real server were
       back after 11 to 12 s where this step took 9.5 s.
-  - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: warn
     why: >-
@@ -568,15 +568,15 @@ figures:
     asked: raft-groups
   - figure: raft-propose.ack{step=raft-propose} p99
     title: Publish acknowledged by a majority, p99
-  - figure: raw-sync.fdatasync{step=raw-sync} p99
+  - figure: fsync.fdatasync{step=fsync} p99
     title: Flush, p99
   - figure: recovery.restart{step=recovery} max
     title: Restart, the longest
-  - figure: raw-sync.fdatasync{step=raw-sync} rate
+  - figure: fsync.fdatasync{step=fsync} rate
     title: Flushes a second, one writer
-  - figure: raw-sync.fdatasync{step=raw-sync-parallel} rate
+  - figure: fsync.fdatasync{step=fsync-parallel} rate
     title: Flushes a second, {concurrency} writers
-  - figure: raw-sync.throughput{step=raw-sync-sequential} value
+  - figure: fsync.throughput{step=fsync-sequential} value
     title: Bytes written and flushed
   - figure: block-write.store{step=block-write-max} rate
     title: Store calls a second, sync {sync}

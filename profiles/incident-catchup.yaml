@@ -15,7 +15,7 @@ workload:
   sync: default
   cipher: none
   compression: none
-  max-concurrent-io: 0 # the default of today's nats-server, 4096
+  io-semaphore: 0 # the default of today's nats-server, 4096
 planned: 330s
 budget: 6m
 rounds: 3

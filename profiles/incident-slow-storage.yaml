@@ -15,7 +15,7 @@ workload:
   sync: default
   cipher: chacha
   compression: none
-  max-concurrent-io: 6 # what that server took by its cores
+  io-semaphore: 6 # what that server took by its cores
 planned: 265s
 budget: 8m
 rounds: 5
@@ -26,8 +26,8 @@ steps:
     probe: canary
     beside: true
   # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 900ms
     warmup: 100ms
@@ -58,7 +58,7 @@ steps:
   # Many encrypted blocks are read at once for their 8 bytes of checksum.
   - name: last-checksum
     probe: last-checksum
-    set: {block-size: 2MiB, concurrency: 32, max-concurrent-io: "4,16"}
+    set: {block-size: 2MiB, concurrency: 32, io-semaphore: "4,16"}
     duration: 500ms
     rounds: 3
   # A restart after a clean stop and after a kill, with nothing in the page cache.
@@ -120,7 +120,7 @@ steps:
   # All Raft groups vote at once behind few slots; 16 mended the outage.
   - name: election-storm
     probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s, max-concurrent-io: "4,6,16"}
+    set: {mode: storm, role: voter, bound: 4s, io-semaphore: "4,6,16"}
     duration: 600ms
     rounds: 3
 limits:
@@ -162,7 +162,7 @@ limits:
       measured. While one takes this long, every Raft log, vote and stream on the
       volume waits: publishers run into timeouts and leaders are lost. From 2 s
       on nats-server itself warns (readLoopReport in client.go).
-  - limit: raw-sync.fdatasync{step=raw-sync} p50 < 150ms
+  - limit: fsync.fdatasync{step=fsync} p50 < 150ms
     title: Flush (fdatasync), p50
     level: fail
     why: >-
@@ -170,7 +170,7 @@ limits:
       leader does, several times for each group. Where a small durable write takes
       200 ms, leaders did not move to a real server within 15 s in five of eight tries;
       where it takes 100 ms they always did, in up to 10 s.
-  - limit: raw-sync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s
     title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
@@ -335,7 +335,7 @@ limits:
       The same, half as long. A restart that takes this long here reads some hundred times from a disk
       that needs 10 ms for each, as one that turns does. On such a disk the groups of a real server were
       back after 11 to 12 s where this step took 9.5 s.
-  - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: warn
     why: >-
@@ -399,9 +399,9 @@ figures:
     asked: raft-groups
   - figure: raft-propose.ack{step=raft-propose} p99
     title: Publish acknowledged by a majority, p99
-  - figure: raw-sync.fdatasync{step=raw-sync} p99
+  - figure: fsync.fdatasync{step=fsync} p99
     title: Flush, p99
   - figure: recovery.restart{step=recovery} max
     title: Restart, the longest
-  - figure: raw-sync.fdatasync{step=raw-sync} rate
+  - figure: fsync.fdatasync{step=fsync} rate
     title: Flushes a second, one writer

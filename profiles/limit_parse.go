@@ -244,7 +244,7 @@ func (p *limitParser) direction(at int) *LimitError {
 func (p *limitParser) end() *LimitError {
 	p.space()
 	if p.pos < len(p.text) {
-		return p.fault(p.pos, "text after the statistic", "a figure has no bound; write one such as raw-sync.fdatasync p99")
+		return p.fault(p.pos, "text after the statistic", "a figure has no bound; write one such as fsync.fdatasync p99")
 	}
 	return nil
 }

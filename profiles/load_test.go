@@ -55,14 +55,14 @@ func TestProfilePrintsBack(t *testing.T) {
 	full := `
 name: full
 description: Every field is set.
-workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, raft-groups: 7, sync: always, cipher: aes, compression: s2, max-concurrent-io: 16}
+workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, raft-groups: 7, sync: always, cipher: aes, compression: s2, io-semaphore: 16}
 budget: 2m
 steady: true
 rounds: 2
 steps:
-  - {name: one, probe: raw-sync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
+  - {name: one, probe: fsync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
 limits:
-  - {limit: 'raw-sync{size=1*} p99 < 10ms', level: warn, why: "it: hurts # much"}
+  - {limit: 'fsync{size=1*} p99 < 10ms', level: warn, why: "it: hurts # much"}
 `
 	tests := map[string]*profiles.Profile{"every field": parse(t, full)}
 	for _, name := range profiles.Names() {
@@ -174,7 +174,7 @@ workload:
   sync: default
   cipher: none
   compression: none
-  max-concurrent-io: 0
+  io-semaphore: 0
 budget: 10s
 rounds: 2
 steps:
@@ -233,9 +233,9 @@ func TestParseRefuses(t *testing.T) {
 		{"unknown sync mode", "sync: default", "sync: allways", `m.yaml:9: workload.sync: must be default or always, not "allways" (did you mean always?)`},
 		{"unknown cipher", "cipher: none", "cipher: rot13", `m.yaml:10: workload.cipher: must be none or chacha or aes, not "rot13"`},
 		{"unknown compression", "compression: none", "compression: zstd", `m.yaml:11: workload.compression: must be none or s2, not "zstd"`},
-		{"three slots", "max-concurrent-io: 0", "max-concurrent-io: 3", `m.yaml:12: workload.max-concurrent-io: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
-		{"too many slots", "max-concurrent-io: 0", "max-concurrent-io: 9000", `m.yaml:12: workload.max-concurrent-io: must be 0 (the server's default), 4 to 8192`},
-		{"slots of a step", "{mode: open}", `{max-concurrent-io: "16,3"}`, `m.yaml:18: steps[0].set.max-concurrent-io: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
+		{"three slots", "io-semaphore: 0", "io-semaphore: 3", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
+		{"too many slots", "io-semaphore: 0", "io-semaphore: 9000", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192`},
+		{"slots of a step", "{mode: open}", `{io-semaphore: "16,3"}`, `m.yaml:18: steps[0].set.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
 		{"no concurrency", "{mode: open}", "{concurrency: 0}", `m.yaml:18: steps[0].set.concurrency: must be a whole number of 1 or more, not "0"`},
 		{"no size", "{mode: open}", "{size: 0B}", `m.yaml:18: steps[0].set.size: must be over 0`},
 		{"empty value", "{mode: open}", `{mode: "open,,closed"}`, `m.yaml:18: steps[0].set.mode: has an empty value`},
@@ -282,7 +282,7 @@ func TestValidateNamesFields(t *testing.T) {
 	p.Workload.Slots, p.Steps[1].Duration = 9000, 0
 	err := p.Validate()
 	var fault *profiles.FieldError
-	if !errors.As(err, &fault) || fault.Field != "workload.max-concurrent-io" {
+	if !errors.As(err, &fault) || fault.Field != "workload.io-semaphore" {
 		t.Errorf("first fault is %v", fault)
 	}
 	if err == nil || !strings.Contains(err.Error(), "steps[1].duration: must be over 0") {

@@ -54,7 +54,7 @@ type Workload struct {
 	Cipher      string       `yaml:"cipher" json:"cipher"`                             // none, chacha or aes
 	Compression string       `yaml:"compression" json:"compression"`                   // none or s2
 	// Slots is max_concurrent_io; 0 is today's default.
-	Slots int `yaml:"max-concurrent-io" json:"max_concurrent_io"`
+	Slots int `yaml:"io-semaphore" json:"max_concurrent_io"`
 }
 
 // Replicas are those of a stream where a workload names none.

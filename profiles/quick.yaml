@@ -14,7 +14,7 @@ workload:
   sync: default
   cipher: none
   compression: none
-  max-concurrent-io: 0 # the default of today's nats-server, 4096
+  io-semaphore: 0 # the default of today's nats-server, 4096
 planned: 14s
 budget: 30s
 rounds: 3
@@ -25,14 +25,14 @@ steps:
     probe: canary
     beside: true
   # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 400ms
     warmup: 50ms
   # The bandwidth that syncs, catch-ups and snapshots have to share.
-  - name: raw-sync-sequential
-    probe: raw-sync
+  - name: fsync-sequential
+    probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 500ms
   # Consumers that read write their states all of the time, while messages are stored.
@@ -98,7 +98,7 @@ limits:
       measured. While one takes this long, every Raft log, vote and stream on the
       volume waits: publishers run into timeouts and leaders are lost. From 2 s
       on nats-server itself warns (readLoopReport in client.go).
-  - limit: raw-sync.fdatasync{step=raw-sync} p50 < 150ms
+  - limit: fsync.fdatasync{step=fsync} p50 < 150ms
     title: Flush (fdatasync), p50
     level: fail
     why: >-
@@ -106,7 +106,7 @@ limits:
       leader does, several times for each group. Where a small durable write takes
       200 ms, leaders did not move to a real server within 15 s in five of eight tries;
       where it takes 100 ms they always did, in up to 10 s.
-  - limit: raw-sync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s
     title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
@@ -114,7 +114,7 @@ limits:
       it, and all who wait for its lock. In a three-node cluster one flush of
       3 s stopped the read loop, the subscriptions and publishing for 3 s.
       From 2 s on nats-server itself warns (readLoopReport in client.go).
-  - limit: raw-sync.throughput value > 10MB/s
+  - limit: fsync.throughput value > 10MB/s
     title: Bytes written and flushed a second
     level: fail
     why: >-
@@ -135,13 +135,13 @@ limits:
       a real group with 43 consumers waited up to 3.3 s on 100 IOPS, and 2.1 s on 200,
       where a state takes just over 200 ms (one run each).
   # What a healthy volume does.
-  - limit: raw-sync.throughput value > 25MB/s
+  - limit: fsync.throughput value > 25MB/s
     title: Bytes written and flushed a second
     level: warn
     why: >-
       In ten minutes of a real group publishers waited up to 0.8 s on a volume of
       25 MB/s, and up to 7.3 s at 10 MB/s.
-  - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: warn
     why: >-
@@ -172,9 +172,9 @@ figures:
   - figure: term-vote.groups_elected{step=election-storm} value
     title: Raft groups elected within {bound}, roughly
     asked: raft-groups
-  - figure: raw-sync.fdatasync{step=raw-sync} p99
+  - figure: fsync.fdatasync{step=fsync} p99
     title: Flush, p99
-  - figure: raw-sync.fdatasync{step=raw-sync} rate
+  - figure: fsync.fdatasync{step=fsync} rate
     title: Flushes a second, one writer
-  - figure: raw-sync.throughput{step=raw-sync-sequential} value
+  - figure: fsync.throughput{step=fsync-sequential} value
     title: Bytes written and flushed

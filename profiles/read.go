@@ -262,7 +262,7 @@ func (r *reader) workload(n *yaml.Node, at string, w *Workload) {
 		"sync":                text(r, &w.Sync),
 		"cipher":              text(r, &w.Cipher),
 		"compression":         text(r, &w.Compression),
-		"max-concurrent-io":   r.whole(&w.Slots),
+		"io-semaphore":        r.whole(&w.Slots),
 	})
 }
 

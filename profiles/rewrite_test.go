@@ -68,8 +68,8 @@ func differing(a, b string) (n int) {
 // FuzzRewrite: whatever a profile looks like, what is written in its place asks what was meant.
 func FuzzRewrite(f *testing.F) {
 	for _, text := range []string{
-		"{name: a, budget: 9s, rounds: 1, workload: {messages-per-second: &n 5, message-size: 1B, streams: *n, consumers: 0, sync: default, cipher: none, compression: none, max-concurrent-io: 0}, steps: [{name: ü, probe: b, duration: 1s}]}",
-		"name: 'a'\nbudget: 9s\nrounds: 1\nworkload: # ours\n  messages-per-second: 5 # a second\n  message-size: \"1B\"\n  streams: 1\n  consumers: 0\n  sync: default\n  cipher: none\n  compression: none\n  max-concurrent-io: 0\nsteps:\n- {name: b, probe: b, duration: 1s}\n",
+		"{name: a, budget: 9s, rounds: 1, workload: {messages-per-second: &n 5, message-size: 1B, streams: *n, consumers: 0, sync: default, cipher: none, compression: none, io-semaphore: 0}, steps: [{name: ü, probe: b, duration: 1s}]}",
+		"name: 'a'\nbudget: 9s\nrounds: 1\nworkload: # ours\n  messages-per-second: 5 # a second\n  message-size: \"1B\"\n  streams: 1\n  consumers: 0\n  sync: default\n  cipher: none\n  compression: none\n  io-semaphore: 0\nsteps:\n- {name: b, probe: b, duration: 1s}\n",
 	} {
 		f.Add([]byte(text))
 	}

@@ -1,11 +1,11 @@
-# The built-in profile soak. It takes an hour, or as long as --budget says.
+# The built-in profile soak. It takes an hour, or as long as --duration says.
 name: soak
 version: 1
 description: >-
   What a check of a minute cannot see: burst credits that run out, a backup at night,
   a stall once an hour, a drive that gets hot. It stores 1,000 messages a second,
   flushes and elects at the rate of a live server, for an hour or up to six
-  (--budget 6h), and tells what changed and when. Ctrl-C ends it with the verdict
+  (--duration 6h), and tells what changed and when. Ctrl-C ends it with the verdict
   for the time until then.
 workload:
   messages-per-second: 1000
@@ -16,7 +16,7 @@ workload:
   sync: default
   cipher: none
   compression: none
-  max-concurrent-io: 0 # the default of today's nats-server, 4096
+  io-semaphore: 0 # the default of today's nats-server, 4096
 budget: 1h
 steady: true # the steps take turns, one turn a minute, until the budget ends
 rounds: 60
@@ -28,8 +28,8 @@ steps:
     duration: 43s
     warmup: 500ms
   # etcd's recipe for a log device at the rate of a server's own small durable writes.
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append, writes-per-second: 20}
     duration: 12s
     warmup: 500ms
@@ -62,7 +62,7 @@ limits:
       leaders are lost. From 2 s on nats-server itself warns, with "Readloop
       processing time" and "Internal subscription took too long"
       (readLoopReport in client.go).
-  - limit: raw-sync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s
     title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
@@ -79,7 +79,7 @@ limits:
       a sync. A proposal that takes over 10 ms at p99 makes publishers wait
       and replicas lag (etcd's number for a commit to its Raft log).
   # What a healthy volume does.
-  - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: warn
     why: >-
@@ -103,9 +103,9 @@ figures:
     title: Message stored, p99
   - figure: block-sync.stall max
     title: Stall in a sync
-  - figure: raw-sync.fdatasync p50
+  - figure: fsync.fdatasync p50
     title: Flush, p50
-  - figure: raw-sync.fdatasync p99
+  - figure: fsync.fdatasync p99
     title: Flush, p99
   - figure: term-vote.election max
     title: Elections

@@ -16,7 +16,7 @@ workload:
   sync: always
   cipher: none
   compression: none
-  max-concurrent-io: 0 # the default of today's nats-server, 4096
+  io-semaphore: 0 # the default of today's nats-server, 4096
 planned: 70s
 budget: 3m
 rounds: 5
@@ -27,20 +27,20 @@ steps:
     probe: canary
     beside: true
   # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 900ms
     warmup: 100ms
   # Do flushes of several files share a commit of the file system's journal?
-  - name: raw-sync-parallel
-    probe: raw-sync
+  - name: fsync-parallel
+    probe: fsync
     set: {size: 4KiB, concurrency: 4, pattern: append}
     duration: 400ms
     rounds: 3
   # The bandwidth that catch-ups and snapshots have to share. Long rounds, to fill a cache.
-  - name: raw-sync-sequential
-    probe: raw-sync
+  - name: fsync-sequential
+    probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 1s
     rounds: 3
@@ -97,7 +97,7 @@ steps:
   # servers this volume does not carry. It changes nothing in the verdict.
   - name: election-storm-older
     probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s, max-concurrent-io: "2.12.12"}
+    set: {mode: storm, role: voter, bound: 4s, io-semaphore: "2.12.12"}
     duration: 600ms
     rounds: 2
     informative: true
@@ -140,7 +140,7 @@ limits:
       measured. While one takes this long, every Raft log, vote and stream on the
       volume waits: publishers run into timeouts and leaders are lost. From 2 s
       on nats-server itself warns (readLoopReport in client.go).
-  - limit: raw-sync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s
     title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
@@ -184,7 +184,7 @@ limits:
       leader, even by a little, messages wait for it instead, and each one
       gets a flush of its own: a real group whose followers took 24 ms for a flush in
       place of the leader's 20 ms stored a quarter as many.
-  - limit: raw-sync.fdatasync{step=raw-sync} p99 < 10ms
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     title: Flush (fdatasync), p99
     level: fail
     why: >-
@@ -221,11 +221,11 @@ figures:
     asked: raft-groups
   - figure: block-write.store{step=block-write-max} p99
     title: Acknowledged after, {concurrency} publishers that always wait, p99
-  - figure: raw-sync.fdatasync{step=raw-sync} p99
+  - figure: fsync.fdatasync{step=fsync} p99
     title: Flush, p99
-  - figure: raw-sync.fdatasync{step=raw-sync} rate
+  - figure: fsync.fdatasync{step=fsync} rate
     title: Flushes a second, one writer
-  - figure: raw-sync.fdatasync{step=raw-sync-parallel} rate
+  - figure: fsync.fdatasync{step=fsync-parallel} rate
     title: Flushes a second, {concurrency} writers
-  - figure: raw-sync.throughput{step=raw-sync-sequential} value
+  - figure: fsync.throughput{step=fsync-sequential} value
     title: Bytes written and flushed

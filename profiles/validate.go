@@ -114,22 +114,22 @@ func (v *validator) workload(w Workload) {
 	v.value(at+"sync", "sync", w.Sync)
 	v.value(at+"cipher", "cipher", w.Cipher)
 	v.value(at+"compression", "compression", w.Compression)
-	v.value(at+"max-concurrent-io", "max-concurrent-io", strconv.Itoa(w.Slots))
+	v.value(at+"io-semaphore", "io-semaphore", strconv.Itoa(w.Slots))
 }
 
 // parameterChecks say what is wrong with a value ("" if nothing) of the
 // parameters that a workload has too, and of those by which every probe means
 // the same. All others are the probe's to judge.
 var parameterChecks = map[string]func(string) string{
-	"sync":              oneOf("default", "always"),
-	"cipher":            oneOf("none", "chacha", "aes"),
-	"compression":       oneOf("none", "s2"),
-	"max-concurrent-io": slots,
-	"concurrency":       atLeastOne,
-	"streams":           atLeastOne,
-	"groups":            atLeastOne,
-	"size":              positiveSize,
-	"message-size":      positiveSize,
+	"sync":         oneOf("default", "always"),
+	"cipher":       oneOf("none", "chacha", "aes"),
+	"compression":  oneOf("none", "s2"),
+	"io-semaphore": slots,
+	"concurrency":  atLeastOne,
+	"streams":      atLeastOne,
+	"groups":       atLeastOne,
+	"size":         positiveSize,
+	"message-size": positiveSize,
 }
 
 // value notes what is wrong with the value of a parameter.

@@ -45,14 +45,14 @@ func TestHash(t *testing.T) {
 name: mine
 version: 3
 description: As it was.
-workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none, max-concurrent-io: 0}
+workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none, io-semaphore: 0}
 budget: 1m
 rounds: 2
 steps:
-  - {name: one, probe: raw-sync, set: {size: 1KiB, concurrency: 4}, duration: 1s}
+  - {name: one, probe: fsync, set: {size: 1KiB, concurrency: 4}, duration: 1s}
   - {name: two, probe: block-write, duration: 1s}
 limits:
-  - {limit: raw-sync p99 < 10ms, level: fail, title: A flush, why: it hurts}
+  - {limit: fsync p99 < 10ms, level: fail, title: A flush, why: it hurts}
   - {limit: block-write p99 < 10ms, level: warn, why: it hurts}
 `
 	before := parsed(t, written)
@@ -66,12 +66,12 @@ limits:
 		{"a title", "title: A flush", "title: A write", true},
 		{"a reason", "why: it hurts", "why: it stops", true},
 		{"the order of keys", "size: 1KiB, concurrency: 4", "concurrency: 4, size: 1KiB", true},
-		{"the form of a limit", "raw-sync p99 < 10ms", "raw-sync   p99 < 0.01s", true},
+		{"the form of a limit", "fsync p99 < 10ms", "fsync   p99 < 0.01s", true},
 		{"the workload", "streams: 1", "streams: 2", false},
 		{"a parameter", "concurrency: 4", "concurrency: 5", false},
 		{"the rounds", "rounds: 2", "rounds: 3", false},
 		{"a step's duration", "concurrency: 4}, duration: 1s", "concurrency: 4}, duration: 2s", false},
-		{"a bound", "raw-sync p99 < 10ms", "raw-sync p99 < 11ms", false},
+		{"a bound", "fsync p99 < 10ms", "fsync p99 < 11ms", false},
 		{"a level", "level: warn", "level: fail", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

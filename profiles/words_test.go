@@ -7,7 +7,7 @@ func TestPublicWords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same, other, unknown := raft.Limits[0], raft.Limits[0], parsedLimit(t, "raw-sync.mine p50 < 1s")
+	same, other, unknown := raft.Limits[0], raft.Limits[0], parsedLimit(t, "fsync.mine p50 < 1s")
 	named := parsedLimit(t, "block-write.store{step=block-write-max} rate > 500/s")
 	same.Title, same.Why = "ours", "acme wants it"
 	other.Title, other.Why, other.Bound = "ours", "acme wants it", 2*other.Bound
@@ -26,12 +26,12 @@ func TestPublicWords(t *testing.T) {
 			t.Errorf("%s: %+v", tc.name, got)
 		}
 	}
-	mine, err := ParseFigure("raw-sync.mine p50")
+	mine, err := ParseFigure("fsync.mine p50")
 	if err != nil {
 		t.Fatal(err)
 	}
 	mine.Title = "ours"
-	if got := mine.InPublicWords().Title; got != "raw-sync.mine p50" {
+	if got := mine.InPublicWords().Title; got != "fsync.mine p50" {
 		t.Errorf("a figure that no profile has: %q", got)
 	}
 	figure := raft.Figures[0]

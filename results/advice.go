@@ -16,7 +16,7 @@ var advice = map[cause.Name]string{
 	cause.FileSystem: "put the store directory on a file system that the kernel itself serves from a block device, such as ext4 or xfs",
 	cause.Network:    "put the store directory on a local or block volume; the latency of a network file system is its network's and its server's",
 	cause.Part:       "find out what the largest part is for, and ask less of it",
-	cause.Unknown:    "run it again with a longer --budget, and look at the rounds with --verbose",
+	cause.Unknown:    "run it again with a longer --duration, and look at the rounds with --verbose",
 }
 
 // ruleAdvice is what an operator can do about what no limit asks, whatever its cause.
@@ -24,14 +24,14 @@ var ruleAdvice = map[string]string{
 	persistenceRule: "take a volume that keeps what it acknowledged, or mount it without the option that turns that off",
 	doubtRule: "cut the power of the machine (not of the guest alone) during storebench powercut write, and see whether all that was acknowledged is there; " +
 		"also find out which cache acknowledges the writes: the hypervisor's, a controller's without a battery, or one that a mount option allows",
-	paceRule:                        "plan with the figures after the change, and check again with a --budget that is longer than the burst credits last",
+	paceRule:                        "plan with the figures after the change, and check again with a --duration that is longer than the burst credits last",
 	cliffRule:                       "take a volume whose lasting figures are enough, or one whose credit is larger than what your workload needs before it refills",
 	incidentRules[Stalled].name:     "find out why it stopped answering before anything else: the kernel's log of this machine (dmesg), and the state of the storage behind the volume",
 	incidentRules[VolumeError].name: "find out what went wrong before anything else: the kernel's log of this machine (dmesg) tells I/O errors, and whether the file system turned read-only",
 	incidentRules[ToolError].name:   "remove what the reason names, and run it again",
 	incidentRules[Full].name:        "free space on the volume, or take a larger one, and run it again",
 	incidentRules[Hurting].name:     "run it on a volume of the same kind without live data, or in a quiet hour",
-	incidentRules[Waited].name:      "run it again at once, with a longer --budget: a volume that was asleep is awake now, and one that stands still does so again",
+	incidentRules[Waited].name:      "run it again at once, with a longer --duration: a volume that was asleep is awake now, and one that stands still does so again",
 	incidentRules[Regressed].name:   "look at all figures with storebench compare BASELINE RUN; where only this machine was busy, run it again, and where the change is meant, take this run as the new baseline",
 	incidentRules[Interrupted].name: "run it again and let it end",
 }
@@ -53,7 +53,7 @@ func (f Finding) Advice() string {
 	case f.Cause != nil:
 		return advice[f.Cause.Name]
 	case f.Undecided:
-		return "run it again with a longer --budget on a quiet machine"
+		return "run it again with a longer --duration on a quiet machine"
 	}
 	return "run it again; if it stays inconclusive, remove what the reason names"
 }

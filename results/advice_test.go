@@ -20,7 +20,7 @@ func TestAdvice(t *testing.T) {
 		{"few bytes a second", Finding{Status: Fail, Unit: measure.BytesPerSecond, Cause: device}, "more bandwidth"},
 		{"no answer", Finding{Status: Fail, Name: incidentRules[Stalled].name, Cause: device}, "stopped answering"},
 		{"too few slots", Finding{Status: Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
-		{"undecided", Finding{Undecided: true}, "longer --budget"},
+		{"undecided", Finding{Undecided: true}, "longer --duration"},
 	} {
 		if got := tt.finding.Advice(); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %q, want %q in it", tt.name, got, tt.want)

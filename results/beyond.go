@@ -105,7 +105,7 @@ func (f *Finding) beyond(run *Run, d Dimension, carried float64) {
 	for _, g := range d.growths(run) {
 		e, reason := g.at(2 * carried)
 		if e.Value == nil {
-			f.because("all limits held up to here, and more cannot be extrapolated: %s; a longer --budget tries larger ones", reason)
+			f.because("all limits held up to here, and more cannot be extrapolated: %s; a longer --duration tries larger ones", reason)
 			return
 		}
 		upTo := g.reach(carried, whole, func(e Estimate) *float64 { return e.High })

@@ -12,7 +12,7 @@ import (
 // hurry says what would decide an open limit sooner. Where much of the CPUs was lost, the
 // machine is the cause: operations that wait for a CPU come in clusters, and tell little each.
 func (f *Finding) hurry(rounds []measure.Round) {
-	f.also("a longer --budget may decide it")
+	f.also("a longer --duration may decide it")
 	lost := measure.MeanLost(rounds)
 	short := fmt.Sprintf("short of CPU %.0f %% of the time", 100*lost)
 	if lost >= measure.CPULittle {

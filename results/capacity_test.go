@@ -88,7 +88,7 @@ func ceilingRun(t *testing.T, sync string, bytes []float64, messages ...int) *Ru
 		run.Steps = append(run.Steps, Step{Name: limit.Probe, Probe: limit.Probe, Writers: 64, Measurements: []measure.Measurement{m}})
 		d.Points = append(d.Points, Point{Value: 1000, Of: limit.Probe, Step: limit.Probe})
 	}
-	add("raw-sync.throughput value > 10MB/s", measure.Measurement{Unit: measure.BytesPerSecond, Rounds: values(bytes...)})
+	add("fsync.throughput value > 10MB/s", measure.Measurement{Unit: measure.BytesPerSecond, Rounds: values(bytes...)})
 	stores := measure.Measurement{Unit: measure.Seconds}
 	for _, n := range messages {
 		stores.Rounds = append(stores.Rounds, measure.Round{Elapsed: 1, Distribution: latencies(ops{n, 80 * ms}).Distribution})

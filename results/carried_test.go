@@ -84,8 +84,8 @@ func TestCarriedAsJudged(t *testing.T) {
 func TestTellApart(t *testing.T) {
 	got := tellApart(
 		[]string{"flush", "flush", "storm", "storm", "one", "one", "alone"},
-		[]string{"raw-sync", "raw-sync-parallel", "storm slots=4", "storm slots=6", "a", "a", "b"})
-	want := []string{"flush (raw-sync)", "flush (raw-sync-parallel)", "storm (slots=4)", "storm (slots=6)", "one", "one", "alone"}
+		[]string{"fsync", "fsync-parallel", "storm slots=4", "storm slots=6", "a", "a", "b"})
+	want := []string{"flush (fsync)", "flush (fsync-parallel)", "storm (slots=4)", "storm (slots=6)", "one", "one", "alone"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

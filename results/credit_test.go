@@ -7,7 +7,7 @@ import (
 )
 
 // TestRecordedCredits: two half hours on a simulated disk (credit 41000 then iops 100), of
-// which the step raw-sync is left. The disk itself counted when its credit was spent.
+// which the step fsync is left. The disk itself counted when its credit was spent.
 func TestRecordedCredits(t *testing.T) {
 	const credit = 41000
 	for name, spent := range map[string]float64{"credit-1349s": 1349, "credit-1057s": 1057} {

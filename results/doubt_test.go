@@ -13,11 +13,11 @@ import (
 // synced is a run whose fdatasync and rename took so long.
 func synced(t *testing.T, fdatasync, rename time.Duration) *Run {
 	t.Helper()
-	run := runOf(t, times(3, latencies(ops{1000, fdatasync})), "raw-sync.fdatasync p99 < 10s")
+	run := runOf(t, times(3, latencies(ops{1000, fdatasync})), "fsync.fdatasync p99 < 10s")
 	syncs := measure.Measurement{Metric: "fdatasync", Unit: measure.Seconds, Kind: measure.FileSync, Rounds: run.Steps[0].Measurements[0].Rounds}
 	renames := measure.Measurement{Metric: "rename", Unit: measure.Seconds, Kind: measure.DirSync, Rounds: times(3, latencies(ops{1000, rename}))}
 	run.Steps = []Step{
-		{Name: "raw-sync", Probe: "raw-sync", Rounds: 3, Parameters: map[string]string{"pattern": "append", "concurrency": "1"}, Measurements: []measure.Measurement{syncs}},
+		{Name: "fsync", Probe: "fsync", Rounds: 3, Parameters: map[string]string{"pattern": "append", "concurrency": "1"}, Measurements: []measure.Measurement{syncs}},
 		{Name: "dir-sync", Probe: "dir-sync", Rounds: 3, Parameters: map[string]string{"concurrency": "1"}, Measurements: []measure.Measurement{renames}},
 	}
 	return run

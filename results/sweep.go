@@ -88,7 +88,7 @@ type Matrix struct {
 	// Knees are where more of a parameter no longer pays, for each axis of
 	// quantities at each value of the other one.
 	Knees []Knee `json:"knees,omitempty"`
-	// Slots is set where one axis is max-concurrent-io.
+	// Slots is set where one axis is io-semaphore.
 	Slots *SlotsFound `json:"slots,omitempty"`
 	// Predictions are figures at the value that was wanted. None was measured.
 	Predictions []Prediction `json:"predictions,omitempty"`

@@ -21,7 +21,7 @@ func axis(parameter string, values ...string) Axis { return Axis{parameter, valu
 func sweepOf(axes []Axis, rates func(at map[string]string) []float64) *Run {
 	run := &Run{
 		Schema: Schema, Rules: Rules, Tool: Tool{Name: toolName, Version: "test"}, ID: "1", Started: started, Ended: started, Budget: 60,
-		Sweep: &Sweep{Probe: "disk", Axes: axes, Metric: "write", SlotsAxis: "max-concurrent-io"},
+		Sweep: &Sweep{Probe: "disk", Axes: axes, Metric: "write", SlotsAxis: "io-semaphore"},
 	}
 	places := []map[string]string{{}}
 	for _, a := range axes {
@@ -58,7 +58,7 @@ func sweepOf(axes []Axis, rates func(at map[string]string) []float64) *Run {
 
 // sweepRun is a small sweep with a knee and an answer about slots.
 func sweepRun() *Run {
-	return sweepOf([]Axis{axis("concurrency", "1", "4", "16"), axis("max-concurrent-io", "4", "16")}, func(at map[string]string) []float64 {
+	return sweepOf([]Axis{axis("concurrency", "1", "4", "16"), axis("io-semaphore", "4", "16")}, func(at map[string]string) []float64 {
 		c, _ := quantity(at["concurrency"])
 		return around3(min(25*c, 100))
 	})
@@ -157,7 +157,7 @@ func TestShortTurn(t *testing.T) {
 }
 
 // slotsParameter is what the sweeps of these tests call max_concurrent_io.
-const slotsParameter = "max-concurrent-io"
+const slotsParameter = "io-semaphore"
 
 func TestKnee(t *testing.T) {
 	writers := []string{"16", "1", "2", "4", "8"} // in no order
@@ -231,7 +231,7 @@ func TestKneeNeedsRounds(t *testing.T) {
 	if k := Evaluate(sweepOf([]Axis{axis("cipher", "none", "aes")}, one)).Knees; k != nil {
 		t.Errorf("knees %+v along ciphers", k)
 	}
-	if k := Evaluate(sweepRun()).Knees; len(k) != 2+3 || k[0].At["max-concurrent-io"] != "4" || k[4].At["concurrency"] != "16" {
+	if k := Evaluate(sweepRun()).Knees; len(k) != 2+3 || k[0].At["io-semaphore"] != "4" || k[4].At["concurrency"] != "16" {
 		t.Errorf("knees %+v, want one for each line", k)
 	}
 }
@@ -319,7 +319,7 @@ func TestUndecided(t *testing.T) {
 	if got := sweep(around3(98)...); got != nil {
 		t.Errorf("nothing is open, and undecided are %q", got)
 	}
-	want := []string{"disk max-concurrent-io 64", "disk max-concurrent-io 4,096"}
+	want := []string{"disk io-semaphore 64", "disk io-semaphore 4,096"}
 	if diff := cmp.Diff(want, sweep(98, 94, 103)); diff != "" {
 		t.Errorf("undecided (-want +got):\n%s", diff)
 	}

@@ -10,12 +10,12 @@ import (
 // Unseen lists what a run cannot show of its volume, however well it went.
 func Unseen(run *Run) []string {
 	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
-	longer := "--budget 10m measures"
+	longer := "--duration 10m measures"
 	switch {
 	case run.Profile.Steady:
-		longer = "a longer --budget measures"
+		longer = "a longer --duration measures"
 	case run.Sweep != nil:
-		longer = "more --rounds and a longer --budget measure"
+		longer = "more --rounds and a longer --duration measure"
 	}
 	unseen := []string{
 		fmt.Sprintf("burst credits, throttling or neighbours that show only after more than %v (%s longer)", took, longer),

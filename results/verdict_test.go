@@ -247,7 +247,7 @@ func TestVolumesOfAStep(t *testing.T) {
 		Volume: facts("/a", "ext4", "sda"),
 		Raft:   &Raft{Targets: []volume.Facts{facts("/b", "xfs", "sdb"), facts("/c", "nfs4", "")}},
 	}
-	alone, group := Step{Name: "raw-sync"}, Step{Name: "raft-stall", Raft: true}
+	alone, group := Step{Name: "fsync"}, Step{Name: "raft-stall", Raft: true}
 	for _, tt := range []struct {
 		step                 Step
 		devices, fileSystems string
@@ -264,7 +264,7 @@ func TestVolumesOfAStep(t *testing.T) {
 	for _, tt := range []struct {
 		step, target string
 		want         cause.Name
-	}{{"raw-sync", "", cause.Device}, {"raft-stall", "", cause.Device}, {"", "/b", cause.Device}, {"raw-sync", "/c", cause.Network}} {
+	}{{"fsync", "", cause.Device}, {"raft-stall", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
 		if got := incidentCause(run, Incident{Kind: Stalled, Step: tt.step, Target: tt.target, Detail: "no answer"}); got.Name != tt.want {
 			t.Errorf("no answer in %q of %q is blamed on %s, want %s", tt.step, tt.target, got.Name, tt.want)
 		}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the canary beside every round changes no figure that a step measures: p99 of a flush
-# (raw-sync) and of storing a message that is flushed (block-write), with the canary and without,
+# (fsync) and of storing a message that is flushed (block-write), with the canary and without,
 # on a volume whose flush takes 5 ms longer. A pair is two runs one after the other, in turn first.
 # Prints the median ratio of the pairs, and how much of the CPUs the machine kept from the runs.
 #
@@ -29,15 +29,15 @@ source "$(dirname "$0")/volume.sh"
 
 # measure checks the volume with the steps $2, and prints both p99 and how much CPU was lost.
 measure() {
-	run_job "$storebench" check "$volume" --profile sync-always --fail-fast=false --only "$2" --skip '*-parallel,*-sequential,*-max' \
-		--budget 15s --fail-on never -q -o "json=$work/$1.json" >/dev/null 2>"$work/progress" ||
+	run_job "$storebench" check "$volume" --profile sync-always --fail-fast=false --probe "$2" --skip '*-parallel,*-sequential,*-max' \
+		--duration 15s --fail-on never -q -o "json=$work/$1.json" >/dev/null 2>"$work/progress" ||
 		die "check ended with $?: $(cat "$work/progress")"
 }
 
 # p99s is what a run measured.
 p99s() {
 	jq -c '[.verdict.findings[] | select(.observed)] | {
-		flush: map(select(.name | startswith("raw-sync.fdatasync{step=raw-sync} p99")))[0].observed,
+		flush: map(select(.name | startswith("fsync.fdatasync{step=fsync} p99")))[0].observed,
 		store: map(select(.name | startswith("block-write.store{mode=open} p99")))[0].observed}' "$work/$1.json"
 }
 
@@ -52,7 +52,7 @@ main() {
 		order="with without"
 		((pair % 2)) || order="without with"
 		for way in $order; do
-			measure "$way" "raw-sync,block-write$([ "$way" = without ] || echo ,canary)"
+			measure "$way" "fsync,block-write$([ "$way" = without ] || echo ,canary)"
 		done
 		lost=$(for way in with without; do cpu_lost "$work/$way.json"; done | awk '{ sum += $1 } END { print sum / NR }')
 		jq -nc --argjson with "$(p99s with)" --argjson without "$(p99s without)" --argjson lost "$lost" '{$with, $without, $lost}' | tee -a "$pairs_file"

@@ -65,7 +65,7 @@ measure() {
 			run_job "$storebench" sweep "$dir" --probe catchup --nats-server "$work/nats-server-$version" \
 				--set cause=wipe --set stream-size="$size" --set give-up=15m --set settle="$settle" \
 				"$(knob consumers "$consumers")" "$(knob cipher "$ciphers")" "$(knob go-memory-limit "$limits")" \
-				--rounds 1 --budget 2h >"$work/report" 2>&1 || tail -n 12 "$work/report" >&2
+				--rounds 1 --duration 2h >"$work/report" 2>&1 || tail -n 12 "$work/report" >&2
 			"$storebench" report -o json >"$work/run.json" || true # its exit code is the sweep's
 			[ -s "$work/run.json" ] || die "nats-server $version: nothing was measured"
 			lines "$work/run.json" >>"$file"

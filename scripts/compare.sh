@@ -11,14 +11,14 @@
 # often as asked. Some steps of the profile raft are left out, so that the 5 rounds a
 # side that a comparison needs fit into a short run. Needs root and ten minutes.
 #
-#   PAIRS=10 BUDGET=15s STEPS=raw-sync,block-sync THRESHOLD=20% scripts/compare.sh
+#   PAIRS=10 BUDGET=15s STEPS=fsync,block-sync THRESHOLD=20% scripts/compare.sh
 set -euo pipefail
 source "$(dirname "$0")/volume.sh"
 
 readonly pairs=${PAIRS:-10}
 readonly budget=${BUDGET:-15s}
 readonly threshold=${THRESHOLD:-20%}
-readonly steps=${STEPS:-raw-sync,raw-sync-parallel,block-write,block-sync}
+readonly steps=${STEPS:-fsync,fsync-parallel,block-write,block-sync}
 readonly quiet=${QUIET:-10}
 readonly healthy="flush 2ms; write 200us"
 readonly slow="flush 4ms; write 400us"
@@ -27,7 +27,7 @@ readonly slow="flush 4ms; write 400us"
 measure() {
 	local name=$1 faults=$2 code=0
 	printf '%s\n' "$faults" >&3
-	run_job "$storebench" check "$volume" --profile raft --fail-fast=false --budget "$budget" --only "$steps" \
+	run_job "$storebench" check "$volume" --profile raft --fail-fast=false --duration "$budget" --probe "$steps" \
 		-q -o json="$work/$name.json" >/dev/null 2>"$work/progress" || code=$?
 	case $code in
 	0 | 3 | 4) ;;

@@ -17,7 +17,7 @@ failures=0
 # restarts runs a sweep of restarts after a kill.
 restarts() {
 	run_job "$storebench" sweep "$volume" --probe recovery --set state=killed --set cipher=none --set streams=1 --set consumers=0 --set cut-after=1m \
-		--rounds 3 --duration 100ms --budget "$budget" -q -o "json=$work/sweep.json" "$@" >"$work/out" 2>&1 || true
+		--rounds 3 --round-duration 100ms --duration "$budget" -q -o "json=$work/sweep.json" "$@" >"$work/out" 2>&1 || true
 	[ -s "$work/sweep.json" ] || die "$(cat "$work/out")"
 }
 

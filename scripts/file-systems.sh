@@ -61,7 +61,7 @@ row() {
 	[ "$directories" = yes ] || right=directories
 	[ "$files" = yes ] || right=files
 	rm -f "$work/run.json"
-	run_job "$storebench" check "$top" --only raw-sync,dir-sync --skip '*-sequential,*-parallel' --budget 10s --fail-on never -q \
+	run_job "$storebench" check "$top" --probe fsync,dir-sync --skip '*-sequential,*-parallel' --duration 10s --fail-on never -q \
 		-o "json=$work/run.json" >/dev/null 2>"$work/progress" || true
 	said=$(jq -r '[.verdict.findings[] | select(.name == "the volume may not persist") | if .reasons[0] | test("director") then "directories" else "files" end]
 		[0] // "neither"' "$work/run.json" 2>/dev/null || echo "no result")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares raw-sync with fio on the same recipe: 2,300-byte appends, an fdatasync
+# Compares fsync with fio on the same recipe: 2,300-byte appends, an fdatasync
 # after each. On a volume whose fdatasync takes 10 ms the p50 and p99 of both must
 # be within 5 % of each other; on the plain volume both are shown side by side. The
 # slowed one is a file system in memory, MEMORY: a disk would add what it takes itself,
@@ -58,11 +58,11 @@ fio_turn() {
 	jq -r '.jobs[0].sync.lat_ns.bins | to_entries[] | [.key, .value] | @tsv' "$work/fio.json" >>"$work/fio-$1"
 }
 
-# own_turn does the same with raw-sync, over all its rounds.
+# own_turn does the same with fsync, over all its rounds.
 own_turn() {
 	rm -f "$work/run.json"
 	# Only the figures matter here, not the verdict: 10 ms is over the limit.
-	run_job "$1" "$storebench" check "$dir" --only raw-sync --skip 'raw-sync-*' --budget "$budget" \
+	run_job "$1" "$storebench" check "$dir" --probe fsync --skip 'fsync-*' --duration "$budget" \
 		-o json="$work/run.json" >"$work/report" 2>&1 || true
 	[ -s "$work/run.json" ] || die "storebench measured nothing: $(cat "$work/report")"
 	jq -r '.steps[].measurements[]? | select(.metric == "fdatasync") | .rounds[].distribution.bins_nanoseconds

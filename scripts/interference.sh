@@ -57,7 +57,7 @@ mount_image() {
 
 # measure checks the volume $1, saves the run in the directory $2, and begins at the moment $3.
 measure() {
-	"$storebench" check "$work/$1" --profile raft --fail-fast=false --only raw-sync --skip "raw-sync-*" --budget "$budget" ${3:+--start-at "$3"} --fail-on never \
+	"$storebench" check "$work/$1" --profile raft --fail-fast=false --probe fsync --skip "fsync-*" --duration "$budget" ${3:+--start-at "$3"} --fail-on never \
 		--label "volume=$1" -q -o "json=$work/$2/$1.json" >/dev/null 2>"$work/progress-$1" ||
 		die "check ended with $?: $(cat "$work/progress-$1")"
 }

@@ -17,7 +17,7 @@ readonly concurrency=16
 # peaks prints each step with the largest resident memory of its workers in bytes.
 # A verdict is of no interest here.
 peaks() {
-	run_job "$storebench" check "$dir" --budget "$1" --concurrency "$concurrency" \
+	run_job "$storebench" check "$dir" --duration "$1" --concurrency "$concurrency" \
 		-o json="$work/run.json" >"$work/report" 2>&1 || true
 	jq -r '.steps[] | [.name, .peak_memory_bytes] | @tsv' "$work/run.json"
 }

@@ -30,7 +30,7 @@ profile() {
 	cat <<-'END'
 		name: edges
 		description: one writer with sync_interval always, election storms, restarts
-		workload: {messages-per-second: 20, message-size: 1KiB, streams: 1, consumers: 0, replicas: 1, raft-groups: 20, sync: always, cipher: none, compression: none, max-concurrent-io: 0}
+		workload: {messages-per-second: 20, message-size: 1KiB, streams: 1, consumers: 0, replicas: 1, raft-groups: 20, sync: always, cipher: none, compression: none, io-semaphore: 0}
 		budget: 1m
 		rounds: 2
 		steps:
@@ -51,7 +51,7 @@ sweep() {
 
 # writer prints the messages a second of one writer in the best round.
 writer() {
-	sweep --probe block-write --set mode=closed --vary concurrency=1,2 --rounds 8 --duration 1s --budget 25s
+	sweep --probe block-write --set mode=closed --vary concurrency=1,2 --rounds 8 --round-duration 1s --duration 25s
 	jq -r '[.steps[] | select(.labels.concurrency == "1") | .measurements[] | select(.metric == "store") | .rounds[]
 		| .distribution.count / .elapsed_seconds] | max' "$work/sweep.json"
 }
@@ -76,12 +76,12 @@ truth() {
 	rate) writer ;;
 	groups)
 		values=$(around "$2")
-		sweep --probe term-vote --set mode=storm --set bound=2s --set "max-concurrent-io=$slots" --vary "groups=$values" --rounds 2 --duration 100ms --budget 40s
+		sweep --probe term-vote --set mode=storm --set bound=2s --set "io-semaphore=$slots" --vary "groups=$values" --rounds 2 --round-duration 100ms --duration 40s
 		largest "$values" election 1
 		;;
 	store)
 		values=$(around "$(($2 / 1024))" KiB)
-		sweep --probe recovery --set state=killed --set cipher=none --vary "stored=$values" --rounds 2 --duration 100ms --budget 75s
+		sweep --probe recovery --set state=killed --set cipher=none --vary "stored=$values" --rounds 2 --round-duration 100ms --duration 75s
 		largest "$values" restart 2 | awk '{ print $1 == "-" ? $1 : $1 * 1024 }'
 		;;
 	esac
@@ -96,8 +96,8 @@ one_row() {
 	echo "$fault" >"$work/fault"
 	mount_simulated ext4 2GiB "$work/fault"
 	began=$SECONDS
-	run_job "$storebench" plan "$volume" --profile "$work/edges.yaml" --dimension "$dimension" --cipher none --max-concurrent-io "$slots" \
-		--budget "$budget" -q -o "json=$work/plan.json" >"$work/out" 2>&1 || true
+	run_job "$storebench" plan "$volume" --profile "$work/edges.yaml" --dimension "$dimension" --cipher none --io-semaphore "$slots" \
+		--duration "$budget" -q -o "json=$work/plan.json" >"$work/out" 2>&1 || true
 	took=$((SECONDS - began))
 	found=$(jq -r '[.verdict.findings[] | select(.limit.probe == "plan")][0].observed // 0 | floor' "$work/plan.json") || die "$(cat "$work/out")"
 	edge=-

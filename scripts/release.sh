@@ -77,7 +77,7 @@ check_program() {
 	mkdir "$work/unpacked" "$work/volume"
 	tar -xf "$work/release/storebench_linux_$(go env GOHOSTARCH).tar.xz" -C "$work/unpacked"
 	[[ "$("$storebench" version)" = "storebench $tag ("* ]] || die "the program calls itself $("$storebench" version), and the tag is $tag"
-	run_job "$storebench" check "$work/volume" --profile quick --beside-live-data --budget 10s --fail-on never -q -o "json=$work/run.json" >/dev/null
+	run_job "$storebench" check "$work/volume" --profile quick --allow-live --duration 10s --fail-on never -q -o "json=$work/run.json" >/dev/null
 	"$storebench" report "$work/run.json" --fail-on never -o brief
 }
 

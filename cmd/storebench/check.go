@@ -52,7 +52,7 @@ storebench writes only to scratch directories, and removes them at the end: one 
 DIR, one in each --target, and one in memory (/dev/shm or --memory-dir) for the other
 servers of a Raft group.
 
-A step with a Raft group runs three servers. The one that --place names stores in
+A step with a Raft group runs three servers. The one that --role names stores in
 DIR, the other two in memory. Each --target is a further volume for one of them;
 without DIR, and without a store_dir in a --nats-config, the first --target is DIR.
 
@@ -61,15 +61,15 @@ measured, 2 usage, 3 fail, 4 inconclusive, 130 interrupted.`,
 		Example: `  storebench check /var/lib/nats
   storebench check /mnt/new --profile quick
   storebench check /mnt/new --want rate=5000,size=2KiB,streams=20,consumers=100,replicas=3
-  storebench check /mnt/new --want-from nats-0:8222 --cipher none
+  storebench check /mnt/new --workload-from nats-0:8222 --cipher none
   storebench check /mnt/new -o junit=storage.xml
   storebench check /mnt/new --baseline last-month.json --fail-on-regression 20%
   storebench check /mnt/new --server-version 2.12.4
-  storebench check --nats-config /etc/nats/nats.conf --beside-live-data
-  storebench check /mnt/new --nats-server /usr/local/bin/nats-server --place leader,follower
+  storebench check --nats-config /etc/nats/nats.conf --allow-live
+  storebench check /mnt/new --nats-server /usr/local/bin/nats-server --role leader,follower
   storebench check /mnt/a --target /mnt/b --target /mnt/c
-  storebench check /mnt/new --max-concurrent-io 6,4096 --set term-vote.groups=1000
-  storebench check /mnt/new --skip 'raw-*' --limit "block-write{mode=open} p99 < 5ms"
+  storebench check /mnt/new --io-semaphore 6,4096 --set term-vote.groups=1000
+  storebench check /mnt/new --skip 'fsync*' --threshold "block-write{mode=open} p99 < 5ms"
   storebench check /mnt/new -o text -o json=run.json.zst --label class=gp3`,
 		SuggestFor: []string{"bench", "benchmark", "run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
@@ -78,19 +78,19 @@ measured, 2 usage, 3 fail, 4 inconclusive, 130 interrupted.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.profile, "profile", "raft", "what is asked of the volume: "+strings.Join(profiles.Names(), ", ")+", or a file")
 	f.addWorkload(cmd, "judge this workload in the place of the profile's")
-	flags.Lookup("max-concurrent-io").Usage += "; of a list, each value is run"
-	flags.StringSliceVar(&f.only, "only", nil, "run only the steps whose name or probe matches a glob (repeatable)")
+	flags.Lookup("io-semaphore").Usage += "; of a list, each value is run"
+	flags.StringSliceVar(&f.only, "probe", nil, "run only the steps whose name or probe matches a glob (repeatable)")
 	flags.StringSliceVar(&f.skip, "skip", nil, "leave out the steps whose name or probe matches a glob (repeatable); the verdict is partial then")
 	flags.StringVar(&f.concurrency, "concurrency", "", "concurrent writers, in every probe that has writers; of a list, each value is run")
 	flags.StringArrayVar(&f.targets, "target", nil, "directory on a further volume, for another server of a Raft group (repeatable; three volumes in all)")
-	flags.StringVar(&f.place, "place", "", "which server of a Raft group stores on the volume: leader, follower or all; of a list, each value is run")
+	flags.StringVar(&f.place, "role", "", "which server of a Raft group stores on the volume: leader, follower or all; of a list, each value is run")
 	flags.StringArrayVar(&f.set, "set", nil, "set any parameter of any probe, PROBE.PARAMETER=VALUE[,VALUE]; see: storebench probes show PROBE")
-	flags.DurationVar(&f.budget, "budget", 0, "the longest that the run may take; it ends earlier when every limit is decided or the volume has certainly failed (default: the profile's)")
+	flags.DurationVar(&f.budget, "duration", 0, "the longest that the run may take; it ends earlier when every limit is decided or the volume has certainly failed (default: the profile's)")
 	flags.StringVar(&f.startAt, "start-at", "", "begin measuring at this moment, for runs that are to begin together: +30s, or a time such as 2026-03-01T12:00:00Z; the budget counts from then")
 	flags.BoolVar(&f.failFast, "fail-fast", true, "end early when the verdict is fail whatever else is measured; --fail-fast=false runs all rounds, for figures that are to be compared")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "memory that a server may use, such as 8GiB: more during a catch-up is a fail (profiles with the probe catchup)")
 	flags.StringVar(&f.powercut, "powercut", "", "what power cuts have shown of this volume: a document of storebench powercut verify -o json")
-	flags.BoolVar(&f.besideLiveData, "beside-live-data", false, "run although a live JetStream store is on the volume: fewer steps at a limited rate, which end when they slow it down")
+	flags.BoolVar(&f.besideLiveData, "allow-live", false, "run although a live JetStream store is on the volume: fewer steps at a limited rate, which end when they slow it down")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the space that the run needs once before measuring, for volumes that are slow when a block is first used; takes extra time")
 	f.out.addJudging(cmd, &f.limits)
 	f.baseline.addTo(cmd)
@@ -106,7 +106,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.checkGlobs(cmd); err != nil {
 		return err
 	}
-	if err := checkNamed(cmd, "target", "place"); err != nil {
+	if err := checkNamed(cmd, "target", "role"); err != nil {
 		return err
 	}
 	req, err := f.request(cmd, args)
@@ -122,9 +122,9 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 // checkGlobs refuses an empty glob, as an unset variable of a script gives: it
 // would choose every step.
 func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
-	for name, globs := range map[string][]string{"only": f.only, "skip": f.skip} {
+	for name, globs := range map[string][]string{"probe": f.only, "skip": f.skip} {
 		if cmd.Flags().Changed(name) && (len(globs) == 0 || slices.Contains(globs, "")) {
-			return usagef("--%s %q: name a step, a probe or a glob, such as raw-*", name, strings.Join(globs, ","))
+			return usagef("--%s %q: name a step, a probe or a glob, such as fsync*", name, strings.Join(globs, ","))
 		}
 	}
 	return nil
@@ -136,7 +136,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	if f.budget < 0 || f.budget > 0 && f.budget < 3*time.Second {
-		return nil, usagef("--budget %v: it takes at least 3s", f.budget)
+		return nil, usagef("--duration %v: it takes at least 3s", f.budget)
 	}
 	profile, err := loadProfile(cmd.Context(), f.profile)
 	if err != nil {
@@ -269,7 +269,7 @@ func (f *checkFlags) slotsOf(req *engine.Request, config *natsfs.Config) error {
 		return usagef("%s sets max_concurrent_io, which nats-server %s does not know: name the server that reads this file (2.12.14, 2.14.4, 2.15 or newer), or leave the file out", f.natsConfig, server)
 	case f.slots != "":
 		req.Slots = strings.Split(f.slots, ",")
-		req.SlotsSource = "--max-concurrent-io"
+		req.SlotsSource = "--io-semaphore"
 	case config != nil && config.Slots > 0:
 		req.Slots = []string{strconv.Itoa(config.Slots)}
 		req.SlotsSource = "max_concurrent_io of " + f.natsConfig

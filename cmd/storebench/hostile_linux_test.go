@@ -154,7 +154,7 @@ func TestHostileFiles(t *testing.T) {
 	}{
 		{"rounds", run, hostileRun(t, "steps.0.measurements.0.rounds"), round, ""},
 		{"a series", run, hostileRun(t, "steps.0.measurements.0.rounds.0.series.values"), `1`, "series.values they"},
-		{"incidents", run, hostileRun(t, "incidents"), `{"kind":"error","step":"raw-sync","detail":"sync: input/output error"}`, "too many incidents: "},
+		{"incidents", run, hostileRun(t, "incidents"), `{"kind":"error","step":"fsync","detail":"sync: input/output error"}`, "too many incidents: "},
 		{"labels", run, strings.NewReplacer("[", "{", "]", "}").Replace(`{"schema":2,"tool":{"name":"storebench"},"labels":["` + filler + `"]}`), `"%d":""`, "in labels they"},
 		{"servers", bundle, `{"servers":["` + filler + `"]}`, `{"before":{},"after":{}}`, "in servers they"},
 		{"streams", bundle, `{"servers":[{"before":{"jsz":{"account_details":[{"stream_detail":["` + filler + `"]}]}},"after":{}}]}`, `{}`, "stream_detail they"},

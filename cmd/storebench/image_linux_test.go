@@ -38,7 +38,7 @@ func TestImage(t *testing.T) {
 		t.Errorf("the image has the files %q, and needs no others", files)
 	}
 
-	pod := manifestPod(t, "--profile", "quick", "--", "--budget", "10s")
+	pod := manifestPod(t, "--profile", "quick", "--", "--duration", "10s")
 	s := pod.SecurityContext
 	want := fmt.Sprintf("%d:%d [/storebench]", *s.RunAsUser, *s.RunAsGroup)
 	if got := c.buildah("inspect", "--format", "{{.OCIv1.Config.User}} {{.OCIv1.Config.Entrypoint}}", c.id); got != want {

@@ -65,7 +65,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 		Example: `  storebench inspect /var/lib/nats
   storebench inspect /var/lib/nats/jetstream --account ORDERS --top 5
   storebench inspect /var/lib/nats --stream ORDERS --deep --max-read 20MB/s
-  storebench inspect /var/lib/nats --max-concurrent-io 16 --run run.json -o json=store.json
+  storebench inspect /var/lib/nats --io-semaphore 16 --run run.json -o json=store.json
   storebench inspect /var/lib/nats --nats-version 2.10.25
   storebench inspect /var/lib/nats --rehearse --nats-config /etc/nats.conf
   storebench inspect /var/lib/nats --rehearse --nats-server /usr/local/bin/nats-server`,
@@ -116,7 +116,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 	f.BoolVar(&flags.Deep, "deep", false, "read every block that is not encrypted, check each record's checksum and count what a start would load")
 	f.StringVar(&flags.maxRead, "max-read", "50MB/s", "how fast --deep reads; 0 for no limit")
 	f.IntVar(&flags.top, "top", 20, "rows of each table in text; 0 for all")
-	f.IntVar(&flags.slots, "max-concurrent-io", 0, "the server's I/O slots, by which elections are judged; 0 for not known")
+	f.IntVar(&flags.slots, "io-semaphore", 0, "the server's I/O slots, by which elections are judged; 0 for not known")
 	f.StringVar(&flags.version, "nats-version", "", "the version whose known defects count, such as 2.12.4 (default: that of the server on this store)")
 	f.StringVar(&flags.run, "run", "", "a saved run of this volume, to give the costs in seconds, too")
 	out.addFailOn(cmd)
@@ -139,7 +139,7 @@ func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
 	}
 	f.MaxRead = int64(rate)
 	if f.top < 0 || f.slots < 0 {
-		return on, usagef("--top and --max-concurrent-io take numbers that are not negative")
+		return on, usagef("--top and --io-semaphore take numbers that are not negative")
 	}
 	if f.version != "" && !defect.IsVersion(f.version) {
 		return on, usagef("--nats-version %q: it takes a release such as 2.12.4, as nats-server --version prints it", f.version)
@@ -166,8 +166,8 @@ func figuresOf(run *results.Run) store.Figures {
 	}
 	return store.Figures{
 		Recovery: medianOf(run, "recovery", "throughput", value),
-		Write:    medianOf(run, "raw-sync", "throughput", value),
-		Flush: medianOf(run, "raw-sync", "fdatasync", func(s results.Step, r measure.Round) float64 {
+		Write:    medianOf(run, "fsync", "throughput", value),
+		Flush: medianOf(run, "fsync", "fdatasync", func(s results.Step, r measure.Round) float64 {
 			if s.Labels["pattern"] == "sequential" || r.Distribution == nil || r.Distribution.Count() == 0 {
 				return 0 // those are the flushes of large writes
 			}

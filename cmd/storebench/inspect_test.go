@@ -32,9 +32,9 @@ func TestFiguresOf(t *testing.T) {
 	run := &results.Run{Steps: []results.Step{
 		step("recovery", nil, measure.Measurement{Metric: "throughput", Rounds: rounds(30e6, 10e6)}, measure.Measurement{Metric: "restart", Rounds: rounds(1, 2)}),
 		step("recovery", nil, measure.Measurement{Metric: "throughput", Rounds: rounds(20e6, 0)}),
-		step("raw-sync", nil, measure.Measurement{Metric: "throughput", Rounds: rounds(900e6)}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(20 * time.Millisecond)}),
-		step("raw-sync", map[string]string{"pattern": "sequential"}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(90 * time.Millisecond)}),
-		step("raw-sync", map[string]string{"concurrency": "16"}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(70 * time.Millisecond)}),
+		step("fsync", nil, measure.Measurement{Metric: "throughput", Rounds: rounds(900e6)}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(20 * time.Millisecond)}),
+		step("fsync", map[string]string{"pattern": "sequential"}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(90 * time.Millisecond)}),
+		step("fsync", map[string]string{"concurrency": "16"}, measure.Measurement{Metric: "fdatasync", Rounds: flushes(70 * time.Millisecond)}),
 		step("term-vote", map[string]string{"bound": "4s"}, measure.Measurement{Metric: "groups_elected", Rounds: rounds(400, 500, 800)}),
 	}}
 	got := figuresOf(run)

@@ -143,7 +143,7 @@ func takeTurns(o *manifest.Options, startAt string) error {
 		return err
 	}
 	if profile.Rounds < results.MinRounds {
-		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --only raw-sync,block-write --budget 30s for a short check", o.Profile, profile.Rounds, results.MinRounds)
+		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --probe fsync,block-write --duration 30s for a short check", o.Profile, profile.Rounds, results.MinRounds)
 	}
 	if o.Turn, err = turnOf(*o); err != nil {
 		return err
@@ -177,7 +177,7 @@ func turnOf(o manifest.Options) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	budget, err := check.Flags().GetDuration("budget")
+	budget, err := check.Flags().GetDuration("duration")
 	return cmp.Or(budget, time.Duration(profile.Budget)) + turnRoom, err
 }
 

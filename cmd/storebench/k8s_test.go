@@ -16,7 +16,7 @@ func TestManifestArguments(t *testing.T) {
 		checks int
 	}{
 		"a check":              {[]string{"--node", "a", "--", "--server-version", "2.12.4"}, 1},
-		"alone, then together": {[]string{"--node", "a,b", "--together", "--", "--budget", "20s"}, 2},
+		"alone, then together": {[]string{"--node", "a,b", "--together", "--", "--duration", "20s"}, 2},
 	} {
 		root := newRoot()
 		var out bytes.Buffer

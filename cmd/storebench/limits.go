@@ -23,7 +23,7 @@ func withLimits(have []profiles.Limit, texts []string) ([]profiles.Limit, error)
 		if err != nil {
 			return nil, err
 		}
-		limit.Level, limit.Why = profiles.LevelFail, "asked for with --limit"
+		limit.Level, limit.Why = profiles.LevelFail, "asked for with --threshold"
 		added = append(added, limit)
 	}
 	if added, err = engine.CheckLimits(added); err != nil {

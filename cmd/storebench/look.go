@@ -285,7 +285,7 @@ func (l *looking) flush(ctx context.Context) {
 	profile, err := profiles.Load("quick")
 	if err == nil {
 		req := engine.Request{Dir: l.store, Tool: tool(), Host: engine.Host(), Seed: 1, Reserve: engine.Reserve{Share: 0.05}}
-		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"raw-sync"}, l.probe, true, runtime.NumCPU()
+		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"fsync"}, l.probe, true, runtime.NumCPU()
 		l.seen.Flushes, err = engine.Run(ctx, req)
 	}
 	if err != nil {

@@ -49,7 +49,7 @@ failed, 2 usage.`,
 			case size <= 0 || size > largestWatch:
 				return usagef("--size %s: it takes up to %s, more would be a load", size.Human(), largestWatch.Human())
 			case reserve < 0:
-				return usagef("--reserve %s: it takes a size such as 64MiB", reserve.Human())
+				return usagef("--min-free %s: it takes a size such as 64MiB", reserve.Human())
 			}
 			c.Dir, c.Size, c.Reserve, c.Version = args[0], int64(size), int64(reserve), tool().Version
 			o.Say = cmd.ErrOrStderr()
@@ -66,7 +66,7 @@ failed, 2 usage.`,
 	flags.StringVar(&o.Listen, "listen", "127.0.0.1:9420", "where to serve the metrics; :9420 for other machines too")
 	flags.DurationVar(&o.Canary.Every, "every", time.Second, "how often to write")
 	flags.TextVar(&size, "size", size, "how much to write each time, into the same file")
-	flags.TextVar(&reserve, "reserve", reserve, "write nothing while the volume has less room than that")
+	flags.TextVar(&reserve, "min-free", reserve, "write nothing while the volume has less room than that")
 	flags.StringVar(&o.Log, "log", "", "the file that the nats-server on the volume logs to: its lines are counted by kind")
 	flags.StringVar(&server, "monitor", "", "the monitoring port of the nats-server on the volume, such as http://127.0.0.1:8222: its waits for I/O slots are metrics then")
 	return cmd

@@ -34,10 +34,10 @@ cannot be decided counts as not carried, and the report says so.
 Bytes stored (store) are judged by the restart of a server that was killed. What the
 volume has no room for is extrapolated from smaller stores, and marked as such.
 
-With --want or --want-from it answers one question instead: does this workload fit on the
+With --want or --workload-from it answers one question instead: does this workload fit on the
 volume? With --dimension besides: how far can this workload grow?
 
-With --needs it counts what the workload asks of a disk: reads, writes, flushes and bytes
+With --requirements it counts what the workload asks of a disk: reads, writes, flushes and bytes
 a second, all of the time and at the worst moments, and from which size on the volumes
 that are sold have as much by their published limits. That takes a minute, on any
 healthy disk that nobody else uses. With sync_interval: always it should be a fast one:
@@ -53,12 +53,12 @@ Exit codes: 0 the volume carries what is asked, 1 the tool failed or the volume 
 not be measured, 2 usage, 3 it carries less, 4 inconclusive, 130 interrupted (what was
 found until then is shown and saved).`,
 		Example: `  storebench plan /mnt/new
-  storebench plan /mnt/new --dimension rate,groups --budget 10m
+  storebench plan /mnt/new --dimension rate,groups --duration 10m
   storebench plan /mnt/new --want rate=5000,size=2KiB,streams=20,groups=4000
-  storebench plan /mnt/new --want-from nats-0:8222 --cipher none --dimension rate,groups
-  storebench plan /mnt/new --needs --want rate=5000,streams=20,consumers=100,replicas=3
-  storebench plan /mnt/new --needs --want-from /var/lib/nats --sync default --server-version 2.15.3
-  storebench plan /mnt/new --needs --sync always -o markdown=ticket.md
+  storebench plan /mnt/new --workload-from nats-0:8222 --cipher none --dimension rate,groups
+  storebench plan /mnt/new --requirements --want rate=5000,streams=20,consumers=100,replicas=3
+  storebench plan /mnt/new --requirements --workload-from /var/lib/nats --sync default --server-version 2.15.3
+  storebench plan /mnt/new --requirements --sync always -o markdown=ticket.md
   storebench plan /mnt/new --resume run.json
   storebench plan /mnt/new --sync always --want replicas=1,publishers=64 --dimension rate
   storebench plan /mnt/new --profile raft --dimension consumers -o text -o html=plan.html`,
@@ -70,10 +70,10 @@ found until then is shown and saved).`,
 	flags.StringSliceVar(&f.dimensions, "dimension", nil, "find only these: "+strings.Join(engine.Dimensions(), ", ")+" (default: all that the profile has limits for)")
 	f.addWorkload(cmd, "ask whether this workload fits")
 	flags.StringVar(&f.resume, "resume", "", "go on from what this saved run of plan measured, on the same volume and with the same flags")
-	flags.BoolVar(&f.needs, "needs", false, "tell what the workload asks of a disk, and which volumes that are sold give it")
+	flags.BoolVar(&f.needs, "requirements", false, "tell what the workload asks of a disk, and which volumes that are sold give it")
 	flags.StringVar(&f.profile, "profile", "capacity", "whose workload and limits: "+strings.Join(profiles.Names(), ", ")+", or a file")
-	flags.DurationVar(&f.budget, "budget", 5*time.Minute, "how long it may take at most; with --want the profile's")
-	flags.StringArrayVar(&f.limits, "limit", nil, `stop at this limit too, or instead of the profile's on the same statistic (repeatable)`)
+	flags.DurationVar(&f.budget, "duration", 5*time.Minute, "how long it may take at most; with --want the profile's")
+	flags.StringArrayVar(&f.limits, "threshold", nil, `stop at this limit too, or instead of the profile's on the same statistic (repeatable)`)
 	f.out.addTo(cmd, render.Names())
 	f.out.addDetail(cmd)
 	return cmd
@@ -107,7 +107,7 @@ func (f *planFlags) search(cmd *cobra.Command, args []string) (*engine.Request, 
 		return nil, err
 	}
 	if f.budget == 0 {
-		return nil, usagef("--budget 0s: it takes at least 3s")
+		return nil, usagef("--duration 0s: it takes at least 3s")
 	}
 	req.Plan, req.Search, req.Wanted = true, f.dimensions, ""
 	if f.resume != "" {
@@ -119,8 +119,8 @@ func (f *planFlags) search(cmd *cobra.Command, args []string) (*engine.Request, 
 // counting are the steps of the profile full that tell what a workload asks of a disk, and besides are their
 // sisters, which tell no more of it.
 var (
-	counting = []string{"raw-sync", "block-sync", "recovery", "election-storm", "disk-use"}
-	besides  = []string{"raw-sync-parallel", "block-sync-*", "recovery-*"}
+	counting = []string{"fsync", "block-sync", "recovery", "election-storm", "disk-use"}
+	besides  = []string{"fsync-parallel", "block-sync-*", "recovery-*"}
 )
 
 // countingRounds are enough: a count differs less from round to round than a latency.
@@ -129,12 +129,12 @@ const countingRounds = 2
 // count asks what the workload asks of a disk.
 func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, error) {
 	if len(f.dimensions) > 0 || f.resume != "" {
-		return nil, usagef("--needs counts what one workload asks, --dimension and --resume find how far it can grow: give one of the two")
+		return nil, usagef("--requirements counts what one workload asks, --dimension and --resume find how far it can grow: give one of the two")
 	}
 	if !cmd.Flags().Changed("profile") {
 		f.profile = "full"
 	}
-	if !cmd.Flags().Changed("budget") {
+	if !cmd.Flags().Changed("duration") {
 		f.budget = 0 // the profile's
 	}
 	f.only, f.skip, f.failFast = counting, besides, false
@@ -151,7 +151,7 @@ func (f *planFlags) wish(cmd *cobra.Command, args []string) (*engine.Request, er
 	if f.resume != "" {
 		return nil, usagef("--want alone asks about one workload, and --resume goes on with a search: name its --dimension again")
 	}
-	if !cmd.Flags().Changed("budget") {
+	if !cmd.Flags().Changed("duration") {
 		f.budget = 0 // the profile's
 	}
 	return f.request(cmd, args)

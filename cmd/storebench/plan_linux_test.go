@@ -18,7 +18,7 @@ import (
 // oneWriter asks for 50 messages a second on one stream, each of which waits for a flush.
 const oneWriter = `name: one-writer
 description: one stream with sync_interval always
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, replicas: 1, raft-groups: 1, sync: always, cipher: none, compression: none, max-concurrent-io: 0}
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, replicas: 1, raft-groups: 1, sync: always, cipher: none, compression: none, io-semaphore: 0}
 budget: 10s
 rounds: 2
 steps:
@@ -41,9 +41,9 @@ func TestPlanOnASlowVolume(t *testing.T) {
 	begun := filepath.Join(dir, "begun.json")
 	plan := func(doc string, more ...string) *exec.Cmd {
 		return programtest.Command(t, "storebench", append([]string{"plan", volume.Path(),
-			"--profile", profile, "--dimension", "rate", "--budget", "10s", "-o", "text", "-o", "json=" + doc}, more...)...)
+			"--profile", profile, "--dimension", "rate", "--duration", "10s", "-o", "text", "-o", "json=" + doc}, more...)...)
 	}
-	if err := interruptAfter(plan(begun, "--budget", "2m"), "carried"); err != nil {
+	if err := interruptAfter(plan(begun, "--duration", "2m"), "carried"); err != nil {
 		t.Fatal(err)
 	}
 	before := programtest.Document(t, begun)
@@ -146,7 +146,7 @@ func TestQueueThatGrows(t *testing.T) {
 	volume := slowtest.File(t, slowvolume.FileConfig{Faults: slowtest.Faults(t, "flush 20ms")})
 	takeTurn(t)
 	o := programtest.Finish(t, programtest.Command(t, "storebench", "check", volume.Path(), "--profile", "capacity",
-		"--only", "block-write", "--skip", "*-max", "--sync", "always", "--want", "rate=80,streams=1,replicas=1,consumers=0"))
+		"--probe", "block-write", "--skip", "*-max", "--sync", "always", "--want", "rate=80,streams=1,replicas=1,consumers=0"))
 	if o.Code != 3 && o.Code != 4 {
 		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}

@@ -79,7 +79,7 @@ func TestPowercut(t *testing.T) {
 	readOnly(unix.MS_RDONLY) // as a careful person mounts it, or a file system that has seen an error
 	says(1, "", "powercut", "verify", dir, log)
 	readOnly(0)
-	checks := []string{"check", dir, "--profile", "quick", "--only", "election-storm", "--budget", "5s", "--powercut", result, "--fail-on", "never"}
+	checks := []string{"check", dir, "--profile", "quick", "--probe", "election-storm", "--duration", "5s", "--powercut", result, "--fail-on", "never"}
 	says(0, "tested: 2 power cuts lost nothing, last on ", checks...)
 
 	if err := disk.SetFaults(slowtest.Faults(t, "lie")...); err != nil {

@@ -52,7 +52,7 @@ func newShowProfile() *cobra.Command {
 of its own, and limits that come from it: save it, edit it, and name it with --profile.`,
 		Example: `  storebench profiles show raft > mine.yaml
   storebench profiles show raft --want rate=5000,size=2KiB,streams=20,consumers=100 > mine.yaml
-  storebench profiles show raft --want-from nats-0:8222 --cipher none > mine.yaml`,
+  storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, err := readSource(cmd.Context(), args[0])
 			if err != nil {
@@ -91,7 +91,7 @@ func (f *checkFlags) rewrite(cmd *cobra.Command, source profiles.Source) ([]byte
 	}
 	if len(req.Slots) > 0 && req.Slots[0] != strconv.Itoa(natsfs.DefaultSlots) {
 		if p.Workload.Slots, err = strconv.Atoi(req.Slots[0]); err != nil {
-			return nil, usagef("--max-concurrent-io %s: a profile has one number", f.slots)
+			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
 		}
 	}
 	if f.want != "" {

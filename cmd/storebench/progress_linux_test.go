@@ -65,8 +65,8 @@ func (term *terminal) close() string {
 func TestProgressEnds(t *testing.T) {
 	for name, events := range map[string][]engine.Progress{
 		"at once":      nil,
-		"after a note": {{Step: "raw-sync", Round: 1, Rounds: 3}, {Note: "a note"}},
-		"after a step": {{Step: "raw-sync", Round: 1, Rounds: 3}, {Step: "raw-sync", Round: 3, Rounds: 3, Done: true, Overall: 1}},
+		"after a note": {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
+		"after a step": {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true, Overall: 1}},
 		"in a plan":    {{Step: "rate", Plan: true, Left: time.Minute, Overall: .5}, {Step: "rate", Plan: true, Tried: "1,000/s held", Left: time.Minute}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,11 +125,11 @@ func TestTerminal(t *testing.T) {
 		ctrlC      bool
 		told       []string // in this order, with nothing drawn between or after
 	}{
-		{"check", "check DIR --profile quick --only raw-sync --budget 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
-		{"sweep", "sweep DIR --probe raw-sync --vary concurrency=1,2 --rounds 1 --duration 200ms --budget 3s", false, []string{"SWEEP  ", "volume  ", "saved; "}},
-		{"plan", "plan DIR --profile quick --dimension rate --budget 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"sweep", "sweep DIR --probe fsync --vary concurrency=1,2 --rounds 1 --round-duration 200ms --duration 3s", false, []string{"SWEEP  ", "volume  ", "saved; "}},
+		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
 		{"refused", "check DIR/missing", false, []string{"storebench: "}},
-		{"Ctrl-C", "check DIR --profile quick --only block-write --budget 60s", true, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"asked  ", "VERDICT  ", "saved; "}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			shown := onTerminal(t, strings.Fields(strings.ReplaceAll(test.args, "DIR", dir)), state, "xterm", func(term *terminal, ended <-chan error) {
@@ -158,8 +158,8 @@ func TestTerminal(t *testing.T) {
 		})
 	}
 	t.Run("dumb", func(t *testing.T) {
-		shown := onTerminal(t, []string{"check", dir, "--profile", "quick", "--only", "raw-sync", "--budget", "3s", "--fail-fast=false"}, state, "dumb", nil)
-		if strings.Contains(shown, "\x1b") || !strings.Contains(shown, "raw-sync: ") {
+		shown := onTerminal(t, []string{"check", dir, "--profile", "quick", "--probe", "fsync", "--duration", "3s", "--fail-fast=false"}, state, "dumb", nil)
+		if strings.Contains(shown, "\x1b") || !strings.Contains(shown, "fsync: ") {
 			t.Errorf("a terminal that cannot move its cursor is to show a line a step: %q", shown)
 		}
 	})

@@ -25,7 +25,7 @@ kept, so the shared document (-o json=FILE) gets the same verdict again: of a pr
 your own that includes its name and those of its steps.`,
 		Example: `  storebench report run.json
   storebench report run.json.zst -o json=again.json
-  storebench report run.json --limit "block-write{mode=open} p99.9 < 50ms"
+  storebench report run.json --threshold "block-write{mode=open} p99.9 < 50ms"
   storebench report run.json --share --label class=gp3 -o json=shared.json.zst -o html=shared.html`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
@@ -94,6 +94,6 @@ func shared(run *results.Run, labels []string) (*results.Run, error) {
 // addJudging adds the flags that decide how a run is judged.
 func (o *outputs) addJudging(cmd *cobra.Command, limits *[]string) {
 	o.failOns = []string{failFail, failWarn, failNever}
-	cmd.Flags().StringArrayVar(limits, "limit", nil, `judge by this limit too, or instead of the profile's on the same statistic (repeatable), e.g. "block-write{mode=open} p99 < 5ms"`)
+	cmd.Flags().StringArrayVar(limits, "threshold", nil, `judge by this limit too, or instead of the profile's on the same statistic (repeatable), e.g. "block-write{mode=open} p99 < 5ms"`)
 	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn; with never it is 0 whatever the verdict, for runs that are only compared")
 }

@@ -30,7 +30,7 @@ type runFlags struct {
 func (f *runFlags) addRun(cmd *cobra.Command) {
 	f.raft.addTo(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.reserve, "reserve", "5%", "free space to leave on the volume: a size or a share")
+	flags.StringVar(&f.reserve, "min-free", "5%", "free space to leave on the volume: a size or a share")
 	flags.StringArrayVar(&f.labels, "label", nil, "label of the run, KEY=VALUE (repeatable)")
 	flags.Uint64Var(&f.seed, "seed", 0, "seed of all randomness (default: a new one, shown in the report)")
 }
@@ -91,13 +91,13 @@ func parseReserve(text string) (engine.Reserve, error) {
 	if share, isShare := strings.CutSuffix(text, "%"); isShare {
 		x, err := strconv.ParseFloat(share, 64)
 		if err != nil || !(x > 0 && x < 100) {
-			return engine.Reserve{}, usagef("--reserve %q: a share lies between 0%% and 100%%", text)
+			return engine.Reserve{}, usagef("--min-free %q: a share lies between 0%% and 100%%", text)
 		}
 		return engine.Reserve{Share: x / 100}, nil
 	}
 	var size measure.Size
 	if err := size.UnmarshalText([]byte(text)); err != nil || size <= 0 {
-		return engine.Reserve{}, usagef("--reserve %q: it takes a size above zero such as 1GiB, or a share such as 5%%", text)
+		return engine.Reserve{}, usagef("--min-free %q: it takes a size above zero such as 1GiB, or a share such as 5%%", text)
 	}
 	return engine.Reserve{Bytes: int64(size)}, nil
 }

@@ -19,16 +19,16 @@ import (
 // steadyWriter is an hour of soak in 16 seconds, with one of its steps.
 const steadyWriter = `name: steady-writer
 description: small durable writes, in short rounds until the budget ends
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, raft-groups: 1, sync: default, cipher: none, compression: none, max-concurrent-io: 0}
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, raft-groups: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
 budget: 16s
 steady: true
 rounds: 30
 steps:
-  - {name: raw-sync, probe: raw-sync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
+  - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
 limits:
-  - {limit: raw-sync.fdatasync max < 10s, title: Longest flush, level: fail, why: everybody waits}
+  - {limit: fsync.fdatasync max < 10s, title: Longest flush, level: fail, why: everybody waits}
 figures:
-  - {figure: raw-sync.fdatasync p50, title: "Flush, p50"}
+  - {figure: fsync.fdatasync p50, title: "Flush, p50"}
 `
 
 // steadily is the command that runs steadyWriter on a volume.
@@ -60,7 +60,7 @@ func TestSoakFindsTheEndOfACredit(t *testing.T) {
 				time.Sleep(10 * time.Millisecond) // the disk does not tell by itself
 			}
 		}()
-		return programtest.Finish(t, steadily(t, volume.Path(), doc, "--limit", "raw-sync.fdatasync p99 < 10ms"))
+		return programtest.Finish(t, steadily(t, volume.Path(), doc, "--threshold", "fsync.fdatasync p99 < 10ms"))
 	}, func(a programtest.Answer) (wrong []string) {
 		found := a.Run.Verdict.Cliff
 		if found == nil || found.Spent == nil {
@@ -90,7 +90,7 @@ func TestSoakInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	programtest.WaitFor(t, "the third round", time.Minute, func() bool {
-		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "raw-sync-*-[3-9]"))
+		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "fsync-*-[3-9]"))
 		return len(rounds) > 0
 	})
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {

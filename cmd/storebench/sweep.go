@@ -32,7 +32,7 @@ func newSweep() *cobra.Command {
 		Short: "Run one probe over a matrix of parameters: where it saturates, and how many slots it needs",
 		Long: `Run one probe over a matrix of one or two parameters and show the p99 and the
 throughput of each cell, the knee (the value above which more of a parameter does
-not pay), and, when max-concurrent-io is varied, the smallest value within 5 % of
+not pay), and, when io-semaphore is varied, the smallest value within 5 % of
 the best as a line for nats.conf.
 
 Each round goes through all cells in a new random order, so that a volume that gets
@@ -43,10 +43,10 @@ the workload of the profile. See: storebench probes show PROBE.
 A sweep has no limits and qualifies no volume. Exit codes: 0 every cell was
 measured, 1 the tool failed, 2 usage, 3 the volume gave no answer or an I/O
 error, or does not persist data, 4 a cell has no data, 130 interrupted.`,
-		Example: `  storebench sweep /mnt/new --probe raw-sync --vary concurrency=1,4,16,64
-  storebench sweep /mnt/new --probe block-write --vary concurrency=4,16,64,256 --vary max-concurrent-io=4,6,16,64,4096
-  storebench sweep /mnt/new --probe term-vote --set mode=storm --vary groups=100,500,2000 --vary max-concurrent-io=4,16,64,4096 --budget 5m
-  storebench sweep /mnt/new --probe catchup --set cause=wipe --vary stream-size=128MiB,256MiB,512MiB --predict stream-size=9GB --budget 10m
+		Example: `  storebench sweep /mnt/new --probe fsync --vary concurrency=1,4,16,64
+  storebench sweep /mnt/new --probe block-write --vary concurrency=4,16,64,256 --vary io-semaphore=4,6,16,64,4096
+  storebench sweep /mnt/new --probe term-vote --set mode=storm --vary groups=100,500,2000 --vary io-semaphore=4,16,64,4096 --duration 5m
+  storebench sweep /mnt/new --probe catchup --set cause=wipe --vary stream-size=128MiB,256MiB,512MiB --predict stream-size=9GB --duration 10m
   storebench sweep /mnt/new --probe block-write --vary rate=500,1000,2000,4000 --set cipher=aes -o text -o json=sweep.json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -70,9 +70,9 @@ error, or does not persist data, 4 a cell has no data, 130 interrupted.`,
 	flags.StringVar(&f.predict, "predict", "", "extrapolate the mean latency, and the memory of servers, to a larger value of a varied parameter, PARAMETER=VALUE")
 	flags.StringVar(&f.metric, "metric", "", "the latency that cells are compared by (default: the probe's first one)")
 	flags.StringVar(&f.profile, "profile", profiles.Default, "whose workload the other parameters come from: "+strings.Join(profiles.Names(), ", ")+", or a file")
-	flags.DurationVar(&f.duration, "duration", 0, "how long a cell is measured in each round (default: what the budget leaves, at most 2s)")
+	flags.DurationVar(&f.duration, "round-duration", 0, "how long a cell is measured in each round (default: what the budget leaves, at most 2s)")
 	flags.IntVar(&f.rounds, "rounds", 5, "how often each cell is measured; the differences between rounds show the noise")
-	flags.DurationVar(&f.budget, "budget", 3*time.Minute, "how long the sweep may take at most; a matrix that cannot fit is refused")
+	flags.DurationVar(&f.budget, "duration", 3*time.Minute, "how long the sweep may take at most; a matrix that cannot fit is refused")
 	f.addRun(cmd)
 	f.out.addTo(cmd, render.Names())
 	f.out.addDetail(cmd)
@@ -82,13 +82,13 @@ error, or does not persist data, 4 a cell has no data, 130 interrupted.`,
 // request turns flags into what the engine runs.
 func (f *sweepFlags) request(ctx context.Context, dir string) (*engine.Request, error) {
 	if dir == "" {
-		return nil, usagef("name the directory to sweep, such as: storebench sweep /var/lib/nats --probe raw-sync --vary concurrency=1,16")
+		return nil, usagef("name the directory to sweep, such as: storebench sweep /var/lib/nats --probe fsync --vary concurrency=1,16")
 	}
 	if f.probe == "" {
 		return nil, usagef("--probe is missing: name one of %s", probeNames())
 	}
 	if f.budget < 3*time.Second {
-		return nil, usagef("--budget %v: it takes at least 3s", f.budget)
+		return nil, usagef("--duration %v: it takes at least 3s", f.budget)
 	}
 	profile, err := loadProfile(ctx, f.profile)
 	if err != nil {

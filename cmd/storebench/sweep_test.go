@@ -22,12 +22,12 @@ import (
 func TestSlotsAreNATSConf(t *testing.T) {
 	run := &results.Run{
 		Schema: results.Schema,
-		Sweep: &results.Sweep{Probe: "term-vote", Metric: "election", SlotsAxis: "max-concurrent-io", Axes: []results.Axis{
-			results.NewAxis("max-concurrent-io", []string{"4", "16", "64"}),
+		Sweep: &results.Sweep{Probe: "term-vote", Metric: "election", SlotsAxis: "io-semaphore", Axes: []results.Axis{
+			results.NewAxis("io-semaphore", []string{"4", "16", "64"}),
 		}},
 	}
 	for slots, rate := range map[string]float64{"4": 10, "16": 40, "64": 40} {
-		at := map[string]string{"max-concurrent-io": slots}
+		at := map[string]string{"io-semaphore": slots}
 		run.Steps = append(run.Steps, results.Step{Name: "term-vote", Probe: "term-vote", Labels: at, Measurements: measured("election", rate)})
 	}
 	if conf := pasted(t, run); conf.JetStreamConcurrentIOs != 16 {

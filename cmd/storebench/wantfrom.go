@@ -21,14 +21,14 @@ import (
 func (f *checkFlags) addWant(cmd *cobra.Command, help string) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.want, "want", "", help+", NAME=VALUE,... of "+strings.Join(engine.Wants(), ", ")+"; what is not named stays as in the profile")
-	flags.StringVar(&f.from.where, "want-from", "", "take the workload from a cluster that runs: a server's monitoring port (nats-0:8222), a context of the nats CLI, nats://HOST, or a store directory; --want and the flags of the server win over what is found")
-	flags.StringVar(&f.from.creds, "creds", "", "the credentials file for --want-from nats://HOST")
+	flags.StringVar(&f.from.where, "workload-from", "", "take the workload from a cluster that runs: a server's monitoring port (nats-0:8222), a context of the nats CLI, nats://HOST, or a store directory; --want and the flags of the server win over what is found")
+	flags.StringVar(&f.from.creds, "creds", "", "the credentials file for --workload-from nats://HOST")
 }
 
 // addServer adds the flags for how the server is set up.
 func (f *checkFlags) addServer(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.slots, "max-concurrent-io", "", "I/O slots of nats-server, 4 to 8192")
+	flags.StringVar(&f.slots, "io-semaphore", "", "I/O slots of nats-server, 4 to 8192")
 	flags.StringVar(&f.serverVersion, "server-version", "", "judge for this nats-server, 2.10 or newer, with its default I/O slots")
 	flags.StringVar(&f.natsConfig, "nats-config", "", "take I/O slots, sync mode, cipher and (without DIR) the store directory from this nats.conf")
 	flags.StringVar(&f.cipher, "cipher", "", "encryption at rest: none, chacha or aes")
@@ -36,14 +36,14 @@ func (f *checkFlags) addServer(cmd *cobra.Command) {
 	flags.StringVar(&f.sync, "sync", "", "sync_interval of the server: default or always")
 }
 
-// fill turns what --want-from finds into the flags that say the same, but for those that the user gave. It
+// fill turns what --workload-from finds into the flags that say the same, but for those that the user gave. It
 // shows them, and asks for what was not seen. notes are for the run's document.
 func (f *checkFlags) fill(cmd *cobra.Command) (notes []string, err error) {
-	if err := checkNamed(cmd, "want", "want-from", "creds"); err != nil {
+	if err := checkNamed(cmd, "want", "workload-from", "creds"); err != nil {
 		return nil, err
 	}
 	if f.from.creds != "" && !strings.Contains(f.from.where, "://") {
-		return nil, usagef("--creds goes with --want-from nats://HOST")
+		return nil, usagef("--creds goes with --workload-from nats://HOST")
 	}
 	if f.from.where == "" {
 		return nil, nil
@@ -71,7 +71,7 @@ func (p place) failed(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%s gives no answer in time: name another server, see what is wrong with this one (storebench doctor), or say with --want what it does", p.name())
 	}
-	return fmt.Errorf("--want-from: %w", err)
+	return fmt.Errorf("--workload-from: %w", err)
 }
 
 // take sets the flags that the user left out. What a nats.conf says wins over what was found, too.
@@ -118,7 +118,7 @@ func (f *checkFlags) asFlags() string {
 	line := "--want " + f.want
 	for _, flag := range []struct{ name, value string }{
 		{"nats-config", f.natsConfig}, {"sync", f.sync}, {"cipher", f.cipher}, {"compression", f.compression},
-		{"server-version", f.serverVersion}, {"max-concurrent-io", f.slots},
+		{"server-version", f.serverVersion}, {"io-semaphore", f.slots},
 	} {
 		if flag.value != "" {
 			line += " --" + flag.name + " " + flag.value

@@ -53,8 +53,8 @@ func TestWantFromHere(t *testing.T) {
 		}
 	}
 	for _, place := range []string{monitored, store, store + "/jetstream"} {
-		_, told, err := showProfile(t, "raft", "--want-from", place)
-		const want = ",size=500B,streams=1,consumers=0,replicas=1 --sync always --cipher none --server-version 2.15.3 --max-concurrent-io 64\n"
+		_, told, err := showProfile(t, "raft", "--workload-from", place)
+		const want = ",size=500B,streams=1,consumers=0,replicas=1 --sync always --cipher none --server-version 2.15.3 --io-semaphore 64\n"
 		if err != nil || !strings.HasSuffix(told, want) || !strings.Contains(told, "in the busiest") {
 			t.Errorf("%s: %v, want %q:\n%s", place, err, want, told)
 		}

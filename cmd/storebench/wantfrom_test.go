@@ -126,18 +126,18 @@ func TestWantFrom(t *testing.T) {
 		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{",size=500B" + counts + "--sync always --cipher aes"}},
 		{"a store", []string{store, "--sync", "default", "--server-version", "2.12.4"}, exitPass, []string{"in the busiest", ",size=500B" + counts + "--sync default --cipher none --server-version 2.12.4"}},
 		{"an encrypted store", []string{hidden}, exitUsage, []string{"--cipher aes", "add --want rate=… (messages a second), and --want size=…"}},
-		{"what the user says wins", []string{store, "--want", "rate=77,streams=9", "--sync", "always", "--cipher", "chacha", "--max-concurrent-io", "64"}, exitPass, []string{"size=500B,consumers=3,replicas=1,rate=77,streams=9 --sync always --cipher chacha --max-concurrent-io 64"}},
+		{"what the user says wins", []string{store, "--want", "rate=77,streams=9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"size=500B,consumers=3,replicas=1,rate=77,streams=9 --sync always --cipher chacha --io-semaphore 64"}},
 		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: say with --want"}},
 		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
 		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
 		{"a port for clients", []string{plain.Addr().String()}, exitTool, []string{"4222 is for clients"}},
-		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --want-from nats://HOST"}},
+		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
 		{"a contradiction", []string{store, "--sync", "default", "--server-version", "2.15", "--want", "replicas=3,groups=1"}, exitUsage, []string{"2 streams with replicas are at least as many Raft groups"}},
 		{"too many replicas", []string{store, "--sync", "default", "--server-version", "2.15", "--want", "replicas=7"}, exitUsage, []string{"at most 5 replicas"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			stdout, stderr, err := showProfile(t, append([]string{"raft", "--want-from"}, test.args...)...)
+			stdout, stderr, err := showProfile(t, append([]string{"raft", "--workload-from"}, test.args...)...)
 			told := stderr + fmt.Sprint(err)
 			if exitCode(err) != test.code || (err == nil) != (stdout != "") {
 				t.Errorf("exit code %d, want %d:\n%s", exitCode(err), test.code, told)

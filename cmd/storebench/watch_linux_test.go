@@ -33,7 +33,7 @@ type watching struct {
 
 func watchVolume(t *testing.T, dir string, args ...string) *watching {
 	t.Helper()
-	cmd := programtest.Command(t, "storebench", append([]string{"monitor", dir, "--listen", "127.0.0.1:0", "--every", "100ms", "--reserve", "1MiB"}, args...)...)
+	cmd := programtest.Command(t, "storebench", append([]string{"monitor", dir, "--listen", "127.0.0.1:0", "--every", "100ms", "--min-free", "1MiB"}, args...)...)
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

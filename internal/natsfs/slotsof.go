@@ -65,7 +65,7 @@ func SlotsOf(version string, cores int) (slots int, note string, err error) {
 	line, newer, known := lineOf(major, minor)
 	switch {
 	case !known:
-		return 0, "", fmt.Errorf("nats-server version %q: the slots of 2.10 to 2.%d are known (there is no 2.13); give --max-concurrent-io for another", version, newestLine)
+		return 0, "", fmt.Errorf("nats-server version %q: the slots of 2.10 to 2.%d are known (there is no 2.13); give --io-semaphore for another", version, newestLine)
 	case newer:
 		slots, _ = line.of(newestPatch, cores)
 		note = fmt.Sprintf("%d.%d counts as 2.%d, the newest version known here", major, minor, newestLine)

@@ -36,7 +36,7 @@ const (
 var errSlow = errors.New("the volume became slow")
 
 // watch compares the last reads with the first ones, as the canary of check
-// --beside-live-data does with its fsyncs.
+// --allow-live does with its fsyncs.
 type watch struct {
 	first time.Duration // median; 0 until there are as many as a window
 	last  []time.Duration

@@ -154,11 +154,11 @@ func TestHarmless(t *testing.T) {
 func TestTableStaysWhole(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
 	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{Whole: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{
-		{"raw-sync-sequential fdatasync p50", "-83 %", "482 MiB/s", "82.5 MiB/s", "short of CPU (29 %, 28 %)"},
+		{"fsync-sequential fdatasync p50", "-83 %", "482 MiB/s", "82.5 MiB/s", "short of CPU (29 %, 28 %)"},
 		{"drain", "+1 %", "2 s", "2 s", "too few rounds (4, 3)"},
 	}}}}
 	var out strings.Builder
-	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^raw-sync-sequential .* short of CPU \(29 %, 28 %\)$`).MatchString(out.String()) {
+	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^fsync-sequential .* short of CPU \(29 %, 28 %\)$`).MatchString(out.String()) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }

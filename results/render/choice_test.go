@@ -18,7 +18,7 @@ func TestChoice(t *testing.T) {
 		return Candidate{name, &report}
 	}
 	less, slow, own := healthy(t), sick(t), sick(t)
-	less.Profile.Limits[2] = limit(t, "raw-sync.fdatasync rate > 800/s", profiles.LevelFail, "")
+	less.Profile.Limits[2] = limit(t, "fsync.fdatasync rate > 800/s", profiles.LevelFail, "")
 	slow.Profile.Limits[2].Title = "Flushes a second"
 	for name, test := range map[string]struct {
 		all    []Candidate
@@ -31,7 +31,7 @@ func TestChoice(t *testing.T) {
 		"none":                       {[]Candidate{candidate("slow", slow)}, results.Fail, "NONE none carries raft/1. Not slow: flushes a second 400/s, limit > 500/s."},
 		"no answer beside a failure": {[]Candidate{candidate("slow", slow), candidate("gone", nil)}, results.Inconclusive, "NONE none is known to carry raft/1. Not slow: flushes a second 400/s, limit > 500/s. No answer from gone."},
 		"no answers":                 {[]Candidate{candidate("a", nil), candidate("b", nil)}, results.Inconclusive, "NONE none is known to carry raft/1. No answer from a and b."},
-		"a limit of one's own":       {[]Candidate{candidate("slow", own)}, results.Fail, "NONE none carries raft/1. Not slow: raw-sync.fdatasync rate > 500/s, measured 400/s."},
+		"a limit of one's own":       {[]Candidate{candidate("slow", own)}, results.Fail, "NONE none carries raft/1. Not slow: fsync.fdatasync rate > 500/s, measured 400/s."},
 		"judged in part":             {[]Candidate{candidate("a", partial(t))}, results.Inconclusive, "NONE none is known to carry raft/1. a is undecided: 1 limit was not judged."},
 		"undecided beside one":       {[]Candidate{candidate("a", unclear(t)), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a is undecided: the run was interrupted."},
 		"less room":                  {[]Candidate{candidate("a", less), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a works with less room (1.25×)."},

@@ -56,7 +56,7 @@ func bracketed(s string) string {
 	return "[" + s + "]"
 }
 
-// limitText is the limit as profiles and --limit write it, where the title is another; nothing where no user can set it.
+// limitText is the limit as profiles and --threshold write it, where the title is another; nothing where no user can set it.
 func limitText(f results.Finding) string {
 	if f.Limit == nil || f.Planned() {
 		return ""

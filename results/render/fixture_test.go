@@ -58,20 +58,20 @@ func healthy(t testing.TB) *results.Run {
 		Budget: 15,
 		Slots:  results.Slots{Judged: []int{4096}, Source: "the default of nats-server 2.15.2"},
 	}
-	addStep(run, results.Step{Name: "raw-sync", Probe: "raw-sync", Topic: "device", Asked: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
+	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Asked: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
 		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), number("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
 	addStep(run, storm("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), number("drain", measure.Seconds, .41, .38, .402), number("groups_elected", measure.Count, 19000, 21000, 20000))
 	run.Profile.Limits = []profiles.Limit{
 		limit(t, "term-vote.election max < 4s", profiles.LevelFail, "A group that is not done within 4 s stands for election again."),
-		limit(t, "raw-sync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
-		limit(t, "raw-sync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
-		limit(t, "raw-sync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
+		limit(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
+		limit(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
+		limit(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
 	}
 	for i, title := range []string{"Election storm of {groups} Raft groups", "Longest flush (fdatasync), {concurrency} at once", "", "Flush (fdatasync), p99"} {
 		run.Profile.Limits[i].Title = title // the third has none of its own
 	}
 	run.Profile.Figures = []profiles.Figure{
-		figureOf(t, "raw-sync.fdatasync rate", "Flushes a second", ""),
+		figureOf(t, "fsync.fdatasync rate", "Flushes a second", ""),
 		figureOf(t, "term-vote.groups_elected value", "Raft groups elected within {bound}", "raft-groups"),
 	}
 	return run
@@ -132,10 +132,10 @@ func unclear(t testing.TB) *results.Run {
 		*r = round(i, 3*time.Second, 5*time.Second, 2000)
 		r.Context.CPU = &measure.CPU{Busy: .99, Steal: .4}
 	}
-	for _, step := range []string{"raw-sync", "election-storm"} {
+	for _, step := range []string{"fsync", "election-storm"} {
 		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds fitted into the budget of 15s"})
 	}
-	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "raw-sync", Round: 2, At: started.Add(12 * time.Second), Detail: "the user ended the run"})
+	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "fsync", Round: 2, At: started.Add(12 * time.Second), Detail: "the user ended the run"})
 	run.Interrupted = true
 	return run
 }
@@ -145,7 +145,7 @@ func soaked(t testing.TB) *results.Run {
 	run := healthy(t)
 	run.Ended, run.Budget = started.Add(30*time.Minute), 1800
 	run.Profile.Steady = true
-	run.Profile.Figures = []profiles.Figure{figureOf(t, "raw-sync.fdatasync p50", "Flush, p50", ""), figureOf(t, "raw-sync.fdatasync max", "Flush, longest", "")}
+	run.Profile.Figures = []profiles.Figure{figureOf(t, "fsync.fdatasync p50", "Flush, p50", ""), figureOf(t, "fsync.fdatasync max", "Flush, longest", "")}
 	run.Profile.Limits = run.Profile.Limits[1:2]
 	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
 	rounds := &run.Steps[0].Measurements[0].Rounds
@@ -165,7 +165,7 @@ func soaked(t testing.TB) *results.Run {
 // partial left a step out.
 func partial(t testing.TB) *results.Run {
 	run := healthy(t)
-	run.Profile.Steps = []profiles.Step{{Name: "raw-sync", Probe: "raw-sync"}, {Name: "election-storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}}}
+	run.Profile.Steps = []profiles.Step{{Name: "fsync", Probe: "fsync"}, {Name: "election-storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}}}
 	run.Skipped = []string{"election-storm"}
 	run.Steps = run.Steps[:1]
 	return run
@@ -192,9 +192,9 @@ func servers(t testing.TB) *results.Run {
 // slots; one of its storms was cut. Its memory is wanted for more groups.
 func swept(t testing.TB) *results.Run {
 	run := sweepRun(t, []results.Axis{
-		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "max-concurrent-io", Values: []string{"4", "16", "64", "4096"}},
+		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
 	}, func(at map[string]string) []measure.Round {
-		groups, slots := whole(t, at["groups"]), whole(t, at["max-concurrent-io"])
+		groups, slots := whole(t, at["groups"]), whole(t, at["io-semaphore"])
 		took := time.Duration(1+groups/min(groups, slots)) * 25 * time.Millisecond
 		if groups == 512 && slots == 4 {
 			cut := round(0, time.Second, 4*time.Second, 300)
@@ -216,7 +216,7 @@ func swept(t testing.TB) *results.Run {
 		groups := float64(whole(t, s.Labels["groups"]))
 		memory := number("memory", measure.Bytes, 50e6+1e5*groups, 51e6+1e5*groups, 49e6+1e5*groups)
 		memory.Kind = measure.Memory
-		if s.Labels["max-concurrent-io"] != "4" {
+		if s.Labels["io-semaphore"] != "4" {
 			s.Measurements = append(s.Measurements, memory)
 		}
 	}
@@ -226,14 +226,14 @@ func swept(t testing.TB) *results.Run {
 // sweptInPart is a sweep along one axis, interrupted, with a cell that the noise
 // says little of, one with too short a turn and one without data.
 func sweptInPart(t testing.TB) *results.Run {
-	run := sweepRun(t, []results.Axis{{Parameter: "max-concurrent-io", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
-		if at["max-concurrent-io"] == "64" {
+	run := sweepRun(t, []results.Axis{{Parameter: "io-semaphore", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
+		if at["io-semaphore"] == "64" {
 			return nil
 		}
 		var rounds []measure.Round
 		for i := range 3 {
 			r := round(i, 20*time.Millisecond, 80*time.Millisecond, 40)
-			r.Elapsed *= 1 + float64(i*whole(t, at["max-concurrent-io"]))/40
+			r.Elapsed *= 1 + float64(i*whole(t, at["io-semaphore"]))/40
 			rounds = append(rounds, r)
 		}
 		return rounds
@@ -263,7 +263,7 @@ func sweepRun(t testing.TB, axes []results.Axis, rounds func(at map[string]strin
 	run := healthy(t)
 	run.Steps, run.Profile.Limits, run.Slots = nil, nil, results.Slots{}
 	run.Profile.Figures = nil
-	run.Sweep = &results.Sweep{Probe: "term-vote", Axes: axes, Metric: "election", SlotsAxis: "max-concurrent-io"}
+	run.Sweep = &results.Sweep{Probe: "term-vote", Axes: axes, Metric: "election", SlotsAxis: "io-semaphore"}
 	set := map[string]string{}
 	for _, axis := range axes {
 		set[axis.Parameter] = strings.Join(axis.Values, ",")
@@ -305,9 +305,9 @@ func odd(t testing.TB) *results.Run {
 
 func storm(name, slots string) results.Step {
 	return results.Step{
-		Name: name, Probe: "term-vote", Labels: map[string]string{"max-concurrent-io": slots}, Slots: whole(nil, slots),
+		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": slots}, Slots: whole(nil, slots),
 		Topic: "elections", Asked: "2,000 Raft groups, each a voter, " + measure.Readable(slots) + " I/O slots",
-		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "max-concurrent-io": slots},
+		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "io-semaphore": slots},
 	}
 }
 

@@ -48,7 +48,7 @@ func TestPrometheusLints(t *testing.T) {
 // TestPrometheusLabels shows that a measurement's label cannot take the place of
 // one of ours.
 func TestPrometheusLabels(t *testing.T) {
-	got := ownLabels(map[string]string{"max-concurrent-io": "6", "step": "mine", "8th": "x"})
+	got := ownLabels(map[string]string{"io-semaphore": "6", "step": "mine", "8th": "x"})
 	want := []string{"_8th", "x", "max_concurrent_io", "6", "label_step", "mine"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("labels (-want +got):\n%s", diff)

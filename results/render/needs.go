@@ -39,7 +39,7 @@ func needsBeside(r Report) string {
 	most, tried := busiest(n), statesTried(r.Run)
 	steady := page.If(w.Consumers > 0, "%s writes a second all of the time for its consumers' states (on ext4%s), and besides for ",
 		measure.Amount(float64(w.Consumers)*w.StateWrites(), measure.Count), page.If(tried != "", "; %s here", tried))
-	return fmt.Sprintf("This workload asks a disk for %s%s at times: %s. storebench plan --needs counts all of it.", steady, workWords(most.Work), most.Title)
+	return fmt.Sprintf("This workload asks a disk for %s%s at times: %s. storebench plan --requirements counts all of it.", steady, workWords(most.Work), most.Title)
 }
 
 // statesTried says for how many of the workload's consumers it was tried what they write; empty where that is all, or
@@ -99,7 +99,7 @@ func needParts(n *results.Need) []page.Part {
 	}
 	asks.Rest = roomWords(n)
 	if n.Always == nil {
-		asks.Rest = "What it asks all of the time was not counted in this run: storebench plan --needs does that."
+		asks.Rest = "What it asks all of the time was not counted in this run: storebench plan --requirements does that."
 		return []page.Part{asks}
 	}
 	sold := page.Part{

@@ -79,9 +79,9 @@ func TestWantedSentence(t *testing.T) {
 	some := healthy(t)
 	some.Steps[0].Busy = 10
 	for want, run := range map[string]*results.Run{
-		"it fits: rate 5,000; what its consumers write was tried for only 10 of them":                     some,
-		"it fits: rate 5,000; what its consumers write was not tried":                                     healthy(t),
-		"it does not fit: rate 5,000; what breaks first: raw-sync.fdatasync rate > 500/s (cause: device)": sick(t),
+		"it fits: rate 5,000; what its consumers write was tried for only 10 of them":                  some,
+		"it fits: rate 5,000; what its consumers write was not tried":                                  healthy(t),
+		"it does not fit: rate 5,000; what breaks first: fsync.fdatasync rate > 500/s (cause: device)": sick(t),
 	} {
 		run.Wanted = "rate 5,000"
 		if got := sentence(NewReport(run)); got != want {

@@ -223,7 +223,7 @@ func outcome(f results.Finding) string {
 // topics are all limits, by what of a server they are about, each with its reason and what it means.
 func (s story) topics() (parts []page.Part) {
 	for _, t := range topics(s.Verdict.Findings) {
-		p := page.Part{Title: capital(t.name) + ": " + countWords(t.findings), Folded: true, Columns: []string{"what", "status", "#observed", "#95 % CI", "#limit", "#headroom", "#as --limit takes it"}}
+		p := page.Part{Title: capital(t.name) + ": " + countWords(t.findings), Folded: true, Columns: []string{"what", "status", "#observed", "#95 % CI", "#limit", "#headroom", "#as --threshold takes it"}}
 		told := map[string]bool{}
 		for _, f := range t.findings {
 			p.Rows, p.Marks = append(p.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f), margin(f), limitText(f)}), append(p.Marks, f.Status.String())

@@ -19,7 +19,7 @@ import (
 // maxPage is how large the page of a run may be at most, in bytes.
 const maxPage = 1500 << 10
 
-// largestRun is a run of more than any built-in profile asks, even with --budget
+// largestRun is a run of more than any built-in profile asks, even with --duration
 // 10m: 16 steps with 4 latencies each, extended to 10 rounds of 25 s, whose
 // operations take a time about one of their own second and now and then a
 // hundred times that.
@@ -44,7 +44,7 @@ func largestRun(t testing.TB) *results.Run {
 		for m := range 4 {
 			measured = append(measured, measure.Measurement{Metric: fmt.Sprint("metric_", m), Unit: measure.Seconds, Rounds: rounds})
 		}
-		addStep(run, results.Step{Name: fmt.Sprint("step-", s), Probe: "raw-sync", Parameters: map[string]string{"size": "2300B"}}, measured...)
+		addStep(run, results.Step{Name: fmt.Sprint("step-", s), Probe: "fsync", Parameters: map[string]string{"size": "2300B"}}, measured...)
 	}
 	return run
 }

@@ -224,8 +224,8 @@ func TestUndecidedWarning(t *testing.T) {
 
 // A volume that ran full is not mended by what would help a limit of the same step.
 func TestOwnAdviceStays(t *testing.T) {
-	full := results.Judge(&results.Run{Incidents: []results.Incident{{Kind: results.Full, Step: "raw-sync"}}}).Findings[0]
-	slow := results.Finding{Name: "slow", Step: "raw-sync", Status: results.Warn, Cause: &cause.Cause{Name: cause.CPU}}
+	full := results.Judge(&results.Run{Incidents: []results.Incident{{Kind: results.Full, Step: "fsync"}}}).Findings[0]
+	slow := results.Finding{Name: "slow", Step: "fsync", Status: results.Warn, Cause: &cause.Cause{Name: cause.CPU}}
 	all := troubles(results.Verdict{Status: results.Inconclusive, Findings: []results.Finding{full, slow}})
 	if len(all) != 2 || !strings.HasPrefix(all[0].advice, "free space") {
 		t.Errorf("%+v", all)

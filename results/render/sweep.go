@@ -86,7 +86,7 @@ func foundBy(d results.Document) []found {
 	switch slots := d.Matrix.Slots; {
 	case slots == nil:
 	case slots.Line == "":
-		all = append(all, found{name: "slots", what: "cannot be recommended", reason: slots.Reason + ". More --rounds, a longer --duration or a quieter machine may decide it."})
+		all = append(all, found{name: "slots", what: "cannot be recommended", reason: slots.Reason + ". More --rounds, a longer --round-duration or a quieter machine may decide it."})
 	default:
 		all = append(all, found{name: "slots", what: slots.Line + ", the fewest that reach 95 % of the best throughput", conf: natsConf(setting{fmt.Sprintf("max_concurrent_io: %d", slots.Enough), slots.Reason, slotsVersions})})
 	}

@@ -22,7 +22,7 @@ to do: give the server more I/O slots: max_concurrent_io, or a nats-server from 
 ]]></failure>
 		</testcase>
 	</testsuite>
-	<testsuite name="raw-sync: writes of 2,300 B, 1 writer" tests="3" failures="1" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="1" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="FAIL 1.25× short on small/3"></property>
@@ -32,11 +32,11 @@ to do: give the server more I/O slots: max_concurrent_io, or a nats-server from 
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="raw-sync.fdatasync rate &gt; 500/s" classname="storebench.small.raw-sync" time="3.000">
-			<failure message="observed 400/s [400/s], limit rate &gt; 500/s, cause device" type="fail"><![CDATA[raw-sync.fdatasync rate > 500/s
-limit: raw-sync.fdatasync rate > 500/s
-at: raw-sync: writes of 2,300 B, 1 writer
+		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000">
+			<failure message="observed 400/s [400/s], limit rate &gt; 500/s, cause device" type="fail"><![CDATA[fsync.fdatasync rate > 500/s
+limit: fsync.fdatasync rate > 500/s
+at: fsync: writes of 2,300 B, 1 writer
 observed: 400/s [400/s], in 3 s of measuring
 reason: under the limit
 cause: device: nvme1n1 was 98 % busy; a flush took 30 ms on average; a write took 2 ms on average
@@ -44,10 +44,10 @@ for NATS: The workload's own rate.
 to do: take a volume whose device flushes faster (more provisioned IOPS, a local disk, a cache that survives a power cut), or put fewer streams and Raft groups on it
 ]]></failure>
 		</testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.raw-sync" time="3.000">
+		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000">
 			<system-out><![CDATA[WARN Flush (fdatasync), p99
-limit: raw-sync.fdatasync p99 < 10ms
-at: raw-sync: writes of 2,300 B, 1 writer
+limit: fsync.fdatasync p99 < 10ms
+at: fsync: writes of 2,300 B, 1 writer
 observed: 45.0 ms [≥ 37.5 ms], in 3 s of measuring
 reason: over the limit
 cause: device: nvme1n1 was 98 % busy; a flush took 30 ms on average; a write took 2 ms on average

@@ -12,7 +12,7 @@
 		</properties>
 		<testcase name="Election storm of 2,000 Raft groups" classname="storebench.small.election-storm" time="3.000"></testcase>
 	</testsuite>
-	<testsuite name="raw-sync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -22,9 +22,9 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="raw-sync.fdatasync rate &gt; 500/s" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.raw-sync" time="3.000"></testcase>
+		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 	<testsuite name="odd size=8KiB" tests="3" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
@@ -41,9 +41,9 @@
 limit: odd.lost rate > 1/s
 at: odd size=8KiB
 observed: 0/s [≥ 0/s], in 1 s of measuring
-reason: not enough data: the limit lies within the 95 % CI over 1 round; a longer --budget may decide it
+reason: not enough data: the limit lies within the 95 % CI over 1 round; a longer --duration may decide it
 for NATS: Nothing.
-to do: run it again with a longer --budget on a quiet machine
+to do: run it again with a longer --duration on a quiet machine
 ]]></system-out>
 		</testcase>
 		<testcase name="odd.huge value &lt; 1KiB" classname="storebench.small.odd.size=8KiB" time="3.000">
@@ -54,7 +54,7 @@ observed: 4194304 TiB, in 3 s of measuring
 reason: over the limit in the worst of 3 rounds
 cause: unknown: this system has neither pressure figures (PSI) nor counters of the block device
 for NATS: Nothing.
-to do: run it again with a longer --budget, and look at the rounds with --verbose
+to do: run it again with a longer --duration, and look at the rounds with --verbose
 ]]></system-out>
 		</testcase>
 		<testcase name="odd.missing p99.9 &lt; 1s" classname="storebench.small.odd.size=8KiB" time="0.000">

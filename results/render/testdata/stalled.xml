@@ -49,7 +49,7 @@ to do: run it again; if it stays inconclusive, remove what the reason names
 ]]></error>
 		</testcase>
 	</testsuite>
-	<testsuite name="raw-sync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="FAIL"></property>
@@ -59,8 +59,8 @@ to do: run it again; if it stays inconclusive, remove what the reason names
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="raw-sync.fdatasync rate &gt; 500/s" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.raw-sync" time="3.000"></testcase>
+		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 </testsuites>

@@ -22,7 +22,7 @@ to do: run it again and let it end
 			<error message="observed 2" type="inconclusive"><![CDATA[every cell was measured
 at: the whole run
 observed: 2
-reason: 1 of 3 cells have no data: term-vote max-concurrent-io=64
+reason: 1 of 3 cells have no data: term-vote io-semaphore=64
 for NATS: the table has gaps; its other cells are valid
 to do: run it again; if it stays inconclusive, remove what the reason names
 ]]></error>

@@ -12,7 +12,7 @@
 		</properties>
 		<testcase name="Election storm of 2,000 Raft groups" classname="storebench.small.election-storm" time="3.000"></testcase>
 	</testsuite>
-	<testsuite name="raw-sync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="WARN 2.00× on small/3"></property>
@@ -22,17 +22,17 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="raw-sync.fdatasync rate &gt; 500/s" classname="storebench.small.raw-sync" time="3.000"></testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.raw-sync" time="3.000">
+		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000">
 			<system-out><![CDATA[WARN Flush (fdatasync), p99
-limit: raw-sync.fdatasync p99 < 10ms
-at: raw-sync: writes of 2,300 B, 1 writer
+limit: fsync.fdatasync p99 < 10ms
+at: fsync: writes of 2,300 B, 1 writer
 observed: 25.0 ms [≥ 13.0 ms], in 3 s of measuring
 reason: over the limit
 cause: unknown: tasks waited for I/O 0 % of the time (PSI); the wait is not in a block device
 for NATS: A rule of thumb for any Raft log.
-to do: run it again with a longer --budget, and look at the rounds with --verbose
+to do: run it again with a longer --duration, and look at the rounds with --verbose
 ]]></system-out>
 		</testcase>
 	</testsuite>

@@ -110,7 +110,7 @@ func (e *engine) gentler() string {
 	if !e.plan.checks() {
 		return "measure an empty volume of the same kind"
 	}
-	return "--beside-live-data runs fewer steps at a limited rate, and stops when they slow the volume down"
+	return "--allow-live runs fewer steps at a limited rate, and stops when they slow the volume down"
 }
 
 // tidy removes what dead runs of this user left on a ground. What cannot be removed keeps the
@@ -263,15 +263,15 @@ func (e *engine) roomBeside(g *ground, others []volume.Marker) error {
 // less is how to ask for less room.
 func (e *engine) less() string {
 	if e.req.Plan || e.req.Needs || e.req.Wanted != "" {
-		return "a smaller workload, --reserve"
+		return "a smaller workload, --min-free"
 	}
 	if !e.plan.checks() {
-		return "smaller values, --set max-bytes=1MiB or --set groups=100 where the probe has them, --reserve"
+		return "smaller values, --set max-bytes=1MiB or --set groups=100 where the probe has them, --min-free"
 	}
 	if e.run.Profile.Name == "quick" {
-		return "--skip, --reserve"
+		return "--skip, --min-free"
 	}
-	return "--profile quick, --skip, --reserve"
+	return "--profile quick, --skip, --min-free"
 }
 
 func (g *ground) lacksFiles(need probes.Need) bool {

@@ -13,19 +13,19 @@ func TestAsksOtherwise(t *testing.T) {
 		want bool
 	}{
 		{"no flag", func(*testing.T, *Options) {}, false},
-		{"--budget 5m", func(_ *testing.T, o *Options) { o.Budget = 5 * time.Minute }, false},
-		{"--budget 20s", func(_ *testing.T, o *Options) { o.Budget = 20 * time.Second }, true},
+		{"--duration 5m", func(_ *testing.T, o *Options) { o.Budget = 5 * time.Minute }, false},
+		{"--duration 20s", func(_ *testing.T, o *Options) { o.Budget = 20 * time.Second }, true},
 		{"--set to what it is", func(_ *testing.T, o *Options) { o.Set = []Override{{"block-sync", "cipher", "none"}} }, false},
 		{"--set", func(_ *testing.T, o *Options) { o.Set = []Override{{"term-vote", "groups", "500"}} }, true},
 		{"--sync default", func(_ *testing.T, o *Options) { o.Set = []Override{{"", "sync", "default"}} }, false},
 		{"--sync always", func(_ *testing.T, o *Options) {
 			o.Set, o.Profile.Workload.Sync = []Override{{"", "sync", "always"}}, "always"
 		}, true},
-		{"--max-concurrent-io 4096", func(_ *testing.T, o *Options) { o.Slots = []string{"4096"} }, false},
-		{"--max-concurrent-io 6", func(_ *testing.T, o *Options) { o.Slots = []string{"6"} }, true},
+		{"--io-semaphore 4096", func(_ *testing.T, o *Options) { o.Slots = []string{"4096"} }, false},
+		{"--io-semaphore 6", func(_ *testing.T, o *Options) { o.Slots = []string{"6"} }, true},
 		{"--skip", func(_ *testing.T, o *Options) { o.Skip = []string{"recovery"} }, true},
-		{"--beside-live-data", func(_ *testing.T, o *Options) { o.BesideLiveData = true }, true},
-		{"--limit", func(t *testing.T, o *Options) {
+		{"--allow-live", func(_ *testing.T, o *Options) { o.BesideLiveData = true }, true},
+		{"--threshold", func(t *testing.T, o *Options) {
 			o.Profile.Limits = append(o.Profile.Limits, parsed(t, "block-write mean < 1ms"))
 		}, true},
 		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Limits = o.Profile.Limits[1:] }, true},

@@ -23,7 +23,7 @@ func TestVolumeThatNeedsTheCPUs(t *testing.T) {
 	const burnt = 25 * time.Millisecond // of each flush
 	volume := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir(), Faults: slowtest.Faults(t, "fsync burn "+burnt.String())})
 	doc := filepath.Join(t.TempDir(), "run.json")
-	programtest.Run(t, "check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s", "-o", "json="+doc)
+	programtest.Run(t, "check", volume.Path(), "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", "30s", "-o", "json="+doc)
 	run, rounds := programtest.Document(t, doc), 0
 	for _, m := range run.Measurements() {
 		for _, r := range m.Rounds {

@@ -15,8 +15,8 @@ func TestFailFast(t *testing.T) {
 	t.Parallel()
 	dir := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir(), Faults: slowtest.Faults(t, "flush 100ms")}).Path()
 	programtest.Ask(t, func(doc string) programtest.Outcome {
-		return programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--limit", "raw-sync.fdatasync max < 1ms",
-			"--budget", "10s", "-o", "text", "-o", "json="+doc)
+		return programtest.Run(t, "check", dir, "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--threshold", "fsync.fdatasync max < 1ms",
+			"--duration", "10s", "-o", "text", "-o", "json="+doc)
 	}, func(a programtest.Answer) []string {
 		wrong := a.Exits(3)
 		for step, m := range a.Run.Measurements() {

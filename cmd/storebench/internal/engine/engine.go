@@ -59,7 +59,7 @@ type Request struct {
 	// StartAt is when measuring is to begin, for runs that are to begin together; the zero
 	// value is at once. The budget counts from then.
 	StartAt time.Time
-	// SlotsSource says whose I/O slots are judged, such as "--max-concurrent-io".
+	// SlotsSource says whose I/O slots are judged, such as "--io-semaphore".
 	SlotsSource string
 	Notes       []string // caveats known before the run
 	Wanted      string   // the workload that the user asks about, in words

@@ -29,9 +29,9 @@ func TestLastChecksumReads(t *testing.T) {
 		t.Run(cipher, func(t *testing.T) {
 			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
-			lines := trace(t, "read,pread64", "check", programtest.Target(t), "--profile", "full", "--only", "last-checksum", "--budget", "20s",
+			lines := trace(t, "read,pread64", "check", programtest.Target(t), "--profile", "full", "--probe", "last-checksum", "--duration", "20s",
 				"--set", "last-checksum.cipher="+cipher, "--set", "last-checksum.block-size=1MiB", "--set", "last-checksum.concurrency=2",
-				"--limit", "last-checksum.disk max < 1h", "-o", "json="+doc)
+				"--threshold", "last-checksum.disk max < 1h", "-o", "json="+doc)
 			seen := 0
 			for _, line := range lines {
 				if got := blockRead.FindStringSubmatch(line); got != nil {
@@ -85,13 +85,13 @@ func TestSlowChecksumsNameSlots(t *testing.T) {
 	slowtest.Long(t)
 	volume := slowtest.Block(t, slowvolume.BlockConfig{FS: "ext4", Size: 1 << 30, Dir: t.TempDir(), Faults: slowtest.Faults(t, "read 100ms")})
 	programtest.Ask(t, func(doc string) programtest.Outcome {
-		return programtest.Run(t, "check", volume.Path(), "--profile", "full", "--only", "last-checksum", "--max-concurrent-io", "4,16,4096",
+		return programtest.Run(t, "check", volume.Path(), "--profile", "full", "--probe", "last-checksum", "--io-semaphore", "4,16,4096",
 			"--set", "last-checksum.cipher=chacha", "--set", "last-checksum.block-size=128KiB", "--set", "last-checksum.concurrency=64",
-			"--limit", "last-checksum.disk max < 50ms", "-o", "text", "-o", "json="+doc)
+			"--threshold", "last-checksum.disk max < 50ms", "-o", "text", "-o", "json="+doc)
 	}, func(a programtest.Answer) []string {
 		wrong := a.Exits(3)
 		for slots, want := range map[string]cause.Name{"4": cause.Slots, "16": cause.Slots, "4096": cause.Device} {
-			step := "last-checksum max-concurrent-io=" + slots
+			step := "last-checksum io-semaphore=" + slots
 			f := a.Run.Finding(t, "last-checksum.disk max", step)
 			if f.Cause != nil && f.Cause.OfHost() && want == cause.Device {
 				continue // this machine was short of what it takes to tell
@@ -109,7 +109,7 @@ func TestSlowChecksumsNameSlots(t *testing.T) {
 // A store that the volume could not hold is refused before anything is written.
 func TestStoreThatDoesNotFit(t *testing.T) {
 	dir := programtest.Target(t)
-	o := programtest.Run(t, "check", dir, "--only", "recovery", "--set", "recovery.store-size=900TB")
+	o := programtest.Run(t, "check", dir, "--probe", "recovery", "--set", "recovery.store-size=900TB")
 	programtest.RequireCode(t, o, 2)
 	if !regexp.MustCompile(`a store of .* does not fit on`).MatchString(o.Stderr) {
 		t.Errorf("the error does not say what does not fit: %s", o.Stderr)
@@ -126,8 +126,8 @@ func TestPrecondition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := programtest.Run(t, append([]string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "15s",
-			"--set", "raw-sync.max-bytes=64MiB", "--set", "raw-sync.writes-per-second=10"}, flags...)...)
+		o := programtest.Run(t, append([]string{"check", volume.Path(), "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", "15s",
+			"--set", "fsync.max-bytes=64MiB", "--set", "fsync.writes-per-second=10"}, flags...)...)
 		if o.Code != 0 && o.Code != 4 { // so short a run may be inconclusive
 			t.Fatalf("exit code %d\n%s\n%s", o.Code, o.Stdout, o.Stderr)
 		}

@@ -38,7 +38,7 @@ func TestFrozen(t *testing.T) {
 	}
 	dir := slowtest.Block(t, slowvolume.BlockConfig{Size: 512 << 20, Dir: t.TempDir()}).Path()
 	check := func(budget string) (programtest.Outcome, string) {
-		o := programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", budget)
+		o := programtest.Run(t, "check", dir, "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", budget)
 		return o, strings.Join(strings.Fields(o.Stdout), " ")
 	}
 	thaw := freeze(t, dir)

@@ -26,7 +26,7 @@ func TestHungVolumeGetsItsVerdict(t *testing.T) {
 	const budget = 12 * time.Second
 	volume := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
 	// A pipe behind the program must end with it: no worker holds it open.
-	shell := programtest.Command(t, "bash", "-c", `"$0" check "$1" --profile quick --only raw-sync --skip raw-sync-sequential --budget 12s | cat; exit "${PIPESTATUS[0]}"`, programtest.Path, volume.Path())
+	shell := programtest.Command(t, "bash", "-c", `"$0" check "$1" --profile quick --probe fsync --skip fsync-sequential --duration 12s | cat; exit "${PIPESTATUS[0]}"`, programtest.Path, volume.Path())
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
@@ -62,7 +62,7 @@ func TestHungFromTheStart(t *testing.T) {
 	if err := volume.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	o := programtest.Run(t, "check", volume.Path(), "--profile", "quick", "--budget", "5s")
+	o := programtest.Run(t, "check", volume.Path(), "--profile", "quick", "--duration", "5s")
 	cleaned := programtest.Run(t, "clean", volume.Path())
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestHungMountBelow(t *testing.T) {
 		t.Fatal(err)
 	}
 	clean := programtest.Run(t, "clean", dir)
-	check := programtest.Run(t, "check", dir, "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s")
+	check := programtest.Run(t, "check", dir, "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", "30s")
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestHungElsewhere(t *testing.T) {
 	t.Parallel()
 	slowtest.Long(t)
 	volume := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
-	stuck := programtest.Command(t, programtest.Path, "check", volume.Path(), "--only", "raw-sync")
+	stuck := programtest.Command(t, programtest.Path, "check", volume.Path(), "--probe", "fsync")
 	stuck.Stdout, stuck.Stderr = io.Discard, io.Discard
 	if err := stuck.Start(); err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func TestHungElsewhere(t *testing.T) {
 	if err := volume.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	check := programtest.Run(t, "check", programtest.Target(t), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s")
+	check := programtest.Run(t, "check", programtest.Target(t), "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", "30s")
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestHungWhereTheReportGoes(t *testing.T) {
 func TestKilledRunIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	volume := slowtest.File(t, slowvolume.FileConfig{Dir: t.TempDir()})
-	run := programtest.Command(t, programtest.Path, "check", volume.Path(), "--only", "raw-sync")
+	run := programtest.Command(t, programtest.Path, "check", volume.Path(), "--probe", "fsync")
 	run.Stdout, run.Stderr = io.Discard, io.Discard
 	if err := run.Start(); err != nil {
 		t.Fatal(err)
@@ -181,7 +181,7 @@ func TestKilledRunIsFoundAgain(t *testing.T) {
 	if err != nil || len(leftover) != 1 {
 		t.Fatalf("leftovers: %v, %v", leftover, err)
 	}
-	again := []string{"check", volume.Path(), "--profile", "quick", "--only", "raw-sync", "--skip", "raw-sync-sequential", "--budget", "30s"}
+	again := []string{"check", volume.Path(), "--profile", "quick", "--probe", "fsync", "--skip", "fsync-sequential", "--duration", "30s"}
 	if o := programtest.Run(t, again...); o.Code != 1 || !strings.Contains(o.Stderr, "still waits for the disk") {
 		t.Errorf("beside a living worker: exit code %d\n%s", o.Code, o.Stderr)
 	}
@@ -217,7 +217,7 @@ func quiet(t *testing.T, volume *slowvolume.File) func() bool {
 
 func TestInterruptKeepsWhatWasMeasured(t *testing.T) {
 	dir, doc := programtest.Target(t), filepath.Join(t.TempDir(), "run.json")
-	run := programtest.Command(t, programtest.Path, "check", dir, "--only", "raw-sync,term-vote", "-o", "json="+doc)
+	run := programtest.Command(t, programtest.Path, "check", dir, "--probe", "fsync,term-vote", "-o", "json="+doc)
 	stderr, err := run.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -28,9 +28,9 @@ func TestCheckLimits(t *testing.T) {
 		{"a metric of its own", "block-sync.sync p99 < 1s", "sync", nil},
 		{"sizes in one form", "block-write{message-size=2048B} p99 < 10ms", "store", map[string]string{"message-size": "2KiB"}},
 		{"a pattern stays as it is", "block-write{message-size=*KiB} p99 < 10ms", "store", map[string]string{"message-size": "*KiB"}},
-		{"a step's name is no parameter", "raw-sync{step=raw-*,pattern=append} max < 2s", "fdatasync", map[string]string{"step": "raw-*", "pattern": "append"}},
+		{"a step's name is no parameter", "fsync{step=fsync*,pattern=append} max < 2s", "fdatasync", map[string]string{"step": "fsync*", "pattern": "append"}},
 		{"a rate of latencies", "block-write rate > 1000/s", "store", nil},
-		{"a value in bytes a second", "raw-sync.throughput value > 10MiB/s", "throughput", nil},
+		{"a value in bytes a second", "fsync.throughput value > 10MiB/s", "throughput", nil},
 		{"a count", "term-vote.groups_elected value > 2000", "groups_elected", nil},
 	}
 	for _, test := range tests {
@@ -62,7 +62,7 @@ func TestCheckLimitsRefuses(t *testing.T) {
 		{"another probe's metric", "block-write.drain value < 4s", "it has: store, store_service"},
 		{"a label's typo", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
 		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "none of: open, closed"},
-		{"a value out of range", "block-write{max-concurrent-io=3} p99 < 10ms", "at least 4"},
+		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
 		{"bytes for a time", "block-write p99 < 10MiB", "must be in seconds"},
 		{"no unit for a time", "block-write p99 < 10", "must be in seconds"},
 		{"a time for a count", "term-vote.groups_elected value > 4s", "bound must"},

@@ -15,7 +15,7 @@ import (
 )
 
 // slotsParameter is the one parameter whose values may be server versions.
-const slotsParameter = "max-concurrent-io"
+const slotsParameter = "io-semaphore"
 
 // statesParameter is that of probes in which consumers write their states.
 const statesParameter = "updates-per-second"

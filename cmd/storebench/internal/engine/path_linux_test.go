@@ -29,7 +29,7 @@ func everyProbe(t *testing.T, part int) string {
 	var b strings.Builder
 	b.WriteString(`name: everything
 description: a short round of each probe
-workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, raft-groups: 8, sync: default, cipher: none, compression: none, max-concurrent-io: 0}
+workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, raft-groups: 8, sync: default, cipher: none, compression: none, io-semaphore: 0}
 budget: 4m
 rounds: 1
 limits: []
@@ -132,8 +132,8 @@ func TestCommandsWriteByNoPath(t *testing.T) {
 		dir     string
 		command []string
 	}{
-		"sweep":  {swept, []string{programtest.Path, "sweep", swept, "--probe", "raw-sync", "--vary", "concurrency=1,2", "--budget", "8s"}},
-		"plan":   {planned, []string{programtest.Path, "plan", planned, "--dimension", "rate", "--budget", "15s"}},
+		"sweep":  {swept, []string{programtest.Path, "sweep", swept, "--probe", "fsync", "--vary", "concurrency=1,2", "--duration", "8s"}},
+		"plan":   {planned, []string{programtest.Path, "plan", planned, "--dimension", "rate", "--duration", "15s"}},
 		"watch":  {watched, []string{"timeout", "--preserve-status", "-s", "INT", "10", programtest.Path, "monitor", watched, "--listen", "127.0.0.1:0"}},
 		"doctor": {store, []string{programtest.Path, "doctor", "--store", store, "--probe", "10s"}},
 		"clean":  {left, []string{programtest.Path, "clean", left}},

@@ -25,10 +25,10 @@ func testProfile() *profiles.Profile {
 			Sync: "default", Cipher: "none", Compression: "none",
 		},
 		Steps: []profiles.Step{
-			{Name: "floor", Probe: "raw-sync", Set: map[string]string{"concurrency": "1"}, Duration: profiles.Duration(time.Second)},
+			{Name: "floor", Probe: "fsync", Set: map[string]string{"concurrency": "1"}, Duration: profiles.Duration(time.Second)},
 			{Name: "write", Probe: "block-write", Set: map[string]string{"mode": "open"}, Duration: profiles.Duration(time.Second), Warmup: profiles.Duration(200 * time.Millisecond)},
 			{Name: "storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}, Duration: profiles.Duration(time.Second), Rounds: 3},
-			{Name: "storm-older", Probe: "term-vote", Set: map[string]string{"mode": "storm", "max-concurrent-io": "2.12.12"}, Duration: profiles.Duration(time.Second), Rounds: 2, Informative: true},
+			{Name: "storm-older", Probe: "term-vote", Set: map[string]string{"mode": "storm", "io-semaphore": "2.12.12"}, Duration: profiles.Duration(time.Second), Rounds: 2, Informative: true},
 		},
 	}
 }
@@ -78,13 +78,13 @@ func TestPlanChooses(t *testing.T) {
 		{"only by name", Options{Only: []string{"storm"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
 		{"only by probe", Options{Only: []string{"term-vote"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
 		{"only by glob", Options{Only: []string{"storm*"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
-		{"two globs", Options{Only: []string{"raw-*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
+		{"two globs", Options{Only: []string{"fsync*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip", Options{Skip: []string{"storm*"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip of only", Options{Only: []string{"storm*"}, Skip: []string{"*-older"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
 		{"known slots need no stand-in", Options{Slots: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
 		{"known slots, another workload", Options{Profile: queues, Slots: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
 		{"two slots", Options{Slots: []string{"6", "4096"}}, []string{
-			"floor", "write max-concurrent-io=6", "write max-concurrent-io=4096", "storm max-concurrent-io=6", "storm max-concurrent-io=4096",
+			"floor", "write io-semaphore=6", "write io-semaphore=4096", "storm io-semaphore=6", "storm io-semaphore=4096",
 		}, nil},
 		{"the same slots twice", Options{Slots: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
 		{"beside live data", Options{BesideLiveData: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
@@ -129,7 +129,7 @@ func TestPlanBeside(t *testing.T) {
 	}
 	profile.Steps[0].Beside = true
 	if err := refusal(Options{Profile: profile}); !errors.Is(err, ErrUsage) {
-		t.Errorf("raw-sync beside others: %v, want a usage error", err)
+		t.Errorf("fsync beside others: %v, want a usage error", err)
 	}
 }
 
@@ -149,19 +149,19 @@ func TestPlanParameters(t *testing.T) {
 			map[string]string{"rate": "500", "message-size": "2KiB", "streams": "3", "mode": "open", "concurrency": "4"},
 			map[string]string{"mode": "open"}},
 		{"the workload's groups", "storm", Options{},
-			map[string]string{"groups": "700", "max-concurrent-io": "4096"}, map[string]string{"mode": "storm"}},
+			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{"mode": "storm"}},
 		{"a server's version on 6 cores", "storm-older", Options{},
-			map[string]string{"max-concurrent-io": "6"}, map[string]string{"mode": "storm", "max-concurrent-io": "6"}},
+			map[string]string{"io-semaphore": "6"}, map[string]string{"mode": "storm", "io-semaphore": "6"}},
 		{"slots that are known", "storm", Options{Slots: []string{"16"}},
-			map[string]string{"max-concurrent-io": "16"}, map[string]string{"mode": "storm", "max-concurrent-io": "16"}},
+			map[string]string{"io-semaphore": "16"}, map[string]string{"mode": "storm", "io-semaphore": "16"}},
 		{"set for one probe", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}}},
 			map[string]string{"groups": "9"}, map[string]string{"mode": "storm", "groups": "9"}},
 		{"set for every probe", "write", Options{Set: []Override{{"", "concurrency", "8"}}},
 			map[string]string{"concurrency": "8"}, map[string]string{"mode": "open", "concurrency": "8"}},
 		{"set over the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
 			map[string]string{"mode": "closed"}, map[string]string{"mode": "closed"}},
-		{"set over the slots", "storm", Options{Slots: []string{"16"}, Set: []Override{{"term-vote", "max-concurrent-io", "8"}}},
-			map[string]string{"max-concurrent-io": "8"}, map[string]string{"mode": "storm", "max-concurrent-io": "8"}},
+		{"set over the slots", "storm", Options{Slots: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
+			map[string]string{"io-semaphore": "8"}, map[string]string{"mode": "storm", "io-semaphore": "8"}},
 		{"the last one wins", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}, {"term-vote", "groups", "10"}}},
 			map[string]string{"groups": "10"}, map[string]string{"mode": "storm", "groups": "10"}},
 		{"in one form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
@@ -209,8 +209,8 @@ func TestPlanVariants(t *testing.T) {
 func TestPlanSlotsNote(t *testing.T) {
 	p := planned(t, Options{CPUs: 64})
 	s := p.step(t, "storm-older")
-	if !s.Informative || s.Parameters["max-concurrent-io"] != "32" || !strings.Contains(s.Note, "2.12.12") {
-		t.Errorf("informative %v, slots %s, note %q", s.Informative, s.Parameters["max-concurrent-io"], s.Note)
+	if !s.Informative || s.Parameters["io-semaphore"] != "32" || !strings.Contains(s.Note, "2.12.12") {
+		t.Errorf("informative %v, slots %s, note %q", s.Informative, s.Parameters["io-semaphore"], s.Note)
 	}
 	if note := p.step(t, "storm").Note; note != "" {
 		t.Errorf("a step without a version has the note %q", note)
@@ -324,7 +324,7 @@ func TestPlanRefuses(t *testing.T) {
 		{"no value in a list", set("", "concurrency", "4,"), "not a whole number"},
 		{"too few slots", Options{Slots: []string{"3"}}, "at least 4"},
 		{"too many slots", Options{Slots: []string{"9000"}}, "at most 8192"},
-		{"no such server", set("term-vote", "max-concurrent-io", "2.13.1"), "2.13"},
+		{"no such server", set("term-vote", "io-semaphore", "2.13.1"), "2.13"},
 		{"a negative size", set("block-write", "message-size", "-1KiB"), "negative"},
 		{"a bad choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
 	}
@@ -400,7 +400,7 @@ func TestPlanUnused(t *testing.T) {
 func TestPlanOwnSlots(t *testing.T) {
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
-	disk := []string{"floor", "write max-concurrent-io=4", "write max-concurrent-io=4096", "storm max-concurrent-io=4", "storm max-concurrent-io=4096"}
+	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
 	older := Server{Program: "/bin/server", Version: "2.12.4", Slots: 6}
 	asked := []string{"4", "4096"}
 	tests := []struct {
@@ -412,7 +412,7 @@ func TestPlanOwnSlots(t *testing.T) {
 		notes   int
 	}{
 		{"it takes them", Options{Slots: asked, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
-			append(slices.Clone(disk), "raft max-concurrent-io=4", "raft max-concurrent-io=4096"), "", []int{4, 4096}, 0},
+			append(slices.Clone(disk), "raft io-semaphore=4", "raft io-semaphore=4096"), "", []int{4, 4096}, 0},
 		{"it does not", Options{Slots: asked, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
 		{"its own were asked for", Options{Slots: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
 		{"nothing was asked for", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},

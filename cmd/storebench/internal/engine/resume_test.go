@@ -38,7 +38,7 @@ func halfDone(t *testing.T) *results.Run {
 
 func searchOf(t *testing.T, profile *profiles.Profile, before *results.Run) *plan {
 	t.Helper()
-	o := Options{Profile: profile, Plan: true, Budget: time.Minute, Search: []string{"rate"}, Skip: []string{"raw-sync"}, Resume: before}
+	o := Options{Profile: profile, Plan: true, Budget: time.Minute, Search: []string{"rate"}, Skip: []string{"fsync"}, Resume: before}
 	p, err := planSearch(&o, profile.Limits)
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestResumeRefuses(t *testing.T) {
 		{other, halfDone(t), "step block-write of run earlier is not the same now"},
 		{loaded(t, "quick"), check, "run earlier is no search"},
 	} {
-		o := Options{Profile: test.profile, Plan: true, Budget: time.Minute, Search: []string{"rate"}, Skip: []string{"raw-sync"}, Resume: test.before}
+		o := Options{Profile: test.profile, Plan: true, Budget: time.Minute, Search: []string{"rate"}, Skip: []string{"fsync"}, Resume: test.before}
 		if _, err := planSearch(&o, test.profile.Limits); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v, want %s", err, test.want)
 		}

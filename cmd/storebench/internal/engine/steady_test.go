@@ -12,7 +12,7 @@ import (
 func hourly() *profiles.Profile {
 	p := testProfile()
 	p.Steady, p.Budget, p.Rounds = true, profiles.Duration(time.Hour), 60
-	p.Steps = []profiles.Step{{Name: "floor", Probe: "raw-sync", Duration: profiles.Duration(50 * time.Second)}}
+	p.Steps = []profiles.Step{{Name: "floor", Probe: "fsync", Duration: profiles.Duration(50 * time.Second)}}
 	return p
 }
 
@@ -40,7 +40,7 @@ func TestSteadyRounds(t *testing.T) {
 
 // A sweep takes the workload of a steady profile and ends when its cells are decided.
 func TestSweepOfSteadyProfile(t *testing.T) {
-	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6, Sweep: &Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,4"), Rounds: 3}}
+	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6, Sweep: &Sweep{Probe: "fsync", Vary: vary("concurrency=1,4"), Rounds: 3}}
 	if _, err := planSweep(&o); err != nil {
 		t.Fatal(err)
 	}

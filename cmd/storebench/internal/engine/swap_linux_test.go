@@ -60,7 +60,7 @@ func TestSwappedWhileItWrites(t *testing.T) {
 			if err := os.WriteFile(victim, precious, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			run := programtest.Command(t, programtest.Path, "check", dir, "--only", step, "--budget", "20s")
+			run := programtest.Command(t, programtest.Path, "check", dir, "--probe", step, "--duration", "20s")
 			run.Stdout, run.Stderr = io.Discard, io.Discard
 			if err := run.Start(); err != nil {
 				t.Fatal(err)

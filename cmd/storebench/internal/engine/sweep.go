@@ -164,7 +164,7 @@ func planSweep(o *Options) (*plan, error) {
 		return nil, usage(err)
 	}
 	if need := p.least(); need > o.Budget {
-		return nil, usagef("%d cells with %d rounds of %v each need %v at least, and the budget is %v: give --budget %v, fewer values, fewer --rounds or a shorter --duration",
+		return nil, usagef("%d cells with %d rounds of %v each need %v at least, and the budget is %v: give --duration %v, fewer values, fewer --rounds or a shorter --round-duration",
 			len(p.steps), o.Sweep.Rounds, p.steps[0].Duration, need, o.Budget, need)
 	}
 	return p, nil

@@ -35,13 +35,13 @@ func swept(s Sweep, budget time.Duration) (*plan, Options, error) {
 
 func TestSweepPlan(t *testing.T) {
 	p, o, err := swept(Sweep{
-		Probe: "block-write", Vary: vary("max-concurrent-io=64,2.12.12,4", "concurrency=4,16"), Set: vary("cipher=aes"), Duration: time.Second,
+		Probe: "block-write", Vary: vary("io-semaphore=64,2.12.12,4", "concurrency=4,16"), Set: vary("cipher=aes"), Duration: time.Second,
 	}, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []results.Axis{
-		{Parameter: "max-concurrent-io", Values: []string{"4", "6", "64"}}, // ascending; a server's version on 6 cores
+		{Parameter: "io-semaphore", Values: []string{"4", "6", "64"}}, // ascending; a server's version on 6 cores
 		{Parameter: "concurrency", Values: []string{"4", "16"}},
 	}
 	if diff := cmp.Diff(want, p.sweep.Axes); diff != "" {
@@ -50,13 +50,13 @@ func TestSweepPlan(t *testing.T) {
 	if len(p.steps) != 6 || len(p.notes) != 0 {
 		t.Fatalf("cells %q, notes %q", titles(p), p.notes)
 	}
-	cell := p.step(t, "block-write concurrency=16 max-concurrent-io=6")
+	cell := p.step(t, "block-write concurrency=16 io-semaphore=6")
 	for name, want := range map[string]string{"mode": "closed", "cipher": "aes", "streams": "3", "message-size": "2KiB"} {
 		if got := cell.Parameters[name]; got != want {
 			t.Errorf("%s is %s, want %s", name, got, want)
 		}
 	}
-	if cell.Labels["concurrency"] != "16" || cell.Labels["max-concurrent-io"] != "6" || cell.Rounds != 3 || cell.Duration != time.Second || cell.Warmup != maxWarmup {
+	if cell.Labels["concurrency"] != "16" || cell.Labels["io-semaphore"] != "6" || cell.Rounds != 3 || cell.Duration != time.Second || cell.Warmup != maxWarmup {
 		t.Errorf("cell %+v", cell.Step)
 	}
 	if o.Profile.Name != "sweep" || len(o.Profile.Limits) != 0 {
@@ -69,7 +69,7 @@ func TestSweepPlan(t *testing.T) {
 
 // TestSweepWanted: a value to extrapolate to has the form that the steps' parameters have.
 func TestSweepWanted(t *testing.T) {
-	p, _, err := swept(Sweep{Probe: "raw-sync", Vary: vary("size=1KiB,2KiB,4KiB"), Predict: &Override{"raw-sync", "size", "1048576B"}}, time.Minute)
+	p, _, err := swept(Sweep{Probe: "fsync", Vary: vary("size=1KiB,2KiB,4KiB"), Predict: &Override{"fsync", "size", "1048576B"}}, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,10 +147,10 @@ func TestSweepOwnSlots(t *testing.T) {
 		s.Probe, s.Rounds = "raft-propose", 2
 		return planSweep(&Options{Profile: testProfile(), Sweep: &s, Budget: 5 * time.Minute, CPUs: 6, Server: older})
 	}
-	if _, err := sweep(Sweep{Vary: vary("max-concurrent-io=4,16")}); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), "nothing to vary") {
+	if _, err := sweep(Sweep{Vary: vary("io-semaphore=4,16")}); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), "nothing to vary") {
 		t.Errorf("slots that are varied: error %v", err)
 	}
-	p, err := sweep(Sweep{Vary: vary("rate=100,200"), Set: vary("max-concurrent-io=64")})
+	p, err := sweep(Sweep{Vary: vary("rate=100,200"), Set: vary("io-semaphore=64")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,32 +166,32 @@ func TestSweepRefuses(t *testing.T) {
 		s    Sweep
 		want string
 	}{
-		{"an unknown probe", Sweep{Probe: "raw-snc", Vary: concurrency}, `did you mean "raw-sync"?`},
-		{"nothing varied", Sweep{Probe: "raw-sync"}, "varies one or two"},
-		{"three varied", Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,4", "size=1KiB,2KiB", "pattern=append,sequential")}, "varies one or two"},
-		{"an unknown parameter", Sweep{Probe: "raw-sync", Vary: vary("depth=1,4")}, "it has: size, concurrency, pattern"},
-		{"slots that the probe has not", Sweep{Probe: "raw-sync", Vary: vary("max-concurrent-io=4,16")}, "it has: size, concurrency, pattern"},
-		{"an unknown fixed parameter", Sweep{Probe: "raw-sync", Vary: concurrency, Set: vary("depth=1")}, "it has: size"},
-		{"a value that it has not", Sweep{Probe: "raw-sync", Vary: vary("pattern=append,backwards")}, "is none of: append, sequential"},
-		{"a value out of range", Sweep{Probe: "raw-sync", Vary: vary("concurrency=0,4")}, "at least 1"},
-		{"slots out of range", Sweep{Probe: "block-write", Vary: vary("max-concurrent-io=3,16")}, "at least 4"},
-		{"one value", Sweep{Probe: "raw-sync", Vary: vary("concurrency=4")}, "two values that differ"},
-		{"one value twice", Sweep{Probe: "raw-sync", Vary: vary("size=1KiB,1024B")}, "two values that differ"},
-		{"a parameter twice", Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,2", "concurrency=3,4")}, "given twice"},
-		{"varied and fixed", Sweep{Probe: "raw-sync", Vary: concurrency, Set: vary("concurrency=4")}, "given twice"},
-		{"a fixed list", Sweep{Probe: "raw-sync", Vary: concurrency, Set: vary("size=1KiB,2KiB")}, "lists are for --vary"},
-		{"another probe's", Sweep{Probe: "raw-sync", Vary: []Override{{"term-vote", "groups", "1,2"}}}, "another probe; this sweep runs raw-sync"},
+		{"an unknown probe", Sweep{Probe: "raw-snc", Vary: concurrency}, `did you mean "fsync"?`},
+		{"nothing varied", Sweep{Probe: "fsync"}, "varies one or two"},
+		{"three varied", Sweep{Probe: "fsync", Vary: vary("concurrency=1,4", "size=1KiB,2KiB", "pattern=append,sequential")}, "varies one or two"},
+		{"an unknown parameter", Sweep{Probe: "fsync", Vary: vary("depth=1,4")}, "it has: size, concurrency, pattern"},
+		{"slots that the probe has not", Sweep{Probe: "fsync", Vary: vary("io-semaphore=4,16")}, "it has: size, concurrency, pattern"},
+		{"an unknown fixed parameter", Sweep{Probe: "fsync", Vary: concurrency, Set: vary("depth=1")}, "it has: size"},
+		{"a value that it has not", Sweep{Probe: "fsync", Vary: vary("pattern=append,backwards")}, "is none of: append, sequential"},
+		{"a value out of range", Sweep{Probe: "fsync", Vary: vary("concurrency=0,4")}, "at least 1"},
+		{"slots out of range", Sweep{Probe: "block-write", Vary: vary("io-semaphore=3,16")}, "at least 4"},
+		{"one value", Sweep{Probe: "fsync", Vary: vary("concurrency=4")}, "two values that differ"},
+		{"one value twice", Sweep{Probe: "fsync", Vary: vary("size=1KiB,1024B")}, "two values that differ"},
+		{"a parameter twice", Sweep{Probe: "fsync", Vary: vary("concurrency=1,2", "concurrency=3,4")}, "given twice"},
+		{"varied and fixed", Sweep{Probe: "fsync", Vary: concurrency, Set: vary("concurrency=4")}, "given twice"},
+		{"a fixed list", Sweep{Probe: "fsync", Vary: concurrency, Set: vary("size=1KiB,2KiB")}, "lists are for --vary"},
+		{"another probe's", Sweep{Probe: "fsync", Vary: []Override{{"term-vote", "groups", "1,2"}}}, "another probe; this sweep runs fsync"},
 		{"values that depend on each other", Sweep{Probe: "block-write", Vary: vary("concurrency=1,8", "streams=1,4")}, "leave this value out"},
-		{"an unknown metric", Sweep{Probe: "raw-sync", Vary: concurrency, Metric: "depth"}, "it has: fdatasync"},
-		{"a metric that is no latency", Sweep{Probe: "raw-sync", Vary: concurrency, Metric: "throughput"}, "bytes_per_second"},
-		{"no rounds", Sweep{Probe: "raw-sync", Vary: concurrency, Rounds: -1}, "at least 1"},
-		{"a turn too short", Sweep{Probe: "raw-sync", Vary: concurrency, Duration: time.Millisecond}, "at least 50ms"},
-		{"too many cells", Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "size=1KiB,2KiB,3KiB,4KiB,5KiB,6KiB,7KiB,8KiB")}, "at most 64"},
-		{"extrapolated to what is not varied", Sweep{Probe: "raw-sync", Vary: concurrency, Predict: &Override{"", "size", "1MiB"}}, "name a parameter of --vary"},
-		{"extrapolated from two values", Sweep{Probe: "raw-sync", Vary: concurrency, Predict: &Override{"", "concurrency", "64"}}, "give --vary concurrency at least 3"},
-		{"extrapolated to a value out of range", Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,2,4"), Predict: &Override{"", "concurrency", "many"}}, "not a whole number"},
-		{"extrapolated to another probe's", Sweep{Probe: "raw-sync", Vary: vary("concurrency=1,2,4"), Predict: &Override{"term-vote", "concurrency", "64"}}, "another probe"},
-		{"more than the budget", Sweep{Probe: "raw-sync", Vary: concurrency, Duration: 10 * time.Second}, "need 1m4s at least, and the budget is 1m0s: give --budget 1m4s"},
+		{"an unknown metric", Sweep{Probe: "fsync", Vary: concurrency, Metric: "depth"}, "it has: fdatasync"},
+		{"a metric that is no latency", Sweep{Probe: "fsync", Vary: concurrency, Metric: "throughput"}, "bytes_per_second"},
+		{"no rounds", Sweep{Probe: "fsync", Vary: concurrency, Rounds: -1}, "at least 1"},
+		{"a turn too short", Sweep{Probe: "fsync", Vary: concurrency, Duration: time.Millisecond}, "at least 50ms"},
+		{"too many cells", Sweep{Probe: "fsync", Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "size=1KiB,2KiB,3KiB,4KiB,5KiB,6KiB,7KiB,8KiB")}, "at most 64"},
+		{"extrapolated to what is not varied", Sweep{Probe: "fsync", Vary: concurrency, Predict: &Override{"", "size", "1MiB"}}, "name a parameter of --vary"},
+		{"extrapolated from two values", Sweep{Probe: "fsync", Vary: concurrency, Predict: &Override{"", "concurrency", "64"}}, "give --vary concurrency at least 3"},
+		{"extrapolated to a value out of range", Sweep{Probe: "fsync", Vary: vary("concurrency=1,2,4"), Predict: &Override{"", "concurrency", "many"}}, "not a whole number"},
+		{"extrapolated to another probe's", Sweep{Probe: "fsync", Vary: vary("concurrency=1,2,4"), Predict: &Override{"term-vote", "concurrency", "64"}}, "another probe"},
+		{"more than the budget", Sweep{Probe: "fsync", Vary: concurrency, Duration: 10 * time.Second}, "need 1m4s at least, and the budget is 1m0s: give --duration 1m4s"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestSweepRefuses(t *testing.T) {
 // probe's own.
 func TestSweepMetrics(t *testing.T) {
 	for _, test := range []struct{ asked, want string }{{"", "fdatasync"}, {"append", "append"}} {
-		probe, err := probes.New("raw-sync")
+		probe, err := probes.New("fsync")
 		if err != nil {
 			t.Fatal(err)
 		}

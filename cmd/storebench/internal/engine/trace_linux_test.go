@@ -60,8 +60,8 @@ func TestStormWritesAsElectionsDo(t *testing.T) {
 	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", programtest.Target(t), "--profile", "quick", "--only", "election-storm",
-				"--budget", "30s", "--set", "term-vote.groups="+strconv.Itoa(groups), "--set", "term-vote.role="+role)
+			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "election-storm",
+				"--duration", "30s", "--set", "term-vote.groups="+strconv.Itoa(groups), "--set", "term-vote.role="+role)
 			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // its file of an earlier term, once a storm
 			if storms == 0 {
 				t.Fatal("no storm was made")
@@ -87,8 +87,8 @@ func TestBlockWriteSyncsAsTheServerDoes(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
-			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", "quick", "--only", "block-write", "--sync", mode, "--want", "replicas=1",
-				"--budget", "30s", "--set", "block-write.rate=200", "-o", "json="+doc)
+			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "block-write", "--sync", mode, "--want", "replicas=1",
+				"--duration", "30s", "--set", "block-write.rate=200", "-o", "json="+doc)
 			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)
 			stored := int64(0)

@@ -52,7 +52,7 @@ func (x *simulation) until(t float64) { time.Sleep(time.Duration(math.Ceil((t - 
 // what is true of it to truths.
 var simulated = map[string]func(*simulation, *plannedStep) round{
 	"canary":         (*simulation).canaryAlone,
-	"raw-sync":       (*simulation).rawSync,
+	"fsync":          (*simulation).rawSync,
 	"dir-sync":       (*simulation).dirSync,
 	"block-write":    (*simulation).blockWrite,
 	"block-sync":     (*simulation).blockSync,

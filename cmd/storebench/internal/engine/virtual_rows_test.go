@@ -158,8 +158,8 @@ func TestVirtualCanaryLooksLonger(t *testing.T) {
 			if status, longer := results.Judge(run).Status, run.Step("canary").Extended; status != row.want || longer != row.longer {
 				t.Errorf("the verdict is %v, the canary looked longer: %v; want %v, %v", status, longer, row.want, row.longer)
 			}
-			if row.want == results.Pass && run.Step("raw-sync").Extended {
-				t.Error("raw-sync got further rounds")
+			if row.want == results.Pass && run.Step("fsync").Extended {
+				t.Error("fsync got further rounds")
 			}
 		})
 	}

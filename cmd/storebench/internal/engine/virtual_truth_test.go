@@ -24,7 +24,7 @@ const everyFlush, everySeldom = 4.9973e-3, 0.09973
 //     goes through the streams one after the other: how long it holds one of them at most;
 //   - what a second holds: how many there would be had this step all of the time; bytes count once a cache is full.
 var truths = map[string]func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth{
-	"raw-sync.fdatasync": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
+	"fsync.fdatasync": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
 		return v.Each(lasts, everyFlush, func(d *virtual.Disk, t float64) float64 {
 			for range min(2, int(s.number("concurrency"))) {
 				t = d.Commit(t)
@@ -35,7 +35,7 @@ var truths = map[string]func(v *virtual.Volume, s *plannedStep, lasts float64) v
 	"canary.write": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
 		return v.Each(lasts, everyFlush, (*virtual.Disk).Commit)
 	},
-	"raw-sync.throughput": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
+	"fsync.throughput": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
 		bare := *v
 		bare.Cache = 0
 		return virtual.Truth{Rate: bare.Fastest(lasts, 1, sequential).Rate * flushEvery}

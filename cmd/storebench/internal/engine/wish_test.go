@@ -32,7 +32,7 @@ func TestWish(t *testing.T) {
 	for _, l := range p.Limits {
 		texts = append(texts, l.Text)
 	}
-	for _, want := range []string{"block-write{step=block-write-max} rate > 5000/s", "raw-sync.throughput value > 100MB/s", "term-vote.election max < 4s"} {
+	for _, want := range []string{"block-write{step=block-write-max} rate > 5000/s", "fsync.throughput value > 100MB/s", "term-vote.election max < 4s"} {
 		if !strings.Contains(strings.Join(texts, "\n"), want) {
 			t.Errorf("no limit %q in\n%s", want, strings.Join(texts, "\n"))
 		}
@@ -49,7 +49,7 @@ func TestWishedGroups(t *testing.T) {
 		}
 	}
 	p := loaded(t, "raft")
-	if _, err := Wish(p, "replicas=1"); err != nil || !slices.ContainsFunc(p.Limits, func(l profiles.Limit) bool { return l.Text == "raw-sync.throughput value > 5MB/s" }) {
+	if _, err := Wish(p, "replicas=1"); err != nil || !slices.ContainsFunc(p.Limits, func(l profiles.Limit) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
 		t.Errorf("%v, no limit of 5 MB/s", err)
 	}
 }
@@ -115,7 +115,7 @@ func TestSearchPlan(t *testing.T) {
 			steps[d.Name] = strings.TrimSpace(steps[d.Name] + " " + point.Step)
 		}
 	}
-	for name, want := range map[string]string{"rate": "raw-sync-sequential block-write block-sync", "size": "raw-sync-sequential block-write block-sync", "streams": "block-write block-sync", "publishers": "block-write block-sync", "groups": "election-storm", "consumers": ""} {
+	for name, want := range map[string]string{"rate": "fsync-sequential block-write block-sync", "size": "fsync-sequential block-write block-sync", "streams": "block-write block-sync", "publishers": "block-write block-sync", "groups": "election-storm", "consumers": ""} {
 		if steps[name] != want {
 			t.Errorf("%s: steps %q, want %q", name, steps[name], want)
 		}
@@ -154,7 +154,7 @@ func TestSearchPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range p.steps { // of a Raft group there are 64, and all others begin with as many
-		if s.Parameters["concurrency"] != "64" || s.Probe == "raw-sync" {
+		if s.Parameters["concurrency"] != "64" || s.Probe == "fsync" {
 			t.Errorf("%s: %s", s.Title(), s.Asked)
 		}
 	}

@@ -40,12 +40,12 @@ var accepted = []struct {
 	{"one", options(), []string{"storebench-gp3"}},
 	{"many", change(func(o *Options) {
 		o.Classes, o.Namespace = []string{"gp3", "premium", "local.path"}, "checks"
-		o.Args = []string{"--server-version", "2.12.4", "--limit", `block-write{mode=open} p99 < 5ms`}
+		o.Args = []string{"--server-version", "2.12.4", "--threshold", `block-write{mode=open} p99 < 5ms`}
 	}), []string{"storebench-gp3", "storebench-premium", "storebench-local-path-aa9d2653"}},
 	{"nodes", change(func(o *Options) { o.Nodes = []string{"worker-1", "worker-2"} }), []string{"storebench-gp3-worker-1", "storebench-gp3-worker-2"}},
 	{"zones", change(func(o *Options) { o.Zones, o.Profile = []string{"eu-central-1a"}, "quick" }), []string{"storebench-gp3-eu-central-1a"}},
 	{"together", change(func(o *Options) {
-		o.Nodes, o.Args = []string{"worker-1", "worker-2"}, []string{"--budget", "30s"}
+		o.Nodes, o.Args = []string{"worker-1", "worker-2"}, []string{"--duration", "30s"}
 		o.Start, o.Turn = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), time.Minute
 	}), []string{"storebench-together-gp3-worker-1", "storebench-together-gp3-worker-2"}},
 	{"run", change(func(o *Options) { o.Run = "5f1c20ab" }), []string{"storebench-5f1c20ab-gp3"}},
@@ -306,7 +306,7 @@ func TestRefuses(t *testing.T) {
 		{"odd memory", change(func(o *Options) { o.Memory = "much" }), "memory"},
 		{"an odd namespace", change(func(o *Options) { o.Namespace = "A/B" }), "namespace"},
 		{"one volume in turns", change(func(o *Options) { o.Start = time.Now() }), "at least two"},
-		{"a password", change(func(o *Options) { o.Args = []string{"--want-from=nats://me:s3cr3t@nats"} }), "has a password or token"},
+		{"a password", change(func(o *Options) { o.Args = []string{"--workload-from=nats://me:s3cr3t@nats"} }), "has a password or token"},
 		{"no time", change(func(o *Options) { o.Deadline = 0 }), "at least 0s and 1s"},
 	}
 	for _, test := range tests {

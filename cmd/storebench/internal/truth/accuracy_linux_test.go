@@ -24,7 +24,7 @@ import (
 var (
 	accuracyFile   = flag.String("accuracy", "", "ask the truth table over and over, keep the answers in this file, and go on where it ends")
 	accuracyRuns   = flag.Int("accuracy-runs", 10, "answers a row; of healthy volumes five times as many")
-	accuracyBudget = flag.Duration("accuracy-budget", 57*time.Second, "--budget of a run, but of rows with one of their own; answers with a longer one do not count")
+	accuracyBudget = flag.Duration("accuracy-budget", 57*time.Second, "--duration of a run, but of rows with one of their own; answers with a longer one do not count")
 	accuracyCorpus = flag.String("accuracy-corpus", "", "keep the document of each run in this directory, with the row's right answer")
 	accuracyUntil  = flag.Duration("accuracy-until", time.Hour, "begin no run after this time")
 )
@@ -83,7 +83,7 @@ func TestAccuracy(t *testing.T) {
 func (row truth) whole(t *testing.T, turn int) tried {
 	t.Helper()
 	budget := row.wholeBudget()
-	args := []string{"--budget", budget.String(), "--label", "class=" + row.volume}
+	args := []string{"--duration", budget.String(), "--label", "class=" + row.volume}
 	if row.profile == "raft" { // what a real group says has a table of its own
 		args = append(args, "--skip", "raft-*")
 	}

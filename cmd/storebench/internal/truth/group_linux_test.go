@@ -203,7 +203,7 @@ func TestPasses(t *testing.T) {
 	t.Parallel()
 	g := newGround(t)
 	titles := []string{"raft-propose place=leader", "raft-propose place=follower"}
-	a := ask(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--place", "leader,follower"), func(a programtest.Answer) []string {
+	a := ask(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--role", "leader,follower"), func(a programtest.Answer) []string {
 		wrong := a.Exits(0)
 		for _, title := range titles {
 			for _, limit := range proposeLimits {
@@ -326,7 +326,7 @@ func TestBudgetEnds(t *testing.T) {
 	t.Parallel()
 	g := newGround(t)
 	silent := script(t, "exec sleep 60")
-	o := programtest.Run(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--nats-server", silent, "--budget", "5s", "-o", "text")...)
+	o := programtest.Run(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--nats-server", silent, "--duration", "5s", "-o", "text")...)
 	programtest.RequireCode(t, o, 4)
 	if starved := strings.Contains(o.Stdout, "while this machine was short of CPU"); !starved {
 		requireSays(t, o.Stdout, "0 of 1 rounds fitted into the budget")

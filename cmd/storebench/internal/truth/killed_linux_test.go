@@ -38,8 +38,8 @@ type killed struct {
 
 // killSteps are a round without a Raft group and one with it.
 const killSteps = `
-  - name: raw-sync
-    probe: raw-sync
+  - name: fsync
+    probe: fsync
     duration: 300ms` + proposeStep
 
 var killedCommands = []killed{
@@ -47,9 +47,9 @@ var killedCommands = []killed{
 	{"check --target", 4 * time.Second, func(k killer) []string { return k.check("--target", k.target) }},
 	{"check --nats-server", 4 * time.Second, func(k killer) []string { return k.check("--nats-server", k.server) }},
 	{"check --precondition", 5 * time.Second, func(k killer) []string { return k.check("--precondition") }},
-	{"check --beside-live-data", 1500 * time.Millisecond, func(k killer) []string { return k.check("--beside-live-data", "--only", "raw-sync") }},
+	{"check --allow-live", 1500 * time.Millisecond, func(k killer) []string { return k.check("--allow-live", "--probe", "fsync") }},
 	{"plan", 10 * time.Second, func(k killer) []string {
-		return []string{"plan", k.dir, "--memory-dir", k.memory, "--profile", k.profile, "--dimension", "rate", "--budget", "15s"}
+		return []string{"plan", k.dir, "--memory-dir", k.memory, "--profile", k.profile, "--dimension", "rate", "--duration", "15s"}
 	}},
 	{"watch", 2 * time.Second, func(k killer) []string {
 		return []string{"watch", k.dir, "--listen", "127.0.0.1:0", "--every", "100ms"}
@@ -219,7 +219,7 @@ func (k killer) tidy(t *testing.T, what string, c killed, left []string) {
 }
 
 func (k killer) check(more ...string) []string {
-	return append([]string{"check", k.dir, "--memory-dir", k.memory, "--profile", k.profile, "--budget", "12s", "-o", "json=" + k.report}, more...)
+	return append([]string{"check", k.dir, "--memory-dir", k.memory, "--profile", k.profile, "--duration", "12s", "-o", "json=" + k.report}, more...)
 }
 
 // command prepares a command, which leads a process group of its own as in a shell.

@@ -44,8 +44,8 @@ const (
 )
 
 var levelArgs = map[string][]string{
-	fileStore: {"--skip", "raft-*", "--budget", "40s"},
-	cluster:   {"--only", "raft-*", "--set", "raft-stall.sync-every=3s"},
+	fileStore: {"--skip", "raft-*", "--duration", "40s"},
+	cluster:   {"--probe", "raft-*", "--set", "raft-stall.sync-every=3s"},
 }
 
 // told is what one run said of a volume, as the file keeps it, a line each.

@@ -264,7 +264,7 @@ func runProbe(t *testing.T, v *slowvolume.Block, mode string, duration time.Dura
 	dir := filepath.Join(v.Path(), mode)
 	p, err := probes.New("term-vote")
 	for name, value := range map[string]string{
-		"mode": mode, "role": "voter", "groups": strconv.Itoa(*stormGroups), "max-concurrent-io": strconv.Itoa(*stormSlots), "bound": probeBound.String(),
+		"mode": mode, "role": "voter", "groups": strconv.Itoa(*stormGroups), "io-semaphore": strconv.Itoa(*stormSlots), "bound": probeBound.String(),
 	} {
 		err = errors.Join(err, probes.Set(p, name, value))
 	}

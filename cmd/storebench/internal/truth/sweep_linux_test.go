@@ -25,7 +25,7 @@ func sweep(t *testing.T, fault string, args ...string) (programtest.Answer, *res
 	volume := slowtest.Block(t, slowvolume.BlockConfig{FS: "ext4", Size: 1 << 30, Dir: t.TempDir(), Faults: slowtest.Faults(t, fault)})
 	doc := filepath.Join(t.TempDir(), "sweep.json")
 	o := programtest.Run(t, append([]string{
-		"sweep", volume.Path(), "--rounds", "3", "--duration", "200ms", "--budget", sweepBudget.String(), "-o", "text", "-o", "json=" + doc,
+		"sweep", volume.Path(), "--rounds", "3", "--round-duration", "200ms", "--duration", sweepBudget.String(), "-o", "text", "-o", "json=" + doc,
 	}, args...)...)
 	programtest.RequireCode(t, o, 0)
 	if o.Took > sweepBudget+5*time.Second { // the start of the program, and a last round on a busy machine
@@ -55,7 +55,7 @@ func hidden(t *testing.T, a programtest.Answer, what string) {
 // volume does.
 func TestSweepFindsAKnee(t *testing.T) {
 	t.Parallel()
-	o, matrix := sweep(t, "iops 100", "--probe", "raw-sync", "--set", "max-bytes=1MiB",
+	o, matrix := sweep(t, "iops 100", "--probe", "fsync", "--set", "max-bytes=1MiB",
 		"--vary", "concurrency=1,4,16,64,128", "--vary", "size=512B,2KiB,8KiB")
 	found := 0
 	for _, k := range matrix.Knees {
@@ -85,9 +85,9 @@ func TestSweepFindsAKnee(t *testing.T) {
 func TestSweepFindsNoKneeWithoutALimit(t *testing.T) {
 	t.Parallel()
 	o, matrix := sweep(t, "flush 20ms", "--probe", "term-vote", "--set", "mode=storm",
-		"--vary", "groups=2,4,8,16,32", "--vary", "max-concurrent-io=4,64,4096")
+		"--vary", "groups=2,4,8,16,32", "--vary", "io-semaphore=4,64,4096")
 	for _, k := range matrix.Knees {
-		slots, alongGroups := k.At["max-concurrent-io"]
+		slots, alongGroups := k.At["io-semaphore"]
 		if !alongGroups {
 			continue
 		}
@@ -105,7 +105,7 @@ func TestSweepFindsNoKneeWithoutALimit(t *testing.T) {
 	}
 	// On a busy machine one of the two may be honestly unclear.
 	if !slices.ContainsFunc(matrix.Knees, func(k results.Knee) bool {
-		return slices.Contains([]string{"64", "4096"}, k.At["max-concurrent-io"]) && k.State == results.KneeBeyond
+		return slices.Contains([]string{"64", "4096"}, k.At["io-semaphore"]) && k.State == results.KneeBeyond
 	}) {
 		hidden(t, o, "it is not said that throughput scales with more slots than groups")
 	}

@@ -55,7 +55,7 @@ var truthTable = []truth{
 	{volume: "healthy ext4", profile: "sync-always", make: block("ext4"), want: passes},
 	{volume: "healthy xfs", profile: "raft", make: block("xfs"), want: passes},
 	{volume: "healthy xfs", profile: "sync-always", make: block("xfs"), want: passes,
-		short: []string{"--only", "raw-sync,dir-sync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--budget", "60s"}},
+		short: []string{"--probe", "fsync,dir-sync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "60s"}},
 	{volume: "healthy btrfs", profile: "raft", make: block("btrfs"), want: passes},
 	{volume: "healthy btrfs", profile: "sync-always", make: block("btrfs"), want: passes},
 	{volume: "flush 1 ms", profile: "raft", make: block("ext4", "flush 1ms"), want: passes},
@@ -63,7 +63,7 @@ var truthTable = []truth{
 	{volume: "flush 15 ms", profile: "raft", make: block("ext4", "flush 15ms"), want: warns, warns: []string{rawSync}, cause: cause.Device},
 	{volume: "flush 15 ms", profile: "sync-always", make: block("ext4", "flush 15ms"), want: fails,
 		fails: []string{rawSync, blockWrite}, cause: cause.Device,
-		short: []string{"--only", "raw-sync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--budget", "20s"}},
+		short: []string{"--probe", "fsync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "20s"}},
 	// Leaders move to a real server with flushes of 50 ms, and mostly not with 100 ms.
 	{volume: "flush 50 ms", profile: "quick", make: block("ext4", "flush 50ms"), want: warns, warns: []string{rawSync}, cause: cause.Device},
 	{volume: "flush 100 ms", profile: "quick", make: block("ext4", "flush 100ms"), want: fails, fails: []string{slowFlush}, cause: cause.Device},
@@ -73,14 +73,14 @@ var truthTable = []truth{
 		budget: 2 * time.Minute}, // a round takes five flushes and more, and the storm is the last
 	{volume: "flush 2 s", profile: "sync-always", make: block("ext4", "flush 2s"), want: fails, cause: cause.Device},
 	{volume: "flush 3 ms, 6 and 4,096 slots", profile: "raft", make: block("ext4", "flush 3ms"), want: fails, fails: []string{storm}, cause: cause.Slots,
-		keeps: []string{"election-storm max-concurrent-io=4096"},
-		args:  append([]string{"--max-concurrent-io", "6,4096"}, manyGroups...)},
+		keeps: []string{"election-storm io-semaphore=4096"},
+		args:  append([]string{"--io-semaphore", "6,4096"}, manyGroups...)},
 	{volume: "stall of 5 s every 8 s", profile: "raft", make: block("ext4", "stall 5s every 8s"), want: fails, cause: cause.Device, says: []string{"stalled"},
-		short: []string{"--only", "canary,raw-sync,block-sync", "--skip", "*-sequential,*-parallel", "--budget", "40s"}},
+		short: []string{"--probe", "canary,fsync,block-sync", "--skip", "*-sequential,*-parallel", "--duration", "40s"}},
 	{volume: "stall of 5 s every 8 s", profile: "sync-always", make: block("ext4", "stall 5s every 8s"), want: fails, cause: cause.Device, says: []string{"stalled"}},
 	{volume: "throttled to 50 IOPS", profile: "raft", make: throttled(slowvolume.Throttle{ReadIOPS: 50, WriteIOPS: 50}), want: atLeastWarns, args: manyGroups},
 	{volume: "throttled to 50 IOPS", profile: "sync-always", make: throttled(slowvolume.Throttle{ReadIOPS: 50, WriteIOPS: 50}), want: fails, fails: []string{blockWrite}, cause: cause.Throttle,
-		short: []string{"--only", "raw-sync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--budget", "30s"}},
+		short: []string{"--probe", "fsync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "30s"}},
 	// What a real group does there for ten minutes: scripts/sustained.sh.
 	{volume: "2 MB/s", profile: "raft", make: block("ext4", "bandwidth 2MB/s"), want: fails, fails: []string{throughput}, cause: cause.Device,
 		budget: 2 * time.Minute}, // what it still has to write delays each step
@@ -88,29 +88,29 @@ var truthTable = []truth{
 		budget: 2 * time.Minute},
 	{volume: "4 MB/s", profile: "raft", make: block("ext4", "bandwidth 4MB/s"), want: fails, fails: []string{throughput}, cause: cause.Device,
 		budget: 2 * time.Minute,
-		short:  []string{"--only", "raw-sync-sequential", "--budget", "20s"}},
+		short:  []string{"--probe", "fsync-sequential", "--duration", "20s"}},
 	{volume: "60 MB/s", profile: "raft", make: block("ext4", "bandwidth 60MB/s"), want: []results.Status{results.Pass, results.Warn},
 		budget: 2 * time.Minute},
 	{volume: "burst credit that ends", profile: "raft", make: block("ext4", "iops 300 after 20000"), want: neverPasses, says: []string{keepsPace}, args: manyGroups},
 	{volume: "burst credit that ends", profile: "sync-always", make: block("ext4", "iops 300 after 6000"), want: neverPasses, says: []string{keepsPace}},
 	{volume: "reads of 300 ms", profile: "raft", make: block("ext4", "read 300ms"), want: fails, fails: []string{restart}, cause: cause.Device,
-		short: []string{"--only", "recovery", "--budget", "30s"}},
+		short: []string{"--probe", "recovery", "--duration", "30s"}},
 	// A real server of three had its Raft groups back after 11 to 12 s.
 	{volume: "reads of 25 ms", profile: "raft", make: block("ext4", "read 25ms"), want: atLeastWarns, cause: cause.Device},
 	{volume: "EIO on a flush", profile: "raft", make: block("ext4", "error EIO on flush 40+"), want: fails, says: []string{"input/output error"},
-		short: []string{"--only", "raw-sync,dir-sync", "--budget", "20s"}},
+		short: []string{"--probe", "fsync,dir-sync", "--duration", "20s"}},
 	{volume: "EIO on a flush", profile: "sync-always", make: block("ext4", "error EIO on flush 40+"), want: fails, says: []string{"input/output error"}},
 	{volume: "read-only after 3 s", profile: "raft", make: file("readonly after 3s"), want: fails, says: []string{"read-only file system"}},
 	{volume: "read-only after 3 s", profile: "sync-always", make: file("readonly after 3s"), want: fails, says: []string{"read-only file system"}},
 	// On a busy machine it takes long to fill, and keeps the disk from answering meanwhile.
 	{volume: "somebody else fills it", profile: "raft", make: filled, want: []results.Status{results.Inconclusive, results.Fail}, says: []string{"Free space ran out"},
-		short: []string{"--only", "raw-sync,block-write", "--budget", "20s"}},
+		short: []string{"--probe", "fsync,block-write", "--duration", "20s"}},
 	{volume: "hangs after 5 s", profile: "raft", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
 	{volume: "hangs after 5 s", profile: "sync-always", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
 	{volume: "overlay, volatile", profile: "raft", make: overlay, want: fails, fails: []string{persists}},
 	{volume: "overlay, volatile", profile: "sync-always", make: overlay, want: fails, fails: []string{persists}},
 	{volume: "tmpfs", profile: "raft", make: tmpfs, want: fails, fails: []string{persists},
-		short: []string{"--only", "raw-sync", "--budget", "5s"}},
+		short: []string{"--probe", "fsync", "--duration", "5s"}},
 	{volume: "tmpfs", profile: "sync-always", make: tmpfs, want: fails, fails: []string{persists}},
 	{volume: "ext4 with barrier=0", profile: "raft", make: noBarrier, want: fails, fails: []string{persists}},
 	{volume: "ext4 with barrier=0", profile: "sync-always", make: noBarrier, want: fails, fails: []string{persists}},
@@ -119,7 +119,7 @@ var truthTable = []truth{
 	{volume: "a lying cache", profile: "raft", make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
 	{volume: "a lying cache", profile: "sync-always", make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
 	{volume: "two CPU burners", profile: "raft", make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU,
-		short: []string{"--only", "raw-sync,block-write,block-sync", "--skip", "*-sequential,*-parallel", "--budget", "25s"}},
+		short: []string{"--probe", "fsync,block-write,block-sync", "--skip", "*-sequential,*-parallel", "--duration", "25s"}},
 	{volume: "two CPU burners", profile: "sync-always", make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU},
 	{volume: "a quota of half a CPU", profile: "raft", make: rationed(0.5, block("ext4")), want: neverFails, excuse: cause.CPU},
 	{volume: "a quota of half a CPU", profile: "sync-always", make: rationed(0.5, block("ext4")), want: neverFails, excuse: cause.CPU},
@@ -132,7 +132,7 @@ var truthTable = []truth{
 	{volume: "stall of 3 s every 8 s, with CPU burners", profile: "raft", make: masked(2, last{3 * time.Second, 8 * time.Second}, block("ext4", "stall 3s every 8s")), want: fails},
 	{volume: "stall of 200 ms every 2 s, with CPU burners", profile: "sync-always", make: masked(2, last{200 * time.Millisecond, 2 * time.Second}, block("ext4", "stall 200ms every 2s")), want: fails, fails: []string{blockWrite}},
 	{volume: "flush 3 ms, 6 slots, two CPU burners", profile: "raft", make: burnt(2, block("ext4", "flush 3ms")), want: fails, fails: []string{storm}, cause: cause.Slots,
-		args: append([]string{"--max-concurrent-io", "6"}, manyGroups...)},
+		args: append([]string{"--io-semaphore", "6"}, manyGroups...)},
 	// Volumes that others thought of, each with what it does to a server.
 	{volume: "flush 5 ms longer in a fifth of the time, two CPU burners in step", profile: "sync-always", make: masked(2, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
 	{volume: "flush 5 ms longer in a fifth of the time, eight CPU burners in step", profile: "sync-always", make: masked(8, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
@@ -149,7 +149,7 @@ var truthTable = []truth{
 	{volume: "500 IOPS", profile: "raft", make: block("ext4", "iops 500"), want: passes},
 	// Its consumers ask for 430, and publishers of a real group waited for over 2 s.
 	{volume: "100 IOPS", profile: "quick", make: block("ext4", "iops 100"), want: fails, fails: []string{states}, cause: cause.Device,
-		short: []string{"--only", "consumer-state", "--budget", "20s"}},
+		short: []string{"--probe", "consumer-state", "--duration", "20s"}},
 	// It only got a warning, since quick did not measure bytes a second.
 	{volume: "2 MB/s", profile: "quick", make: block("ext4", "bandwidth 2MB/s"), want: fails, fails: []string{throughput}, cause: cause.Device},
 	{volume: "flush 20 ms longer in a fifth of the time", profile: "raft", make: block("ext4", "spell 2s every 10s then flush 20ms"), want: atLeastWarns, warns: []string{rawSync}},
@@ -180,11 +180,11 @@ var (
 
 // Limits and rules as the rows name them.
 const (
-	rawSync       = "raw-sync.fdatasync{step=raw-sync} p99"
-	slowFlush     = "raw-sync.fdatasync{step=raw-sync} p50"
+	rawSync       = "fsync.fdatasync{step=fsync} p99"
+	slowFlush     = "fsync.fdatasync{step=fsync} p50"
 	blockWrite    = "block-write.store{mode=open} p99"
 	states        = "consumer-state.write{step=consumer-state} p50 < 200ms"
-	throughput    = "raw-sync.throughput value > 10MB/s"
+	throughput    = "fsync.throughput value > 10MB/s"
 	storm         = "term-vote.election max"
 	stall         = "block-sync.stall max < 2s"
 	still         = "canary.write max"

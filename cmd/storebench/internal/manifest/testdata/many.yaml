@@ -48,7 +48,7 @@ spec:
             - "storage-class=gp3"
             - "--server-version"
             - "2.12.4"
-            - "--limit"
+            - "--threshold"
             - "block-write{mode=open} p99 \u003c 5ms"
           env:
             - name: TMPDIR
@@ -157,7 +157,7 @@ spec:
             - "storage-class=premium"
             - "--server-version"
             - "2.12.4"
-            - "--limit"
+            - "--threshold"
             - "block-write{mode=open} p99 \u003c 5ms"
           env:
             - name: TMPDIR
@@ -266,7 +266,7 @@ spec:
             - "storage-class=local.path"
             - "--server-version"
             - "2.12.4"
-            - "--limit"
+            - "--threshold"
             - "block-write{mode=open} p99 \u003c 5ms"
           env:
             - name: TMPDIR

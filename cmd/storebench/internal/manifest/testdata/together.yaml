@@ -56,7 +56,7 @@ spec:
             - "2026-03-01T12:00:00Z"
             - "--fail-on"
             - "never"
-            - "--budget"
+            - "--duration"
             - "30s"
           env:
             - name: TMPDIR
@@ -110,7 +110,7 @@ spec:
             - "2026-03-01T12:02:00Z"
             - "--fail-on"
             - "never"
-            - "--budget"
+            - "--duration"
             - "30s"
           env:
             - name: TMPDIR
@@ -227,7 +227,7 @@ spec:
             - "2026-03-01T12:01:00Z"
             - "--fail-on"
             - "never"
-            - "--budget"
+            - "--duration"
             - "30s"
           env:
             - name: TMPDIR
@@ -281,7 +281,7 @@ spec:
             - "2026-03-01T12:02:00Z"
             - "--fail-on"
             - "never"
-            - "--budget"
+            - "--duration"
             - "30s"
           env:
             - name: TMPDIR

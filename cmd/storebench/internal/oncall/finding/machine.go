@@ -67,7 +67,7 @@ var (
 		After: []string{"fsck before the server starts again; if that does not mend it, " + newVolume}})
 	NetworkDevice = change("network-device", results.Warn, "",
 		"each flush goes over a network, and Raft groups notice each of its delays", "Red Hat, recommended etcd practices (docs/storage.md)",
-		"use a local disk, or put more replicas on local disks; `storebench check --budget 10m DIR` shows how it behaves over time")
+		"use a local disk, or put more replicas on local disks; `storebench check --duration 10m DIR` shows how it behaves over time")
 	LoopDevice = change("loop-device", results.Warn, "",
 		"each flush goes through two file systems, and others may fill or slow down the lower one", "Docker documentation, device mapper (loop devices are for testing alone)",
 		"a partition, a disk or a logical volume")

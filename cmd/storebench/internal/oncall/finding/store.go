@@ -61,7 +61,7 @@ var (
 		"a start cannot use it, so the group's state must come from another node", "loadLastSnapshot in nats-server's raft.go",
 		"before this server restarts, check that the other replicas are current; look for I/O errors (`dmesg`)")
 	ReadStopped = change("read-stopped", results.Warn, "",
-		"the server's writes are probably slow as well; the findings on blocks cover only those that were read", "the same rule as for check --beside-live-data, but with reads instead of fsyncs, since this writes nothing",
+		"the server's writes are probably slow as well; the findings on blocks cover only those that were read", "the same rule as for check --allow-live, but with reads instead of fsyncs, since this writes nothing",
 		"run it again with a lower --max-read, or for one stream (--stream), at a quieter time; if the volume stays slow, that is the problem: storebench logs")
 	Mounts = change("mounts", results.Warn, "none: nats-server creates a store on one volume",
 		"free space and costs are those of one volume; nats-server cannot remove a stream whose directory is a mount point; if the mount is missing at a start, the server uses the empty directory below it", "mount points below the store (statx)",

@@ -154,7 +154,7 @@ func tooManyGroups(store *storedir.Store, on Volume) *finding.Finding {
 	f := finding.GroupsForSlots.Says("%s with %s: an election of all of them takes %s when a synced write takes %s", measure.Counted(len(store.Groups), "Raft group"), measure.Counted(slots, "I/O slot"), page.Duration(took), page.Duration(slowWrite))
 	if on.Slots == 0 {
 		f.Status = results.Warn
-		f.What += "; servers since 2.12.14 and 2.14.4 have 4,096 slots (--max-concurrent-io says how many this one has)"
+		f.What += "; servers since 2.12.14 and 2.14.4 have 4,096 slots (--io-semaphore says how many this one has)"
 	}
 	return f
 }

@@ -13,12 +13,12 @@ import (
 	"storebench/internal/volume"
 )
 
-// RawSync appends and syncs plain files: the floor below everything that
+// Fsync appends and syncs plain files: the floor below everything that
 // nats-server does. Its append pattern is the recipe for etcd's write-ahead log
 // (fio with 2,300-byte writes and fdatasync; Olivi and Spreitzer, "Using fio to
 // tell whether your storage is fast enough for etcd", which etcd's documentation
 // points to).
-type RawSync struct {
+type Fsync struct {
 	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"bytes of one write"`
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"writers, each with a file of its own"`
 	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: a sync after each write; sequential: large writes, a sync every 4 MiB"`
@@ -27,7 +27,7 @@ type RawSync struct {
 }
 
 var _ = register(func() Probe {
-	return &RawSync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20}
+	return &Fsync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20}
 })
 
 // smallWrite is how many bytes any volume takes as one operation.
@@ -38,10 +38,10 @@ const smallWrite = 16 << 10
 const syncEvery = 4 << 20
 
 // Info describes the probe.
-func (p *RawSync) Info() Info {
+func (p *Fsync) Info() Info {
 	small := p.Pattern == "append" && p.Size <= smallWrite
 	info := Info{
-		Name:    "raw-sync",
+		Name:    "fsync",
 		Topic:   "device",
 		Summary: "append to plain files and sync them, without any NATS code: nothing durable can be faster",
 		Why:     "Every durable step of Raft ends in a sync: no term or vote, no snapshot, and with sync_interval always no message can be faster than this.",
@@ -66,8 +66,8 @@ func (p *RawSync) Info() Info {
 	return info
 }
 
-// rawWriter is the state of one writer; nobody else touches it during a round.
-type rawWriter struct {
+// fsyncWriter is the state of one writer; nobody else touches it during a round.
+type fsyncWriter struct {
 	file   *os.File
 	offset int64
 	dirty  int64
@@ -81,7 +81,7 @@ type rawWriter struct {
 }
 
 // observe notes a write that ended, of so many bytes, in a round with that middle.
-func (w *rawWriter) observe(end time.Duration, size int, middle time.Duration) {
+func (w *fsyncWriter) observe(end time.Duration, size int, middle time.Duration) {
 	w.written += int64(size)
 	if w.synced == 0 {
 		return
@@ -93,7 +93,7 @@ func (w *rawWriter) observe(end time.Duration, size int, middle time.Duration) {
 }
 
 // lasting is how many bytes were synced a second from the middle of a round on.
-func (w *rawWriter) lasting(elapsed time.Duration) float64 {
+func (w *fsyncWriter) lasting(elapsed time.Duration) float64 {
 	if elapsed <= w.middle { // it was cut before
 		return float64(w.flushed) / elapsed.Seconds()
 	}
@@ -101,16 +101,16 @@ func (w *rawWriter) lasting(elapsed time.Duration) float64 {
 }
 
 // Run measures one round.
-func (p *RawSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
+func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
 	data := payload(env.Rand, int(p.Size))
 	syncs := measure.NewRecorder(p.Concurrency, env.Duration)
-	writers := make([]*rawWriter, p.Concurrency)
+	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {
 		file, err := os.OpenFile(filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return nil, err
 		}
-		writers[i] = &rawWriter{file: file, shard: syncs.Shard(i)}
+		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i)}
 	}
 	sampler, start := env.Measure(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
@@ -133,7 +133,7 @@ func (p *RawSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 
 // measured makes the measurements of a round. What failed or did not finish
 // counts for the sync as well: nobody can tell which half of it was slow.
-func (p *RawSync) measured(start time.Time, out load.Outcome, around measure.Context, syncs *measure.Distribution, writers []*rawWriter) []measure.Measurement {
+func (p *Fsync) measured(start time.Time, out load.Outcome, around measure.Context, syncs *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
 	syncs.AddLost(out.Response)
 	if out.Unfinished > 0 {
 		syncs.Stalls = out.Response.Stalls
@@ -149,7 +149,7 @@ func (p *RawSync) measured(start time.Time, out load.Outcome, around measure.Con
 	return append(all, single("throughput", measure.BytesPerSecond, start, out.Elapsed, around, lasting))
 }
 
-func (p *RawSync) pacer() load.Pacer {
+func (p *Fsync) pacer() load.Pacer {
 	if p.Rate > 0 {
 		return load.Open{Rate: p.Rate}
 	}
@@ -158,7 +158,7 @@ func (p *RawSync) pacer() load.Pacer {
 
 // write is one operation. At the end of its ration a writer's file begins
 // again at length 0, so that every write goes on being an append.
-func (p *RawSync) write(w *rawWriter, data []byte) error {
+func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	if w.offset+int64(len(data)) > int64(p.MaxBytes) && w.offset > 0 {
 		if err := w.file.Truncate(0); err != nil {
 			return err

@@ -19,7 +19,7 @@ func TestThroughputBehindACache(t *testing.T) {
 		"full by the end":   {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
 		"full all the time": {[]time.Duration{2 * time.Second}, size / 2},
 	} {
-		w, end := rawWriter{shard: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
+		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
 		for _, took := range tt.took {
 			end += took
 			w.synced = took
@@ -32,9 +32,9 @@ func TestThroughputBehindACache(t *testing.T) {
 }
 
 // Each write tells the canary to keep away, which else would write among the flushes that are judged.
-func TestRawSyncAnswersTheCanary(t *testing.T) {
+func TestFsyncAnswersTheCanary(t *testing.T) {
 	canary := &Watching{writing: make(chan struct{}, 1)}
-	p := &RawSync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
+	p := &Fsync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2)), Canary: canary})
 	if err != nil {
 		t.Fatal(err)
