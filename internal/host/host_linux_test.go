@@ -237,6 +237,57 @@ func TestMonitorOfThisMachine(t *testing.T) {
 	}
 }
 
+// TestMonitorURLInjection checks that no flag or setting of a process can make
+// its monitoring URL point to another host.
+func TestMonitorURLInjection(t *testing.T) {
+	m := machine{linux.Kernel{Proc: t.TempDir(), Sys: t.TempDir()}, "/dev/null"}
+	plant(t, m.Proc, "7/comm", "nats-server", "self/ns/mnt", "", "7/ns/mnt", "")
+	for _, process := range []string{"self", "7"} {
+		if err := os.Symlink("net:[4026531840]", filepath.Join(m.Proc, process, "ns/net")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tests := []struct {
+		name   string
+		args   string
+		config Settings
+		want   string
+	}{
+		{name: "lowest port", args: "-m 1", want: "http://127.0.0.1:1"},
+		{name: "highest port", args: "-ms 65535", want: "https://127.0.0.1:65535"},
+		{name: "signed port", config: Settings{Monitor: ":+8222"}, want: "http://127.0.0.1:8222"},
+		{name: "port zero", args: "-m 0"},
+		{name: "random port", args: "-m -1"},
+		{name: "port too high", args: "-m 65536"},
+		{name: "empty port", args: "-m="},
+		{name: "host in https port", args: "-ms 1@192.0.2.7/x"},
+		{name: "host in http port", args: "--http_port=1@192.0.2.7"},
+		{name: "query in port", args: "-m 8222/delete?all"},
+		{name: "scheme in port", args: "-m x://127.0.0.1:8222"},
+		{name: "host in addr", args: "-m 8222 -a 127.0.0.1@192.0.2.7"},
+		{name: "host in base path", args: "-m 8222 --http_base_path @192.0.2.7"},
+		{name: "authority as base path", args: "-m 8222 --http_base_path //192.0.2.7", want: "http://127.0.0.1:8222/192.0.2.7"},
+		{name: "config: port too high", config: Settings{Monitor: ":65536"}},
+		{name: "config: host in port", config: Settings{Monitor: "https://localhost:1@192.0.2.7"}},
+		{name: "config: host in scheme", config: Settings{Monitor: "http:192.0.2.7/://localhost:8222"}},
+		{name: "config: host in base path", config: Settings{Monitor: ":8222", BasePath: "@192.0.2.7"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			plant(t, m.Proc, "7/cmdline", strings.Join(strings.Fields("nats-server -c /nats.conf "+tt.args+" -D"), "\x00"))
+			facts := m.look(t.Context(), Question{Configured: func(string, int64, func(string) (string, bool)) (Settings, error) {
+				return tt.config, nil
+			}})
+			if len(facts.Servers) != 1 {
+				t.Fatalf("found %d servers, want 1", len(facts.Servers))
+			}
+			if got := facts.Servers[0].Monitor; got != tt.want {
+				t.Errorf("Monitor = %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
 // TestConfiguredByItsEnvironment: variables in a server's configuration are those of its
 // environment. Whoever names a process nats-server must not learn of this program's.
 func TestConfiguredByItsEnvironment(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -91,12 +92,18 @@ func (p *process) reachable(told arguments) string {
 	if address == "" || err != nil || p.link("ns/net") != own {
 		return ""
 	}
-	scheme, rest, found := strings.Cut(address, "://")
-	if !found {
-		scheme, rest = "http", address
+	// The process controls every part of the URL, so each is validated. An unchecked
+	// port such as "1@example.com" would replace the host.
+	scheme := "http"
+	if rest, ok := strings.CutPrefix(address, "https://"); ok {
+		scheme, address = "https", rest
 	}
-	host, port, err := net.SplitHostPort(rest)
+	host, portText, err := net.SplitHostPort(address)
 	if err != nil {
+		return ""
+	}
+	port, err := strconv.Atoi(portText)
+	if err != nil || port < 1 || port > 65535 {
 		return ""
 	}
 	host = cmp.Or(host, strings.Trim(told.host, "[]"))
@@ -107,7 +114,7 @@ func (p *process) reachable(told arguments) string {
 	if !ofThisMachine(host) || !plainPath.MatchString(base) {
 		return ""
 	}
-	return scheme + "://" + net.JoinHostPort(host, port) + base
+	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(port)) + base
 }
 
 // plainPath has no query, so that only the endpoints of monitoring are asked for below it.

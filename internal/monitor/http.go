@@ -28,7 +28,8 @@ const DefaultPort = "8222"
 // is left out. It says of what is no such address how to write one.
 func At(address string) (*Server, error) { return through(client, address) }
 
-// Found is At for the port that a process of this machine names.
+// Found is like At for an address discovered from a local process. The address is
+// untrusted: requests fail unless it resolves to an IP of this machine.
 func Found(address string) (*Server, error) { return through(local, address) }
 
 func through(c *http.Client, address string) (*Server, error) {
@@ -85,17 +86,16 @@ func Fetch(ctx context.Context, at *url.URL, read func(io.Reader) error) error {
 
 // client reuses connections, as an engine's probes ask many times a second. It asks nobody but
 // who was named.
-var client = newClient(http.ProxyFromEnvironment, nil)
+var client = newClient(&http.Transport{Proxy: http.ProxyFromEnvironment})
 
-// local asks what was found on this machine: past any proxy, and whatever its certificate, which is for a name that others know the
-// server by. Nothing secret is sent, and the answer is trusted no more than one without TLS.
-var local = newClient(nil, &tls.Config{InsecureSkipVerify: true})
-
-func newClient(proxy func(*http.Request) (*url.URL, error), secure *tls.Config) *http.Client {
+// newClient sets the connection limits of t and returns a client that uses it
+// and does not follow redirects.
+func newClient(t *http.Transport) *http.Client {
+	t.MaxIdleConnsPerHost = 8
+	t.IdleConnTimeout = 10 * time.Second
+	t.MaxResponseHeaderBytes = 64 << 10
 	return &http.Client{
-		Transport: &http.Transport{
-			Proxy: proxy, TLSClientConfig: secure, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-		},
+		Transport:     t,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
