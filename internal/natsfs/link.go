@@ -11,6 +11,9 @@ import (
 // nats: line. unsafe.Pointer stands for a pointer to an unexported type. The
 // test TestLinkedSymbols holds every nats: line against nats-server's source
 // and against the Go declaration under it, and fails on an entry without one.
+//
+// A struct that mirrors the memory layout of one in nats-server needs a
+// "nats:struct package.Type" marker. The same test compares their fields.
 
 //nats:func (a *Account) lookupStream(name string) (*stream, error)
 //go:linkname accountLookupStream github.com/nats-io/nats-server/v2/server.(*Account).lookupStream
@@ -104,7 +107,7 @@ func raftInstallSnapshot(n, snap unsafe.Pointer) error
 
 // raftSnapshot mirrors nats-server's, field by field.
 //
-//nats:struct snapshot
+//nats:struct server.snapshot
 type raftSnapshot struct {
 	lastTerm  uint64
 	lastIndex uint64
@@ -114,7 +117,7 @@ type raftSnapshot struct {
 
 // storeMsg mirrors nats-server's StoreMsg, field by field.
 //
-//nats:struct StoreMsg
+//nats:struct server.StoreMsg
 type storeMsg struct {
 	subj string
 	hdr  []byte
@@ -165,7 +168,7 @@ func confNextItem(lx unsafe.Pointer) confItem
 
 // confItem mirrors the lexer's item, field by field.
 //
-//nats:struct item
+//nats:struct conf.item
 type confItem struct {
 	typ  int
 	val  string

@@ -65,8 +65,11 @@ func (s source) parseDir(root, pkg string) error {
 	return nil
 }
 
+// fileSet is shared by all sources, so that their files can be type-checked together.
+var fileSet = token.NewFileSet()
+
 func (s source) parse(name, text string) error {
-	f, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
+	f, err := parser.ParseFile(fileSet, name, text, parser.ParseComments|parser.SkipObjectResolution)
 	if err == nil {
 		s[name] = f
 	}
@@ -116,13 +119,16 @@ func (s source) typeExpr(pkg, name string) (found ast.Expr) {
 	return found
 }
 
-// fields lists a struct's fields as "name type".
+// fields lists a struct's fields as "name type", or "(embedded) type".
 func fields(e ast.Expr) (list []string) {
 	st, ok := e.(*ast.StructType)
 	if !ok {
 		return nil
 	}
 	for _, f := range st.Fields.List {
+		if len(f.Names) == 0 {
+			list = append(list, "(embedded) "+types.ExprString(f.Type))
+		}
 		for _, n := range f.Names {
 			list = append(list, n.Name+" "+types.ExprString(f.Type))
 		}
@@ -326,7 +332,7 @@ func checkDeclaration(e entry, real signature, nats, own source) error {
 	if decl == nil {
 		return fmt.Errorf("%s has no declaration", e.local)
 	}
-	want := signature{Params: fromOutside(e, real.Params, nats), Results: fromOutside(e, real.Results, nats)}
+	want := signature{Params: fromOutside(e.pkg(), real.Params, nats, own), Results: fromOutside(e.pkg(), real.Results, nats, own)}
 	if diff := cmp.Diff(want, signatureOf(decl)); diff != "" {
 		return fmt.Errorf("%s does not fit nats-server's declaration (- there, + here):\n%s", e.local, diff)
 	}
@@ -334,19 +340,21 @@ func checkDeclaration(e entry, real signature, nats, own source) error {
 }
 
 // fromOutside turns nats-server's types into those that this package may name.
-func fromOutside(e entry, list []string, nats source) (out []string) {
+func fromOutside(pkg string, list []string, nats, own source) (out []string) {
+	mirrors := ownMirrors(own)
 	for _, typ := range list {
 		name := strings.TrimPrefix(typ, "*")
-		expr := nats.typeExpr(e.pkg(), name)
+		expr := nats.typeExpr(pkg, name)
+		mirrored := slices.IndexFunc(mirrors, func(m mirror) bool { return m.upstream == pkg+"."+name })
 		switch {
 		case expr == nil: // a basic type, or one of another package
 			out = append(out, typ)
 		case ast.IsExported(name):
-			out = append(out, strings.Replace(typ, name, e.pkg()+"."+name, 1))
+			out = append(out, strings.Replace(typ, name, pkg+"."+name, 1))
 		case name != typ:
 			out = append(out, "unsafe.Pointer")
-		case name == "item":
-			out = append(out, "confItem")
+		case mirrored >= 0:
+			out = append(out, mirrors[mirrored].local)
 		default:
 			out = append(out, underlying(expr))
 		}
@@ -362,27 +370,14 @@ func underlying(e ast.Expr) string {
 	return types.ExprString(e)
 }
 
-// snapshotFields are those of nats-server's snapshot, and of raftSnapshot.
-var snapshotFields = []string{"lastTerm uint64", "lastIndex uint64", "peerstate []byte", "data []byte"}
-
-// checkFields compares the fields taken by name, the snapshot of a Raft group and the lexer's
-// item with nats-server's source.
+// checkFields compares the fields accessed by name and the lexer's item types
+// with nats-server's source.
 func checkFields(nats source) error {
 	for _, w := range wantedFields {
 		want := w.name + " " + strings.Replace(w.typ, "*server.", "*", 1)
 		if !slices.Contains(fields(nats.typeExpr("server", w.owner)), want) {
 			return fmt.Errorf("nats-server's %s has no field %q", w.owner, want)
 		}
-	}
-	if diff := cmp.Diff(snapshotFields, fields(nats.typeExpr("server", "snapshot"))); diff != "" {
-		return fmt.Errorf("the snapshot of a Raft group differs (- here, + there):\n%s", diff)
-	}
-	want := []string{"typ itemType", "val string", "line int", "pos int"}
-	if diff := cmp.Diff(want, fields(nats.typeExpr("conf", "item"))); diff != "" {
-		return fmt.Errorf("the lexer's item differs (- here, + there):\n%s", diff)
-	}
-	if got := types.ExprString(nats.typeExpr("conf", "itemType")); got != "int" {
-		return fmt.Errorf("the lexer's itemType is %s", got)
 	}
 	return checkItemTypes(nats)
 }
@@ -408,7 +403,10 @@ func checkAll(nats, own source) error {
 			return err
 		}
 	}
-	return checkFields(nats)
+	if err := checkFields(nats); err != nil {
+		return err
+	}
+	return checkMirrors(nats, own)
 }
 
 func TestLinkedSymbols(t *testing.T) {
@@ -433,15 +431,9 @@ func TestLinkedSymbols(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	t.Run("own snapshot", func(t *testing.T) {
-		if diff := cmp.Diff(snapshotFields, fields(own.typeExpr("natsfs", "raftSnapshot"))); diff != "" {
-			t.Error(diff)
-		}
-	})
-	t.Run("own item", func(t *testing.T) {
-		want := []string{"typ int", "val string", "line int", "pos int"}
-		if diff := cmp.Diff(want, fields(own.typeExpr("natsfs", "confItem"))); diff != "" {
-			t.Error(diff)
+	t.Run("mirrors", func(t *testing.T) {
+		if err := checkMirrors(nats, own); err != nil {
+			t.Error(err)
 		}
 	})
 }
@@ -465,6 +457,14 @@ func TestLinkedSymbolsChange(t *testing.T) {
 		{"variable's value", "server/client.go", "var readLoopReportThreshold = readLoopReport", "var readLoopReportThreshold = int64(readLoopReport)"},
 		{"variable's unit", "server/client.go", "	readLoopReport  = 2 * time.Second", "	readLoopReport  = 2000"},
 		{"item type inserted", "conf/lex.go", "	itemEOF\n", "	itemNew\n	itemEOF\n"},
+		{"StoreMsg field prepended", "server/store.go", "type StoreMsg struct {\n", "type StoreMsg struct {\n	flags uint64\n"},
+		{"StoreMsg field appended", "server/store.go", "	ts   int64\n}", "	ts   int64\n	ttl  int64\n}"},
+		{"StoreMsg fields swapped", "server/store.go", "	hdr  []byte\n	msg  []byte\n", "	msg  []byte\n	hdr  []byte\n"},
+		{"StoreMsg field type", "server/store.go", "type StoreMsg struct {\n	subj string", "type StoreMsg struct {\n	subj []byte"},
+		{"StoreMsg renamed", "server/store.go", "type StoreMsg struct", "type StoredMessage struct"},
+		{"snapshot field prepended", "server/raft.go", "type snapshot struct {\n", "type snapshot struct {\n	version uint64\n"},
+		{"snapshot field embedded", "server/raft.go", "type snapshot struct {\n", "type snapshot struct {\n	sync.Mutex\n"},
+		{"item field's underlying type", "conf/lex.go", "type itemType int", "type itemType uint8"},
 		{"item field added", "conf/lex.go", "	line int\n	pos  int\n}", "	line int\n	col  int\n	pos  int\n}"},
 	}
 	base, err := natsSource()
