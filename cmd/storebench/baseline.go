@@ -16,8 +16,8 @@ type baselineFlags struct{ file, failOn string }
 const usualRegression = "20%"
 
 func (f *baselineFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.file, "baseline", "", "an earlier run (-o json=FILE): go on until it is decided whether the volume is slower than it was then, as far as the budget reaches, and fail if it is")
-	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "with --baseline: how much worse a figure may be (default "+usualRegression+")")
+	cmd.Flags().StringVar(&f.file, "baseline", "", "fail on a regression from the run saved in `FILE`")
+	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "`PERCENT` by which a metric may be worse than in --baseline (default "+usualRegression+")")
 }
 
 // read returns nil where there is no baseline.

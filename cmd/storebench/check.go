@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"runtime"
 	"slices"
 	"strconv"
@@ -12,17 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/cmd/storebench/internal/engine"
-	"storebench/internal/measure"
 	"storebench/internal/natsfs"
-	"storebench/profiles"
-	"storebench/results/render"
+	"storebench/probes"
 )
 
-// checkFlags are the flags of check as they were typed.
+// checkFlags are the flags of check. bench and plan share most of them; see addSharedFlags.
 type checkFlags struct {
 	profile, natsConfig, serverVersion string
-	want                               string
-	from                               place // of a workload
+	workload                           map[string]string // values of the workload flags, by dimension
+	from                               place             // of a workload
 	only, skip, set, limits            []string
 	targets                            []string
 	place                              string
@@ -42,60 +41,42 @@ func newCheck() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use:   "check DIR",
-		Short: "Measure a volume with nats-server's own disk code and give a verdict",
-		Long: `Measure the volume of DIR with nats-server's own disk code, and say whether it can
-sustain a profile. The report goes to stdout, progress to stderr, and the exit code
-is the verdict.
+		Short: "Check whether a volume can sustain a JetStream workload",
+		Long: `Run nats-server's own filestore and Raft code on the volume of DIR, print the
+latency of fsync, block writes, lastChecksum and WriteFullState, and evaluate
+the results against thresholds. The verdict is the last part of the report.
 
-DIR should be the store directory that nats-server will use, or one next to it.
-storebench writes only to scratch directories, and removes them at the end: one in
-DIR, one in each --target, and one in memory (/dev/shm or --memory-dir) for the other
-servers of a Raft group.
+DIR is the store directory that nats-server will use, or another on the same
+volume. storebench writes only to scratch directories and removes them: one in
+DIR, and one in memory for the other two servers of its 3-node test cluster.
 
-A step with a Raft group runs three servers. The one that --role names stores in
-DIR, the other two in memory. Each --target is a further volume for one of them;
-without DIR, and without a store_dir in a --nats-config, the first --target is DIR.
-
-Exit codes: 0 pass (warnings included), 1 the tool failed or the volume may not be
-measured, 2 usage, 3 fail, 4 inconclusive, 130 interrupted.`,
+Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
+2 usage, 3 fail, 4 inconclusive or incomplete (a pass with skipped steps),
+130 interrupted.`,
 		Example: `  storebench check /var/lib/nats
   storebench check /mnt/new --profile quick
-  storebench check /mnt/new --want rate=5000,size=2KiB,streams=20,consumers=100,replicas=3
+  storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
   storebench check /mnt/new --workload-from nats-0:8222 --cipher none
-  storebench check /mnt/new -o junit=storage.xml
-  storebench check /mnt/new --baseline last-month.json --fail-on-regression 20%
-  storebench check /mnt/new --server-version 2.12.4
-  storebench check --nats-config /etc/nats/nats.conf --allow-live
-  storebench check /mnt/new --nats-server /usr/local/bin/nats-server --role leader,follower
-  storebench check /mnt/a --target /mnt/b --target /mnt/c
-  storebench check /mnt/new --io-semaphore 6,4096 --set term-vote.groups=1000
-  storebench check /mnt/new --skip 'fsync*' --threshold "block-write{mode=open} p99 < 5ms"
-  storebench check /mnt/new -o text -o json=run.json.zst --label class=gp3`,
+  storebench check /mnt/new --threshold 'fsync.p99<10ms' --fail-on warn
+  storebench check /mnt/new --baseline last-month.json -o junit=storage.xml`,
 		SuggestFor: []string{"bench", "benchmark", "run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
+	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.profile, "profile", "raft", "what is asked of the volume: "+strings.Join(profiles.Names(), ", ")+", or a file")
-	f.addWorkload(cmd, "judge this workload in the place of the profile's")
-	flags.Lookup("io-semaphore").Usage += "; of a list, each value is run"
-	flags.StringSliceVar(&f.only, "probe", nil, "run only the steps whose name or probe matches a glob (repeatable)")
-	flags.StringSliceVar(&f.skip, "skip", nil, "leave out the steps whose name or probe matches a glob (repeatable); the verdict is partial then")
-	flags.StringVar(&f.concurrency, "concurrency", "", "concurrent writers, in every probe that has writers; of a list, each value is run")
-	flags.StringArrayVar(&f.targets, "target", nil, "directory on a further volume, for another server of a Raft group (repeatable; three volumes in all)")
-	flags.StringVar(&f.place, "role", "", "which server of a Raft group stores on the volume: leader, follower or all; of a list, each value is run")
-	flags.StringArrayVar(&f.set, "set", nil, "set any parameter of any probe, PROBE.PARAMETER=VALUE[,VALUE]; see: storebench probes show PROBE")
-	flags.DurationVar(&f.budget, "duration", 0, "the longest that the run may take; it ends earlier when every limit is decided or the volume has certainly failed (default: the profile's)")
-	flags.StringVar(&f.startAt, "start-at", "", "begin measuring at this moment, for runs that are to begin together: +30s, or a time such as 2026-03-01T12:00:00Z; the budget counts from then")
-	flags.BoolVar(&f.failFast, "fail-fast", true, "end early when the verdict is fail whatever else is measured; --fail-fast=false runs all rounds, for figures that are to be compared")
-	flags.StringVar(&f.memoryLimit, "memory-limit", "", "memory that a server may use, such as 8GiB: more during a catch-up is a fail (profiles with the probe catchup)")
-	flags.StringVar(&f.powercut, "powercut", "", "what power cuts have shown of this volume: a document of storebench powercut verify -o json")
-	flags.BoolVar(&f.besideLiveData, "allow-live", false, "run although a live JetStream store is on the volume: fewer steps at a limited rate, which end when they slow it down")
-	flags.BoolVar(&f.precondition, "precondition", false, "write the space that the run needs once before measuring, for volumes that are slow when a block is first used; takes extra time")
-	f.out.addJudging(cmd, &f.limits)
-	f.baseline.addTo(cmd)
-	f.out.addTo(cmd, render.Names())
-	f.out.addDetail(cmd)
+	flags.Lookup("duration").Usage += " (default: the profile's)"
+	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
+	flags.StringVar(&f.place, "role", "", "`LIST` of roles of the server on this volume: leader, follower or all")
+	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
+	flags.StringVar(&f.startAt, "start-at", "", "start measuring at `TIME`, to synchronize runs: +30s or 2026-03-01T12:00:00Z; --duration counts from then")
+	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
+	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
+	normalizeFlag(cmd, "memory-limit", byteSize)
+	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
+	flags.BoolVar(&f.besideLiveData, "allow-live", false, "run next to a live JetStream store: fewer steps, rate-limited, stopped if they slow it down")
+	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
+	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition")
 	return cmd
 }
 
@@ -103,14 +84,14 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
-	if err := f.checkGlobs(cmd); err != nil {
-		return err
-	}
-	if err := checkNamed(cmd, "target", "role"); err != nil {
+	if err := checkNamed(cmd, "target"); err != nil {
 		return err
 	}
 	req, err := f.request(cmd, args)
 	if err != nil {
+		return err
+	}
+	if err := engine.CheckConcurrency(req.Options); err != nil {
 		return err
 	}
 	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
@@ -124,7 +105,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 	for name, globs := range map[string][]string{"probe": f.only, "skip": f.skip} {
 		if cmd.Flags().Changed(name) && (len(globs) == 0 || slices.Contains(globs, "")) {
-			return usagef("--%s %q: name a step, a probe or a glob, such as fsync*", name, strings.Join(globs, ","))
+			return usagef("--%s %q: expected a probe, a step or a glob, such as fsync*", name, strings.Join(globs, ","))
 		}
 	}
 	return nil
@@ -135,17 +116,20 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.out.checkFailOn(); err != nil {
 		return nil, err
 	}
+	if err := f.checkGlobs(cmd); err != nil {
+		return nil, err
+	}
 	if f.budget < 0 || f.budget > 0 && f.budget < 3*time.Second {
-		return nil, usagef("--duration %v: it takes at least 3s", f.budget)
+		return nil, usagef("--duration %v: expected at least 3s", f.budget)
 	}
 	profile, err := loadProfile(cmd.Context(), f.profile)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("--profile: %w", err)
 	}
 	written := *profile
 	req := &engine.Request{Tool: tool(), Host: engine.Host()}
 	req.Written = &written
-	req.Profile, req.Only, req.Skip, req.Budget = profile, f.only, f.skip, f.budget
+	req.Profile, req.Only, req.Skip, req.Budget = profile, resolveProbes(f.only), resolveProbes(f.skip), f.budget
 	req.FailFast = f.failFast
 	req.BesideLiveData, req.Precondition, req.CPUs = f.besideLiveData, f.precondition, runtime.NumCPU()
 	if f.startAt != "" {
@@ -192,35 +176,32 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	return req, f.setLimits(req)
 }
 
-// setLimits makes the profile's limits those that are judged: for the server, for the workload that is
-// wanted, and with the user's own.
+// resolveProbes replaces the names of nats-server functions with those of their probes.
+func resolveProbes(names []string) []string {
+	var resolved []string
+	for _, name := range names {
+		resolved = append(resolved, probes.Resolve(strings.TrimSpace(name)))
+	}
+	return resolved
+}
+
+// setLimits adapts the profile's thresholds to the server and the workload, and adds the user's.
 func (f *checkFlags) setLimits(req *engine.Request) (err error) {
 	profile := req.Profile
 	limits, notes := engine.Judgeable(profile.Limits, req.Server)
 	req.Notes = append(req.Notes, notes...)
-	if profile.Limits, err = withLimits(limits, nil); err == nil && f.want != "" {
-		req.Wanted, err = engine.Wish(profile, f.want)
+	if profile.Limits, err = engine.CheckLimits(limits); err == nil && len(f.workload) > 0 {
+		req.Wanted, err = engine.Wish(profile, f.workload)
 	}
 	if err != nil {
 		return err
 	}
-	asked := f.limits // they are what the user says, and do not grow with the workload
+	thresholds := f.limits // these do not scale with the workload
 	if f.memoryLimit != "" {
-		var size measure.Size
-		if err := size.UnmarshalText([]byte(f.memoryLimit)); err != nil || size <= 0 {
-			return usagef("--memory-limit %q: it takes a size such as 8GiB", f.memoryLimit)
-		}
-		asked = append(slices.Clone(asked), "catchup.peak value < "+size.String())
+		thresholds = append(slices.Clone(thresholds), "catchup.peak value < "+f.memoryLimit)
 	}
-	profile.Limits, err = withLimits(profile.Limits, asked)
+	profile.Limits, err = withLimits(profile.Limits, thresholds)
 	return err
-}
-
-// addWorkload adds the flags that say what is asked of a volume and by which server, and those that every run has.
-func (f *checkFlags) addWorkload(cmd *cobra.Command, want string) {
-	f.addWant(cmd, want)
-	f.addServer(cmd)
-	f.addRun(cmd)
 }
 
 // readConfig is the name of the work.
@@ -259,9 +240,6 @@ func targetDir(args []string, config *natsfs.Config) (string, error) {
 
 // slotsOf decides whose I/O slots the run is judged at.
 func (f *checkFlags) slotsOf(req *engine.Request, config *natsfs.Config) error {
-	if err := natsfs.ValidVersion(f.serverVersion); f.serverVersion != "" && err != nil {
-		return asUsage(err)
-	}
 	server := cmp.Or(f.serverVersion, req.Server.Version)
 	req.Judged = server
 	switch {
@@ -289,7 +267,7 @@ func (f *checkFlags) slotsOf(req *engine.Request, config *natsfs.Config) error {
 func defaultSlots(req *engine.Request, version, flag string) error {
 	slots, note, err := natsfs.SlotsOf(version, req.CPUs)
 	if err != nil {
-		return asUsage(err)
+		return usagef("%s: %w", flag, err)
 	}
 	req.Slots = []string{strconv.Itoa(slots)}
 	req.SlotsSource = "the default of nats-server " + version + ", named with " + flag
@@ -332,7 +310,7 @@ func (f *checkFlags) override(req *engine.Request, config *natsfs.Config) error 
 		if !ok || !dotted || probe == "" || parameter == "" || value == "" {
 			return usagef("--set %q: write PROBE.PARAMETER=VALUE, such as term-vote.groups=500", set)
 		}
-		req.Set = append(req.Set, engine.Override{Probe: probe, Parameter: parameter, Value: value})
+		req.Set = append(req.Set, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})
 	}
 	return nil
 }

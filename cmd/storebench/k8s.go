@@ -159,8 +159,9 @@ func takeTurns(o *manifest.Options, startAt string) error {
 // budget says so.
 func turnOf(o manifest.Options) (time.Duration, error) {
 	check := newCheck()
+	normalizeDurations(check)
 	if err := check.ParseFlags(o.Args); err != nil {
-		return 0, usagef("after the two dashes: %w", err)
+		return 0, usagef("after the two dashes: %w", flagError(check, err))
 	}
 	if args := check.Flags().Args(); len(args) > 0 {
 		return 0, usagef("after the two dashes: %q is no flag, and the pod has its directory", args[0])

@@ -56,7 +56,7 @@ Exit codes: 0 a class can be taken, 1 the tool, kubectl or the cluster failed, 2
   storebench k8s check --storage-class all --namespace storage-checks -o markdown=classes.md
   storebench k8s check --storage-class local-path --node worker-1,worker-2 --together
   storebench k8s check --storage-class gp3 --profile quick --cpu 1 --memory 2Gi --peer-memory 1Gi
-  storebench k8s check --storage-class gp3 -- --want rate=5000,size=2KiB,streams=20,consumers=100,replicas=3`,
+  storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100 --replicas 3`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); len(args) > 0 && dash != 0 {
 				return usagef("%q: name storage classes with --storage-class; flags of storebench check stand after two dashes", args[0])

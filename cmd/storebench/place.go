@@ -71,7 +71,7 @@ func (p place) look(ctx context.Context, missing func(workload.Found) error, say
 		}
 	}
 	if err == nil && len(found.Streams) == 0 {
-		err = errors.New("no streams are stored there: say with --want what you will run")
+		err = errors.New("no streams are stored there: give the workload with --rate, --size and --streams")
 	}
 	if err == nil {
 		lookHere(ctx, &found, say)

@@ -8,8 +8,6 @@ import (
 
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/internal/natsfs"
-	"storebench/profiles"
-	"storebench/results/render"
 )
 
 // planFlags are the flags of plan as they were typed: some of check's, and its own.
@@ -24,58 +22,40 @@ func newPlan() *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
 		Use:   "plan DIR",
-		Short: "Find how much a volume carries: messages a second, streams, stored bytes, Raft groups",
-		Long: `Find how far each part of a profile's workload can grow until the volume does not
-meet a limit at level fail. One part grows at a time, the others stay as the profile
-has them. It is doubled until a limit is not met; then the values in between are tried
-until the answer is known to 10 %. Each value is measured, in several rounds. What
-cannot be decided counts as not carried, and the report says so.
+		Short: "Find the maximum load a volume sustains, or the disk a workload needs",
+		Long: `Find the maximum message rate, message size, stream count and Raft group count
+that the volume of DIR sustains. One dimension grows at a time: it is doubled
+until a threshold fails, then bisected to within 10%. An inconclusive value
+counts as not sustained. Stored bytes are evaluated by the restart time after a
+crash, and extrapolated beyond the free space.
 
-Bytes stored (store) are judged by the restart of a server that was killed. What the
-volume has no room for is extrapolated from smaller stores, and marked as such.
+With workload flags or --workload-from, plan tests that one workload. Add
+--dimension to find how far it can grow.
 
-With --want or --workload-from it answers one question instead: does this workload fit on the
-volume? With --dimension besides: how far can this workload grow?
+With --requirements, plan measures the IOPS, fsync/s and throughput that the
+workload needs, sustained and at peak, and lists the cloud volume types that
+provide them. This takes a minute on any healthy, idle disk. With --sync always
+use a fast disk: on a slow one, messages share fsyncs and the count is too low.
 
-With --requirements it counts what the workload asks of a disk: reads, writes, flushes and bytes
-a second, all of the time and at the worst moments, and from which size on the volumes
-that are sold have as much by their published limits. That takes a minute, on any
-healthy disk that nobody else uses. With sync_interval: always it should be a fast one:
-messages that wait share flushes, so a slow disk is asked for fewer.
-
-After Ctrl-C, or when the time was too short, --resume goes on from what a saved run
-measured: give the flags of that run again, and --resume with its document.
-
-The parts are ` + strings.Join(engine.Dimensions(), ", ") + `, as far as the profile has limits
-that depend on them. The report ends with lines for nats.conf.
-
-Exit codes: 0 the volume carries what is asked, 1 the tool failed or the volume may
-not be measured, 2 usage, 3 it carries less, 4 inconclusive, 130 interrupted (what was
-found until then is shown and saved).`,
+Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
+2 usage, 3 it sustains less, 4 inconclusive or incomplete, 130 interrupted
+(partial results are printed and saved; continue with --resume).`,
 		Example: `  storebench plan /mnt/new
   storebench plan /mnt/new --dimension rate,groups --duration 10m
-  storebench plan /mnt/new --want rate=5000,size=2KiB,streams=20,groups=4000
-  storebench plan /mnt/new --workload-from nats-0:8222 --cipher none --dimension rate,groups
-  storebench plan /mnt/new --requirements --want rate=5000,streams=20,consumers=100,replicas=3
-  storebench plan /mnt/new --requirements --workload-from /var/lib/nats --sync default --server-version 2.15.3
-  storebench plan /mnt/new --requirements --sync always -o markdown=ticket.md
-  storebench plan /mnt/new --resume run.json
-  storebench plan /mnt/new --sync always --want replicas=1,publishers=64 --dimension rate
-  storebench plan /mnt/new --profile raft --dimension consumers -o text -o html=plan.html`,
+  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --raft-groups 4000
+  storebench plan /mnt/new --requirements --rate 5k --streams 20 --consumers 100
+  storebench plan /mnt/new --resume run.json`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
+	f.profile, f.budget = "capacity", 5*time.Minute
+	f.addSharedFlags(cmd)
+	rejectFlags(cmd, "plan takes no baseline; use it with storebench check", "baseline", "fail-on-regression")
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.dimensions, "dimension", nil, "find only these: "+strings.Join(engine.Dimensions(), ", ")+" (default: all that the profile has limits for)")
-	f.addWorkload(cmd, "ask whether this workload fits")
-	flags.StringVar(&f.resume, "resume", "", "go on from what this saved run of plan measured, on the same volume and with the same flags")
-	flags.BoolVar(&f.needs, "requirements", false, "tell what the workload asks of a disk, and which volumes that are sold give it")
-	flags.StringVar(&f.profile, "profile", "capacity", "whose workload and limits: "+strings.Join(profiles.Names(), ", ")+", or a file")
-	flags.DurationVar(&f.budget, "duration", 5*time.Minute, "how long it may take at most; with --want the profile's")
-	flags.StringArrayVar(&f.limits, "threshold", nil, `stop at this limit too, or instead of the profile's on the same statistic (repeatable)`)
-	f.out.addTo(cmd, render.Names())
-	f.out.addDetail(cmd)
+	flags.StringSliceVar(&f.dimensions, "dimension", nil, "search only this `LIST` of dimensions: "+strings.Join(engine.Dimensions(), ", ")+" (default: all with a threshold)")
+	flags.StringVar(&f.resume, "resume", "", "continue the search saved in `FILE`; repeat the flags of that run")
+	flags.BoolVar(&f.needs, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")
 	return cmd
 }
 
@@ -90,11 +70,14 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	switch {
 	case f.needs:
 		request = f.count
-	case f.want+f.from.where != "" && len(f.dimensions) == 0:
+	case (len(f.workload) > 0 || f.from.where != "") && len(f.dimensions) == 0:
 		request = f.wish
 	}
 	req, err := request(cmd, args)
 	if err != nil {
+		return err
+	}
+	if err := engine.CheckConcurrency(req.Options); err != nil {
 		return err
 	}
 	return runAndReport(cmd, *req, &f.out)
@@ -107,7 +90,7 @@ func (f *planFlags) search(cmd *cobra.Command, args []string) (*engine.Request, 
 		return nil, err
 	}
 	if f.budget == 0 {
-		return nil, usagef("--duration 0s: it takes at least 3s")
+		return nil, usagef("--duration 0s: expected at least 3s")
 	}
 	req.Plan, req.Search, req.Wanted = true, f.dimensions, ""
 	if f.resume != "" {
@@ -131,6 +114,9 @@ func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, e
 	if len(f.dimensions) > 0 || f.resume != "" {
 		return nil, usagef("--requirements counts what one workload asks, --dimension and --resume find how far it can grow: give one of the two")
 	}
+	if len(f.only)+len(f.skip) > 0 {
+		return nil, usagef("--requirements selects its own probes: remove --probe and --skip")
+	}
 	if !cmd.Flags().Changed("profile") {
 		f.profile = "full"
 	}
@@ -149,7 +135,7 @@ func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, e
 // wish asks for one workload, which is a check with another workload in the profile.
 func (f *planFlags) wish(cmd *cobra.Command, args []string) (*engine.Request, error) {
 	if f.resume != "" {
-		return nil, usagef("--want alone asks about one workload, and --resume goes on with a search: name its --dimension again")
+		return nil, usagef("--resume continues a search, but workload flags alone test one workload: name its --dimension again")
 	}
 	if !cmd.Flags().Changed("duration") {
 		f.budget = 0 // the profile's

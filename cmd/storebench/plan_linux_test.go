@@ -112,7 +112,7 @@ func TestPlanWantsAStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := programtest.Finish(t, programtest.Command(t, "storebench", "plan", volume.Path(),
-		"--profile", profile, "--want", "store=400MiB", "-o", "text", "-o", "json="+doc))
+		"--profile", profile, "--stored", "400MiB", "-o", "text", "-o", "json="+doc))
 	if o.Code != 0 && o.Code != 4 { // a busy machine may leave it open
 		t.Fatalf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
@@ -134,7 +134,7 @@ func TestPlanWantsAStore(t *testing.T) {
 	if f.Observed == nil && f.Status != results.Inconclusive || f.Observed != nil && (f.Low == nil || *f.Low > *f.Observed) {
 		t.Errorf("%+v", f)
 	}
-	o = programtest.Finish(t, programtest.Command(t, "storebench", "plan", volume.Path(), "--profile", profile, "--want", "store=1GiB"))
+	o = programtest.Finish(t, programtest.Command(t, "storebench", "plan", volume.Path(), "--profile", profile, "--stored", "1GiB"))
 	programtest.RequireCode(t, o, 2) // it is larger than the volume
 	programtest.Empty(t, volume.Path())
 }
@@ -146,7 +146,7 @@ func TestQueueThatGrows(t *testing.T) {
 	volume := slowtest.File(t, slowvolume.FileConfig{Faults: slowtest.Faults(t, "flush 20ms")})
 	takeTurn(t)
 	o := programtest.Finish(t, programtest.Command(t, "storebench", "check", volume.Path(), "--profile", "capacity",
-		"--probe", "block-write", "--skip", "*-max", "--sync", "always", "--want", "rate=80,streams=1,replicas=1,consumers=0"))
+		"--probe", "block-write", "--skip", "*-max", "--sync", "always", "--rate", "80", "--streams", "1", "--replicas", "1", "--consumers", "0"))
 	if o.Code != 3 && o.Code != 4 {
 		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}

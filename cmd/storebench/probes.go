@@ -13,16 +13,16 @@ import (
 )
 
 func newProbes() *cobra.Command {
-	return parent("probes", "List and explain the probes",
+	cmd := parent("probes", "List and explain the probes",
 		&cobra.Command{
 			Use: "list", Short: "List the probes", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProbes(cmd.OutOrStdout()) },
 		},
 		&cobra.Command{
 			Use: "show PROBE", Short: "Show a probe's metrics and parameters", Args: cobra.ExactArgs(1),
-			Example: "  storebench probes show term-vote",
+			Example: "  storebench probes show term-vote\n  storebench probes show WriteFullState",
 			RunE: func(cmd *cobra.Command, args []string) error {
-				p, err := probes.New(args[0])
+				p, err := probes.New(probes.Resolve(args[0]))
 				if err != nil {
 					return asUsage(err)
 				}
@@ -30,6 +30,8 @@ func newProbes() *cobra.Command {
 			},
 		},
 	)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return listProbes(cmd.OutOrStdout()) }
+	return cmd
 }
 
 func probeNames() string { return strings.Join(probes.Names(), ", ") }

@@ -18,7 +18,7 @@ import (
 )
 
 func newProfiles() *cobra.Command {
-	return parent("profiles", "List, show and validate profiles",
+	cmd := parent("profiles", "List, show and validate profiles",
 		&cobra.Command{
 			Use: "list", Short: "List the built-in profiles", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) },
@@ -42,16 +42,19 @@ func newProfiles() *cobra.Command {
 			},
 		},
 	)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) }
+	return cmd
 }
 
 func newShowProfile() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
-		Use: "show PROFILE", Short: "Print a profile, to read or to start one's own from", Args: cobra.ExactArgs(1),
-		Long: `Print a profile with its comments. With a workload, the one printed has that in the place
-of its own, and limits that come from it: save it, edit it, and name it with --profile.`,
+		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
+		Long: `Print a profile with its comments. Workload and server flags replace its workload
+and scale the thresholds that depend on it. Save the output, edit it, and pass
+the file to --profile.`,
 		Example: `  storebench profiles show raft > mine.yaml
-  storebench profiles show raft --want rate=5000,size=2KiB,streams=20,consumers=100 > mine.yaml
+  storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
   storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, err := readSource(cmd.Context(), args[0])
@@ -66,8 +69,8 @@ of its own, and limits that come from it: save it, edit it, and name it with --p
 			return err
 		},
 	}
-	f.addWant(cmd, "put this workload in the place of the profile's")
-	f.addServer(cmd)
+	f.addWorkloadFlags(cmd)
+	f.addServerFlags(cmd)
 	return cmd
 }
 
@@ -94,8 +97,8 @@ func (f *checkFlags) rewrite(cmd *cobra.Command, source profiles.Source) ([]byte
 			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
 		}
 	}
-	if f.want != "" {
-		if _, err := engine.Wish(p, f.want); err != nil {
+	if len(f.workload) > 0 {
+		if _, err := engine.Wish(p, f.workload); err != nil {
 			return nil, err
 		}
 	}

@@ -18,8 +18,8 @@ type raftFlags struct{ natsServer, memoryDir string }
 
 func (f *raftFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.natsServer, "nats-server", "", "run Raft groups with this nats-server program, 2.10 or newer (default: the one linked in)")
-	flags.StringVar(&f.memoryDir, "memory-dir", "", "directory for the servers of a Raft group that are not on the volume (default: /dev/shm, if there is one)")
+	flags.StringVar(&f.natsServer, "nats-server", "", "run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
+	flags.StringVar(&f.memoryDir, "memory-dir", "", "`DIR` for the test cluster's other servers (default: /dev/shm)")
 }
 
 // apply puts the flags into the options of a run. It asks the program for its

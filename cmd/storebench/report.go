@@ -94,6 +94,6 @@ func shared(run *results.Run, labels []string) (*results.Run, error) {
 // addJudging adds the flags that decide how a run is judged.
 func (o *outputs) addJudging(cmd *cobra.Command, limits *[]string) {
 	o.failOns = []string{failFail, failWarn, failNever}
-	cmd.Flags().StringArrayVar(limits, "threshold", nil, `judge by this limit too, or instead of the profile's on the same statistic (repeatable), e.g. "block-write{mode=open} p99 < 5ms"`)
-	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn; with never it is 0 whatever the verdict, for runs that are only compared")
+	cmd.Flags().StringArrayVar(limits, "threshold", nil, "add or replace a threshold; `EXPR` is such as 'fsync.p99<10ms' or 'write_throughput>100MB/s' (repeatable)")
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "`LEVEL` that exits 3: fail, warn or never")
 }

@@ -22,15 +22,14 @@ import (
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "storebench",
-		Short: "Can this volume sustain JetStream's Raft workloads, and if not, what is to blame?",
-		Long: `storebench runs nats-server's own disk code against a volume. It says whether the
-volume can sustain JetStream's Raft workloads, how close it is to the limits, and,
-if it cannot, what is to blame.`,
+		Short: "Benchmark and qualify storage for NATS JetStream",
+		Long: `storebench runs nats-server's own filestore and Raft code against a volume. It
+reports the latency distributions of fsync, block writes, lastChecksum and
+WriteFullState, and whether the volume can sustain your JetStream workload.`,
 		Example: `  storebench check /var/lib/nats
-  storebench check /mnt/new --profile quick -o json=run.json
-  storebench plan /mnt/new --want rate=5000,streams=20,consumers=100
-  storebench doctor nats-0:8222
-  storebench report run.json`,
+  storebench check /mnt/new --rate 5k --size 2KiB --streams 20
+  storebench plan /mnt/new
+  storebench doctor nats-0:8222`,
 		Version:       versions(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -38,10 +37,9 @@ if it cannot, what is to blame.`,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetVersionTemplate("{{.Version}}")
-	root.Flags().Bool("version", false, "show what storebench version shows") // without cobra's -v, which is --verbose elsewhere
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usagef("%w (see: %s --help)", err, cmd.CommandPath())
-	})
+	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
+	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 	cobra.EnableCommandSorting = false // the one that most people need is the first of its group
 	addGroup(root, "Choose a volume:", newCheck(), newPlan(), newK8s())
 	addGroup(root, "Something is wrong:", newDoctor(), newLogs(), newInspect(), newHeap(), newInfo())
@@ -52,6 +50,7 @@ if it cannot, what is to blame.`,
 	root.SetCompletionCommandGroupID("For experts:")
 	root.AddCommand(hidden(newCollect()), newWorker(), newRaftServer(), newRehearsal())
 	usageOfArgs(root)
+	normalizeDurations(root)
 	return root
 }
 

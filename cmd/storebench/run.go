@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/cmd/storebench/internal/engine"
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/render"
 )
@@ -30,9 +29,9 @@ type runFlags struct {
 func (f *runFlags) addRun(cmd *cobra.Command) {
 	f.raft.addTo(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.reserve, "min-free", "5%", "free space to leave on the volume: a size or a share")
-	flags.StringArrayVar(&f.labels, "label", nil, "label of the run, KEY=VALUE (repeatable)")
-	flags.Uint64Var(&f.seed, "seed", 0, "seed of all randomness (default: a new one, shown in the report)")
+	flags.StringVar(&f.reserve, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
+	flags.StringArrayVar(&f.labels, "label", nil, "label the run with `KEY=VALUE` (repeatable)")
+	flags.Uint64Var(&f.seed, "seed", 0, "random seed `N` (default: a new one, recorded in the result file)")
 }
 
 // putInto gives a request its seed, reserve and labels.
@@ -91,13 +90,13 @@ func parseReserve(text string) (engine.Reserve, error) {
 	if share, isShare := strings.CutSuffix(text, "%"); isShare {
 		x, err := strconv.ParseFloat(share, 64)
 		if err != nil || !(x > 0 && x < 100) {
-			return engine.Reserve{}, usagef("--min-free %q: a share lies between 0%% and 100%%", text)
+			return engine.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
 		}
 		return engine.Reserve{Share: x / 100}, nil
 	}
-	var size measure.Size
-	if err := size.UnmarshalText([]byte(text)); err != nil || size <= 0 {
-		return engine.Reserve{}, usagef("--min-free %q: it takes a size above zero such as 1GiB, or a share such as 5%%", text)
+	size, ok := parseSize(text)
+	if !ok {
+		return engine.Reserve{}, usagef("--min-free %q: expected a size above zero such as 1GiB, or a percentage such as 5%%", text)
 	}
 	return engine.Reserve{Bytes: int64(size)}, nil
 }

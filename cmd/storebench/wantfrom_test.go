@@ -108,7 +108,7 @@ func TestWantFrom(t *testing.T) {
 		t.Fatal(err)
 	}
 	port := plain.MonitorAddr().String()
-	const counts = ",streams=2,consumers=3,replicas=1 "
+	const counts = " --streams 2 --consumers 3 --replicas 1 "
 	for _, test := range []struct {
 		name string
 		args []string
@@ -121,20 +121,20 @@ func TestWantFrom(t *testing.T) {
 		{"the version is asked for", []string{refusing(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
 		{"no streams are told", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"for jsz: it is refused"}},
 		{"the system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
-		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{"in the busiest", ",size=500B" + counts + "--nats-config"}},
+		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{"in the busiest", " --size 500B" + counts + "--nats-config"}},
 		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},
-		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{",size=500B" + counts + "--sync always --cipher aes"}},
-		{"a store", []string{store, "--sync", "default", "--server-version", "2.12.4"}, exitPass, []string{"in the busiest", ",size=500B" + counts + "--sync default --cipher none --server-version 2.12.4"}},
-		{"an encrypted store", []string{hidden}, exitUsage, []string{"--cipher aes", "add --want rate=… (messages a second), and --want size=…"}},
-		{"what the user says wins", []string{store, "--want", "rate=77,streams=9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"size=500B,consumers=3,replicas=1,rate=77,streams=9 --sync always --cipher chacha --io-semaphore 64"}},
-		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: say with --want"}},
+		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{" --size 500B" + counts + "--sync always --cipher aes"}},
+		{"a store", []string{store, "--sync", "default", "--server-version", "2.12.4"}, exitPass, []string{"in the busiest", " --size 500B" + counts + "--sync default --cipher none --server-version 2.12.4"}},
+		{"an encrypted store", []string{hidden}, exitUsage, []string{"--cipher aes", "add --rate (msg/s), and --size"}},
+		{"what the user says wins", []string{store, "--rate", "77", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 77 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
 		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
 		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
 		{"a port for clients", []string{plain.Addr().String()}, exitTool, []string{"4222 is for clients"}},
 		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
-		{"a contradiction", []string{store, "--sync", "default", "--server-version", "2.15", "--want", "replicas=3,groups=1"}, exitUsage, []string{"2 streams with replicas are at least as many Raft groups"}},
-		{"too many replicas", []string{store, "--sync", "default", "--server-version", "2.15", "--want", "replicas=7"}, exitUsage, []string{"at most 5 replicas"}},
+		{"a contradiction", []string{store, "--sync", "default", "--server-version", "2.15", "--replicas", "3", "--raft-groups", "1"}, exitUsage, []string{"--raft-groups 1: expected at least 2"}},
+		{"too many replicas", []string{store, "--sync", "default", "--server-version", "2.15", "--replicas", "7"}, exitUsage, []string{"expected a whole number from 1 to 5"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			stdout, stderr, err := showProfile(t, append([]string{"raft", "--workload-from"}, test.args...)...)

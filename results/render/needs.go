@@ -127,7 +127,7 @@ func roomWords(n *results.Need) string {
 	case n.Room > 0:
 		return fmt.Sprintf("Room: %s, in %s files and directories.", measure.Size(n.Room).Human(), measure.Number(n.Files))
 	}
-	return fmt.Sprintf("Room: %s files and directories, and what it stores (--want store=200GB says how much that is).", measure.Number(n.Files))
+	return fmt.Sprintf("Room: %s files and directories, and what it stores (--stored 200GB says how much that is).", measure.Number(n.Files))
 }
 
 // workRow has a figure for each thing that is asked at all.

@@ -29,8 +29,8 @@ func TestAsksOtherwise(t *testing.T) {
 			o.Profile.Limits = append(o.Profile.Limits, parsed(t, "block-write mean < 1ms"))
 		}, true},
 		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Limits = o.Profile.Limits[1:] }, true},
-		{"--want", func(t *testing.T, o *Options) {
-			if _, err := Wish(o.Profile, "rate=2000"); err != nil {
+		{"--rate", func(t *testing.T, o *Options) {
+			if _, err := Wish(o.Profile, dimensionValues("rate=2000")); err != nil {
 				t.Fatal(err)
 			}
 		}, true},

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
+	"storebench/probes"
 	"storebench/profiles"
 )
 
@@ -32,12 +34,52 @@ func checkGlobs(o Options) error {
 	for _, s := range o.Profile.Steps {
 		names = append(names, s.Name)
 	}
-	for _, glob := range slices.Concat(o.Only, o.Skip) {
+	for i, glob := range slices.Concat(o.Only, o.Skip) {
+		flag := "--probe"
+		if i >= len(o.Only) {
+			flag = "--skip"
+		}
 		if _, err := path.Match(glob, ""); err != nil {
-			return usagef("%q is no glob: %w", glob, err)
+			return usagef("%s %q: expected a probe, a step or a glob, such as fsync*: %w", flag, glob, err)
 		}
 		if !slices.ContainsFunc(o.Profile.Steps, func(s profiles.Step) bool { return matches(glob, s) }) {
-			return usagef("no step of profile %s matches %q%s (there are: %s)", o.Profile.Name, glob, didYouMean(glob, names), strings.Join(names, ", "))
+			return usagef("%s %q: no step of profile %s matches%s; expected one of %s", flag, glob, o.Profile.Name, didYouMean(glob, names), strings.Join(names, ", "))
+		}
+	}
+	return nil
+}
+
+// CheckConcurrency refuses a --concurrency that a selected step would not run as given: one
+// out of its probe's range, or one that it would raise to have a writer for each stream.
+func CheckConcurrency(o Options) error {
+	if !slices.ContainsFunc(o.Set, func(ov Override) bool { return ov.Probe == "" && ov.Parameter == publishersParameter }) {
+		return nil
+	}
+	for _, step := range o.Profile.Steps {
+		probe, err := probes.New(step.Probe)
+		if err != nil {
+			return usagef("step %s: %w", step.Name, err)
+		}
+		s := askedStep{step, probe}
+		if !chosen(o, step) || !s.has(publishersParameter) {
+			continue
+		}
+		set, _, err := s.parameters(o)
+		if err != nil {
+			return err
+		}
+		for _, values := range (profiles.Step{Set: set}).Variants() {
+			given := values[publishersParameter]
+			if _, err := probes.Canonical(probe, publishersParameter, given); err != nil {
+				return usagef("--concurrency %s: step %s: %w; lower it or add --skip %[2]s", given, step.Name, err)
+			}
+			planned, err := newStep(o, s, 1, values, nil)
+			if err != nil {
+				return usagef("step %s: %w", step.Name, err)
+			}
+			if n, err := strconv.Atoi(given); err == nil && planned.Writers > n {
+				return usagef("--concurrency %d: %s needs at least %d, one writer per stream; lower --streams or select --probe fsync", n, step.Probe, planned.Writers)
+			}
 		}
 	}
 	return nil

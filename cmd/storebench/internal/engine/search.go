@@ -61,7 +61,7 @@ func planSearch(o *Options, limits []profiles.Limit) (*plan, error) {
 	}
 	for _, s := range p.steps {
 		if s.probe.Info().Capped {
-			p.notes = append(p.notes, fmt.Sprintf("step %s is not tried here, and may break a limit with less than this plan finds: check and plan --want try it", s.Name))
+			p.notes = append(p.notes, fmt.Sprintf("step %s is not tried here, and may break a limit with less than this plan finds: check runs it", s.Name))
 		}
 	}
 	p.steps = begun

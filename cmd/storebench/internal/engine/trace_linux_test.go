@@ -87,7 +87,7 @@ func TestBlockWriteSyncsAsTheServerDoes(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
-			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "block-write", "--sync", mode, "--want", "replicas=1",
+			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "block-write", "--sync", mode, "--replicas", "1",
 				"--duration", "30s", "--set", "block-write.rate=200", "-o", "json="+doc)
 			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)

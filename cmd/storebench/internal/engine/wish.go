@@ -1,9 +1,9 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,85 +12,74 @@ import (
 	"storebench/profiles"
 )
 
-// Wish puts a workload that somebody asks about, such as rate=5000,size=2KiB, in the place of
-// the profile's, and returns it in words. Limits on operations or bytes a second come from the
-// workload, and change with it.
-func Wish(p *profiles.Profile, text string) (words string, err error) {
+// flag returns the command-line flag that sets d.
+func (d dimension) flag() string {
+	return "--" + cmp.Or(map[string]string{"store": "stored", "groups": "raft-groups"}[d.name], d.name)
+}
+
+// WorkloadFlags returns the command-line flags that set values, which are keyed by dimension.
+func WorkloadFlags(values map[string]string) string {
+	var words []string
+	for _, d := range dimensions {
+		if value, ok := values[d.name]; ok {
+			words = append(words, d.flag(), value)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// Wish sets dimensions of the profile's workload, such as rate to 5000 and size to 2KiB, and
+// returns a description of them. It scales the rate and throughput thresholds with the workload.
+func Wish(p *profiles.Profile, values map[string]string) (words string, err error) {
 	before := p.Workload
 	wished, all := map[string]bool{}, []string(nil)
-	for part := range strings.SplitSeq(text, ",") {
-		name, value, ok := strings.Cut(strings.TrimSpace(part), "=")
-		if !ok || value == "" {
-			return "", usagef("--want %q: write NAME=VALUE,…, such as rate=5000,size=2KiB (there are: %s)", part, strings.Join(Wants(), ", "))
-		}
-		d, err := dimensionOf(name, Wants())
-		if err != nil {
-			return "", err
-		}
-		if wished[name] {
-			return "", usagef("--want %q: %s is given twice", text, name)
+	for _, d := range dimensions {
+		value, ok := values[d.name]
+		if !ok {
+			continue
 		}
 		x, err := d.read(value)
 		if err != nil {
-			return "", usagef("--want %s: %w", part, err)
+			return "", usagef("%s: %w", d.flag(), err)
 		}
 		d.ask(&p.Workload, x)
-		wished[name], all = true, append(all, d.name+" "+measure.Readable(value))
+		wished[d.name], all = true, append(all, d.name+" "+measure.Readable(value))
 	}
-	if w := p.Workload; w.Replicas > maxReplicas {
-		return "", usagef("--want %q: nats-server keeps at most %d replicas", text, maxReplicas)
-	}
-	if w := p.Workload; w.Streams > mostStreams {
-		instead := fmt.Sprintf("streams=%d", mostStreams)
-		if w.Replicated() {
-			instead += fmt.Sprintf(",groups=%d", w.RaftGroups())
-		}
-		return "", usagef("--want %q: a check writes to %d streams at most: say %s", text, mostStreams, instead)
-	}
-	if w := p.Workload; wished["groups"] && w.Replicated() && w.Groups < w.Streams {
-		return "", usagef("--want %q: %d streams with replicas are at least as many Raft groups, and %d groups are fewer", text, w.Streams, w.Groups)
-	}
-	if w := p.Workload; wished["publishers"] && w.Publishers < w.Streams {
-		return "", usagef("--want %q: %d streams are written to at once, which takes at least as many publishers, and %d are fewer", text, w.Streams, w.Publishers)
-	}
-	if w := p.Workload; wished["store"] && w.Stored < w.MessageSize {
-		return "", usagef("--want %q: a store of %v holds no message of %v", text, w.Stored, w.MessageSize)
+	switch w := p.Workload; {
+	case w.Streams > mostStreams && w.Replicated():
+		return "", usagef("--streams %d: expected 1 to %d; for the Raft load of more, use --streams %[2]d --raft-groups %d", w.Streams, mostStreams, w.RaftGroups())
+	case w.Streams > mostStreams:
+		return "", usagef("--streams %d: expected 1 to %d", w.Streams, mostStreams)
+	case wished["groups"] && w.Replicated() && w.Groups < w.Streams:
+		return "", usagef("--raft-groups %d: expected at least %d, one per replicated stream", w.Groups, w.Streams)
+	case wished["publishers"] && w.Publishers < w.Streams:
+		return "", usagef("--publishers %d: expected at least %d, one per stream", w.Publishers, w.Streams)
+	case wished["store"] && w.Stored < w.MessageSize:
+		return "", usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
 	}
 	if wished["store"] {
 		p.Planned, p.Budget = p.Planned+profiles.Duration(storeTime), p.Budget+profiles.Duration(2*storeTime)
 	}
 	scale(p.Limits, measure.PerSecond, p.Workload.Rate/before.Rate)
 	scale(p.Limits, measure.BytesPerSecond, p.Workload.Written()/before.Written())
-	return strings.Join(all, ", "), reached(p, wished)
+	if err := reached(p, wished); err != nil {
+		return "", fmt.Errorf("%s: %w", WorkloadFlags(values), err)
+	}
+	return strings.Join(all, ", "), nil
 }
 
-// read reads a wished value: a size in bytes, else a number.
+// read parses a value of d: a size in bytes, or a number.
 func (d dimension) read(text string) (float64, error) {
 	if d.unit == measure.Bytes {
 		var size measure.Size
-		if err := size.UnmarshalText([]byte(text)); err != nil || size <= 0 {
-			return 0, fmt.Errorf("%q is no size above zero, such as 2KiB", text)
-		}
-		return float64(size), nil
+		err := size.UnmarshalText([]byte(text))
+		return float64(size), err
 	}
-	x, err := strconv.ParseFloat(text, 64)
-	if err == nil && x == 0 && d.name == "consumers" { // a server may have none
-		return 0, nil
-	}
-	if err == nil && x > math.MaxInt32 {
-		return 0, fmt.Errorf("%q is more than a server takes", text)
-	}
-	if err != nil || !(x > 0) || d.unit == measure.Count && x != math.Trunc(x) {
-		return 0, fmt.Errorf("%q is no number above zero, such as %s", text, map[measure.Unit]string{measure.Count: "20", measure.PerSecond: "5000"}[d.unit])
-	}
-	return x, nil
+	return strconv.ParseFloat(text, 64)
 }
 
 // mostStreams is that of the probes' parameter streams.
 const mostStreams = 64
-
-// maxReplicas is StreamMaxReplicas in nats-server's stream.go.
-const maxReplicas = 5
 
 // scale changes the limits that ask for at least so much in a unit, to three digits.
 func scale(limits []profiles.Limit, unit measure.Unit, times float64) {
@@ -132,5 +121,5 @@ func (p *plan) tests(profile *profiles.Profile, name string) error {
 
 // untested is the error of a dimension that no limit of a profile depends on.
 func untested(p *profiles.Profile, d dimension) error {
-	return usagef("no limit at level fail of profile %s tells how far %s can go: leave it out, or name another --profile, such as raft", p.Name, d.name)
+	return usagef("no fail threshold of profile %s depends on %s: leave it out, or name another --profile, such as raft", p.Name, d.name)
 }

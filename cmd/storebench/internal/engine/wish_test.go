@@ -18,11 +18,21 @@ func loaded(t *testing.T, name string) *profiles.Profile {
 	return p
 }
 
+// dimensionValues parses NAME=VALUE,... into the argument of Wish.
+func dimensionValues(text string) map[string]string {
+	values := map[string]string{}
+	for part := range strings.SplitSeq(text, ",") {
+		name, value, _ := strings.Cut(part, "=")
+		values[name] = value
+	}
+	return values
+}
+
 // TestWish: limits that come from the workload grow with it, the others stay.
 func TestWish(t *testing.T) {
 	p := loaded(t, "raft")
-	words, err := Wish(p, "rate=5000, size=2KiB,streams=20,groups=4000,consumers=100")
-	if err != nil || words != "rate 5,000, size 2 KiB, streams 20, groups 4,000, consumers 100" {
+	words, err := Wish(p, dimensionValues("rate=5000,size=2KiB,streams=20,groups=4000,consumers=100"))
+	if err != nil || words != "rate 5,000, size 2 KiB, streams 20, consumers 100, groups 4,000" {
 		t.Fatalf("%q, %v", words, err)
 	}
 	if w := p.Workload; w.Rate != 5000 || w.MessageSize != 2048 || w.Streams != 20 || w.Groups != 4000 || w.Consumers != 100 || w.Sync != "default" {
@@ -44,12 +54,12 @@ func TestWish(t *testing.T) {
 func TestWishedGroups(t *testing.T) {
 	for want, groups := range map[string]int{"streams=20": 64, "consumers=100": 105, "replicas=1": 1, "replicas=5": 48} {
 		p := loaded(t, "quick")
-		if _, err := Wish(p, want); err != nil || p.Workload.RaftGroups() != groups {
+		if _, err := Wish(p, dimensionValues(want)); err != nil || p.Workload.RaftGroups() != groups {
 			t.Errorf("%s: %d Raft groups, %v, want %d", want, p.Workload.RaftGroups(), err, groups)
 		}
 	}
 	p := loaded(t, "raft")
-	if _, err := Wish(p, "replicas=1"); err != nil || !slices.ContainsFunc(p.Limits, func(l profiles.Limit) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
+	if _, err := Wish(p, dimensionValues("replicas=1")); err != nil || !slices.ContainsFunc(p.Limits, func(l profiles.Limit) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
 		t.Errorf("%v, no limit of 5 MB/s", err)
 	}
 }
@@ -80,21 +90,13 @@ func TestFlushes(t *testing.T) {
 
 func TestWishRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"rate":                  `write NAME=VALUE`,
-		"rats=5":                `unknown dimension "rats" (did you mean "rate"?) (there are: rate, size, streams, consumers, publishers, store, replicas, groups)`,
-		"rate=5000,rate=10":     `rate is given twice`,
-		"rate=fast":             `"fast" is no number above zero, such as 5000`,
-		"size=2km":              `"2km" is no size above zero, such as 2KiB`,
-		"streams=2.5":           `no number above zero, such as 20`,
-		"streams=2000":          `a check writes to 64 streams at most: say streams=64,groups=2044`,
-		"streams=70,replicas=1": `at most: say streams=64`,
-		"streams=20,groups=4":   `20 streams with replicas are at least as many Raft groups, and 4 groups are fewer`,
-		"publishers=2":          `4 streams are written to at once, which takes at least as many publishers, and 2 are fewer`,
-		"store=2km":             `"2km" is no size above zero`,
-		"store=2GB":             `no limit at level fail of profile quick tells how far store can go`,
-		"replicas=7":            `nats-server keeps at most 5 replicas`,
+		"streams=2000":          `--streams 2000: expected 1 to 64; for the Raft load of more, use --streams 64 --raft-groups 2044`,
+		"streams=70,replicas=1": `--streams 70: expected 1 to 64`,
+		"streams=20,groups=4":   `--raft-groups 4: expected at least 20`,
+		"publishers=2":          `--publishers 2: expected at least 4`,
+		"store=2GB":             `--stored 2GB: no fail threshold of profile quick depends on store`,
 	} {
-		if _, err := Wish(loaded(t, "quick"), text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Wish(loaded(t, "quick"), dimensionValues(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}

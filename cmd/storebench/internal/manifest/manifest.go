@@ -227,7 +227,7 @@ func (o Options) check() error {
 		return fmt.Errorf("a job is kept for %v and ended after %v: these must be at least 0s and 1s", o.Keep, o.Deadline)
 	}
 	if slices.ContainsFunc(o.Args, login.MatchString) {
-		return errors.New("a flag after the two dashes has a password or token, which everybody would see who may read the job: say with --want what the cluster does")
+		return errors.New("a flag after the two dashes has a password or token, which everybody would see who may read the job: give the workload with --rate, --size and --streams")
 	}
 	return checkNames([]given{
 		{"storage class", o.Classes, subdomain, "gp3"},

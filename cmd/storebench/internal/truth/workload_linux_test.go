@@ -33,8 +33,8 @@ type workload struct {
 // publishers is how many there are, each of which waits for its acknowledgement.
 const publishers = 64
 
-func (w workload) want() string {
-	return fmt.Sprintf("rate=%d,size=%dB,streams=%d,consumers=%d,replicas=%d", w.rate, w.size, w.streams, w.consumers, w.replicas)
+func (w workload) flags() []string {
+	return strings.Fields(fmt.Sprintf("--rate %d --size %d --streams %d --consumers %d --replicas %d", w.rate, w.size, w.streams, w.consumers, w.replicas))
 }
 
 func (w workload) String() string {
@@ -119,7 +119,7 @@ func waitsRows() (rows []workload) {
 // a real cluster with each server on such a volume.
 func TestWorkloadRate(t *testing.T) {
 	holdAgainst(t, rateRows(), [2]string{"messages/s", "p99, s"}, func(t *testing.T, w workload) [2]float64 {
-		most := w.plan(t, "--dimension", "rate", "--duration", "2m", "--want", fmt.Sprint(w.want(), ",publishers=", publishers)).Verdict.Saturation
+		most := w.plan(t, append(w.flags(), "--dimension", "rate", "--duration", "2m", "--publishers", fmt.Sprint(publishers))...).Verdict.Saturation
 		if most == nil {
 			t.Fatal("no rate is told")
 		}
@@ -135,7 +135,7 @@ func TestWorkloadNeeds(t *testing.T) {
 		rows = drawnNeeds(*workloadSeed)
 	}
 	holdAgainst(t, rows, [2]string{"writes/s", "MB/s"}, func(t *testing.T, w workload) [2]float64 {
-		needs := w.plan(t, "--requirements", "--want", w.want()).Verdict.Needs
+		needs := w.plan(t, append(w.flags(), "--requirements")...).Verdict.Needs
 		if needs == nil || needs.Always == nil {
 			t.Fatal("no need is told")
 		}
@@ -148,7 +148,7 @@ func TestWorkloadNeeds(t *testing.T) {
 func TestWorkloadWaits(t *testing.T) {
 	holdAgainst(t, waitsRows(), [2]string{"p50, s", "longest, s"}, func(t *testing.T, w workload) [2]float64 {
 		doc := filepath.Join(t.TempDir(), "check.json")
-		o := programtest.Run(t, "check", w.volume(t).Path(), "--probe", "consumer-state", "--duration", "30s", "--sync", w.sync, "--want", w.want(), "-o", "brief", "-o", "json="+doc)
+		o := programtest.Run(t, append([]string{"check", w.volume(t).Path(), "--probe", "consumer-state", "--duration", "30s", "--sync", w.sync, "-o", "brief", "-o", "json=" + doc}, w.flags()...)...)
 		t.Log(o.Stdout)
 		run := programtest.Document(t, doc)
 		states := measure.MergedRounds(run.Step("consumer-state").Measurements[0].Rounds)

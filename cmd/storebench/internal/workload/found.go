@@ -32,7 +32,7 @@ func Choose(servers []Server, at time.Time) Found {
 	return Found{Server: Busiest(servers, at), Of: len(servers), At: at}
 }
 
-// Want is a part of a workload, by the name that it has in --want.
+// Want is a part of a workload, named after its dimension.
 type Want struct{ Name, Value string }
 
 // The most of each that a check can run with (the parameters streams, consumers and groups of the

@@ -32,7 +32,7 @@ func join(all ...[]Stream) (one []Stream) {
 	return one
 }
 
-// TestWants: a workload is what --want would say, in its words and within its bounds.
+// TestWants: a workload is expressed in the values and ranges of the workload flags.
 func TestWants(t *testing.T) {
 	rate := func(x float64) *float64 { return &x }
 	peak := func(messages, most uint64) *Peak {
