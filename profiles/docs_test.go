@@ -28,20 +28,27 @@ func TestLimitsAreDocumented(t *testing.T) {
 	}
 }
 
-// builtInLimits is the level of each limit by its text and its profile.
+// columns are the profiles that the table has a column for.
+var columns = append(profiles.Names(), "plan")
+
+// builtInLimits is the level of each limit by its text and condition, and its profile.
 func builtInLimits(t *testing.T) map[string]map[string]string {
 	t.Helper()
 	levels := map[string]map[string]string{}
-	for _, name := range profiles.Names() {
+	for _, name := range columns {
 		p, err := profiles.Load(name)
+		if name == "plan" {
+			p, err = profiles.ForPlan()
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, limit := range p.Limits {
-			if levels[limit.String()] == nil {
-				levels[limit.String()] = map[string]string{}
+			key := limit.String() + " " + string(limit.When)
+			if levels[key] == nil {
+				levels[key] = map[string]string{}
 			}
-			levels[limit.String()][name] = string(limit.Level)
+			levels[key][name] = string(limit.Level)
 		}
 	}
 	return levels
@@ -81,12 +88,12 @@ func limitTable(t *testing.T, path string) documentedLimits {
 }
 
 func (d documentedLimits) add(headings, cells []string) {
-	limit := strings.Trim(cells[0], "`")
+	limit := strings.Trim(cells[0], "`") + " " + strings.Trim(cells[1], "`–")
 	d.levels[limit], d.words[limit] = map[string]string{}, map[string]string{}
 	for i, heading := range headings[1:] {
 		cell := cells[i+1]
 		switch {
-		case !slices.Contains(profiles.Names(), heading):
+		case !slices.Contains(columns, heading):
 			d.words[limit][heading] = cell
 		case cell != "–":
 			d.levels[limit][heading] = cell

@@ -1,11 +1,10 @@
-# The built-in profile incident-catchup: the catch-up of an outage.
+# Reproduces the catch-up of an outage.
 name: incident-catchup
 version: 1
 description: >-
-  How long would a new server of a group take to catch up, and how much memory
-  would that cost each server? In one outage it took 77 GB of memory, with a
-  stream of 9 GB and 41 consumers. The stream is as large as this machine, the
-  volume and the budget allow. Up to 6 minutes.
+  Measures the time and memory that a new server needs to catch up. In one outage, a 9 GB
+  stream with 41 consumers took 77 GB of memory. The stream is as large as the machine,
+  the volume and the duration allow. About 6 minutes.
 workload:
   messages-per-second: 1000
   message-size: 1KiB
@@ -15,59 +14,112 @@ workload:
   sync: default
   cipher: none
   compression: none
-  io-semaphore: 0 # the default of today's nats-server, 4096
-planned: 330s
-budget: 6m
+  io-semaphore: 0 # nats-server's current default, 4096
+planned: 345s
+budget: 375s
 rounds: 3
 steps:
-  # A server comes back with an empty store while the others serve.
+  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
+  - name: fsync
+    probe: fsync
+    set: {size: 2300B, concurrency: 1, pattern: append}
+    duration: 900ms
+    warmup: 100ms
+  # Block write latency at the workload rate (open loop).
+  - name: block-write
+    probe: block-write
+    set: {mode: open}
+    duration: 1.2s
+    warmup: 100ms
+  # lastChecksum of an encrypted block, which reads and decrypts the whole block.
+  - name: last-checksum
+    probe: last-checksum
+    set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
+    duration: 1s
+  # WriteFullState of one stream with no other load.
+  - name: full-state-alone
+    probe: full-state
+    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
+    duration: 300ms
+  # A server rejoins with an empty store while the others serve clients.
   - name: catchup
     probe: catchup
     set: {cause: wipe, stream-size: 9GB, scale: fit}
     duration: 3s
     warmup: 500ms
 limits:
+  # Exceeding these breaks nats-server.
   - limit: catchup.missing value <= 0
-    title: Acknowledged messages that a server does not hold afterwards
     level: fail
     why: >-
-      A message that was acknowledged is on a majority of the servers, and after
-      a catch-up on all of them. One that is missing is lost for good when the
-      servers that have it are replaced.
+      A server lacks acknowledged messages after catching up, and they are lost when its
+      peers are replaced. An acknowledged message must be on a majority of servers, and on
+      all of them after a catch-up.
   - limit: catchup.peak value < 8GiB
-    title: Memory of a server during the catch-up
     level: fail
     why: >-
-      A server that takes more memory than its pod may have is killed, begins
-      the catch-up anew, and is killed again. 8 GiB is what the documentation of
-      NATS gives a JetStream server to begin with; --memory-limit says what
-      yours has.
+      A server that exceeds its memory limit is killed and restarts the catch-up, possibly
+      forever. 8 GiB is the starting size that the NATS documentation recommends for
+      JetStream; set yours with --memory-limit.
   - limit: catchup.current max < 2m
-    title: Catch-up of a server with an empty store
     level: fail
     why: >-
-      Until the server is current the group has no server to spare: one more
-      that fails takes the majority with it. 2 minutes is when the probe gives
-      up (give-up); a stream as small as this one should be there long before.
+      The stream has no spare replica during a long catch-up, so a second failure loses
+      quorum. 2 minutes is the probe's timeout (give-up); a stream of this size should
+      need far less.
+  - limit: block-write.store{mode=open} max < 2s
+    level: fail
+    why: >-
+      A stalled write blocks its stream, so publishers time out and leaders are lost. The
+      connections and Raft groups behind the stream wait too. At 2 s nats-server itself
+      logs "Readloop processing time" and "Internal subscription took too long"
+      (readLoopReport in client.go).
+  - limit: fsync.fdatasync{pattern=append} max < 2s
+    level: fail
+    why: >-
+      A stalled fsync blocks its stream or Raft log, and publishing stops until it
+      returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
+      and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
+      client.go).
+  # A healthy volume meets these.
   - limit: catchup.ack max < 2s
-    title: Longest wait for the acknowledgement of a publish during the catch-up
     level: warn
     why: >-
-      Publishing should go on while a server catches up. From 2 s on nats-server
-      itself warns (readLoopReport in client.go). It only warns here because
-      three servers and all consumers share the processors of this machine.
+      Publishes stall for seconds while a server catches up. nats-server itself logs a
+      warning at 2 s (readLoopReport in client.go). It only warns, because three servers
+      and all consumers share the CPUs in this test.
   - limit: catchup.errors value <= 0
-    title: Catch-ups that stalled, were aborted or failed
     level: warn
     why: >-
-      A catch-up that does not end well begins again, and what it sent is sent
-      once more. nats-server tells of each in its log.
+      A stalled or aborted catch-up starts over and sends its data again. nats-server logs
+      each occurrence.
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
+    level: warn
+    why: >-
+      Elections, snapshots and periodic syncs are slow, especially with a small
+      max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
+      only warns, because messages wait for fsync only with sync_interval: always.
+  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms
+    level: warn
+    why: >-
+      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
+      behind their reads. To get the 8-byte checksum of the last message, nats-server
+      reads and decrypts the whole block while it holds the I/O semaphore. On a healthy
+      server the whole WriteFullState call takes under 100 ms.
+  - limit: full-state.alone{step=full-state-alone} p50 < 100ms
+    level: warn
+    why: >-
+      Stream state files are slow to write even without load, which delays shutdown and
+      occupies the I/O semaphore. nats-server writes the state of each stream every 2 to
+      2.5 minutes. On a healthy server the call takes under 100 ms. In one outage it took
+      66 s for 73 bytes.
+# Values that the report shows without a threshold.
 figures:
   - figure: catchup.speed value
-    title: Catch-up, bytes a second
+    title: Catch-up throughput
   - figure: catchup.consumed value
-    title: Messages a second to consumers meanwhile
+    title: Delivery rate during catch-up
   - figure: catchup.consumed_before value
-    title: The same before the catch-up
+    title: Delivery rate before catch-up
   - figure: catchup.read_amplification value
-    title: Bytes that the leader read from files for each one that the server got
+    title: Read amplification on the leader

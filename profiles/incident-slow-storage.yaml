@@ -1,10 +1,10 @@
-# The built-in profile incident-slow-storage: the node of an outage on slow storage.
+# Reproduces an outage on slow storage.
 name: incident-slow-storage
 version: 1
 description: >-
-  Would this volume have sustained the node of a real outage? It had about 1,900
-  Raft groups that shared 4 to 16 I/O slots, 4 encrypted streams of many blocks and
-  43 consumers, and no election finished for hours. 4 to 5 minutes.
+  Checks whether the volume would have sustained a real outage: about 1,900 Raft groups
+  behind an I/O semaphore of 4 to 16, 4 encrypted streams with many blocks, and 43
+  consumers. No election completed for hours. 4 to 5 minutes.
 workload:
   messages-per-second: 1000
   message-size: 1KiB
@@ -15,393 +15,363 @@ workload:
   sync: default
   cipher: chacha
   compression: none
-  io-semaphore: 6 # what that server took by its cores
-planned: 265s
+  io-semaphore: 6 # that server's default, from its CPU count
+planned: 267s
 budget: 8m
 rounds: 5
 steps:
-  # A small durable write after the other, beside all other steps: what happens to the
-  # volume between the things that are measured.
+  # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
     probe: canary
     beside: true
-  # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
+  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
   - name: fsync
     probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 900ms
     warmup: 100ms
-  # Messages stored at the rate that is asked, each due at its own moment.
+  # Block write latency at the workload rate (open loop).
   - name: block-write
     probe: block-write
     set: {mode: open}
     duration: 1.5s
     warmup: 100ms
-  # What writers feel while nats-server syncs its dirty blocks.
+  # Write stalls while nats-server syncs its dirty blocks.
   - name: block-sync
     probe: block-sync
     duration: 1.6s
     warmup: 100ms
-  # WriteFullState of streams with many blocks, when it meets a sync.
+  # WriteFullState of one stream with no other load.
+  - name: full-state-alone
+    probe: full-state
+    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
+    duration: 300ms
+    rounds: 3
+  # WriteFullState of streams with many blocks, during a periodic sync.
   - name: full-state
     probe: full-state
     set: {mode: sync, blocks: 200, block-size: 64KiB, dirty: 256KiB, subjects: 1000, deletes: 500}
     duration: 1s
     warmup: 50ms
-  # The shape of the outage, in which 71 to 73 bytes took a minute: one block, no
-  # subject.
+  # The state file of the outage, where 71 to 73 bytes took a minute: one block, no
+  # subjects.
   - name: full-state-outage
     probe: full-state
     set: {mode: sync, blocks: 1, subjects: 0, dirty: 1MiB, cipher: none}
     duration: 700ms
     rounds: 3
-  # Many encrypted blocks are read at once for their 8 bytes of checksum.
+  # lastChecksum of 32 encrypted blocks at once, behind a small I/O semaphore.
   - name: last-checksum
     probe: last-checksum
-    set: {block-size: 2MiB, concurrency: 32, io-semaphore: "4,16"}
+    set: {cipher: chacha, block-size: 2MiB, concurrency: 32, io-semaphore: "4,16"}
     duration: 500ms
     rounds: 3
-  # A restart after a clean stop and after a kill, with nothing in the page cache.
+  # Server restart after a clean shutdown and after a kill, with a cold page cache.
   - name: recovery
     probe: recovery
     set: {state: "clean,killed", cache: cold}
     duration: 100ms
     rounds: 3
-  # Busy consumers write their states while messages are stored.
+  # Consumer state writes while messages are stored. At most 48 consumers are active,
+  # because most consumers of a large deployment are idle.
   - name: consumer-state
     probe: consumer-state
     set: {busy: 48}
     duration: 1s
     warmup: 400ms
     rounds: 5
-  # Everything that a node does, at once and one by one.
+  # All server I/O at once, and each part on its own.
   - name: mixed
     probe: mixed
     duration: 3s
     warmup: 50ms
     rounds: 5
-  # The same node as one of three, with the other two in memory: publishing at the
-  # rate and without pause, the lag, what maintenance does, the snapshots of the meta
-  # group, and elections.
+  # Publish latency in a real three-server cluster. The leader stores on this volume, the
+  # followers in memory.
   - name: raft-propose
     probe: raft-propose
     set: {mode: open, place: leader}
     duration: 3s
     warmup: 300ms
     rounds: 2
+  # Maximum publish rate of that cluster (closed loop).
   - name: raft-propose-max
     probe: raft-propose
     set: {mode: closed, place: leader}
     duration: 2s
     warmup: 300ms
     rounds: 2
+  # Replica lag under load.
   - name: raft-lag
     probe: raft-lag
     set: {place: leader}
     duration: 4s
     warmup: 300ms
     rounds: 2
+  # Publish pauses while the leader syncs, writes state files and takes snapshots.
   - name: raft-stall
     probe: raft-stall
     set: {place: leader}
     duration: 5s
     warmup: 300ms
     rounds: 2
+  # Snapshots of the meta group.
   - name: meta-snapshot
     probe: meta-snapshot
     set: {place: leader}
     duration: 3s
     rounds: 2
+  # Failover after a leader steps down or is killed.
   - name: raft-election
     probe: raft-election
     set: {place: leader}
     duration: 1s
     rounds: 2
-  # All Raft groups vote at once behind few slots; 16 mended the outage.
+  # All Raft groups vote at once behind a small I/O semaphore. A size of 16 ended the
+  # outage.
   - name: election-storm
     probe: term-vote
     set: {mode: storm, role: voter, bound: 4s, io-semaphore: "4,6,16"}
     duration: 600ms
     rounds: 3
 limits:
-  # What breaks nats-server.
+  # Exceeding these breaks nats-server.
   - limit: term-vote.election max < 4s
-    title: Election storm of {groups} Raft groups
     level: fail
     why: >-
-      Every Raft group stores its term and vote durably before it can elect a
-      leader. A group that is not done within 4 s starts its election again,
-      the next term has to be stored as well, and streams stay without a
-      leader for as long as that goes on. 4 s is nats-server's shortest
-      election timeout (minElectionTimeout in raft.go).
+      After a restart, elections time out and streams have no leader. Every Raft group
+      must persist its term and vote before it can elect a leader. A group that takes over
+      4 s starts a new election and must persist the next term too. 4 s is nats-server's
+      shortest election timeout (minElectionTimeout in raft.go).
   - limit: block-sync.stall max < 2s
-    title: Longest stall of writers during a periodic sync
     level: fail
     why: >-
-      Every two minutes nats-server syncs the blocks that were written since,
-      and a write to a block that is being synced waits. While this stall
-      lasts the stream takes no message, and the connections and Raft groups
-      that wait for it stand still too: publishers run into timeouts and
-      leaders are lost. From 2 s on nats-server itself warns, with "Readloop
-      processing time" and "Internal subscription took too long"
+      Streams stall during each periodic sync, so publishers time out and leaders are
+      lost. Every two minutes nats-server syncs its dirty blocks. A write to such a block
+      waits, and so do the connections and Raft groups behind it. At 2 s nats-server
+      itself logs "Readloop processing time" and "Internal subscription took too long"
       (readLoopReport in client.go).
   - limit: block-write.store{mode=open} max < 2s
-    title: Longest time to store a message at {rate} a second
     level: fail
     why: >-
-      While this stall lasts the stream takes no message, and the connections
-      and Raft groups that wait for it stand still too: publishers run into
-      timeouts and leaders are lost. From 2 s on nats-server itself warns,
-      with "Readloop processing time" and "Internal subscription took too
-      long" (readLoopReport in client.go).
+      A stalled write blocks its stream, so publishers time out and leaders are lost. The
+      connections and Raft groups behind the stream wait too. At 2 s nats-server itself
+      logs "Readloop processing time" and "Internal subscription took too long"
+      (readLoopReport in client.go).
   - limit: canary.write max < 2s
-    title: Longest time in which the volume stood still
     level: fail
     why: >-
-      A small durable write is under way at any time of the run that nothing else is
-      measured. While one takes this long, every Raft log, vote and stream on the
-      volume waits: publishers run into timeouts and leaders are lost. From 2 s
-      on nats-server itself warns (readLoopReport in client.go).
+      Every stream and Raft log on the volume stalls, so publishers time out and leaders
+      are lost. A small durable write is in flight whenever no other step is measuring.
+      nats-server itself logs a warning at 2 s (readLoopReport in client.go).
   - limit: fsync.fdatasync{step=fsync} p50 < 150ms
-    title: Flush (fdatasync), p50
     level: fail
     why: >-
-      In the default mode a message waits for no flush, but a server that takes over a
-      leader does, several times for each group. Where a small durable write takes
-      200 ms, leaders did not move to a real server within 15 s in five of eight tries;
-      where it takes 100 ms they always did, in up to 10 s.
+      Leader transfers time out, and streams reject messages until they have a new leader.
+      By default messages do not wait for fsync, but a new leader does, several times per
+      Raft group. With 200 ms per fsync, leaders failed to move to a real server within 15
+      s in five of eight runs; with 100 ms they always moved, in up to 10 s.
   - limit: fsync.fdatasync{pattern=append} max < 2s
-    title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
-      A flush that hangs this long holds the Raft log or stream that asked for
-      it, and all who wait for its lock. In a three-node cluster one flush of
-      3 s stopped the read loop, the subscriptions and publishing for 3 s.
-      From 2 s on nats-server itself warns (readLoopReport in client.go).
+      A stalled fsync blocks its stream or Raft log, and publishing stops until it
+      returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
+      and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
+      client.go).
   - limit: recovery.restart max < 10s
-    title: Restart of a server with its streams and Raft groups
     level: fail
     why: >-
-      A server that restarts reads the state of every stream and, when they
-      are encrypted, the whole last block of each, and the files of every
-      consumer. Then it starts their Raft groups one after the other, each
-      with several reads and a durable write. Until that is done its groups
-      live on the other two servers, and one more that fails stops them all. After 10 s without a majority a
-      Raft leader counts its quorum as lost (lostQuorumInterval in raft.go).
+      Restarts leave streams without a spare replica for so long that a second failure
+      stops them. A restarting server reads the state of every stream and consumer, and
+      the whole last block of each encrypted stream. It then starts the Raft groups in
+      sequence, each with several reads and a durable write. A Raft leader considers its
+      quorum lost after 10 s (lostQuorumInterval in raft.go).
   - limit: recovery.lost_messages value <= 0
-    title: Acknowledged messages lost by a restart
     level: fail
     why: >-
-      What was acknowledged must be there after a restart. A volume that gives
-      back other bytes than were written to it loses messages, and no replica
-      repairs that when all of them are on such volumes. A kill leaves the
-      page cache to the kernel, so not even unsynced messages may be missing.
+      Acknowledged messages are lost in a restart. The volume returned different data than
+      was written, and replication cannot repair that if all replicas use such volumes.
+      Killing a server leaves the page cache intact, so even unsynced messages must
+      survive.
   - limit: mixed.store max < 2s
-    title: Longest time to store a message while everything else runs
     level: fail
     why: >-
-      The same stall as block-write.store, with everything that a node does at
-      the same time. From 2 s on nats-server itself warns (readLoopReport in
-      client.go).
+      Under full server load a write stalls its stream, so publishers time out and leaders
+      are lost. nats-server itself logs a warning at 2 s (readLoopReport in client.go).
   - limit: raft-propose.cluster_formed max < 20s
-    title: Three servers form a cluster
     level: fail
     why: >-
-      Before a cluster does anything its meta group needs a leader, and every
-      vote for one is a durable write. Three servers on healthy disks take 0.1
-      to 8 s. By 20 s at least two elections have failed, because the server on
-      this volume votes too late or asks for votes again and again
-      (maxElectionTimeout in raft.go is 9 s).
+      The meta group cannot elect a leader in time, so JetStream is unavailable after a
+      cluster start. Every vote is a durable write. Three servers on healthy disks take
+      0.1 to 8 s. After 20 s at least two elections have failed (maxElectionTimeout in
+      raft.go is 9 s).
   - limit: raft-propose.leaders_moved max < 10s
-    title: Leaders move to the server on this volume
     level: fail
     why: >-
-      When another server is about to stop, it hands its groups over to this
-      one: an election for each, and the durable writes of one. A stream takes
-      no message between its old leader and the new one. After 10 s without a
-      majority a Raft leader counts its quorum as lost (lostQuorumInterval in
-      raft.go).
-  - limit: raft-propose.ack{mode=open} p99 < 10ms
-    title: Publish acknowledged by a majority, p99
-    level: warn
-    why: >-
-      A publish is acknowledged when a majority of the servers has it in its
-      Raft log, and the leader's own write comes first. When one in a hundred
-      takes over 10 ms at the rate that is asked, publishers wait and replicas
-      begin to lag. The number is etcd's for a commit to its Raft log (10 ms
-      at p99), applied to a whole publish. This is a warning, because three
-      servers and their clients share this machine's CPUs here.
+      During a rolling restart, streams reject messages while leadership moves to this
+      server. Each Raft group needs an election and its durable writes. A Raft leader
+      considers its quorum lost after 10 s (lostQuorumInterval in raft.go).
   - limit: raft-propose.ack{mode=open} max < 2s
-    title: Longest wait for the acknowledgement of a publish
     level: fail
     why: >-
-      nats-server itself calls 2 s too long (readLoopReport in client.go), so
-      no publish of a real group may wait that long. Most clients give up
-      after 5 s. A publish that is refused or never answered counts as longer.
+      Publishes stall for seconds and risk client timeouts. Most clients time out after 5
+      s. A rejected or unanswered publish counts as over the threshold. nats-server itself
+      logs a warning at 2 s (readLoopReport in client.go).
   - limit: raft-propose.leaders_lost value <= 0
-    title: Leaders lost while messages are published
     level: fail
     why: >-
-      No server was killed, so this volume caused every election: its server
-      missed the heartbeats, which come every second, for 4 s or more. Until
-      there is a new leader, publishes to that stream are refused.
+      Streams lose their leader under normal load and reject publishes until a new one is
+      elected. No server was killed, so the volume caused each election: its server missed
+      the one-second heartbeats for 4 s or more.
   - limit: raft-stall.pause max < 2s
-    title: Longest pause of publishers during syncs, state files and snapshots
     level: fail
     why: >-
-      While the leader's volume holds up a sync, a state or a snapshot, its
-      group's lock is held and acknowledgements stop. From 2 s on nats-server
-      warns of its own read loops and subscriptions (readLoopReport in
-      client.go), and at 4 s the first followers ask for an election.
-  - limit: raft-stall.leaders_lost value <= 0
-    title: Leaders lost during syncs, state files and snapshots
-    level: fail
-    why: >-
-      A sync, a state or a snapshot that costs a group its leader comes again
-      every two minutes. Until there is a new leader, publishes to that stream
-      are refused.
-  - limit: raft-propose{step=raft-propose-max} rate > 1000/s
-    title: Publishes acknowledged a second, as fast as possible
-    level: fail
-    why: >-
-      The workload asks for so many messages a second in all. A group that
-      cannot acknowledge as many even without pause fills every queue before
-      it, and publishers get errors. The number comes from the workload.
-  - limit: meta-snapshot.whole max < 2s
-    title: Longest snapshot of the meta group
-    level: fail
-    why: >-
-      While the leader of the meta group takes its snapshot no stream or
-      consumer is made, moved or deleted. From 2 s on nats-server itself warns
-      (Metalayer async snapshot took, in jetstream_cluster.go).
-  - limit: raft-election.leaders_lost value <= 0
-    title: Leaders lost that nobody asked for, beside elections
-    level: fail
-    why: >-
-      No server had been killed yet, so this volume caused every election.
-      Until there is a new leader, publishes are refused.
-  - limit: raft-election.killed max < 27s
-    title: Streams led again after a server was killed
-    level: fail
-    why: >-
-      With one server dead the vote of the one on this volume is needed for
-      every leader. The others notice after 4 to 9 s; after three times the
-      longest of these two elections have failed (maxElectionTimeout in
-      raft.go), and streams stay without a leader for as long as that goes on.
-  - limit: consumer-state.write{step=consumer-state} p50 < 200ms
-    title: Writing the states of busy consumers, p50
-    level: fail
-    why: >-
-      A consumer that reads writes its state up to every 100 ms, and on ext4 each time is
-      a write of the disk. A volume with fewer operations a second has a queue all of
-      the time, and each commit of its journal waits in it several times. Publishers of
-      a real group with 43 consumers waited up to 3.3 s on 100 IOPS, and 2.1 s on 200,
-      where a state takes just over 200 ms (one run each).
-  # What a healthy volume does.
-  - limit: raft-stall.readloop value < 100ms
-    title: Longest pause of a read loop
-    level: warn
-    why: >-
-      On a healthy node nothing holds a read loop for more than 100 ms. One
-      that stands still delays every client and every group behind that
-      connection. nats-server itself warns from 2 s on (readLoopReport in
+      Publish acks stop for seconds whenever the leader syncs, writes a state file or
+      takes a snapshot. The Raft group's lock is held during that I/O, and followers start
+      an election after 4 s. nats-server itself logs a warning at 2 s (readLoopReport in
       client.go).
+  - limit: raft-stall.leaders_lost value <= 0
+    level: fail
+    why: >-
+      Streams lose their leader during syncs or snapshots and reject publishes until a new
+      one is elected. This I/O recurs every two minutes.
+  - limit: raft-propose{step=raft-propose-max} rate > 1000/s
+    level: fail
+    why: >-
+      The cluster cannot sustain the message rate, so queues fill and publishers get
+      errors. The threshold is the workload's message rate.
+  - limit: meta-snapshot.whole max < 2s
+    level: fail
+    why: >-
+      Streams and consumers cannot be created, moved or deleted during a slow meta
+      snapshot. At 2 s nats-server itself logs "Metalayer async snapshot took"
+      (jetstream_cluster.go).
+  - limit: raft-election.leaders_lost value <= 0
+    level: fail
+    why: >-
+      Streams lose their leader without a server failure and reject publishes until a new
+      one is elected. No server had been killed yet, so the volume caused each election.
+  - limit: raft-election.killed max < 27s
+    level: fail
+    why: >-
+      After a server fails, elections time out repeatedly and streams have no leader. With
+      one server down, every election needs the vote of the server on this volume.
+      Followers detect the failure in 4 to 9 s (maxElectionTimeout in raft.go); after
+      three times 9 s, two elections have failed.
+  - limit: consumer-state.write{step=consumer-state} p50 < 200ms
+    level: fail
+    why: >-
+      Consumer state writes exceed the volume's IOPS, and publishers wait for seconds
+      behind them. An active consumer writes its state up to every 100 ms. On ext4 each is
+      a disk write, and a journal commit waits in that queue several times. In a real
+      cluster with 43 consumers, publishers waited up to 3.3 s at 100 IOPS, and 2.1 s at
+      200 IOPS, where a state write takes just over 200 ms (one run each).
+  # A healthy volume meets these.
+  - limit: raft-propose.ack{mode=open} p99 < 10ms
+    level: warn
+    why: >-
+      Publishers wait for acks and replicas start to lag. A publish is acknowledged once a
+      majority has it in the Raft log, and the leader writes first. The threshold is
+      etcd's for a commit to its Raft log: 10 ms at p99. It only warns, because three
+      servers and their clients share the CPUs in this test.
+  - limit: raft-stall.readloop value < 100ms
+    level: warn
+    why: >-
+      A blocked readloop delays every client and Raft group on that connection. On a
+      healthy server nothing blocks a readloop for more than 100 ms. nats-server itself
+      logs a warning at 2 s (readLoopReport in client.go).
   - limit: raft-lag.lag value < 100
-    title: Entries that the server on this volume lags behind
     level: warn
     why: >-
-      On a healthy node fewer than 100 entries are on their way from the
-      leader's log to this server's streams. That is the normal figure of a
-      healthy three-node cluster, and what comes in 10 ms at 10,000 messages a
-      second, so at up to that rate 100 is the bound.
+      The replica on this volume falls behind the leader. A healthy three-node cluster
+      lags by fewer than 100 entries. That is 10 ms at 10,000 msg/s, so the threshold
+      applies up to that rate.
   - limit: meta-snapshot.whole p50 < 10ms
-    title: Snapshot of the meta group, median
     level: warn
     why: >-
-      With 4 streams and 43 consumers a healthy node takes a snapshot of the
-      meta group in under 10 ms. Most of what is over that is the disk: see
-      meta-snapshot.install.
+      Meta snapshots delay the creation and deletion of streams and consumers. With 4
+      streams and 43 consumers, a healthy server takes under 10 ms. Most of any excess is
+      disk time: see meta-snapshot.install.
   - limit: raft-election.stepped_down max < 4s
-    title: A stream led again after its leader stepped down
     level: warn
     why: >-
-      A leader that hands over is followed within some 100 ms. Over 4 s the
-      shortest election timeout has passed, so the handover itself has failed
-      and an ordinary election took its place (minElectionTimeout in raft.go).
+      A leader step-down falls back to a full election, leaving the stream without a
+      leader for seconds. A transfer normally takes a few hundred milliseconds. 4 s is the
+      shortest election timeout (minElectionTimeout in raft.go).
   - limit: recovery.restart max < 5s
-    title: Restart of a server with its streams and Raft groups
     level: warn
     why: >-
-      The same, half as long. A restart that takes this long here reads some hundred times from a disk
-      that needs 10 ms for each, as one that turns does. On such a disk the groups of a real server were
-      back after 11 to 12 s where this step took 9.5 s.
+      Slow restarts extend the time in which streams have no spare replica. The threshold
+      is half the 10 s that fails. It corresponds to several hundred reads of 10 ms each,
+      as on a hard disk. On such a disk, the Raft groups of a real server recovered in 11
+      to 12 s when this step took 9.5 s.
   - limit: fsync.fdatasync{step=fsync} p99 < 10ms
-    title: Flush (fdatasync), p99
     level: warn
     why: >-
-      A rule of thumb for any Raft log: etcd asks for a fdatasync that takes
-      under 10 ms at p99. Over it, elections, snapshots and syncs get slow,
-      and servers with few I/O slots (max_concurrent_io) or with
-      sync_interval: always get into trouble first. Messages in the default
-      mode do not wait for a flush, so by itself this fails nothing.
+      Elections, snapshots and periodic syncs are slow, especially with a small
+      max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
+      only warns, because messages wait for fsync only with sync_interval: always.
   - limit: block-sync.store_outside_sync p99 < 10ms
-    title: Storing a message between two syncs, p99
     level: warn
     why: >-
-      A stream stores one message after the other. When one in a hundred takes
-      over 10 ms, proposals queue up behind it, publishers wait and replicas lag,
-      all day and not only for the moment of a sync. The number is etcd's for a
-      commit to its Raft log (10 ms at p99). It is a warning: what breaks a
-      server is a stall of 2 s, or a rate under the workload's.
+      Publishers wait and replicas lag all the time, not only during syncs. A stream
+      stores messages in sequence, so proposals queue behind a slow write. The threshold
+      is etcd's for a commit to its Raft log: 10 ms at p99.
   - limit: block-sync.stall max < 100ms
-    title: Longest stall of writers during a periodic sync
     level: warn
     why: >-
-      On a healthy replicated server nothing holds the read loop for more than
-      100 ms. A sync that stalls writers longer is felt by clients every two
-      minutes and leaves less room before the 2 s at which nats-server warns.
-      The number is the normal figure of a healthy three-node cluster, so
-      crossing it breaks nothing by itself.
+      Clients see a latency spike at each periodic sync, every two minutes. In a healthy
+      three-node cluster nothing blocks the readloop for more than 100 ms. Exceeding that
+      breaks nothing by itself, but leaves less margin to the 2 s at which nats-server
+      warns.
   - limit: full-state.during max < 200ms
-    title: Longest WriteFullState during a periodic sync
     level: warn
     why: >-
-      Every 2 to 2.5 minutes nats-server writes the state of each stream, and
-      when that meets the sync of the stream's blocks it waits for the same
-      locks; so does every write that comes after it. On a healthy node the
-      call takes under 100 ms, and here it waits for a sync of 8 MiB besides:
-      67 ms at 125 MB/s. In an outage it took 66 s for 73 bytes.
+      Stream writes stall while WriteFullState waits for the locks that a periodic sync
+      holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
+      healthy server the call takes under 100 ms; here it also waits for a sync of 8 MiB,
+      which takes 67 ms at 125 MB/s. In one outage it took 66 s for 73 bytes.
   - limit: consumer-state.store{sync=default} p99 < 10ms
-    title: Storing a message while {consumers} consumers write their states, p99
     level: warn
     why: >-
-      The same as block-write.store p99, while the consumers write their
-      states beside it: small files and renames that share the disk and the
-      I/O slots with the writers (etcd's number for a commit to its Raft log).
+      Consumer state writes slow down message writes, so publishers wait and replicas lag.
+      Their small files and renames share the disk and the I/O semaphore with the streams.
+      The threshold is etcd's for a commit to its Raft log: 10 ms at p99.
   - limit: mixed.state max < 100ms
-    title: Longest WriteFullState while everything else runs
     level: warn
     why: >-
-      The same as full-state.during, with everything that a node does at the
-      same time.
+      Under full server load, stream writes stall behind WriteFullState. On a healthy
+      server the call takes under 100 ms.
   - limit: consumer-state.write{step=consumer-state} p50 < 100ms
-    title: Writing the states of busy consumers, p50
     level: warn
     why: >-
-      A consumer that reads writes its state up to every 100 ms. Where that takes longer,
-      the volume has fewer operations a second than the workload asks for all of the
-      time, and everything else waits behind these. Publishers of a real group with 43
-      consumers waited up to 1.1 s on 300 IOPS (one run).
-# What the volume gives, in plain figures. The first three stand in the answer.
+      Consumer state writes saturate the volume and delay all other I/O, including
+      publishes. An active consumer writes its state up to every 100 ms. In a real cluster
+      with 43 consumers, publishers waited up to 1.1 s at 300 IOPS (one run).
+  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms
+    level: warn
+    why: >-
+      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
+      behind their reads. To get the 8-byte checksum of the last message, nats-server
+      reads and decrypts the whole block while it holds the I/O semaphore. On a healthy
+      server the whole WriteFullState call takes under 100 ms.
+  - limit: full-state.alone{step=full-state-alone} p50 < 100ms
+    level: warn
+    why: >-
+      Stream state files are slow to write even without load, which delays shutdown and
+      occupies the I/O semaphore. nats-server writes the state of each stream every 2 to
+      2.5 minutes. On a healthy server the call takes under 100 ms. In one outage it took
+      66 s for 73 bytes.
+# Values that the report shows without a threshold.
 figures:
   - figure: term-vote.groups_elected{step=election-storm} value
-    title: Raft groups elected within {bound}, roughly
+    title: Raft groups elected within {bound} (estimate)
     asked: raft-groups
   - figure: raft-propose.ack{step=raft-propose} p99
-    title: Publish acknowledged by a majority, p99
+    title: Publish ack p99
   - figure: fsync.fdatasync{step=fsync} p99
-    title: Flush, p99
+    title: fsync p99
   - figure: recovery.restart{step=recovery} max
-    title: Restart, the longest
+    title: Max restart time
   - figure: fsync.fdatasync{step=fsync} rate
-    title: Flushes a second, one writer
+    title: fsync rate, one writer

@@ -150,7 +150,7 @@ func (l *Limit) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("limit: %w", err)
 	}
-	parsed.Level, parsed.Why, parsed.Title = v.Level, v.Why, v.Title
+	parsed.Level, parsed.Why, parsed.Title, parsed.When = v.Level, v.Why, v.Title, v.When
 	v.Text = parsed.Text
 	if len(v.Labels) == 0 {
 		v.Labels = nil
@@ -164,13 +164,14 @@ func (l *Limit) UnmarshalJSON(data []byte) error {
 
 // limitYAML is the form of a limit in a profile.
 type limitYAML struct {
-	Limit string `yaml:"limit"`
-	Title string `yaml:"title,omitempty"`
-	Level Level  `yaml:"level"`
-	Why   string `yaml:"why"`
+	Limit string    `yaml:"limit"`
+	When  Condition `yaml:"when,omitempty"`
+	Title string    `yaml:"title,omitempty"`
+	Level Level     `yaml:"level"`
+	Why   string    `yaml:"why"`
 }
 
-// MarshalYAML returns the form that profiles have: limit, title, level, why.
+// MarshalYAML returns the form that profiles have: limit, when, title, level, why.
 func (l Limit) MarshalYAML() (any, error) {
-	return limitYAML{Limit: l.String(), Title: l.Title, Level: l.Level, Why: l.Why}, nil
+	return limitYAML{Limit: l.String(), When: l.When, Title: l.Title, Level: l.Level, Why: l.Why}, nil
 }

@@ -36,7 +36,45 @@ func Names() []string {
 		files[i] = strings.TrimSuffix(f, extension)
 	}
 	slices.Sort(files)
-	return files
+	return slices.DeleteFunc(files, func(name string) bool { return name == planName })
+}
+
+// planName is the name of the embedded profile that ForPlan returns.
+const planName = "plan"
+
+// ForPlan returns the profile that the plan command uses by default. It is not in Names,
+// and Load does not find it.
+func ForPlan() (*Profile, error) {
+	source, err := readEmbedded(planName)
+	if err != nil {
+		return nil, err
+	}
+	return source.Parse()
+}
+
+func readEmbedded(name string) (Source, error) {
+	data, err := builtin.ReadFile(name + extension)
+	if err != nil {
+		return Source{}, fmt.Errorf("read the built-in profile %s: %w", name, err)
+	}
+	return Source{name + extension, data}, nil
+}
+
+// embedded returns the built-in profiles and that of ForPlan.
+func embedded() ([]*Profile, error) {
+	var all []*Profile
+	for _, name := range Names() {
+		p, err := Load(name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, p)
+	}
+	p, err := ForPlan()
+	if err != nil {
+		return nil, err
+	}
+	return append(all, p), nil
 }
 
 // Load returns the built-in profile of a name, which may have its version (raft/1), else the one
@@ -53,11 +91,7 @@ func Load(nameOrPath string) (*Profile, error) {
 // Read returns the text of the profile that Load returns.
 func Read(nameOrPath string) (Source, error) {
 	if slices.Contains(Names(), nameOrPath) {
-		data, err := builtin.ReadFile(nameOrPath + extension)
-		if err != nil {
-			return Source{}, fmt.Errorf("read the built-in profile %s: %w", nameOrPath, err)
-		}
-		return Source{nameOrPath + extension, data}, nil
+		return readEmbedded(nameOrPath)
 	}
 	if name, version, _ := strings.Cut(nameOrPath, "/"); slices.Contains(Names(), name) && versionNumber.MatchString(version) {
 		source, err := Read(name)

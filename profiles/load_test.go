@@ -18,7 +18,7 @@ import (
 )
 
 func TestNames(t *testing.T) {
-	want := []string{"capacity", "full", "incident-catchup", "incident-slow-storage", "quick", "raft", "soak", "strict", "sync-always"}
+	want := []string{"full", "incident-catchup", "incident-slow-storage", "quick", "raft", "soak"}
 	if diff := cmp.Diff(want, profiles.Names()); diff != "" {
 		t.Error(diff)
 	}
@@ -129,8 +129,9 @@ func TestLoadRefuses(t *testing.T) {
 		return path
 	}
 	for _, tc := range []struct{ name, path, want string }{
-		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built in are capacity, full, incident-catchup, incident-slow-storage, quick, raft, soak, strict, sync-always)`},
-		{"unknown name", "gold", `(built in are capacity, full, incident-catchup, incident-slow-storage, quick, raft, soak, strict, sync-always)`},
+		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built in are full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"unknown name", "gold", `(built in are full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"the profile of plan", "plan", `profile "plan" is neither built in nor a file`},
 		{"no name", "", `profile "" is neither built in nor a file`},
 		{"no such file", filepath.Join(dir, "none.yaml"), "neither built in nor a file"},
 		{"directory", dir, "is a directory; name a file in it"},
@@ -243,6 +244,9 @@ func TestParseRefuses(t *testing.T) {
 		{"too many variants", "{mode: open}", `{a: "1,2,3,4,5,6,7,8,9", b: "1,2,3,4,5,6,7,8,9"}`, `m.yaml:18: steps[0].set: makes 81 variants of the step; at most 64 are taken`},
 		{"parameter with an underscore", "{mode: open}", `{message_size: 1KiB}`, `m.yaml:18: steps[0].set.message_size: must be lower-case words with dashes`},
 		{"step name twice", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
+		{"step name twice under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
+		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always or fail-on=fail or fail-on=warn`},
+		{"unknown condition of a limit", "level: fail", "when: always\n    level: fail", `m.yaml:25: limits[0].when: must be sync=default or`},
 		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be over 0, such as 1.5s`},
 		{"negative warmup", "    duration: 1s", "    duration: 1s\n    warmup: -1s", `m.yaml:20: steps[0].warmup: must be 0 or more`},
 		{"negative rounds", "    duration: 1s", "    duration: 1s\n    rounds: -1", `m.yaml:20: steps[0].rounds: must be 0 (the profile's) or more`},

@@ -92,6 +92,9 @@ func (w Workload) StateWrites() float64 { return min(10, 2*w.Rate/float64(max(1,
 type Step struct {
 	Name  string `yaml:"name" json:"name"`
 	Probe string `yaml:"probe" json:"probe"`
+	// When restricts the step to some runs; see Profile.Resolve. Steps whose conditions
+	// exclude each other may share a name.
+	When Condition `yaml:"when,omitempty" json:"when,omitempty"`
 	// Set holds the probe's parameters by name. A value with commas makes one
 	// variant of the step for each.
 	Set map[string]string `yaml:"set,omitempty" json:"set,omitempty"`
@@ -135,6 +138,8 @@ const (
 type Limit struct {
 	Level Level  `json:"level"`
 	Why   string `json:"why"` // what breaks in NATS, and the source of the number
+	// When restricts the limit to some runs; see Profile.Resolve.
+	When Condition `json:"when,omitempty"`
 	// Title is what a person reads in place of the text, where there is one.
 	// {name} stands for the value of the step's parameter of that name.
 	Title  string            `json:"title,omitempty"`

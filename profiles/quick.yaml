@@ -1,10 +1,10 @@
-# The built-in profile quick. It asks the same as raft, of the steps that matter most.
+# The most important steps of raft, in short rounds.
 name: quick
 version: 1
 description: >-
-  A first look in 15 s: the workload of raft, but only its limits on flushes, bandwidth,
-  writes, syncs, consumers and election storms, in short rounds. It has no Raft group
-  and no restart, and sees stalls only of the 14 s that it looks.
+  A first look in under 20 s: the workload of raft with its filestore and election
+  thresholds, in short rounds. It runs no cluster and no restart, and can miss infrequent
+  stalls.
 workload:
   messages-per-second: 1000
   message-size: 1KiB
@@ -14,167 +14,202 @@ workload:
   sync: default
   cipher: none
   compression: none
-  io-semaphore: 0 # the default of today's nats-server, 4096
-planned: 14s
-budget: 30s
+  io-semaphore: 0 # nats-server's current default, 4096
+planned: 18s
+budget: 34s
 rounds: 3
 steps:
-  # A small durable write after the other, beside all other steps: what happens to the
-  # volume between the things that are measured.
+  # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
     probe: canary
     beside: true
-  # etcd's recipe for a log device: one writer, 2300 bytes, fdatasync.
+  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
   - name: fsync
     probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 400ms
     warmup: 50ms
-  # The bandwidth that syncs, catch-ups and snapshots have to share.
+  # Write throughput, which syncs, catch-ups and snapshots share.
   - name: fsync-sequential
     probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 500ms
-  # Consumers that read write their states all of the time, while messages are stored.
-  # Of many consumers most are idle, and nobody knows which share.
+  # Consumer state writes while messages are stored. At most 48 consumers are active,
+  # because most consumers of a large deployment are idle.
   - name: consumer-state
     probe: consumer-state
     set: {parts: together, busy: 48, max-bytes: 4MiB}
     duration: 500ms
     warmup: 400ms
     rounds: 2
-  # Messages stored at the rate that is asked, each due at its own moment.
+  # Block write latency at the workload rate (open loop).
   - name: block-write
     probe: block-write
     set: {mode: open}
     duration: 750ms # without a warm-up, which at a low rate would take all messages
-  # What writers feel while nats-server syncs its dirty blocks. Between the syncs
-  # too few messages are stored here to judge; block-write judges the same rate.
+  # lastChecksum of an encrypted block, which reads and decrypts the whole block.
+  - name: last-checksum
+    probe: last-checksum
+    set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
+    duration: 700ms
+  # WriteFullState of one stream with no other load.
+  - name: full-state-alone
+    probe: full-state
+    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
+    duration: 150ms
+  # Maximum store rate with one fsync per message, as when a follower is slower than the
+  # leader.
+  - name: block-write-alone
+    when: sync=always
+    probe: block-write
+    set: {mode: closed, flushes: own, max-bytes: 4MiB}
+    duration: 300ms
+    warmup: 50ms
+  # Write stalls while nats-server syncs its dirty blocks.
   - name: block-sync
     probe: block-sync
     duration: 700ms
     warmup: 50ms
-  # All Raft groups vote at once, as after a restart or a cut network.
+  # All Raft groups vote at once, as after a restart or a network partition.
   - name: election-storm
     probe: term-vote
     set: {mode: storm, role: voter, bound: 4s}
     duration: 400ms
 limits:
-  # What breaks nats-server.
+  # Exceeding these breaks nats-server.
   - limit: term-vote.election max < 4s
-    title: Election storm of {groups} Raft groups
     level: fail
     why: >-
-      Every Raft group stores its term and vote durably before it can elect a
-      leader. A group that is not done within 4 s starts its election again,
-      the next term has to be stored as well, and streams stay without a
-      leader for as long as that goes on. 4 s is nats-server's shortest
-      election timeout (minElectionTimeout in raft.go).
+      After a restart, elections time out and streams have no leader. Every Raft group
+      must persist its term and vote before it can elect a leader. A group that takes over
+      4 s starts a new election and must persist the next term too. 4 s is nats-server's
+      shortest election timeout (minElectionTimeout in raft.go).
   - limit: block-sync.stall max < 2s
-    title: Longest stall of writers during a periodic sync
     level: fail
     why: >-
-      Every two minutes nats-server syncs the blocks that were written since,
-      and a write to a block that is being synced waits. While this stall
-      lasts the stream takes no message, and the connections and Raft groups
-      that wait for it stand still too: publishers run into timeouts and
-      leaders are lost. From 2 s on nats-server itself warns, with "Readloop
-      processing time" and "Internal subscription took too long"
+      Streams stall during each periodic sync, so publishers time out and leaders are
+      lost. Every two minutes nats-server syncs its dirty blocks. A write to such a block
+      waits, and so do the connections and Raft groups behind it. At 2 s nats-server
+      itself logs "Readloop processing time" and "Internal subscription took too long"
       (readLoopReport in client.go).
   - limit: block-write.store{mode=open} max < 2s
-    title: Longest time to store a message at {rate} a second
     level: fail
     why: >-
-      While this stall lasts the stream takes no message, and the connections
-      and Raft groups that wait for it stand still too: publishers run into
-      timeouts and leaders are lost. From 2 s on nats-server itself warns,
-      with "Readloop processing time" and "Internal subscription took too
-      long" (readLoopReport in client.go).
+      A stalled write blocks its stream, so publishers time out and leaders are lost. The
+      connections and Raft groups behind the stream wait too. At 2 s nats-server itself
+      logs "Readloop processing time" and "Internal subscription took too long"
+      (readLoopReport in client.go).
   - limit: canary.write max < 2s
-    title: Longest time in which the volume stood still
     level: fail
     why: >-
-      A small durable write is under way at any time of the run that nothing else is
-      measured. While one takes this long, every Raft log, vote and stream on the
-      volume waits: publishers run into timeouts and leaders are lost. From 2 s
-      on nats-server itself warns (readLoopReport in client.go).
+      Every stream and Raft log on the volume stalls, so publishers time out and leaders
+      are lost. A small durable write is in flight whenever no other step is measuring.
+      nats-server itself logs a warning at 2 s (readLoopReport in client.go).
   - limit: fsync.fdatasync{step=fsync} p50 < 150ms
-    title: Flush (fdatasync), p50
     level: fail
     why: >-
-      In the default mode a message waits for no flush, but a server that takes over a
-      leader does, several times for each group. Where a small durable write takes
-      200 ms, leaders did not move to a real server within 15 s in five of eight tries;
-      where it takes 100 ms they always did, in up to 10 s.
+      Leader transfers time out, and streams reject messages until they have a new leader.
+      By default messages do not wait for fsync, but a new leader does, several times per
+      Raft group. With 200 ms per fsync, leaders failed to move to a real server within 15
+      s in five of eight runs; with 100 ms they always moved, in up to 10 s.
   - limit: fsync.fdatasync{pattern=append} max < 2s
-    title: Longest flush (fdatasync), {concurrency} at once
     level: fail
     why: >-
-      A flush that hangs this long holds the Raft log or stream that asked for
-      it, and all who wait for its lock. In a three-node cluster one flush of
-      3 s stopped the read loop, the subscriptions and publishing for 3 s.
-      From 2 s on nats-server itself warns (readLoopReport in client.go).
+      A stalled fsync blocks its stream or Raft log, and publishing stops until it
+      returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
+      and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
+      client.go).
   - limit: fsync.throughput value > 10MB/s
-    title: Bytes written and flushed a second
     level: fail
     why: >-
-      Each message is written twice, into the Raft log of its stream and into the
-      stream: 1,000 messages of 1 KiB make the leader's server write 2.25 MB a
-      second (raft-propose.written). The kernel keeps up to 30 s of that in
-      memory and then writes it out at once, and a flush that comes then waits
-      for all of it. In ten minutes of a real group publishers waited up to
-      7.3 s on a volume of 10 MB/s, and at 4 MB/s a stream lost its quorum. No
-      check of a minute meets that.
+      Writeback blocks fsync for seconds, so publishers time out and streams can lose
+      quorum. Each message is written twice, to the Raft log and to the stream: 1,000
+      msg/s of 1 KiB make the leader write 2.25 MB/s (raft-propose.written). The kernel
+      buffers up to 30 s of writes, and an fsync during writeback waits for all of them.
+      In ten-minute runs of a real cluster, publishers waited up to 7.3 s at 10 MB/s, and
+      a stream lost quorum at 4 MB/s. A one-minute run is too short to observe this
+      directly.
   - limit: consumer-state.write{step=consumer-state} p50 < 200ms
-    title: Writing the states of busy consumers, p50
     level: fail
     why: >-
-      A consumer that reads writes its state up to every 100 ms, and on ext4 each time is
-      a write of the disk. A volume with fewer operations a second has a queue all of
-      the time, and each commit of its journal waits in it several times. Publishers of
-      a real group with 43 consumers waited up to 3.3 s on 100 IOPS, and 2.1 s on 200,
-      where a state takes just over 200 ms (one run each).
-  # What a healthy volume does.
-  - limit: fsync.throughput value > 25MB/s
-    title: Bytes written and flushed a second
-    level: warn
-    why: >-
-      In ten minutes of a real group publishers waited up to 0.8 s on a volume of
-      25 MB/s, and up to 7.3 s at 10 MB/s.
+      Consumer state writes exceed the volume's IOPS, and publishers wait for seconds
+      behind them. An active consumer writes its state up to every 100 ms. On ext4 each is
+      a disk write, and a journal commit waits in that queue several times. In a real
+      cluster with 43 consumers, publishers waited up to 3.3 s at 100 IOPS, and 2.1 s at
+      200 IOPS, where a state write takes just over 200 ms (one run each).
   - limit: fsync.fdatasync{step=fsync} p99 < 10ms
-    title: Flush (fdatasync), p99
+    when: sync=always
+    level: fail
+    why: >-
+      Every publish is slow, because with sync_interval: always each message waits for
+      fsync on a majority of servers. etcd, which works the same way, requires fdatasync
+      under 10 ms at p99.
+  - limit: block-write.store{mode=open} p99 < 20ms
+    when: sync=always
+    level: fail
+    why: >-
+      Publishers wait for acks and replicas lag, because every message waits for fsync.
+      With sync_interval: always, a message is committed after an fsync on the leader and
+      then on a follower. The threshold is twice etcd's for an fsync of its Raft log (10
+      ms at p99).
+  # A healthy volume meets these.
+  - limit: fsync.throughput value > 25MB/s
     level: warn
     why: >-
-      A rule of thumb for any Raft log: etcd asks for a fdatasync that takes
-      under 10 ms at p99. Over it, elections, snapshots and syncs get slow,
-      and servers with few I/O slots (max_concurrent_io) or with
-      sync_interval: always get into trouble first. Messages in the default
-      mode do not wait for a flush, so by itself this fails nothing.
+      Publishers pause for a second or more when the kernel writes back dirty pages. In
+      ten-minute runs of a real cluster, publishers waited up to 0.8 s at 25 MB/s and up
+      to 7.3 s at 10 MB/s.
+  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
+    when: sync=default
+    level: warn
+    why: >-
+      Elections, snapshots and periodic syncs are slow, especially with a small
+      max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
+      only warns, because messages wait for fsync only with sync_interval: always.
   - limit: block-sync.stall max < 100ms
-    title: Longest stall of writers during a periodic sync
     level: warn
     why: >-
-      On a healthy replicated server nothing holds the read loop for more than
-      100 ms. A sync that stalls writers longer is felt by clients every two
-      minutes and leaves less room before the 2 s at which nats-server warns.
-      The number is the normal figure of a healthy three-node cluster, so
-      crossing it breaks nothing by itself.
+      Clients see a latency spike at each periodic sync, every two minutes. In a healthy
+      three-node cluster nothing blocks the readloop for more than 100 ms. Exceeding that
+      breaks nothing by itself, but leaves less margin to the 2 s at which nats-server
+      warns.
   - limit: consumer-state.write{step=consumer-state} p50 < 100ms
-    title: Writing the states of busy consumers, p50
     level: warn
     why: >-
-      A consumer that reads writes its state up to every 100 ms. Where that takes longer,
-      the volume has fewer operations a second than the workload asks for all of the
-      time, and everything else waits behind these. Publishers of a real group with 43
-      consumers waited up to 1.1 s on 300 IOPS (one run).
-# What the volume gives, in plain figures. The first three stand in the answer.
+      Consumer state writes saturate the volume and delay all other I/O, including
+      publishes. An active consumer writes its state up to every 100 ms. In a real cluster
+      with 43 consumers, publishers waited up to 1.1 s at 300 IOPS (one run).
+  - limit: block-write{step=block-write-alone} rate > 1000/s
+    when: sync=always
+    level: warn
+    why: >-
+      If a follower is slower than the leader, the stream cannot sustain the message rate.
+      Messages share an fsync only while they wait for the leader. Behind a slower
+      follower, each needs its own: a real cluster with 24 ms per fsync on the followers
+      and 20 ms on the leader stored a quarter as many messages. The threshold is the
+      workload's message rate.
+  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms
+    level: warn
+    why: >-
+      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
+      behind their reads. To get the 8-byte checksum of the last message, nats-server
+      reads and decrypts the whole block while it holds the I/O semaphore. On a healthy
+      server the whole WriteFullState call takes under 100 ms.
+  - limit: full-state.alone{step=full-state-alone} p50 < 100ms
+    level: warn
+    why: >-
+      Stream state files are slow to write even without load, which delays shutdown and
+      occupies the I/O semaphore. nats-server writes the state of each stream every 2 to
+      2.5 minutes. On a healthy server the call takes under 100 ms. In one outage it took
+      66 s for 73 bytes.
+# Values that the report shows without a threshold.
 figures:
   - figure: term-vote.groups_elected{step=election-storm} value
-    title: Raft groups elected within {bound}, roughly
+    title: Raft groups elected within {bound} (estimate)
     asked: raft-groups
   - figure: fsync.fdatasync{step=fsync} p99
-    title: Flush, p99
+    title: fsync p99
   - figure: fsync.fdatasync{step=fsync} rate
-    title: Flushes a second, one writer
+    title: fsync rate, one writer
   - figure: fsync.throughput{step=fsync-sequential} value
-    title: Bytes written and flushed
+    title: Write throughput

@@ -270,6 +270,7 @@ func (r *reader) step(n *yaml.Node, at string, s *Step) {
 	r.mapping(n, at, map[string]field{
 		"name":        text(r, &s.Name),
 		"probe":       text(r, &s.Probe),
+		"when":        text(r, &s.When),
 		"set":         func(n *yaml.Node, at string) { s.Set = r.parameters(n, at) },
 		"duration":    r.duration(&s.Duration),
 		"warmup":      r.duration(&s.Warmup),
@@ -301,6 +302,7 @@ func (r *reader) limit(n *yaml.Node, at string, l *Limit) {
 	var v limitYAML
 	r.mapping(n, at, map[string]field{
 		"limit": text(r, &v.Limit),
+		"when":  text(r, &v.When),
 		"title": text(r, &v.Title),
 		"level": text(r, &v.Level),
 		"why":   text(r, &v.Why),
@@ -320,7 +322,7 @@ func (r *reader) limit(n *yaml.Node, at string, l *Limit) {
 	default:
 		*l = parsed
 	}
-	l.Level, l.Why, l.Title = v.Level, v.Why, v.Title
+	l.Level, l.Why, l.Title, l.When = v.Level, v.Why, v.Title, v.When
 }
 
 // faultAt is fault for a path, which may be missing.

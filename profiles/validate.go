@@ -50,10 +50,13 @@ func (p *Profile) Validate() error {
 }
 
 // Measuring is how long all rounds of all variants of all steps measure and
-// warm up, one after another.
+// warm up, one after another. Before Resolve it counts the steps of a run with default settings.
 func (p *Profile) Measuring() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
+		if !s.When.holds(false, false) {
+			continue
+		}
 		turns := float64(s.RoundsOf(p)) * float64(s.variantCount())
 		total += turns * (float64(s.Duration) + float64(s.Warmup))
 	}
@@ -184,14 +187,13 @@ func positiveSize(value string) string {
 }
 
 func (v *validator) steps(steps []Step) {
-	first := map[string]int{}
 	for i, s := range steps {
 		at := fmt.Sprintf("steps[%d]", i)
 		if v.name(at+".name", s.Name) {
-			earlier, twice := first[s.Name]
-			v.require(!twice, at+".name", "%q is the name of steps[%d] already", s.Name, earlier)
-			first[s.Name] = i
+			earlier := slices.IndexFunc(steps[:i], func(o Step) bool { return o.Name == s.Name && o.When.overlaps(s.When) })
+			v.require(earlier < 0, at+".name", "%q is the name of steps[%d] already", s.Name, earlier)
 		}
+		v.condition(at+".when", s.When)
 		v.name(at+".probe", s.Probe)
 		v.require(s.Duration > 0 || s.Beside, at+".duration", "must be over 0, such as 1.5s")
 		v.require(s.Warmup >= 0, at+".warmup", "must be 0 or more")
@@ -261,18 +263,22 @@ func (s Step) Variants() []map[string]string {
 }
 
 func (v *validator) limits(p *Profile) {
-	first := map[string]int{}
+	texts := make([]string, len(p.Limits))
 	for i, l := range p.Limits {
 		at := fmt.Sprintf("limits[%d]", i)
 		v.require(l.Level == LevelFail || l.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(l.Level))
 		v.title(at+".title", l.Title)
+		v.condition(at+".when", l.When)
 		if !v.require(l.Probe != "", at+".limit", "is missing; "+limitExample) {
 			continue
 		}
-		earlier, twice := first[l.String()]
-		v.require(!twice, at+".limit", "%q is limits[%d] already", l.String(), earlier)
-		first[l.String()] = i
-		reason := l.unmet(p.Steps)
+		texts[i] = l.String()
+		for earlier, o := range p.Limits[:i] {
+			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(l.When), at+".limit", "%q is limits[%d] already", texts[i], earlier) {
+				break
+			}
+		}
+		reason := l.unmet(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(l.When) }))
 		v.require(reason == "", at+".limit", "%s", reason)
 	}
 }

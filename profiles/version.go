@@ -12,15 +12,13 @@ import (
 // published are the hashes of the built-in profiles by name and version, those of earlier
 // versions too: what somebody quotes as raft/1 has to stay what it was.
 var published = map[string]string{
-	"capacity/1":              "71d802851a72fd23",
-	"full/1":                  "8b74f92f23f6b66f",
-	"incident-catchup/1":      "bb14ae0bee3d03b9",
-	"incident-slow-storage/1": "bb1c26cf091bb8dc",
-	"quick/1":                 "2f151989902d75d0",
-	"raft/1":                  "731cf92b07a9c6ce",
-	"soak/1":                  "8f6d09f72ef0e3df",
-	"strict/1":                "10bbd07ca9ae62c0",
-	"sync-always/1":           "e58fcddb4e1df918",
+	"full/1":                  "0348fcea46ce7c70",
+	"incident-catchup/1":      "d983b2cd97ba887a",
+	"incident-slow-storage/1": "c8542af69afde5bc",
+	"plan/1":                  "081932ea09fc000b",
+	"quick/1":                 "93780be518f2edc0",
+	"raft/1":                  "48e9163b309ab33a",
+	"soak/1":                  "ba174921728e78d7",
 }
 
 // ID is what names a profile where somebody quotes a run: raft/1. A profile without a version
@@ -48,7 +46,7 @@ func (p Profile) asks() string {
 		parts = append(parts, part(s))
 	}
 	for _, l := range p.Limits {
-		parts = append(parts, string(l.Level)+" "+l.String())
+		parts = append(parts, string(l.Level)+" "+l.String()+string(l.When))
 	}
 	slices.Sort(parts)
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))

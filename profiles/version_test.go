@@ -9,11 +9,8 @@ import (
 
 // TestPublishedVersions: who quotes a run as raft/1 relies on what raft/1 asks.
 func TestPublishedVersions(t *testing.T) {
-	for _, name := range Names() {
-		p, err := Load(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, p := range embeddedProfiles(t) {
+		name := p.Name
 		switch known, is := published[p.versioned()]; {
 		case p.Version == 0:
 			t.Errorf("profiles/%s.yaml: it has no version", name)
@@ -72,6 +69,7 @@ limits:
 		{"the rounds", "rounds: 2", "rounds: 3", false},
 		{"a step's duration", "concurrency: 4}, duration: 1s", "concurrency: 4}, duration: 2s", false},
 		{"a bound", "fsync p99 < 10ms", "fsync p99 < 11ms", false},
+		{"a condition", "level: warn", "level: warn, when: sync=always", false},
 		{"a level", "level: warn", "level: fail", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

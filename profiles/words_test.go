@@ -1,6 +1,9 @@
 package profiles
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestPublicWords(t *testing.T) {
 	raft, err := Load("raft")
@@ -8,21 +11,23 @@ func TestPublicWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	same, other, unknown := raft.Limits[0], raft.Limits[0], parsedLimit(t, "fsync.mine p50 < 1s")
-	named := parsedLimit(t, "block-write.store{step=block-write-max} rate > 500/s")
+	named := parsedLimit(t, "block-write.store{step=block-write-max} rate > 1000/s")
+	named.Level = LevelFail
+	rate := raft.Limits[slices.IndexFunc(raft.Limits, func(l Limit) bool { return l.Labels["step"] == "block-write-max" })]
 	same.Title, same.Why = "ours", "acme wants it"
 	other.Title, other.Why, other.Bound = "ours", "acme wants it", 2*other.Bound
 	unknown.Title, unknown.Why = "ours", "acme wants it"
 	for _, tc := range []struct {
-		name             string
-		limit            Limit
-		title, why, text string
+		name      string
+		limit     Limit
+		why, text string
 	}{
-		{"the same limit", same, raft.Limits[0].Title, raft.Limits[0].Why, same.String()},
-		{"another bound", other, raft.Limits[0].Title, "", other.String()},
-		{"with its metric named", named, "Store calls a second, sync {sync}, as fast as possible", "", named.String()},
-		{"one that no profile has", unknown, "", "", unknown.String()},
+		{"the same limit", same, raft.Limits[0].Why, same.String()},
+		{"another bound", other, "", other.String()},
+		{"with its metric named", named, rate.Why, named.String()},
+		{"one that no profile has", unknown, "", unknown.String()},
 	} {
-		if got := tc.limit.InPublicWords(); got.Title != tc.title || got.Why != tc.why || got.Text != tc.text {
+		if got := tc.limit.InPublicWords(); got.Title != "" || got.Why != tc.why || got.Text != tc.text {
 			t.Errorf("%s: %+v", tc.name, got)
 		}
 	}

@@ -13,7 +13,7 @@
 # FILE and a TMPDIR of its own; they are each other's neighbours then. Answers are lines, so the
 # files can be put together.
 #
-# BUDGET is the most that a run may take, 57s by default. The profile sync-always has 3m.
+# BUDGET is the most that a run may take, 57s by default. Rows with --sync always have 3m.
 #
 #   RUNS=10 MINUTES=60 [ROWS="flush.*raft"] [BUDGET=3m] [CORPUS=DIR] scripts/accuracy.sh [FILE]
 #

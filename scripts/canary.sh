@@ -29,7 +29,7 @@ source "$(dirname "$0")/volume.sh"
 
 # measure checks the volume with the steps $2, and prints both p99 and how much CPU was lost.
 measure() {
-	run_job "$storebench" check "$volume" --profile sync-always --fail-fast=false --probe "$2" --skip '*-parallel,*-sequential,*-max' \
+	run_job "$storebench" check "$volume" --sync always --rate 200 --fail-fast=false --probe "$2" --skip '*-parallel,*-sequential,*-max,*-alone' \
 		--duration 15s --fail-on never -q -o "json=$work/$1.json" >/dev/null 2>"$work/progress" ||
 		die "check ended with $?: $(cat "$work/progress")"
 }

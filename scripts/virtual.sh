@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Holds verdicts against the truth of volumes and machines that exist in virtual time alone, drawn by
-# seed (internal/virtual). Runs PROFILE (quick, sync-always or raft) on RUNS of them, from SEED on. Tells the
+# seed (internal/virtual). Runs PROFILE (quick, raft or raft-sync-always) on RUNS of them, from SEED on. Tells the
 # first TOLD wrong answers, or those that TELL names ("undecided", "false pass"), and prints a table: right,
 # undecided and wrong by how far the truth is from a limit, by profile, machine, trouble and limit.
 #

@@ -122,7 +122,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if f.budget < 0 || f.budget > 0 && f.budget < 3*time.Second {
 		return nil, usagef("--duration %v: expected at least 3s", f.budget)
 	}
-	profile, err := loadProfile(cmd.Context(), f.profile)
+	profile, err := f.loadProfile(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
@@ -173,6 +173,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.override(req, config); err != nil {
 		return nil, err
 	}
+	req.Resolve(f.out.failOn == failWarn)
 	return req, f.setLimits(req)
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"math"
 	"strings"
 
@@ -31,11 +30,11 @@ var workloadFlags = []workloadFlag{
 // maxConcurrency is the upper bound of the probes' concurrency parameter.
 const maxConcurrency = 1024
 
-// addSharedFlags adds the flags of check, bench and plan, and their grouped help. The values
-// that f.profile and f.budget have at the time of the call are the defaults.
+// addSharedFlags adds the flags of check, bench and plan, and their grouped help. The value
+// that f.budget has at the time of the call is the default.
 func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.profile, "profile", cmp.Or(f.profile, profiles.Default), "`NAME` of the base workload and thresholds: "+strings.Join(profiles.Names(), ", ")+", or a file")
+	flags.StringVar(&f.profile, "profile", profiles.Default, "`NAME` of the base workload and thresholds: "+strings.Join(profiles.Names(), ", ")+", or a file")
 	f.addWorkloadFlags(cmd)
 	f.addServerFlags(cmd)
 

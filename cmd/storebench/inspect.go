@@ -150,7 +150,7 @@ func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
 			return on, err
 		}
 		if on.Run = figuresOf(run); on.Run == (store.Figures{}) {
-			return on, usagef("--run %s: the run has none of the figures that the costs are computed from (the profiles raft, strict and full have all)", f.run)
+			return on, usagef("--run %s: the run has none of the figures that the costs are computed from (the profiles raft and full have all)", f.run)
 		}
 	}
 	return on, nil

@@ -178,6 +178,8 @@ func turnOf(o manifest.Options) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+	profile.Workload.Sync = cmp.Or(check.Flags().Lookup("sync").Value.String(), profile.Workload.Sync)
+	profile.Resolve(false) // sync always takes longer
 	budget, err := check.Flags().GetDuration("duration")
 	return cmp.Or(budget, time.Duration(profile.Budget)) + turnRoom, err
 }

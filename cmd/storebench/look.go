@@ -284,6 +284,7 @@ func (l *looking) inspect(ctx context.Context) error {
 func (l *looking) flush(ctx context.Context) {
 	profile, err := profiles.Load("quick")
 	if err == nil {
+		profile.Resolve(false)
 		req := engine.Request{Dir: l.store, Tool: tool(), Host: engine.Host(), Seed: 1, Reserve: engine.Reserve{Share: 0.05}}
 		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"fsync"}, l.probe, true, runtime.NumCPU()
 		l.seen.Flushes, err = engine.Run(ctx, req)

@@ -49,10 +49,11 @@ Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	f.profile, f.budget = "capacity", 5*time.Minute
+	f.budget = 5 * time.Minute
 	f.addSharedFlags(cmd)
 	rejectFlags(cmd, "plan takes no baseline; use it with storebench check", "baseline", "fail-on-regression")
 	flags := cmd.Flags()
+	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
 	flags.StringSliceVar(&f.dimensions, "dimension", nil, "search only this `LIST` of dimensions: "+strings.Join(engine.Dimensions(), ", ")+" (default: all with a threshold)")
 	flags.StringVar(&f.resume, "resume", "", "continue the search saved in `FILE`; repeat the flags of that run")
 	flags.BoolVar(&f.needs, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")

@@ -145,7 +145,7 @@ func TestQueueThatGrows(t *testing.T) {
 	t.Parallel()
 	volume := slowtest.File(t, slowvolume.FileConfig{Faults: slowtest.Faults(t, "flush 20ms")})
 	takeTurn(t)
-	o := programtest.Finish(t, programtest.Command(t, "storebench", "check", volume.Path(), "--profile", "capacity",
+	o := programtest.Finish(t, programtest.Command(t, "storebench", "plan", volume.Path(),
 		"--probe", "block-write", "--skip", "*-max", "--sync", "always", "--rate", "80", "--streams", "1", "--replicas", "1", "--consumers", "0"))
 	if o.Code != 3 && o.Code != 4 {
 		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)

@@ -146,13 +146,18 @@ func (d *Disk) Rename(t float64) float64 {
 // stateBytes is the block that a consumer's state takes.
 const stateBytes = 4096
 
+// Read returns when a read of so many uncached bytes ends that starts at t.
+func (d *Disk) Read(t, bytes float64) float64 {
+	took := d.Volume.stalled(t, d.Volume.Read+bytes/d.Volume.Bandwidth)
+	d.Did.Seconds, d.Did.Reads = d.Did.Seconds+took, d.Did.Reads+1
+	d.note(t, t+took)
+	return d.ready(t+took, 0)
+}
+
 // Restart is when a server has read its streams.
 func (d *Disk) Restart(t float64) float64 {
 	for range restartReads {
-		took := d.Volume.stalled(t, d.Volume.Read)
-		d.Did.Seconds, d.Did.Reads = d.Did.Seconds+took, d.Did.Reads+1
-		d.note(t, t+took)
-		t = d.ready(t+took, 0)
+		t = d.Read(t, 0)
 	}
 	return t
 }

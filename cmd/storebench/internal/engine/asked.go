@@ -7,6 +7,15 @@ import (
 	"storebench/profiles"
 )
 
+// Resolve applies the conditions of the profile's steps and limits, and those of the profile
+// as written, so that a condition alone does not count as a change to it.
+func (o Options) Resolve(failOnWarn bool) {
+	o.Profile.Resolve(failOnWarn)
+	if o.Written != nil {
+		o.Written.Resolve(failOnWarn)
+	}
+}
+
 // asksOtherwise says whether flags make a run ask for something else than its profile does as it
 // is written: other steps or parameters, another workload, other limits, or the same in less time.
 // A longer budget asks for the same.

@@ -15,7 +15,7 @@ func (e *engine) fit() {
 	volume := e.main()
 	room := probes.Room{
 		Volume: volume.Facts.AvailableBytes - e.reserveOn(volume), Memory: freeMemory(),
-		Time: (time.Until(e.deadline) - closing) / time.Duration(max(1, e.total)),
+		Time: e.timePerClusterRound(),
 	}
 	for _, g := range e.grounds {
 		if g.kind == groundMemory && g.Facts.InMemory() {
@@ -41,6 +41,20 @@ func (e *engine) fit() {
 	for i, g := range groundsOf(e.req, e.plan) {
 		e.grounds[i].need = g.need
 	}
+}
+
+// timePerClusterRound divides the remaining time among the rounds that run a cluster, after
+// subtracting the planned time of all other rounds.
+func (e *engine) timePerClusterRound() time.Duration {
+	left, rounds := time.Until(e.deadline)-closing, 0
+	for _, s := range e.plan.steps {
+		if s.Raft {
+			rounds += s.Rounds
+		} else {
+			left -= time.Duration(s.Rounds) * (s.Duration + s.Warmup + overhead)
+		}
+	}
+	return left / time.Duration(max(1, rounds))
 }
 
 // retell brings what is told of a step into line with its probe.

@@ -16,7 +16,7 @@ func TestFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req := Request{Options: Options{Profile: profile, CPUs: 2, Budget: time.Hour}}
+	req := Request{Options: Options{Profile: profile, Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}}
 	plan, full, err := req.prepare()
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,14 +81,54 @@ func TestCheckLimitsRefuses(t *testing.T) {
 	}
 }
 
-func TestBuiltinProfilesAreValid(t *testing.T) {
+// embeddedProfiles returns the built-in profiles and that of plan, with their conditions unresolved.
+func embeddedProfiles(t *testing.T) []*profiles.Profile {
+	t.Helper()
+	p, err := profiles.ForPlan()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := []*profiles.Profile{p}
 	for _, name := range profiles.Names() {
-		p, err := profiles.Load(name)
+		if p, err = profiles.Load(name); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+func TestBuiltinProfilesAreValid(t *testing.T) {
+	for _, p := range embeddedProfiles(t) {
+		if err := Validate(p); err != nil {
+			t.Errorf("%s: %v", p.Name, err)
+		}
+		p.Workload.Streams, p.Workload.MessageSize = mostStreams, 8<<20
+		if err := Validate(p); err != nil {
+			t.Errorf("%s with a large workload: %v", p.Name, err)
+		}
+	}
+}
+
+// TestBuiltinLimitsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
+func TestBuiltinLimitsHaveMetrics(t *testing.T) {
+	for _, p := range embeddedProfiles(t) {
+		limits, err := CheckLimits(p.Limits)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Validate(p); err != nil {
-			t.Errorf("%s: %v", name, err)
+		plan := planned(t, Options{Profile: p})
+		for _, l := range limits {
+			for _, s := range plan.steps {
+				subject := profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: l.Metric, Labels: s.Parameters}
+				if s.Informative || !l.Matches(subject) || l.Metric == "during" && s.Parameters["mode"] == "alone" {
+					continue
+				}
+				id := profiles.MetricOf(subject).ID
+				if !slices.ContainsFunc(profiles.Metrics(), func(m profiles.Metric) bool { return m.ID == id }) {
+					t.Errorf("%s: %s has no entry in profiles.Metrics for step %s", p.Name, l, s.Name)
+				}
+			}
 		}
 	}
 }

@@ -282,20 +282,24 @@ func TestPlanNeed(t *testing.T) {
 func TestBuiltinPlansFit(t *testing.T) {
 	most := map[string]int64{"raft": 2 << 30, "quick": 512 << 20}
 	for _, name := range profiles.Names() {
-		profile, err := profiles.Load(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := planned(t, Options{Profile: profile})
-		if limit, has := most[name]; has && p.need.Bytes > limit {
-			t.Errorf("%s needs %d bytes, at most %d are promised", name, p.need.Bytes, limit)
-		}
-		var took time.Duration
-		for _, s := range p.steps {
-			took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + overhead)
-		}
-		if budget := time.Duration(profile.Budget) - closing; took > budget {
-			t.Errorf("%s: its rounds take %v, the budget leaves %v", name, took, budget)
+		for _, sync := range []string{"default", "always"} {
+			profile, err := profiles.Load(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			profile.Workload.Sync = sync
+			profile.Resolve(false)
+			p := planned(t, Options{Profile: profile})
+			if limit, has := most[name]; has && sync == "default" && p.need.Bytes > limit {
+				t.Errorf("%s needs %d bytes, at most %d are promised", name, p.need.Bytes, limit)
+			}
+			var took time.Duration
+			for _, s := range p.steps {
+				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + overhead)
+			}
+			if budget := time.Duration(profile.Budget) - closing; took > budget {
+				t.Errorf("%s with sync %s: its rounds take %v, the budget leaves %v", name, sync, took, budget)
+			}
 		}
 	}
 }

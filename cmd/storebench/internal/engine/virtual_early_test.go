@@ -21,15 +21,15 @@ func TestToldEarly(t *testing.T) {
 		want          results.Status
 		least, most   time.Duration
 	}{
-		{"healthy", "quick", flush(1e-3), results.Pass, 11 * time.Second, 16 * time.Second},
+		{"healthy", "quick", flush(1e-3), results.Pass, 14 * time.Second, 20 * time.Second},
 		{"flush 2.2 s", "quick", flush(2.2), results.Fail, 0, 10 * time.Second},
 		{"flush 250 ms", "quick", flush(.25), results.Fail, 0, 10 * time.Second},
 		{"100 IOPS", "quick", func(v *virtual.Volume) { v.IOPS = 100 }, results.Fail, 0, 10 * time.Second},
 		{"2 MB/s", "quick", bandwidth, results.Fail, 0, 10 * time.Second},
 		{"flush 2.2 s", "raft", flush(2.2), results.Fail, 0, 30 * time.Second},
 		{"2 MB/s", "raft", bandwidth, results.Fail, 0, 30 * time.Second},
-		{"flush 300 ms", "sync-always", flush(.3), results.Fail, 0, 30 * time.Second},
-		{"stalls of 2.5 s", "sync-always", func(v *virtual.Volume) { v.Stalls = virtual.Spells{Every: 20, First: -17, Lasts: 2.5} }, results.Fail, 0, 30 * time.Second},
+		{"flush 300 ms", syncAlways, flush(.3), results.Fail, 0, 30 * time.Second},
+		{"stalls of 2.5 s", syncAlways, func(v *virtual.Volume) { v.Stalls = virtual.Spells{Every: 20, First: -17, Lasts: 2.5} }, results.Fail, 0, 30 * time.Second},
 	} {
 		for _, p := range virtualProfiles {
 			if p.name != test.profile {

@@ -57,13 +57,14 @@ var simulated = map[string]func(*simulation, *plannedStep) round{
 	"block-write":    (*simulation).blockWrite,
 	"block-sync":     (*simulation).blockSync,
 	"full-state":     (*simulation).fullState,
+	"last-checksum":  (*simulation).lastChecksum,
 	"consumer-state": (*simulation).consumerState,
 	"recovery":       (*simulation).recovery,
 	"term-vote":      (*simulation).termVote,
 }
 
 // preparations are how long a round takes before it measures, in seconds, beside its process.
-var preparations = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "recovery": 0.3, "term-vote": 0.3}
+var preparations = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
 
 // round is what a round measured.
 type round struct {
@@ -321,7 +322,27 @@ func (x *simulation) blockSync(s *plannedStep) round {
 	}}
 }
 
+// lastChecksum reads one block after the other with a cold page cache.
+func (x *simulation) lastChecksum(s *plannedStep) round {
+	began := x.now()
+	out := x.operate(s, 1, nil, func(int) {
+		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return d.Read(x.now(), s.number("block-size")) }))
+	})
+	return x.measured(s, began, out, latencies("cold", out.Response))
+}
+
+// stateAlone is when a state file is written with no other load. Like a consumer's state, it
+// takes one write and no commit.
+func stateAlone(d *virtual.Disk, t float64) float64 { return d.Rename(t) + storesFast }
+
 func (x *simulation) fullState(s *plannedStep) round {
+	if s.Parameters["mode"] == "alone" {
+		began := x.now()
+		out := x.operate(s, 1, nil, func(int) {
+			x.until(ofDisk(x, func(d *virtual.Disk) float64 { return stateAlone(d, x.now()) }))
+		})
+		return x.measured(s, began, out, latencies("alone", out.Response))
+	}
 	began, calls := x.now(), measure.NewRecorder(1, s.Duration)
 	const syncs = 2
 	for i := range syncs {

@@ -25,7 +25,7 @@ func TestVirtualRows(t *testing.T) {
 		{"what most people have: 3,000 IOPS, 125 MB/s", "raft", func(v *virtual.Volume, _ *virtual.Machine) {
 			v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6
 		}, results.Pass, 0},
-		{"12 ms longer for 0.4 s in every 2 s, with 8 burners a CPU just then", "sync-always", func(v *virtual.Volume, m *virtual.Machine) {
+		{"12 ms longer for 0.4 s in every 2 s, with 8 burners a CPU just then", syncAlways, func(v *virtual.Volume, m *virtual.Machine) {
 			v.Slow, v.More = spells(2, 0.4), 0.012
 			m.Busy, m.Burners = v.Slow, 8
 		}, results.Fail, 0},
@@ -36,7 +36,7 @@ func TestVirtualRows(t *testing.T) {
 		{"stalls of 0.4 s every 5 s, of which a writer that waits meets each once", "quick", func(v *virtual.Volume, _ *virtual.Machine) {
 			v.Stalls = spells(5, 0.4)
 		}, results.Warn, 0},
-		{"stalls of 0.3 s every 10 s", "sync-always", func(v *virtual.Volume, _ *virtual.Machine) { v.Stalls = spells(10, 0.3) }, results.Fail, 0},
+		{"stalls of 0.3 s every 10 s", syncAlways, func(v *virtual.Volume, _ *virtual.Machine) { v.Stalls = spells(10, 0.3) }, results.Fail, 0},
 		{"stalls of 3 s every 40 s, with a burner a CPU", "raft", func(v *virtual.Volume, m *virtual.Machine) {
 			v.Stalls, m.Burners = spells(40, 3), 1
 		}, results.Fail, 0},
@@ -47,7 +47,7 @@ func TestVirtualRows(t *testing.T) {
 		{"40 times slower for 3 s, by first touch", "quick", func(v *virtual.Volume, _ *virtual.Machine) {
 			v.Touched, v.FirstTimes = 3, 40
 		}, results.Pass, 0},
-		{"the same with sync always", "sync-always", func(v *virtual.Volume, _ *virtual.Machine) {
+		{"the same with sync always", syncAlways, func(v *virtual.Volume, _ *virtual.Machine) {
 			v.Touched, v.FirstTimes = 3, 40
 		}, results.Pass, 0},
 		{"200 times slower for 5 s, by first touch", "raft", func(v *virtual.Volume, _ *virtual.Machine) {

@@ -32,7 +32,7 @@ var (
 // virtualProfile is a built-in profile that can run in virtual time, but for some steps: real servers cannot,
 // and with sync always a periodic sync finds nothing to do, and a consumer's state takes commits.
 type virtualProfile struct {
-	name        string
+	name        string // as in profiles.Names, or syncAlways
 	skip        []string
 	short, runs int // volumes, with all other tests and in a run of these alone, as in CI
 	// wrong is how many of these are known to be answered wrongly where the truth is over 1.2 times from
@@ -40,10 +40,31 @@ type virtualProfile struct {
 	wrong int
 }
 
+// syncAlways stands for the profile raft with --sync always --rate 200.
+const syncAlways = "raft-sync-always"
+
+// load returns the profile as the flags of check would leave it.
+func (p virtualProfile) load(t *testing.T) *profiles.Profile {
+	t.Helper()
+	if p.name != syncAlways {
+		return loaded(t, p.name)
+	}
+	profile, err := profiles.Load("raft")
+	if err != nil {
+		t.Fatal(err)
+	}
+	profile.Workload.Sync = "always"
+	profile.Resolve(false)
+	if _, err := Wish(profile, map[string]string{"rate": "200"}); err != nil {
+		t.Fatal(err)
+	}
+	return profile
+}
+
 // The wrong ones are those of 22 December 2026.
 var virtualProfiles = []virtualProfile{
 	{"quick", nil, 10, 240, 6},
-	{"sync-always", []string{"block-sync", "consumer-state"}, 1, 25, 1},
+	{syncAlways, []string{"block-sync", "consumer-state", "full-state", "raft-*"}, 1, 25, 1},
 	{"raft", []string{"raft-*"}, 1, 25, 1},
 }
 
@@ -59,10 +80,7 @@ func virtualRun(t *testing.T, p virtualProfile, seed uint64, v *virtual.Volume, 
 // virtualRunAgainst is virtualRun with a baseline.
 func virtualRunAgainst(t *testing.T, baseline *results.Baseline, p virtualProfile, seed uint64, v *virtual.Volume, m *virtual.Machine) (run *results.Run, planned *plan) {
 	t.Helper()
-	profile, err := profiles.Load(p.name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	profile := p.load(t)
 	synctest.Test(t, func(t *testing.T) {
 		req := Request{Options: Options{Profile: profile, Skip: p.skip, CPUs: 2, FailFast: true, Baseline: baseline}, Seed: seed}
 		plan, full, err := req.prepare()

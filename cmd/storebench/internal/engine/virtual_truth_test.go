@@ -70,7 +70,13 @@ var truths = map[string]func(v *virtual.Volume, s *plannedStep, lasts float64) v
 		return t + longest
 	}),
 	"full-state.during": seldom(func(d *virtual.Disk, s *plannedStep, t float64) float64 { return d.State(t, s.number("dirty")) }),
-	"recovery.restart":  seldom(func(d *virtual.Disk, _ *plannedStep, t float64) float64 { return d.Restart(t) }),
+	"full-state.alone": func(v *virtual.Volume, _ *plannedStep, lasts float64) virtual.Truth {
+		return v.Each(lasts, everySeldom, stateAlone)
+	},
+	"last-checksum.cold": func(v *virtual.Volume, s *plannedStep, lasts float64) virtual.Truth {
+		return v.Each(lasts, everySeldom, func(d *virtual.Disk, t float64) float64 { return d.Read(t, s.number("block-size")) })
+	},
+	"recovery.restart": seldom(func(d *virtual.Disk, _ *plannedStep, t float64) float64 { return d.Restart(t) }),
 	"term-vote.election": seldom(func(d *virtual.Disk, s *plannedStep, t float64) float64 {
 		return d.Storm(t, s.number("groups"))
 	}),
@@ -124,6 +130,9 @@ func rights(v *virtual.Volume, p *plan, limits []profiles.Limit, lasts float64) 
 
 // measures says whether a limit is about something that a step measured, or would have, had the run not ended before it.
 func (s *plannedStep) measures(limit *profiles.Limit) bool {
+	if limit.Probe == "full-state" && (limit.Metric == "alone") != (s.Parameters["mode"] == "alone") {
+		return false
+	}
 	if len(s.Measurements) == 0 && (limit.Metric != "throughput" || s.Parameters["pattern"] == "sequential") {
 		return limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 	}

@@ -12,9 +12,13 @@ import (
 func loaded(t *testing.T, name string) *profiles.Profile {
 	t.Helper()
 	p, err := profiles.Load(name)
+	if name == "plan" {
+		p, err = profiles.ForPlan()
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.Resolve(false)
 	return p
 }
 

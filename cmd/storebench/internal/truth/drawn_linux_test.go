@@ -50,14 +50,14 @@ func TestDrawn(t *testing.T) {
 }
 
 // run is about how long a profile's run takes at least. It sees whole periods of a volume.
-var run = map[string]time.Duration{"quick": 10 * time.Second, "raft": 50 * time.Second, "sync-always": 45 * time.Second}
+var run = map[string]time.Duration{"quick": 10 * time.Second, "raft": 50 * time.Second, syncAlways: 45 * time.Second}
 
 // drawn is the row that a seed makes: a volume, its file system, a profile, and what else uses the
 // machine. The law is written down before anybody knows the answers; a change of it makes other
 // rows of the same seeds.
 func drawn(seed uint64) truth {
 	r := rand.New(rand.NewPCG(seed, 0))
-	profile, fs := pick(r, "quick", "raft", "sync-always"), pick(r, "ext4", "xfs", "btrfs")
+	profile, fs := pick(r, "quick", "raft", syncAlways), pick(r, "ext4", "xfs", "btrfs")
 	laws := []func(*rand.Rand, string) sickness{drawFlush, drawStall, drawSpell, drawIOPS, drawCredit}
 	if profile == "raft" { // the only one that reads, and that writes much
 		laws = append(laws, drawBandwidth, drawRead)
@@ -127,7 +127,7 @@ const limitFlush = 5 * time.Millisecond
 
 func drawFlush(r *rand.Rand, profile string) sickness {
 	limit := limitFlush
-	if profile != "sync-always" && r.IntN(2) == 0 {
+	if profile != syncAlways && r.IntN(2) == 0 {
 		limit = 500 * time.Millisecond // an election storm's
 	}
 	return sickness{flush: seconds(r, limit, 100*time.Microsecond, 2*time.Second)}
@@ -153,7 +153,7 @@ func drawSpell(r *rand.Rand, profile string) sickness {
 
 func drawIOPS(r *rand.Rand, profile string) sickness {
 	limit := 110. // an election storm's
-	if profile == "sync-always" {
+	if profile == syncAlways {
 		limit = 500
 	}
 	return sickness{iops: math.Round(min(max(around(r, limit), 30), 10_000))}

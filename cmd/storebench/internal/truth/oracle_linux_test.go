@@ -127,7 +127,7 @@ func (s sickness) state() between {
 // rulesOf are the further ones of a profile.
 var rulesOf = map[string][]rule{
 	// 200 messages a second, each of which waits for a flush.
-	"sync-always": {
+	syncAlways: {
 		{results.Fail, appendP99, func(s sickness) between { return s.often(s.slow(1, 2)) }},
 		{results.Fail, 1, func(s sickness) between { // share of the volume's operations that the messages need
 			if s.iops == 0 {
@@ -240,24 +240,24 @@ func TestOracle(t *testing.T) {
 		want          []results.Status
 	}{
 		{"healthy", "raft", sickness{}, passes},
-		{"healthy", "sync-always", sickness{}, passes},
-		{"flush 1 ms", "sync-always", sickness{flush: ms}, passes},
+		{"healthy", syncAlways, sickness{}, passes},
+		{"flush 1 ms", syncAlways, sickness{flush: ms}, passes},
 		{"flush 15 ms", "raft", sickness{flush: 15 * ms}, warns},
-		{"flush 15 ms", "sync-always", sickness{flush: 15 * ms}, fails},
-		{"flush 5 ms, as long as the limit", "sync-always", sickness{flush: 5 * ms}, anyVerdict},
+		{"flush 15 ms", syncAlways, sickness{flush: 15 * ms}, fails},
+		{"flush 5 ms, as long as the limit", syncAlways, sickness{flush: 5 * ms}, anyVerdict},
 		{"flush 50 ms", "quick", sickness{flush: 50 * ms}, warns},
 		{"flush 100 ms", "quick", sickness{flush: 100 * ms}, fails},
 		{"flush 2 s", "quick", sickness{flush: 2 * time.Second}, fails},
-		{"5 ms longer in a fifth of the time", "sync-always", sickness{flush: 7 * ms, spell: 400 * ms, period: 2 * time.Second}, fails},
+		{"5 ms longer in a fifth of the time", syncAlways, sickness{flush: 7 * ms, spell: 400 * ms, period: 2 * time.Second}, fails},
 		{"20 ms longer in a fifth of the time", "quick", sickness{flush: 20 * ms, spell: 400 * ms, period: 2 * time.Second}, warns},
-		{"20 ms longer in 1 of 200 s", "sync-always", sickness{flush: 20 * ms, spell: time.Second, period: 200 * time.Second}, passes},
+		{"20 ms longer in 1 of 200 s", syncAlways, sickness{flush: 20 * ms, spell: time.Second, period: 200 * time.Second}, passes},
 		{"2.5 s in every 20 s", "quick", sickness{stall: 2500 * ms, period: 20 * time.Second}, fails},
-		{"300 ms in every 10 s", "sync-always", sickness{stall: 300 * ms, period: 10 * time.Second}, fails},
+		{"300 ms in every 10 s", syncAlways, sickness{stall: 300 * ms, period: 10 * time.Second}, fails},
 		{"1.5 s in every 60 s", "quick", sickness{stall: 1500 * ms, period: time.Minute}, atLeastWarns},
 		{"50 IOPS", "quick", sickness{iops: 50}, atLeastWarns},
 		{"100 IOPS below ext4", "quick", sickness{iops: 100, fs: "ext4"}, fails},
 		{"500 IOPS", "raft", sickness{iops: 500}, passes},
-		{"100 IOPS", "sync-always", sickness{iops: 100}, fails},
+		{"100 IOPS", syncAlways, sickness{iops: 100}, fails},
 		{"5 MB/s", "raft", sickness{bandwidth: 5}, fails},
 		{"15 MB/s", "raft", sickness{bandwidth: 15}, atLeastWarns},
 		{"125 MB/s", "raft", sickness{bandwidth: 125}, passes},

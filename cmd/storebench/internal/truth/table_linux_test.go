@@ -31,6 +31,17 @@ type truth struct {
 	short []string
 }
 
+// syncAlways is the profile of rows that run the filestore steps of raft with sync always at 200 msg/s.
+const syncAlways = "raft-sync-always"
+
+// profileFlags returns the flags of check that select the row's profile.
+func (row truth) profileFlags() []string {
+	if row.profile == syncAlways {
+		return []string{"--profile", "raft", "--sync", "always", "--rate", "200", "--skip", "raft-*,recovery,full-state,last-checksum"}
+	}
+	return []string{"--profile", row.profile}
+}
+
 // ill is a volume with its fault.
 type ill struct {
 	dir string
@@ -52,34 +63,34 @@ var manyGroups = []string{"--set", "term-vote.groups=2000"}
 // the verdicts were right.
 var truthTable = []truth{
 	{volume: "healthy ext4", profile: "raft", make: block("ext4"), want: passes},
-	{volume: "healthy ext4", profile: "sync-always", make: block("ext4"), want: passes},
+	{volume: "healthy ext4", profile: syncAlways, make: block("ext4"), want: passes},
 	{volume: "healthy xfs", profile: "raft", make: block("xfs"), want: passes},
-	{volume: "healthy xfs", profile: "sync-always", make: block("xfs"), want: passes,
+	{volume: "healthy xfs", profile: syncAlways, make: block("xfs"), want: passes,
 		short: []string{"--probe", "fsync,dir-sync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "60s"}},
 	{volume: "healthy btrfs", profile: "raft", make: block("btrfs"), want: passes},
-	{volume: "healthy btrfs", profile: "sync-always", make: block("btrfs"), want: passes},
+	{volume: "healthy btrfs", profile: syncAlways, make: block("btrfs"), want: passes},
 	{volume: "flush 1 ms", profile: "raft", make: block("ext4", "flush 1ms"), want: passes},
-	{volume: "flush 1 ms", profile: "sync-always", make: block("ext4", "flush 1ms"), want: passes},
+	{volume: "flush 1 ms", profile: syncAlways, make: block("ext4", "flush 1ms"), want: passes},
 	{volume: "flush 15 ms", profile: "raft", make: block("ext4", "flush 15ms"), want: warns, warns: []string{rawSync}, cause: cause.Device},
-	{volume: "flush 15 ms", profile: "sync-always", make: block("ext4", "flush 15ms"), want: fails,
+	{volume: "flush 15 ms", profile: syncAlways, make: block("ext4", "flush 15ms"), want: fails,
 		fails: []string{rawSync, blockWrite}, cause: cause.Device,
 		short: []string{"--probe", "fsync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "20s"}},
 	// Leaders move to a real server with flushes of 50 ms, and mostly not with 100 ms.
 	{volume: "flush 50 ms", profile: "quick", make: block("ext4", "flush 50ms"), want: warns, warns: []string{rawSync}, cause: cause.Device},
 	{volume: "flush 100 ms", profile: "quick", make: block("ext4", "flush 100ms"), want: fails, fails: []string{slowFlush}, cause: cause.Device},
 	{volume: "flush 300 ms", profile: "raft", make: block("ext4", "flush 300ms"), want: fails, fails: []string{storm}, cause: cause.Device, args: manyGroups},
-	{volume: "flush 300 ms", profile: "sync-always", make: block("ext4", "flush 300ms"), want: fails, fails: []string{blockWrite}, cause: cause.Device},
+	{volume: "flush 300 ms", profile: syncAlways, make: block("ext4", "flush 300ms"), want: fails, fails: []string{blockWrite}, cause: cause.Device},
 	{volume: "flush 2 s", profile: "raft", make: block("ext4", "flush 2s"), want: fails, fails: []string{storm, stall}, cause: cause.Device, args: manyGroups,
 		budget: 2 * time.Minute}, // a round takes five flushes and more, and the storm is the last
-	{volume: "flush 2 s", profile: "sync-always", make: block("ext4", "flush 2s"), want: fails, cause: cause.Device},
+	{volume: "flush 2 s", profile: syncAlways, make: block("ext4", "flush 2s"), want: fails, cause: cause.Device},
 	{volume: "flush 3 ms, 6 and 4,096 slots", profile: "raft", make: block("ext4", "flush 3ms"), want: fails, fails: []string{storm}, cause: cause.Slots,
 		keeps: []string{"election-storm io-semaphore=4096"},
 		args:  append([]string{"--io-semaphore", "6,4096"}, manyGroups...)},
 	{volume: "stall of 5 s every 8 s", profile: "raft", make: block("ext4", "stall 5s every 8s"), want: fails, cause: cause.Device, says: []string{"stalled"},
 		short: []string{"--probe", "canary,fsync,block-sync", "--skip", "*-sequential,*-parallel", "--duration", "40s"}},
-	{volume: "stall of 5 s every 8 s", profile: "sync-always", make: block("ext4", "stall 5s every 8s"), want: fails, cause: cause.Device, says: []string{"stalled"}},
+	{volume: "stall of 5 s every 8 s", profile: syncAlways, make: block("ext4", "stall 5s every 8s"), want: fails, cause: cause.Device, says: []string{"stalled"}},
 	{volume: "throttled to 50 IOPS", profile: "raft", make: throttled(slowvolume.Throttle{ReadIOPS: 50, WriteIOPS: 50}), want: atLeastWarns, args: manyGroups},
-	{volume: "throttled to 50 IOPS", profile: "sync-always", make: throttled(slowvolume.Throttle{ReadIOPS: 50, WriteIOPS: 50}), want: fails, fails: []string{blockWrite}, cause: cause.Throttle,
+	{volume: "throttled to 50 IOPS", profile: syncAlways, make: throttled(slowvolume.Throttle{ReadIOPS: 50, WriteIOPS: 50}), want: fails, fails: []string{blockWrite}, cause: cause.Throttle,
 		short: []string{"--probe", "fsync,block-write", "--skip", "*-sequential,*-parallel,*-max", "--duration", "30s"}},
 	// What a real group does there for ten minutes: scripts/sustained.sh.
 	{volume: "2 MB/s", profile: "raft", make: block("ext4", "bandwidth 2MB/s"), want: fails, fails: []string{throughput}, cause: cause.Device,
@@ -92,54 +103,54 @@ var truthTable = []truth{
 	{volume: "60 MB/s", profile: "raft", make: block("ext4", "bandwidth 60MB/s"), want: []results.Status{results.Pass, results.Warn},
 		budget: 2 * time.Minute},
 	{volume: "burst credit that ends", profile: "raft", make: block("ext4", "iops 300 after 20000"), want: neverPasses, says: []string{keepsPace}, args: manyGroups},
-	{volume: "burst credit that ends", profile: "sync-always", make: block("ext4", "iops 300 after 6000"), want: neverPasses, says: []string{keepsPace}},
+	{volume: "burst credit that ends", profile: syncAlways, make: block("ext4", "iops 300 after 6000"), want: neverPasses, says: []string{keepsPace}},
 	{volume: "reads of 300 ms", profile: "raft", make: block("ext4", "read 300ms"), want: fails, fails: []string{restart}, cause: cause.Device,
 		short: []string{"--probe", "recovery", "--duration", "30s"}},
 	// A real server of three had its Raft groups back after 11 to 12 s.
 	{volume: "reads of 25 ms", profile: "raft", make: block("ext4", "read 25ms"), want: atLeastWarns, cause: cause.Device},
 	{volume: "EIO on a flush", profile: "raft", make: block("ext4", "error EIO on flush 40+"), want: fails, says: []string{"input/output error"},
 		short: []string{"--probe", "fsync,dir-sync", "--duration", "20s"}},
-	{volume: "EIO on a flush", profile: "sync-always", make: block("ext4", "error EIO on flush 40+"), want: fails, says: []string{"input/output error"}},
+	{volume: "EIO on a flush", profile: syncAlways, make: block("ext4", "error EIO on flush 40+"), want: fails, says: []string{"input/output error"}},
 	{volume: "read-only after 3 s", profile: "raft", make: file("readonly after 3s"), want: fails, says: []string{"read-only file system"}},
-	{volume: "read-only after 3 s", profile: "sync-always", make: file("readonly after 3s"), want: fails, says: []string{"read-only file system"}},
+	{volume: "read-only after 3 s", profile: syncAlways, make: file("readonly after 3s"), want: fails, says: []string{"read-only file system"}},
 	// On a busy machine it takes long to fill, and keeps the disk from answering meanwhile.
 	{volume: "somebody else fills it", profile: "raft", make: filled, want: []results.Status{results.Inconclusive, results.Fail}, says: []string{"Free space ran out"},
 		short: []string{"--probe", "fsync,block-write", "--duration", "20s"}},
 	{volume: "hangs after 5 s", profile: "raft", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
-	{volume: "hangs after 5 s", profile: "sync-always", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
+	{volume: "hangs after 5 s", profile: syncAlways, make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
 	{volume: "overlay, volatile", profile: "raft", make: overlay, want: fails, fails: []string{persists}},
-	{volume: "overlay, volatile", profile: "sync-always", make: overlay, want: fails, fails: []string{persists}},
+	{volume: "overlay, volatile", profile: syncAlways, make: overlay, want: fails, fails: []string{persists}},
 	{volume: "tmpfs", profile: "raft", make: tmpfs, want: fails, fails: []string{persists},
 		short: []string{"--probe", "fsync", "--duration", "5s"}},
-	{volume: "tmpfs", profile: "sync-always", make: tmpfs, want: fails, fails: []string{persists}},
+	{volume: "tmpfs", profile: syncAlways, make: tmpfs, want: fails, fails: []string{persists}},
 	{volume: "ext4 with barrier=0", profile: "raft", make: noBarrier, want: fails, fails: []string{persists}},
-	{volume: "ext4 with barrier=0", profile: "sync-always", make: noBarrier, want: fails, fails: []string{persists}},
+	{volume: "ext4 with barrier=0", profile: syncAlways, make: noBarrier, want: fails, fails: []string{persists}},
 	// Its server and a storm share the CPUs: on 2 of them 2,000 groups take just 4 s.
 	{volume: "directory sync does nothing", profile: "raft", make: file("fsync 10ms", "fsyncdir nothing"), want: atLeastWarns, says: []string{mayNotPersist}, args: manyGroups},
 	{volume: "a lying cache", profile: "raft", make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
-	{volume: "a lying cache", profile: "sync-always", make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
+	{volume: "a lying cache", profile: syncAlways, make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
 	{volume: "two CPU burners", profile: "raft", make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU,
 		short: []string{"--probe", "fsync,block-write,block-sync", "--skip", "*-sequential,*-parallel", "--duration", "25s"}},
-	{volume: "two CPU burners", profile: "sync-always", make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU},
+	{volume: "two CPU burners", profile: syncAlways, make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU},
 	{volume: "a quota of half a CPU", profile: "raft", make: rationed(0.5, block("ext4")), want: neverFails, excuse: cause.CPU},
-	{volume: "a quota of half a CPU", profile: "sync-always", make: rationed(0.5, block("ext4")), want: neverFails, excuse: cause.CPU},
-	{volume: "flush 15 ms, two CPU burners", profile: "sync-always", make: burnt(2, block("ext4", "flush 15ms")), want: fails, fails: []string{blockWrite}, cause: cause.Device},
-	{volume: "flush 15 ms, a quota of half a CPU", profile: "sync-always", make: rationed(0.5, block("ext4", "flush 15ms")), want: fails, fails: []string{blockWrite}, cause: cause.Device},
+	{volume: "a quota of half a CPU", profile: syncAlways, make: rationed(0.5, block("ext4")), want: neverFails, excuse: cause.CPU},
+	{volume: "flush 15 ms, two CPU burners", profile: syncAlways, make: burnt(2, block("ext4", "flush 15ms")), want: fails, fails: []string{blockWrite}, cause: cause.Device},
+	{volume: "flush 15 ms, a quota of half a CPU", profile: syncAlways, make: rationed(0.5, block("ext4", "flush 15ms")), want: fails, fails: []string{blockWrite}, cause: cause.Device},
 	{volume: "flush 300 ms, two CPU burners", profile: "raft", make: burnt(2, block("ext4", "flush 300ms")), want: fails, fails: []string{storm}, cause: cause.Device, args: manyGroups},
 	{volume: "flush 300 ms, a quota of half a CPU", profile: "raft", make: rationed(0.5, block("ext4", "flush 300ms")), want: fails, fails: []string{storm}, cause: cause.Device, args: manyGroups},
 	{volume: "stall of 5 s every 8 s, two CPU burners", profile: "raft", make: burnt(2, block("ext4", "stall 5s every 8s")), want: fails, cause: cause.Device},
 	// What is slow just while the machine is busy must not be excused by it.
 	{volume: "stall of 3 s every 8 s, with CPU burners", profile: "raft", make: masked(2, last{3 * time.Second, 8 * time.Second}, block("ext4", "stall 3s every 8s")), want: fails},
-	{volume: "stall of 200 ms every 2 s, with CPU burners", profile: "sync-always", make: masked(2, last{200 * time.Millisecond, 2 * time.Second}, block("ext4", "stall 200ms every 2s")), want: fails, fails: []string{blockWrite}},
+	{volume: "stall of 200 ms every 2 s, with CPU burners", profile: syncAlways, make: masked(2, last{200 * time.Millisecond, 2 * time.Second}, block("ext4", "stall 200ms every 2s")), want: fails, fails: []string{blockWrite}},
 	{volume: "flush 3 ms, 6 slots, two CPU burners", profile: "raft", make: burnt(2, block("ext4", "flush 3ms")), want: fails, fails: []string{storm}, cause: cause.Slots,
 		args: append([]string{"--io-semaphore", "6"}, manyGroups...)},
 	// Volumes that others thought of, each with what it does to a server.
-	{volume: "flush 5 ms longer in a fifth of the time, two CPU burners in step", profile: "sync-always", make: masked(2, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
-	{volume: "flush 5 ms longer in a fifth of the time, eight CPU burners in step", profile: "sync-always", make: masked(8, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
+	{volume: "flush 5 ms longer in a fifth of the time, two CPU burners in step", profile: syncAlways, make: masked(2, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
+	{volume: "flush 5 ms longer in a fifth of the time, eight CPU burners in step", profile: syncAlways, make: masked(8, spells, block("ext4", inSpells)), want: fails, cause: cause.Device},
 	{volume: "stall of 2.5 s every 20 s", profile: "quick", make: armed(14*time.Second, block("ext4", "stall 2500ms every 20s")), want: fails, fails: []string{still}, cause: cause.Device},
 	{volume: "stall of 2.5 s every 20 s, no device", profile: "quick", make: armed(14*time.Second, file("stall 2500ms every 20s")), want: fails},
-	{volume: "stall of 300 ms every 10 s", profile: "sync-always", make: block("ext4", "stall 300ms every 10s"), want: fails, cause: cause.Device},
-	{volume: "stall of 1.9 s every 38 s", profile: "sync-always", make: armed(30*time.Second, block("ext4", "stall 1900ms every 38s")), want: fails, cause: cause.Device},
+	{volume: "stall of 300 ms every 10 s", profile: syncAlways, make: block("ext4", "stall 300ms every 10s"), want: fails, cause: cause.Device},
+	{volume: "stall of 1.9 s every 38 s", profile: syncAlways, make: armed(30*time.Second, block("ext4", "stall 1900ms every 38s")), want: fails, cause: cause.Device},
 	{volume: "stall of 3 s every 40 s, four CPU burners", profile: "raft", make: armed(30*time.Second, burnt(4, block("ext4", "stall 3s every 40s"))), want: fails, cause: cause.Device},
 	{volume: "3,000 IOPS, 125 MB/s, flush 1 ms", profile: "raft", make: block("ext4", cloud...), want: passes},
 	{volume: "3,000 IOPS, 125 MB/s, flush 1 ms, a quota of a CPU", profile: "raft", make: rationed(1, block("ext4", cloud...)), want: passes},

@@ -59,7 +59,7 @@ func (row truth) ask(t *testing.T, args []string) (a answer, broken string) {
 	t.Helper()
 	v := row.make(t)
 	doc := filepath.Join(t.TempDir(), "run.json")
-	line := slices.Concat(v.enter, []string{programtest.Path, "check", v.dir, "--profile", row.profile, row.failFast(), "--verbose", "-o", "text", "-o", "json=" + doc}, row.args, args)
+	line := slices.Concat(v.enter, []string{programtest.Path, "check", v.dir, row.failFast(), "--verbose", "-o", "text", "-o", "json=" + doc}, row.profileFlags(), row.args, args)
 	cmd := programtest.Command(t, line[0], line[1:]...)
 	ctx, over := context.WithCancel(t.Context())
 	beside := make(chan struct{})

@@ -1,0 +1,181 @@
+package profiles
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func embeddedProfiles(t *testing.T) []*Profile {
+	t.Helper()
+	all, err := embedded()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// resolved loads a built-in profile for a run with the given settings.
+func resolved(t *testing.T, name, sync string, failOnWarn bool) *Profile {
+	t.Helper()
+	p, err := Load(name)
+	if name == planName {
+		p, err = ForPlan()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Workload.Sync = sync
+	p.Resolve(failOnWarn)
+	if err := p.Validate(); err != nil {
+		t.Fatalf("%s with sync %s: %v", name, sync, err)
+	}
+	return p
+}
+
+func TestEveryProfileMeasuresFourOperations(t *testing.T) {
+	parameters := map[string]map[string]string{
+		Fsync:          {"pattern": "append", "concurrency": "1"},
+		BlockWrite:     {"mode": "open"},
+		LastChecksum:   {"cipher": "chacha", "block-size": "2MiB"},
+		WriteFullState: {"mode": "alone"},
+	}
+	for _, name := range Names() {
+		for _, sync := range []string{"default", "always"} {
+			p := resolved(t, name, sync, false)
+			for _, m := range metrics[:len(parameters)] {
+				i := slices.IndexFunc(p.Steps, m.of.MayMatch)
+				if i < 0 || p.Steps[i].Informative {
+					t.Errorf("%s with sync %s does not measure %s", name, sync, m.ID)
+					continue
+				}
+				step := p.Steps[i]
+				for parameter, want := range parameters[m.ID] {
+					if got := step.Set[parameter]; got != want {
+						t.Errorf("%s, step %s: %s is %q, want %q", name, step.Name, parameter, got, want)
+					}
+				}
+				if !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Metric == m.of.Metric && l.MayMatch(step) }) {
+					t.Errorf("%s with sync %s has no threshold on %s", name, sync, m.ID)
+				}
+			}
+		}
+	}
+}
+
+// TestSettingsKeepThresholds lists the thresholds that --fail-on warn, --sync always and plan
+// must apply. Rates are those of the default workload and scale with it.
+func TestSettingsKeepThresholds(t *testing.T) {
+	common := []string{
+		"term-vote.election max < 4s",
+		"block-sync.stall max < 2s",
+		"block-write.store{mode=open} max < 2s",
+		"canary.write max < 2s",
+		"fsync.fdatasync{pattern=append} max < 2s",
+		"block-write{step=block-write-max} rate > 1000/s",
+	}
+	const (
+		fsyncP99      = "fsync.fdatasync{step=fsync} p99 < 10ms"
+		syncStall     = "block-sync.stall max < 100ms"
+		consumerState = "consumer-state.write{step=consumer-state} p50 < 100ms"
+		consumerFail  = "consumer-state.write{step=consumer-state} p50 < 200ms"
+	)
+	for _, tc := range []struct {
+		name       string
+		profiles   []string
+		sync       string
+		failOnWarn bool
+		fail, warn []string
+	}{
+		{"--fail-on warn", []string{"raft", "full"}, "default", true,
+			[]string{"recovery.restart max < 10s"},
+			[]string{
+				fsyncP99, syncStall, consumerState, "block-sync.store_outside_sync p99 < 10ms", "fsync.throughput value > 25MB/s",
+				"recovery.restart max < 5s", "full-state.during max < 100ms",
+			}},
+		{"--sync always", []string{"raft", "full"}, "always", false,
+			[]string{fsyncP99, consumerFail, "block-write.store{mode=open} p99 < 20ms"},
+			[]string{syncStall, consumerState, "block-write{step=block-write-alone} rate > 1000/s"}},
+		{"plan", []string{planName}, "default", false,
+			[]string{consumerFail, "fsync.fdatasync{step=fsync} p50 < 150ms", "fsync.throughput value > 10MB/s"},
+			[]string{fsyncP99, syncStall, consumerState}},
+	} {
+		for _, name := range tc.profiles {
+			p := resolved(t, name, tc.sync, tc.failOnWarn)
+			for level, texts := range map[Level][]string{LevelFail: slices.Concat(common, tc.fail), LevelWarn: tc.warn} {
+				for _, text := range texts {
+					if !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Level == level && l.String() == text }) {
+						t.Errorf("%s, profile %s: no threshold %q at level %s", tc.name, name, text, level)
+					}
+				}
+			}
+		}
+	}
+	if !slices.ContainsFunc(resolved(t, "full", "default", true).Steps, func(s Step) bool { return s.Set["role"] == "candidate" && !s.Informative }) {
+		t.Error("full has no election storm of candidates")
+	}
+}
+
+// TestBuiltinLimitTexts checks the first sentence of each Why, which reports print as the impact.
+func TestBuiltinLimitTexts(t *testing.T) {
+	firstSentence := regexp.MustCompile(`^[A-Z].*?\.( |$)`)
+	for _, p := range embeddedProfiles(t) {
+		for _, l := range p.Limits {
+			if impact := firstSentence.FindString(l.Why); impact == "" || len(impact) > 130 {
+				t.Errorf("%s: %s: the first sentence must have 1 to 130 characters: %q", p.Name, l, impact)
+			}
+			if l.Title != "" {
+				t.Errorf("%s: %s has a title; built-in limits take it from Metrics", p.Name, l)
+			}
+		}
+	}
+}
+
+func TestResolve(t *testing.T) {
+	const text = `
+name: mine
+workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none}
+planned: 10s
+budget: 20s
+rounds: 2
+steps:
+  - {name: write, probe: fsync, duration: 1s, when: sync=default}
+  - {name: write, probe: fsync, duration: 3s, when: sync=always}
+limits:
+  - {limit: fsync p99 < 10ms, level: warn, why: slow, when: sync=default}
+  - {limit: fsync p99 < 10ms, level: fail, why: slow, when: sync=always}
+  - {limit: fsync max < 2s, level: warn, why: slow, when: fail-on=fail}
+  - {limit: fsync max < 1s, level: warn, why: slow, when: fail-on=warn}
+`
+	for _, tc := range []struct {
+		sync                   string
+		failOnWarn             bool
+		limits                 []string
+		round, planned, budget time.Duration
+	}{
+		{"default", false, []string{"warn fsync p99 < 10ms", "warn fsync max < 2s"}, time.Second, 10 * time.Second, 20 * time.Second},
+		{"always", true, []string{"fail fsync p99 < 10ms", "warn fsync max < 1s"}, 3 * time.Second, 14 * time.Second, 28 * time.Second},
+	} {
+		written := parsed(t, text)
+		p := *written
+		p.Workload.Sync = tc.sync
+		p.Resolve(tc.failOnWarn)
+		p.Resolve(!tc.failOnWarn) // has no effect
+		var limits []string
+		for _, l := range p.Limits {
+			limits = append(limits, string(l.Level)+" "+l.String())
+		}
+		if !slices.Equal(limits, tc.limits) {
+			t.Errorf("sync %s: limits %q, want %q", tc.sync, limits, tc.limits)
+		}
+		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.planned) || p.Budget != Duration(tc.budget) {
+			t.Errorf("sync %s: steps %v, planned %s, budget %s", tc.sync, p.Steps, p.Planned, p.Budget)
+		}
+		if diff := cmp.Diff(parsed(t, text), written); diff != "" {
+			t.Errorf("Resolve modified the original of a copy:\n%s", diff)
+		}
+	}
+}

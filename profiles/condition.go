@@ -1,0 +1,68 @@
+package profiles
+
+import (
+	"slices"
+	"strings"
+)
+
+// Condition restricts a step or a limit to runs with one setting. The empty Condition
+// always holds.
+type Condition string
+
+// The conditions that a profile may use.
+const (
+	WhenSyncDefault Condition = "sync=default"
+	WhenSyncAlways  Condition = "sync=always"
+	WhenFailOnFail  Condition = "fail-on=fail" // warnings do not fail the run
+	WhenFailOnWarn  Condition = "fail-on=warn"
+)
+
+// holds reports whether c applies to a run with the given settings.
+func (c Condition) holds(syncAlways, failOnWarn bool) bool {
+	switch c {
+	case WhenSyncDefault, WhenSyncAlways:
+		return syncAlways == (c == WhenSyncAlways)
+	case WhenFailOnFail, WhenFailOnWarn:
+		return failOnWarn == (c == WhenFailOnWarn)
+	}
+	return true
+}
+
+// overlaps reports whether c and other can both hold in one run.
+func (c Condition) overlaps(other Condition) bool {
+	setting, _, _ := strings.Cut(string(c), "=")
+	return c == other || !strings.HasPrefix(string(other), setting+"=")
+}
+
+// Resolve removes the steps and limits whose condition does not hold, and clears the
+// conditions of the rest. Call it once the workload's sync mode is final; further calls
+// have no effect. It does not modify the slices that p shares with a copy.
+//
+// Planned and Budget are written for a run with default settings. If the remaining steps
+// take longer, Planned grows by the difference and Budget by twice the difference.
+func (p *Profile) Resolve(failOnWarn bool) {
+	syncAlways, before := p.Workload.Sync == "always", p.Measuring()
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(syncAlways, failOnWarn) })
+	p.Limits = slices.DeleteFunc(slices.Clone(p.Limits), func(l Limit) bool { return !l.When.holds(syncAlways, failOnWarn) })
+	for i := range p.Steps {
+		p.Steps[i].When = ""
+	}
+	for i := range p.Limits {
+		p.Limits[i].When = ""
+	}
+	if extra := Duration(p.Measuring() - before); extra > 0 && !p.Steady {
+		p.Budget += 2 * extra
+		if p.Planned > 0 {
+			p.Planned += extra
+		}
+	}
+}
+
+// condition records a fault if c is not a known condition.
+func (v *validator) condition(field string, c Condition) {
+	if c == "" {
+		return
+	}
+	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenFailOnFail), string(WhenFailOnWarn))(string(c))
+	v.require(reason == "", field, "%s", reason)
+}
