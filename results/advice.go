@@ -5,35 +5,34 @@ import (
 	"storebench/internal/measure"
 )
 
-// advice is what an operator can do about each cause.
+// advice is the fix for each cause.
 var advice = map[cause.Name]string{
-	cause.Slots:      "give the server more I/O slots: max_concurrent_io, or a nats-server from 2.12.14 or 2.14.4 on, whose default is 4,096; or put fewer Raft groups on this volume",
-	cause.Device:     "take a volume whose device flushes faster (more provisioned IOPS, a local disk, a cache that survives a power cut), or put fewer streams and Raft groups on it",
-	cause.Throttle:   "raise what holds the requests back: the io.max of the cgroup, the IOPS limit of the pod, the virtual machine or the storage class",
-	cause.Blocked:    "find what stops writes while the device is idle: a snapshot or a backup that freezes the file system (fsfreeze, LVM, a guest agent), or a virus scanner",
-	cause.CPU:        "run it again on a quiet machine, or with a higher CPU limit",
+	cause.Slots:      "raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume",
+	cause.Device:     "use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it",
+	cause.Throttle:   "raise the I/O limit: the cgroup's io.max, or the IOPS limit of the pod, virtual machine or storage class",
+	cause.Blocked:    "find what blocks writes while the device is idle: a snapshot or backup that freezes the file system, or a virus scanner",
+	cause.CPU:        "run it again on an idle machine, or with a higher CPU limit",
 	cause.Memory:     "run it again on a machine with free memory, or with a higher memory limit",
-	cause.FileSystem: "put the store directory on a file system that the kernel itself serves from a block device, such as ext4 or xfs",
-	cause.Network:    "put the store directory on a local or block volume; the latency of a network file system is its network's and its server's",
-	cause.Part:       "find out what the largest part is for, and ask less of it",
-	cause.Unknown:    "run it again with a longer --duration, and look at the rounds with --verbose",
+	cause.FileSystem: "put the store directory on a block device with an in-kernel file system, such as ext4 or XFS",
+	cause.Network:    "put the store directory on a local or block volume, not on a network file system",
+	cause.Part:       "find out what the largest part is used for, and reduce it",
+	cause.Unknown:    "run it again with a longer --duration, and inspect the rounds with --verbose",
 }
 
-// ruleAdvice is what an operator can do about what no limit asks, whatever its cause.
+// ruleAdvice is the fix for each rule about the run, whatever the cause.
 var ruleAdvice = map[string]string{
-	persistenceRule: "take a volume that keeps what it acknowledged, or mount it without the option that turns that off",
-	doubtRule: "cut the power of the machine (not of the guest alone) during storebench powercut write, and see whether all that was acknowledged is there; " +
-		"also find out which cache acknowledges the writes: the hypervisor's, a controller's without a battery, or one that a mount option allows",
-	paceRule:                        "plan with the figures after the change, and check again with a --duration that is longer than the burst credits last",
-	cliffRule:                       "take a volume whose lasting figures are enough, or one whose credit is larger than what your workload needs before it refills",
-	incidentRules[Stalled].name:     "find out why it stopped answering before anything else: the kernel's log of this machine (dmesg), and the state of the storage behind the volume",
-	incidentRules[VolumeError].name: "find out what went wrong before anything else: the kernel's log of this machine (dmesg) tells I/O errors, and whether the file system turned read-only",
-	incidentRules[ToolError].name:   "remove what the reason names, and run it again",
-	incidentRules[Full].name:        "free space on the volume, or take a larger one, and run it again",
-	incidentRules[Hurting].name:     "run it on a volume of the same kind without live data, or in a quiet hour",
-	incidentRules[Waited].name:      "run it again at once, with a longer --duration: a volume that was asleep is awake now, and one that stands still does so again",
-	incidentRules[Regressed].name:   "look at all figures with storebench compare BASELINE RUN; where only this machine was busy, run it again, and where the change is meant, take this run as the new baseline",
-	incidentRules[Interrupted].name: "run it again and let it end",
+	persistenceRule:                 "use a persistent volume, or remove the mount option that disables durability",
+	doubtRule:                       "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
+	paceRule:                        "plan with the results after the slowdown, and run again with a --duration longer than the burst credits last",
+	cliffRule:                       "use a volume whose baseline performance is sufficient without burst credits",
+	incidentRules[Stalled].name:     "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
+	incidentRules[VolumeError].name: "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+	incidentRules[ToolError].name:   "fix the error and run it again",
+	incidentRules[Full].name:        "free space on the volume, or use a larger one, and run it again",
+	incidentRules[Hurting].name:     "run it on a volume of the same type without live data, or at off-peak hours",
+	incidentRules[Waited].name:      "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
+	incidentRules[Regressed].name:   "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline",
+	incidentRules[Interrupted].name: "run it again and let it finish",
 }
 
 // Advice is what an operator can do about the finding. It is empty where the limit is met.
@@ -49,13 +48,13 @@ func (f Finding) Advice() string {
 	case known:
 		return rule
 	case f.Cause != nil && f.Cause.Name == cause.Device && f.Unit == measure.BytesPerSecond:
-		return "take a volume with more bandwidth (more provisioned MB/s, a local disk), or publish fewer bytes a second to it"
+		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), or lower the message rate or size"
 	case f.Cause != nil:
 		return advice[f.Cause.Name]
 	case f.Undecided:
-		return "run it again with a longer --duration on a quiet machine"
+		return "run it again with a longer --duration on an idle machine"
 	}
-	return "run it again; if it stays inconclusive, remove what the reason names"
+	return "run it again; if it stays inconclusive, see the reasons with --verbose"
 }
 
 // OwnAdvice says whether what to do follows from the finding's rule, whatever else is wrong with its step.

@@ -16,9 +16,9 @@ func TestAdvice(t *testing.T) {
 		finding Finding
 		want    string // a part of it
 	}{
-		{"a slow flush", Finding{Status: Fail, Unit: measure.Seconds, Cause: device}, "flushes faster"},
-		{"few bytes a second", Finding{Status: Fail, Unit: measure.BytesPerSecond, Cause: device}, "more bandwidth"},
-		{"no answer", Finding{Status: Fail, Name: incidentRules[Stalled].name, Cause: device}, "stopped answering"},
+		{"a slow flush", Finding{Status: Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
+		{"few bytes a second", Finding{Status: Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
+		{"no answer", Finding{Status: Fail, Name: incidentRules[Stalled].name, Cause: device}, "I/O hung"},
 		{"too few slots", Finding{Status: Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
 		{"undecided", Finding{Undecided: true}, "longer --duration"},
 	} {

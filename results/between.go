@@ -50,7 +50,8 @@ func between(run *Run, f Finding, m measure.Measurement, sure measure.Confidence
 		if other.Undecided && f.Status == Warn {
 			continue
 		}
-		other.Limit, other.Name, other.Title, other.Step = f.Limit, f.Name, f.Title, f.Step
+		other.Limit, other.ID, other.Name, other.Step = f.Limit, f.ID, f.Name, f.Step
+		other.Title = "durable write between steps, " + f.Limit.Stat.String()
 		other.Reasons[0] += fmt.Sprintf(", by the small durable writes between the measurements (by this step's own flushes: %s)", f.Reasons[0])
 		return other
 	}
@@ -96,7 +97,7 @@ func seconded(run *Run, f Finding, sure measure.Confidence) Finding {
 		case other.Status != Fail && !other.Warned():
 		case broken:
 			f.Status, f.Undecided, f.Cause = other.Status, false, other.Cause
-			f.because("over the limit, and so are the small durable writes between the measurements")
+			f.because("above the threshold, and so are the small durable writes between the measurements")
 		case mostly(f.Limit, watch.Rounds):
 			f.Status, f.Undecided, f.Cause = Inconclusive, true, other.Cause
 			f.because("met by this step's own flushes, but not by the small durable writes between the measurements")

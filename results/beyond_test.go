@@ -42,7 +42,7 @@ func TestExtrapolated(t *testing.T) {
 		says   string
 	}{
 		{8000, map[float64]int{1000: 1, 2000: 2, 4000: 4}, Pass, "extrapolated: 8 ms to 8 ms"},
-		{20000, map[float64]int{1000: 1, 2000: 2, 4000: 4}, Fail, "over the limit"},
+		{20000, map[float64]int{1000: 1, 2000: 2, 4000: 4}, Fail, "above the threshold"},
 		{7000, map[float64]int{1000: 2, 2000: 3, 4000: 6}, Inconclusive, "the limit lies within the interval"},
 		{8000, map[float64]int{1000: 1, 2000: 2, 4000: 9}, Inconclusive, "it cannot be extrapolated"},
 		{8000, nil, Inconclusive, "no data to extrapolate from"},

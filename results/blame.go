@@ -14,12 +14,12 @@ import (
 func (f *Finding) hurry(rounds []measure.Round) {
 	f.also("a longer --duration may decide it")
 	lost := measure.MeanLost(rounds)
-	short := fmt.Sprintf("short of CPU %.0f %% of the time", 100*lost)
+	short := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
 	if lost >= measure.CPULittle {
-		f.Reasons[len(f.Reasons)-1] += ", and so may a quieter machine: this one was " + short
+		f.Reasons[len(f.Reasons)-1] += ", and so may an idle machine: there was " + short
 	}
 	if lost >= measure.CPUMuch {
-		f.Cause = &cause.Cause{Name: cause.CPU, Evidence: []string{"this machine was " + short}}
+		f.Cause = &cause.Cause{Name: cause.CPU, Evidence: []string{short}}
 	}
 }
 

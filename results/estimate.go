@@ -63,7 +63,7 @@ func (f *Finding) hold(limit *profiles.Limit, rounds []measure.Round, sure measu
 		}
 		f.Observed, f.Low, f.High, f.AtLeast = finite(measure.Mean(values)), finite(interval.Low), finite(interval.High), beyond || open
 		low, high := limit.Holds(interval.Low), limit.Holds(interval.High)
-		f.decide(low && high, beyond || !low && !high, fmt.Sprintf("not enough data: the limit lies within the 95 %% CI over %s", measure.Counted(len(values), "round")))
+		f.decide(low && high, beyond || !low && !high, fmt.Sprintf("not enough data: the threshold lies within the 95%% CI over %s", measure.Counted(len(values), "round")))
 		if before > 0 {
 			f.also("it was %s until a cache was full or a burst credit spent, and what came after that counts", measure.Amount(before, f.Unit))
 		}
@@ -98,7 +98,7 @@ func (f *Finding) quantile(limit *profiles.Limit, rounds []measure.Round, sure m
 		f.Low, f.High = finite(interval.Low), finite(interval.High)
 	}
 	f.decide(share.High <= 1-q, share.Low > 1-q, fmt.Sprintf(
-		"not enough data: %.2f %% of the operations were over the limit (95 %% CI %.2f to %.2f %%), the limit allows %.2f %%; the data is worth %.0f independent operations",
+		"not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%), which allows %.2f%%; effective sample size %.0f",
 		100*observed, 100*share.Low, 100*share.High, 100*(1-q), effective))
 }
 
@@ -110,10 +110,10 @@ func (f *Finding) decide(holds, broken bool, undecided string) {
 		f.because("met")
 	case broken && f.Limit != nil && f.Limit.Op.Upward():
 		f.Status = Fail
-		f.because("under the limit")
+		f.because("below the threshold")
 	case broken:
 		f.Status = Fail
-		f.because("over the limit")
+		f.because("above the threshold")
 	default:
 		f.Status, f.Undecided, f.Reasons = Inconclusive, true, []string{undecided}
 	}

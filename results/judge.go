@@ -108,6 +108,9 @@ func judgeBy(rules []Finding, run *Run) Verdict {
 		v.Cliff = &d.Cliff
 	}
 	v.Status = worst(v.Findings)
+	if !run.Needs && len(run.SkippedSteps()) > 0 {
+		v.Status = max(v.Status, Incomplete)
+	}
 	if edge := v.Edge(); edge != nil {
 		v.Headroom = edge.Headroom
 	}
@@ -148,7 +151,7 @@ func (v *Verdict) judgeLimit(run *Run, limit *profiles.Limit, sure measure.Confi
 	switch {
 	case len(v.Findings) > judged:
 	case run.leftOut(limit, run.Skipped):
-		v.Partial, v.Skipped = true, append(v.Skipped, limit.Text)
+		v.Skipped = append(v.Skipped, limit.Text)
 	case run.leftOut(limit, run.Needless):
 	default:
 		v.Findings = append(v.Findings, noData(limit, could, reason))
@@ -166,6 +169,13 @@ func noData(limit *profiles.Limit, step Step, reason string) Finding {
 	f := newFinding(limit, step)
 	f.Status, f.NoData, f.Reasons = Inconclusive, true, []string{"no data: " + reason}
 	return f
+}
+
+// SkippedSteps returns the names of the steps that count toward the verdict and did not run.
+func (run *Run) SkippedSteps() []string {
+	return slices.DeleteFunc(slices.Clone(run.Skipped), func(name string) bool {
+		return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool { return s.Name == name && s.Informative })
+	})
 }
 
 // leftOut says of a limit that no step of the run measured whether one of those would

@@ -44,6 +44,7 @@ func (f *Finding) giveBack(limit *profiles.Limit, m measure.Measurement, step St
 	// How long those that are set aside would have taken nobody knows, so no longest one passes.
 	case clear && half && !each:
 		without.also("%s are not counted: this process had no CPU for %.2f s; with them %v is %s", disturbed, aside.Seconds, limit.Stat, measure.Amount(*f.Observed, f.Unit))
+		without.Excluded = true
 		*f = without
 	case !rounds && unseen:
 		// Nobody saw when CPUs were missing, so whole rounds were set aside: they blame nobody.

@@ -26,7 +26,7 @@ func persistence(run *Run) []Finding {
 		all = append(all, Finding{
 			Name: persistenceRule, Title: "The volume does not persist data", Labels: labels, Status: Fail, Reasons: []string{how},
 			Cause:   &cause.Cause{Name: cause.FileSystem, Evidence: []string{how}},
-			Meaning: "acknowledged messages, votes and terms are gone after a power cut or a restart of the machine; Raft relies on them",
+			Meaning: "acknowledged messages, votes and terms are lost on power loss or reboot",
 		})
 	}
 	return all
@@ -43,15 +43,15 @@ type incidentRule struct {
 // incidentRules has a rule for every kind but OutOfTime, which leaves it to the
 // limits: they have too little data then, or enough.
 var incidentRules = map[IncidentKind]incidentRule{
-	Stalled:     {"the volume answers", "The volume stopped answering", Fail, "a server on this volume stands still: its connections wait, its publishes are not acknowledged, and its Raft groups lose their leaders"},
-	VolumeError: {"the volume gives no error", "The volume gave an error", Fail, "since nats-server 2.14.0 a critical write error stops the store that it happens in"},
+	Stalled:     {"the volume answers", "I/O hang", Fail, "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders"},
+	VolumeError: {"the volume gives no error", "I/O error", Fail, "since nats-server 2.14.0 a critical write error stops the affected store"},
 	ToolError:   {"the step ran", "A step could not be run", Inconclusive, "what this step measures is unknown"},
 	Full:        {"free space stays above the reserve", "Free space ran out", Inconclusive, "the run ended there; a full volume stops JetStream"},
-	Hurting:     {"live data is not slowed down", "Live data was slowed down", Inconclusive, "the run ended because it slowed down fsyncs beside live data: this volume has little room left"},
-	Cut:         {"the round ended by itself", "A round was stopped", Inconclusive, "operations, or the stop of the server, took longer than a round waits; how long they would have taken is unknown"},
-	Waited:      {"the volume answers at once", "The volume was slow to answer outside the measurements", Inconclusive, "it stood still, or at first had to be woken, as an automount or a disk that spins up"},
-	Regressed:   {"no worse than the baseline", "The volume is slower than in the baseline", Fail, "what a server on this volume had before it no longer has"},
-	Uncompared:  {"no worse than the baseline", "Nobody can say whether the volume is as fast as in the baseline", Inconclusive, "it may be slower than it was"},
+	Hurting:     {"live data is not slowed down", "Live data was slowed down", Inconclusive, "the run ended because it raised fsync latency for live data: this volume has little spare capacity"},
+	Cut:         {"the round ended by itself", "A round timed out", Inconclusive, "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown"},
+	Waited:      {"the volume answers at once", "I/O stall outside the measurements", Inconclusive, "the volume stalled, or had to wake up first, like an automount or a disk that spins up"},
+	Regressed:   {"no worse than the baseline", "The volume is slower than in the baseline", Fail, "a server on this volume has less capacity than before"},
+	Uncompared:  {"no worse than the baseline", "The comparison with the baseline is inconclusive", Inconclusive, "it may be slower than it was"},
 	Interrupted: {"the run was not interrupted", "The run was interrupted", Inconclusive, "what was measured before is kept"},
 }
 

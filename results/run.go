@@ -117,6 +117,8 @@ type Host struct {
 type Slots struct {
 	Judged []int  `json:"judged"`
 	Source string `json:"source"` // how they are known
+	// Version is the nats-server that the user named; empty for the one that is linked in.
+	Version string `json:"nats_server,omitempty"`
 }
 
 // Raft says what the servers of a run's Raft groups were, where those stood that

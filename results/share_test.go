@@ -16,7 +16,7 @@ import (
 // judged is what a verdict says in figures and statuses.
 func judged(run *results.Run) []string {
 	v := results.Judge(run)
-	all := []string{v.Status.String(), fmt.Sprint(v.Partial, v.Skipped)}
+	all := []string{v.Status.String(), fmt.Sprint(v.Skipped)}
 	for _, f := range v.Findings {
 		words := []any{f.Name, f.Step, f.Word(), f.NoData}
 		for _, x := range []*float64{f.Observed, f.Low, f.High, f.Headroom} {

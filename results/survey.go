@@ -285,4 +285,4 @@ func (v Volume) tier() Status {
 }
 
 // Carries says whether a volume is known to carry all that was asked.
-func (v Volume) Carries() bool { return v.Verdict.Status <= Warn && !v.Verdict.Partial }
+func (v Volume) Carries() bool { return v.Verdict.Status <= Warn }

@@ -83,8 +83,8 @@ func TestSurveyAgrees(t *testing.T) {
 			if diff := cmp.Diff(want.Headroom, v.Headroom); diff != "" {
 				t.Errorf("%s: headroom (-report +survey):\n%s", source.File, diff)
 			}
-			if v.Carries() != (want.Status <= results.Warn && !want.Partial) {
-				t.Errorf("%s: partial %v, %s, and it carries: %v", source.File, want.Partial, want.Status, v.Carries())
+			if v.Carries() != (want.Status <= results.Warn) {
+				t.Errorf("%s: %s, and it carries: %v", source.File, want.Status, v.Carries())
 			}
 			if v.Headroom != nil {
 				headrooms++

@@ -12,8 +12,18 @@ import (
 
 // newFinding is what a limit says of a step before anything is known.
 func newFinding(limit *profiles.Limit, step Step) Finding {
+	subject := profiles.Subject{Step: limit.Labels["step"], Probe: limit.Probe, Metric: limit.Metric, Labels: limit.Labels}
+	if step.Name != "" {
+		subject = step.subject(measure.Measurement{Metric: limit.Metric})
+	}
+	metric := profiles.MetricOf(subject)
+	title := metric.Title
+	if limit.Stat.Name != profiles.StatValue && limit.Stat.Name != profiles.StatRate {
+		title += ", " + limit.Stat.String()
+	}
 	return Finding{
-		Name: limit.Text, Limit: limit, Title: filled(cmp.Or(limit.Title, limit.Text), step), Topic: cmp.Or(step.Topic, limit.Probe),
+		ID: metric.ThresholdID(limit.Stat), Metric: metric.ID,
+		Name: limit.Text, Limit: limit, Title: filled(cmp.Or(limit.Title, title), step), Topic: cmp.Or(step.Topic, limit.Probe),
 		Step: step.Title(), Asked: step.Asked, Meaning: limit.Why,
 	}
 }

@@ -56,11 +56,11 @@ func TestJudgeDisturbed(t *testing.T) {
 	}{
 		{"slow while it was disturbed", disturbedRound(5, 10, 20*ms, 0, 0), Pass, false,
 			"met; 900 of 3,000 operations are not counted: this process had no CPU for 0.45 s; with them p99 is 20 ms"},
-		{"slow at other times, too", disturbedRound(5, 10, 20*ms, 20*ms, 10), Fail, false, "over the limit"},
-		{"slow throughout, on a machine that disturbs throughout", disturbedRound(0, 20, 100*ms, 100*ms, 1), Fail, false, "over the limit"},
+		{"slow at other times, too", disturbedRound(5, 10, 20*ms, 20*ms, 10), Fail, false, "above the threshold"},
+		{"slow throughout, on a machine that disturbs throughout", disturbedRound(0, 20, 100*ms, 100*ms, 1), Fail, false, "above the threshold"},
 		{"disturbed throughout", disturbedRound(0, 20, 20*ms, 0, 0), Inconclusive, true, "cannot say whether the volume or the CPU"},
-		{"slow for longer than was withheld", disturbedRound(5, 10, 200*ms, 0, 0), Fail, false, "over the limit"},
-		{"slow for longer, on a machine that lost much", starved(.4, disturbedRound(5, 10, 200*ms, 0, 0)), Fail, false, "over the limit"},
+		{"slow for longer than was withheld", disturbedRound(5, 10, 200*ms, 0, 0), Fail, false, "above the threshold"},
+		{"slow for longer, on a machine that lost much", starved(.4, disturbedRound(5, 10, 200*ms, 0, 0)), Fail, false, "above the threshold"},
 		{"slow for longer, on a machine that lost half", starved(.5, disturbedRound(5, 10, 200*ms, 0, 0)), Inconclusive, true, "cannot say whether the volume or the CPU"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestJudgeRateDisturbed(t *testing.T) {
 		reason string // a part of it
 	}{
 		{"slow while it was disturbed", round(8, 120), Pass, "met; 240 of 4,560 operations are not counted: this process had no CPU for 1.92 s; with them rate is 760/s"},
-		{"slow at other times, too", round(8, 80), Fail, "under the limit"},
+		{"slow at other times, too", round(8, 80), Fail, "below the threshold"},
 		{"disturbed for more than half of the time", round(12, 120), Inconclusive, "cannot say whether the volume or the CPU"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -298,7 +298,7 @@ func TestJudgeOpenOnABusyMachine(t *testing.T) {
 		want   *cause.Cause
 	}{
 		{"few, and little is lost", [][]ops{{few}}, 0.19, nil},
-		{"few, and much is lost", [][]ops{{few}}, 0.2, &cause.Cause{Name: cause.CPU, Evidence: []string{"this machine was short of CPU 20 % of the time"}}},
+		{"few, and much is lost", [][]ops{{few}}, 0.2, &cause.Cause{Name: cause.CPU, Evidence: []string{"CPU contention 20% of the time"}}},
 		{"one is late, and little is lost", [][]ops{{few, late}, {few}}, 0.1, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -16,13 +16,14 @@ type Status int
 
 // The statuses.
 const (
-	Pass Status = iota - 2
+	Pass Status = iota - 3
 	Warn
+	Incomplete // of a run only: nothing failed, but steps were skipped
 	Inconclusive
 	Fail
 )
 
-var statusNames = []string{"pass", "warn", "inconclusive", "fail"}
+var statusNames = []string{"pass", "warn", "incomplete", "inconclusive", "fail"}
 
 // String is the status in lower case, as the run document and reports have it.
 func (s Status) String() string { return statusNames[s-Pass] }
@@ -42,6 +43,10 @@ func (s *Status) UnmarshalText(text []byte) error {
 
 // Finding is a limit compared with one measurement, or a rule about the run.
 type Finding struct {
+	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
+	// it was evaluated on (see profiles.Metrics). Both are empty for a rule about the run.
+	ID     string          `json:"id,omitempty"`
+	Metric string          `json:"metric,omitempty"`
 	Name   string          `json:"name"`            // the limit's text, or the rule's name
 	Title  string          `json:"title,omitempty"` // what a person reads in the name's place
 	Topic  string          `json:"topic,omitempty"` // what of a server it is about, such as elections
@@ -61,6 +66,8 @@ type Finding struct {
 	Observed *float64          `json:"observed,omitempty"`  // base unit
 	// AtLeast says that the observed value is a lower bound: it was cut.
 	AtLeast bool `json:"at_least,omitempty"`
+	// Excluded reports that samples taken under CPU contention were left out of Observed.
+	Excluded bool `json:"excluded,omitempty"`
 	// Low and High are the interval of the observed value (97.5 % a side).
 	Low  *float64 `json:"low,omitempty"`
 	High *float64 `json:"high,omitempty"`
@@ -106,7 +113,7 @@ func (f *Finding) also(format string, args ...any) {
 // so.
 func (f Finding) Word() string {
 	if f.Status == Warn && f.Undecided {
-		return "warn, undecided"
+		return "warn, inconclusive"
 	}
 	return f.Status.String()
 }
@@ -118,8 +125,6 @@ func (f Finding) Warned() bool { return f.Status == Warn && !f.Undecided }
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
 	Status Status `json:"status"`
-	// Partial says that a limit was not judged because the user left its step out.
-	Partial bool `json:"partial,omitempty"`
 	// Headroom is that of the Edge; nil where there is none.
 	Headroom *float64  `json:"headroom,omitempty"`
 	Findings []Finding `json:"findings"`
@@ -146,7 +151,7 @@ type Verdict struct {
 // says that: nothing was measured, the verdict is undecided, a limit that was not judged may be
 // tighter, or more than a limit is broken.
 func (v Verdict) Edge() *Finding {
-	if v.Status == Inconclusive || v.Partial && v.Status != Fail {
+	if v.Status == Inconclusive || v.Status == Incomplete {
 		return nil
 	}
 	var edge *Finding
@@ -162,6 +167,9 @@ func (v Verdict) Edge() *Finding {
 	}
 	return edge
 }
+
+// Measured returns the status of the steps that ran, ignoring any that were skipped.
+func (v Verdict) Measured() Status { return worst(v.Findings) }
 
 // worst is the verdict of findings. Where no limit was held against anything
 // there is nothing to pass by; a sweep and a count have rules of their own.

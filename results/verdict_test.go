@@ -69,7 +69,7 @@ func TestJudgeRun(t *testing.T) {
 		}, Fail, false, []string{"the volume persists"}, ""},
 		{"an empty run", func(_ *testing.T, run *Run) { *run = Run{} }, Inconclusive, false, nil, ""},
 
-		{"a warning", func(_ *testing.T, run *Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, Warn, false, nil, "over the limit"},
+		{"a warning", func(_ *testing.T, run *Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, Warn, false, nil, "above the threshold"},
 		{"a warning that stays undecided", func(_ *testing.T, run *Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops{100, ms}))
@@ -85,7 +85,7 @@ func TestJudgeRun(t *testing.T) {
 		{"a failure of one round in which the CPU was free", func(_ *testing.T, run *Run) {
 			run.Profile.Limits[0] = limit(t, "disk.write max < 10ms", profiles.LevelFail)
 			run.Steps[0].Measurements[0].Rounds = append(times(3, around(latencies(ops{1000, ms}), noCPU)), slow[0])
-		}, Fail, false, nil, "over the limit"},
+		}, Fail, false, nil, "above the threshold"},
 
 		{"the worst finding wins: fail over inconclusive", func(t *testing.T, run *Run) {
 			run.Steps[0].Measurements[0].Rounds = slow
@@ -102,7 +102,7 @@ func TestJudgeRun(t *testing.T) {
 			run.Profile.Limits = append(run.Profile.Limits, limit(t, "tape.write p99 < 10ms", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
 			run.Skipped = []string{"tape"}
-		}, Pass, true, nil, "met"},
+		}, Incomplete, true, nil, "met"},
 		{"all steps were skipped", func(_ *testing.T, run *Run) {
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, Inconclusive, true, nil, ""},
@@ -131,7 +131,7 @@ func TestJudgeRun(t *testing.T) {
 			run.Profile.Limits = append(run.Profile.Limits, limit(t, "disk.drain value < 4s", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped = []string{"other"}
-		}, Pass, true, nil, ""},
+		}, Incomplete, true, nil, ""},
 		{"a value that some rounds do not have", func(_ *testing.T, run *Run) {
 			run.Profile.Limits[0] = limit(t, "disk.drain value < 4s", profiles.LevelFail)
 			drain := run.Steps[0].Measurements[0]
@@ -148,8 +148,8 @@ func TestJudgeRun(t *testing.T) {
 			run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
 			tt.change(t, run)
 			v := Judge(run)
-			if v.Status != tt.want || v.Partial != tt.partial || v.Partial != (len(v.Skipped) > 0) {
-				t.Errorf("%s, partial %v, skipped %q; want %s, partial %v", v.Status, v.Partial, v.Skipped, tt.want, tt.partial)
+			if v.Status != tt.want || tt.partial != (len(v.Skipped) > 0) {
+				t.Errorf("%s, skipped %q; want %s, skipped: %v", v.Status, v.Skipped, tt.want, tt.partial)
 			}
 			var names []string
 			for _, f := range v.Findings {
@@ -187,8 +187,8 @@ func TestJudgeInformative(t *testing.T) {
 	t.Run("alone it decides nothing", func(t *testing.T) {
 		run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
 		run.Steps[0].Informative = true
-		if v := Judge(run); v.Status != Inconclusive || v.Partial {
-			t.Errorf("%s, partial %v", v.Status, v.Partial)
+		if v := Judge(run); v.Status != Inconclusive {
+			t.Error(v.Status)
 		}
 	})
 }
@@ -394,8 +394,8 @@ func TestEdge(t *testing.T) {
 		{"fail", Verdict{Status: Fail, Findings: []Finding{tight, finding(Fail, fail, .5), finding(Fail, fail, .25), finding(Inconclusive, fail, .1)}}, .25},
 		{"the volume stopped answering", Verdict{Status: Fail, Findings: []Finding{tight, finding(Fail, fail, .5), {Status: Fail}}}, 0},
 		{"a warning that no limit asks", Verdict{Status: Warn, Findings: []Finding{tight, {Status: Warn}}}, 2.9},
-		{"a step was left out", Verdict{Status: Pass, Partial: true, Findings: []Finding{tight}}, 0},
-		{"a step was left out, and it fails", Verdict{Status: Fail, Partial: true, Findings: []Finding{finding(Fail, fail, .5)}}, .5},
+		{"a step was left out", Verdict{Status: Incomplete, Findings: []Finding{tight}}, 0},
+		{"a step was left out, and it fails", Verdict{Status: Fail, Skipped: []string{"other"}, Findings: []Finding{finding(Fail, fail, .5)}}, .5},
 	} {
 		got := 0.0
 		if edge := tc.verdict.Edge(); edge != nil {

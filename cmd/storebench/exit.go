@@ -142,7 +142,7 @@ func verdictCode(run *results.Run, v results.Verdict, failOn string) error {
 		return nil
 	case v.Status == results.Fail, failOn == failWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		return codeError(exitFail)
-	case v.Status == results.Inconclusive, failOn == failWarn && v.Status == results.Warn:
+	case v.Status == results.Inconclusive, v.Status == results.Incomplete, failOn == failWarn && v.Status == results.Warn:
 		return codeError(exitInconclusive)
 	}
 	return nil

@@ -33,7 +33,6 @@ type answeredVolume struct {
 	StorageClass string          `json:"storage_class"`
 	Node         string          `json:"node,omitempty"` // that it was checked on
 	Verdict      *results.Status `json:"verdict,omitempty"`
-	Partial      bool            `json:"partial,omitempty"` // a limit was not judged
 	Headroom     *float64        `json:"headroom,omitempty"`
 	Why          string          `json:"why,omitempty"`   // there is no answer
 	ToDo         string          `json:"to_do,omitempty"` // so that there is one
@@ -98,7 +97,7 @@ func (c *classCheck) answered(v *classVolume, candidate render.Candidate) answer
 	told := answeredVolume{Name: v.name, StorageClass: v.class, Node: v.job.Node, Why: v.why.What, ToDo: v.why.Do, Runs: v.files}
 	if candidate.Report != nil {
 		v := &candidate.Report.Verdict
-		told.Verdict, told.Partial, told.Headroom = &v.Status, v.Partial, v.Headroom
+		told.Verdict, told.Headroom = &v.Status, v.Headroom
 	}
 	if class := c.classOf(v.class); (class.Retains() || class.Manual()) && v.job.Volume != "" {
 		told.Kept = v.job.Volume

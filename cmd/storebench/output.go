@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ type outputs struct {
 	names          []string // of the formats that can tell what there is to tell
 	specs          []string
 	quiet, verbose bool
+	summary        bool // --json
 	failOn         string
 	failOns        []string       // what --fail-on takes; nil where the command has none
 	doing          string         // what takes long before there is something to tell
@@ -58,13 +60,44 @@ func (o *outputs) addTo(cmd *cobra.Command, names []string) {
 	flags := cmd.Flags()
 	o.flags = flags
 	flags.StringArrayVarP(&o.specs, "output", "o", nil,
-		fmt.Sprintf("write FORMAT[=FILE], repeatable: %s; without FILE to stdout; a FILE that ends in .zst is compressed", strings.Join(names, ", ")))
+		fmt.Sprintf("write a `FILE` in the format of its extension (%s; add .zst to compress), or FORMAT[=FILE] (%s); repeatable", strings.Join(o.extensions(), ", "), strings.Join(names, ", ")))
+	if slices.Contains(names, summaryFormat) {
+		flags.BoolVar(&o.summary, "json", false, "print a JSON summary instead of the text report (-o FILE.json saves the full result file)")
+	}
+}
+
+// summaryFormat is the format that --json prints.
+const summaryFormat = "summary"
+
+// formatByExtension gives the format of -o FILE.
+var formatByExtension = map[string]string{
+	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit", ".prom": "prometheus", ".csv": "csv",
+}
+
+// extensions returns the file extensions that the command can write, sorted.
+func (o *outputs) extensions() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(formatByExtension)), func(ext string) bool { return !slices.Contains(o.names, formatByExtension[ext]) })
+}
+
+// split returns the format and the file of a value of -o. The file is empty for stdout.
+func (o *outputs) split(spec string) (format, file string, err error) {
+	format, file, toFile := strings.Cut(spec, "=")
+	ext := strings.ToLower(filepath.Ext(strings.TrimSuffix(spec, ".zst")))
+	switch {
+	case slices.Contains(o.names, format) && toFile && file == "":
+		return "", "", usagef("-o %s: a file name is missing after the equals sign", spec)
+	case slices.Contains(o.names, format):
+		return format, file, nil
+	case slices.Contains(o.extensions(), ext) && (!toFile || strings.ContainsAny(format, `/\.`)): // not a mistyped format
+		return formatByExtension[ext], spec, nil
+	}
+	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s", spec, strings.Join(o.extensions(), ", "), strings.Join(o.names, ", "))
 }
 
 // addDetail adds the flags that say how much a person wants to read.
 func (o *outputs) addDetail(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "in text, show only the verdict and the limits that are not met; show no progress")
-	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "in text, show every round and what each limit means")
+	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the verdict, and no progress")
+	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print every threshold, measurement and round")
 }
 
 // What --fail-on takes.
@@ -99,15 +132,28 @@ func (o *outputs) check(ctx context.Context) error {
 	}
 	o.parsed = nil
 	taken := map[string]bool{}
-	for _, spec := range o.specs {
-		out, err := o.parse(ctx, spec)
+	specs := o.specs
+	if o.summary {
+		specs = append(slices.Clip(specs), summaryFormat)
+	}
+	for _, spec := range specs {
+		name, named, err := o.split(spec)
+		if err != nil {
+			return err
+		}
+		format, err := render.Find(name)
+		if err != nil { // a format of another kind of document
+			format = render.Format{Name: name}
+		}
+		to, err := findDestination(ctx, named)
+		out := output{format, to}
 		if err != nil {
 			return err
 		}
 		if taken[out.file] {
 			return usagef("-o %s: two outputs go to %s", spec, out.destination)
 		}
-		if _, named, _ := strings.Cut(spec, "="); o.reads(out.file, named, "output") {
+		if o.reads(out.file, named, "output") {
 			return usagef("-o %s: it would replace what this command reads: name another file", spec)
 		}
 		taken[out.file] = true
@@ -142,24 +188,6 @@ func (o *outputs) reads(file, named, flag string) bool {
 		path, err := filepath.Abs(name)
 		return err == nil && (path == file || path == named)
 	})
-}
-
-func (o *outputs) parse(ctx context.Context, spec string) (output, error) {
-	name, file, toFile := strings.Cut(spec, "=")
-	format, err := render.Find(name)
-	switch {
-	case !slices.Contains(o.names, name) && err != nil:
-		return output{}, asUsage(err)
-	case !slices.Contains(o.names, name):
-		return output{}, usagef("-o %s: the format %s does not support this; use %s", spec, name, strings.Join(o.names, ", "))
-	case err != nil: // one that no run has
-		format = render.Format{Name: name}
-	}
-	if toFile && file == "" {
-		return output{}, usagef("-o %s: a file name is missing after the equals sign", spec)
-	}
-	to, err := findDestination(ctx, file)
-	return output{format, to}, err
 }
 
 // saves says whether the run document itself goes to a file of the user's. What

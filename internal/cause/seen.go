@@ -16,7 +16,7 @@ type seen struct {
 	flush, write, read float64 // seconds of a request
 	stood              float64 // the same in the worst slice
 	hidden             bool    // another volume's device was not seen
-	stopped            bool    // in each round operations ended, and then none did any more
+	stopped            bool    // in each round operations stopped completing
 	pressure           bool    // is known
 	io, memory         float64
 	lost, steal, quota float64 // of the CPUs
@@ -107,13 +107,13 @@ func (s seen) by(name Name, c Case) Cause {
 	tell(c.Kind == measure.Integrity, "acknowledged messages were not there when the store was read again")
 	tell(name == Throttle && c.Held != "", "%s", c.Held)
 	if name == Slots {
-		tell(true, "%.0f %% of the operations' time was spent waiting for one of %d slots, the longest wait took %s", 100*min(1, s.waited/s.total), s.slots, seconds(s.longest))
-		tell(s.stuck > 0, "%d operations were still waiting for a slot when the round was stopped", s.stuck)
+		tell(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.slots, seconds(s.longest))
+		tell(s.stuck > 0, "%d operations were still waiting for the semaphore when the round timed out", s.stuck)
 	}
 	tell(name == Memory, "tasks waited for memory %.0f %% of the time (PSI)", 100*s.memory)
 	if name == CPU || unknown && s.lost >= measure.CPULittle {
-		tell(true, "this machine was short of CPU %.0f %% of the time", 100*s.lost)
-		tell(s.quota >= measure.CPULittle, "a CPU quota held this process back %.0f %% of the time", 100*s.quota)
+		tell(true, "tasks waited for a CPU %.0f%% of the time", 100*s.lost)
+		tell(s.quota >= measure.CPULittle, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
 		tell(s.steal >= measure.CPULittle, "the hypervisor took %.0f %% of the CPU time", 100*s.steal)
 	}
 	served := name == Network || name == FileSystem && c.Kind != measure.Integrity
@@ -121,16 +121,16 @@ func (s seen) by(name Name, c Case) Cause {
 	tell(s.pressure && (served || above || unknown), "tasks waited for I/O %.0f %% of the time (PSI)", 100*s.io)
 	tell(s.pressure && s.io < ioSilent && (served || unknown), "the wait is not in a block device")
 	if s.device != "" && (name == Device || above || unknown) {
-		tell(true, "%s was %.0f %% busy", s.device, 100*s.busy)
+		tell(true, "%s was at %.0f%% utilization", s.device, 100*s.busy)
 		tell(s.inSpells(c) > 0 && !s.slow(c), "while operations were slow its requests took %s", seconds(s.inSpells(c)))
 		tell(s.stoodStill(c) && !s.slow(c) && c.Seconds > 0, "at one moment its requests took %s", seconds(s.stood))
 		took := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
 		requests := []string{"flush", "write", "read"} // the slowest first: a short report has room for one
 		slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(took[b], took[a]) })
 		for _, request := range requests {
-			tell(took[request] > 0, "a %s took %s on average", request, seconds(took[request]))
+			tell(took[request] > 0, "mean device %s latency %s", request, seconds(took[request]))
 		}
-		tell(s.stopped, "operations ended, and then none did any more")
+		tell(s.stopped, "operations stopped completing")
 	}
 	tell(len(found.Evidence) == 0, "this system has neither pressure figures (PSI) nor counters of the block device")
 	return found

@@ -79,6 +79,7 @@ func (e Entry) Answered(v results.Verdict) Answer {
 	fails := func(f results.Finding) bool {
 		return f.Status == results.Fail && slices.Contains(e.Keeps, f.Step)
 	}
+	v.Status = v.Measured() // many runs were recorded without the cluster steps
 	right := slices.Contains(e.Want, v.Status)
 	switch {
 	case slices.ContainsFunc(v.Findings, fails):

@@ -9,7 +9,7 @@ import (
 
 // colours are the codes (SGR) of statuses on a terminal, all bold.
 var colours = map[string]string{
-	"pass": "\x1b[1;32m", "warn": "\x1b[1;33m", "fail": "\x1b[1;31m", "inconclusive": "\x1b[1;35m",
+	"pass": "\x1b[1;32m", "warn": "\x1b[1;33m", "fail": "\x1b[1;31m", "inconclusive": "\x1b[1;35m", "incomplete": "\x1b[1;35m",
 }
 
 // paint writes a word in the colour of a status, by the name that results.Status has; any other has none.
@@ -18,6 +18,14 @@ func paint(status, word string) string {
 		return word
 	}
 	return colours[status] + word + "\x1b[0m"
+}
+
+// Painter returns a function that colors a word by its status if w is a terminal.
+func Painter(w io.Writer) func(status, word string) string {
+	if coloured(w) {
+		return paint
+	}
+	return func(_, word string) string { return word }
 }
 
 // coloured says whether somebody looks at a terminal that shows colours and wants them

@@ -48,9 +48,10 @@ func (p Page) Text(w io.Writer) error {
 }
 
 func (out *printer) page(p Page) {
-	lines := slices.Clone(p.Lines)
-	lines[0].Value = p.Answer()
-	out.marked(p.Status, lines[0].Name, func(out *printer) { out.answer(lines) })
+	if lines := slices.Clone(p.Lines); len(lines) > 0 {
+		lines[0].Value = p.Answer()
+		out.marked(p.Status, lines[0].Name, func(out *printer) { out.answer(lines) })
+	}
 	for _, part := range p.Parts {
 		if part.Empty() {
 			continue

@@ -139,7 +139,7 @@ func significantPercent(x float64) string {
 func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
 	turns := turnsOf(run, lines)
 	c := chart{
-		Kind: "time", Unit: measure.Seconds, caption: "Longest latency over time", x: "seconds of the run",
+		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", x: "seconds of the run",
 		words: func(x float64) string { return tenths(turns.time(x)) },
 	}
 	rows := map[float64][]*float64{}
@@ -169,7 +169,7 @@ func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
 	}
 	c.Series, c.Data, c.Syncs = labelsOf(lines), thinned(columnsOf(rows, len(lines)), maxPoints), syncTimes(run, turns, step)
 	if c.Stalls = joinSpans(c.Stalls); len(c.Stalls) > 0 {
-		c.marks = append(c.marks, htmlMark{"stall", "stall of 0.5 s and more"})
+		c.marks = append(c.marks, htmlMark{"stall", "stall of 0.5 s or more"})
 	}
 	if len(c.Syncs) > 0 {
 		c.marks = append(c.marks, htmlMark{"sync", "sync"})

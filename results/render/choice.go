@@ -19,7 +19,7 @@ type Candidate struct {
 
 // carries says whether a volume is known to carry all that was asked.
 func (c Candidate) carries() bool {
-	return c.Report != nil && c.Report.Verdict.Status <= results.Warn && !c.Report.Verdict.Partial
+	return c.Report != nil && c.Report.Verdict.Status <= results.Warn
 }
 
 func (c Candidate) fails() bool {
@@ -52,27 +52,19 @@ func (c Candidate) Closest() string {
 	case c.Report.Verdict.Edge() == nil:
 		return ""
 	}
-	return against(*c.Report.Verdict.Edge())
-}
-
-// against holds what was measured against its limit.
-func against(f results.Finding) string {
-	if titleOf(f) == f.Name { // a limit of the user's own
-		return f.Name + ", measured " + observed(f)
-	}
-	return titleOf(f) + " " + observed(f) + ", limit " + bound(f)
+	return result(*c.Report.Verdict.Edge())
 }
 
 // trouble is what speaks most against a volume.
 func (c Candidate) trouble() string {
 	v := c.Report.Verdict
-	if v.Partial && v.Status <= results.Warn {
-		return notJudged(v)
+	if v.Status == results.Incomplete || len(v.Problems()) == 0 {
+		return "not all thresholds were evaluated"
 	}
-	worst := troubles(v)[0].worst()
+	worst := v.Problems()[0]
 	switch {
 	case worst.Status == results.Fail && worst.Limit != nil && worst.Observed != nil:
-		return against(worst)
+		return result(worst)
 	case worst.Cause != nil:
 		return titleOf(worst) + " (" + string(worst.Cause.Name) + ")"
 	}

@@ -150,9 +150,9 @@ func overTime(m measure.Measurement) string {
 	return fmt.Sprintf("%s in %s", b.String(), figure(&seconds, measure.Seconds))
 }
 
-// compositions are a table for each step and metric whose parts are known.
-func (s story) compositions() (parts []page.Part) {
-	for _, step := range s.Run.Measured() {
+// compositionParts returns a table for each step and metric whose parts are known.
+func compositionParts(run *results.Run) (parts []page.Part) {
+	for _, step := range run.Measured() {
 		for _, c := range compositions(step) {
 			parts = append(parts, c.part(step.Title()))
 		}
@@ -177,9 +177,9 @@ func (c composition) part(title string) page.Part {
 }
 
 // wholes are a row for each cell of a sweep: what it had at most, and for what.
-func (s story) wholes() (parts []page.Part) {
+func wholes(run *results.Run) (parts []page.Part) {
 	metric := ""
-	for _, step := range s.Run.Measured() {
+	for _, step := range run.Measured() {
 		for _, c := range compositions(step) {
 			if parts == nil || c.metric != metric {
 				metric = c.metric

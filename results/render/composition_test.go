@@ -31,6 +31,9 @@ func TestCompositions(t *testing.T) {
 	over := map[string]string{"text": "▁▅█ in 1.50 s", "html": "Weight (cart) over time, by what it is for"}
 	for format := range over {
 		_, page := rendered(t, format, run)
+		if format == "text" {
+			page = []byte(textOf(t, Report{Document: results.Conclude(run), Detail: Full}))
+		}
 		for _, want := range []string{"weight", "cart", "stones", "70.0 MiB", "What feathers are", "smaller ones", over[format]} {
 			if !strings.Contains(string(page), want) {
 				t.Errorf("%s does not have %q", format, want)

@@ -15,12 +15,12 @@ type loadMarks struct {
 }
 
 // curves draw what each dimension of a plan does to the latency that its limit is about.
-func (s story) curves() html.Figure {
+func curves(run *results.Run, d *drawing) html.Figure {
 	var all []chart
-	for _, c := range s.Run.Curves() {
+	for _, c := range run.Curves() {
 		all = append(all, curveChart(c))
 	}
-	return s.draw(all...)
+	return d.draw(all...)
 }
 
 // curveChart draws a latency over the values of a dimension of a plan: its p99, and what the

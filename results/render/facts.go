@@ -24,18 +24,18 @@ func factLines(run *results.Run) (lines page.Lines) {
 		lines.Add("varied", varied)
 		lines.Add("fixed", fixed)
 	case results.Planning:
-		lines.Add("varied", searched(run)+": one at a time, until a limit is not met")
+		lines.Add("varied", searched(run)+": one at a time, until a threshold fails")
 		fallthrough
 	default:
 		lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
 	}
 	lines.Add("host", strings.Join(hostWords(run), ", "))
-	lines.Add("I/O slots", page.If(len(run.Slots.Judged) > 0, "max_concurrent_io %s (%s)", joinInts(run.Slots.Judged), run.Slots.Source))
+	lines.Add("semaphore", page.If(len(run.Slots.Judged) > 0, "max_concurrent_io %s (%s)", joinInts(run.Slots.Judged), run.Slots.Source))
 	lines.Add("raft", raftWords(run.Raft))
 	lines.Add("targets", targetWords(run.Raft))
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.Budget, run.Seed, run.Tool.Version))
-	lines.Add("watched", watchedWords(run))
+	lines.Add("canary", watchedWords(run))
 	lines.Add("start", startWords(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
@@ -43,7 +43,7 @@ func factLines(run *results.Run) (lines page.Lines) {
 
 // watchedWords says for how long the volume was looked at between what the steps measured.
 func watchedWords(run *results.Run) string {
-	return page.If(run.Watched() != 0, "%.1f s, between what the steps measured, with one small durable write at a time", run.Watched())
+	return page.If(run.Watched() != 0, "%.1f s between the steps, one small durable write at a time", run.Watched())
 }
 
 // startWords says how close to the moment that was asked for a run began.
@@ -102,13 +102,13 @@ func volumeWords(v volume.Facts) []string {
 		return []string{"unknown file system"}
 	}
 	words := []string{v.FileSystem}
-	if name := cmp.Or(v.Device.Source, v.Device.Name); name != "" {
-		words = append(words, "on "+name)
+	if name := deviceName(v); name != "" && name != v.FileSystem {
+		words = append(words, name)
 	}
 	if v.Silent { // it did not tell its size
 		return words
 	}
-	return append(words, measure.Figure(float64(v.SizeBytes), measure.Bytes), measure.Figure(float64(v.AvailableBytes), measure.Bytes)+" "+v.Room().Available())
+	return append(words, measure.Amount(float64(v.AvailableBytes), measure.Bytes)+" "+strings.Replace(v.Room().Available(), "available", "free", 1))
 }
 
 // persistence says whether what was synced is there after a power cut.
@@ -130,22 +130,36 @@ func hostWords(run *results.Run) []string {
 	return append(words, "nats-server "+run.Tool.NATSServer)
 }
 
+// header returns the volume, workload and server settings that a report begins with.
+func header(run *results.Run) page.Lines {
+	w := run.Profile.Workload
+	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), strings.Replace(w.Sync, "default", "2m", 1)) +
+		page.If(len(run.Slots.Judged) > 0, ", I/O semaphore %s", joinInts(run.Slots.Judged)) +
+		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
+	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: workload(w)}, {Name: "Server", Value: server}}
+}
+
+// volumeLine returns the path, file system, device and free space, and the durability unless it is just assumed.
+func volumeLine(v volume.Facts) string {
+	const maxPath = 64
+	path := []rune(v.Path)
+	if len(path) > maxPath {
+		path = append([]rune("…"), path[len(path)-maxPath:]...)
+	}
+	durability, _, _ := strings.Cut(persistence(v.Persistence), ":")
+	return fmt.Sprintf("%s (%s%s)", string(path), strings.Join(volumeWords(v), ", "), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
+}
+
+// serverVersion returns the version of nats-server that the run was evaluated for.
+func serverVersion(run *results.Run) string { return cmp.Or(run.Slots.Version, run.Tool.NATSServer) }
+
+func deviceName(v volume.Facts) string { return cmp.Or(v.Device.Source, v.Device.Name) }
+
 func workload(w profiles.Workload) string {
-	words := fmt.Sprintf("%s × %s a second, %s, %s, %s, sync %s",
-		measure.Number(w.Rate), spaced(w.MessageSize), measure.Counted(w.Streams, "stream"), measure.Counted(w.Consumers, "consumer"), measure.Counted(w.Groups, "Raft group"), w.Sync)
-	if !w.Replicated() {
-		words += ", 1 replica"
-	}
-	if w.Publishers > 0 {
-		words += ", " + measure.Counted(w.Publishers, "publisher")
-	}
-	if w.Stored > 0 {
-		words += ", " + measure.Figure(float64(w.Stored), measure.Bytes) + " stored"
-	}
-	if w.Cipher == "none" {
-		return words
-	}
-	return words + ", cipher " + w.Cipher
+	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.Amount(w.Rate, measure.Count), spaced(w.MessageSize), measure.Counted(w.Streams, "stream"),
+		cmp.Or(w.Replicas, profiles.Replicas), measure.Counted(w.Consumers, "consumer"), measure.Counted(w.Groups, "Raft group")) +
+		page.If(w.Publishers > 0, ", %s", measure.Counted(w.Publishers, "publisher")) +
+		page.If(w.Stored > 0, ", %s stored", measure.Figure(float64(w.Stored), measure.Bytes))
 }
 
 func joinInts(all []int) string {

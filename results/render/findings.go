@@ -1,65 +1,105 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"strings"
 
+	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/page"
 )
 
-// withStatus are the findings of some statuses, in the order of these.
-func withStatus(findings []results.Finding, statuses ...results.Status) []results.Finding {
-	var all []results.Finding
-	for _, status := range statuses {
-		for _, f := range findings {
-			if f.Status == status {
-				all = append(all, f)
-			}
-		}
-	}
-	return all
-}
+func titleOf(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
-// findingLines is all that is known of a finding.
+// findingLines returns everything that is known about a finding.
 func findingLines(f results.Finding) (lines page.Lines) {
-	seen := ""
+	lines.Add("Threshold", page.If(f.Limit != nil && !f.Planned(), "%s", f.Name))
+	lines.Add("Step", stepOf(f))
 	if f.Observed != nil {
-		seen = strings.TrimSpace(observed(f) + " " + bracketed(interval(f)))
-		if f.Measured > 0 {
-			seen += fmt.Sprintf(", in %.3g s of measuring", f.Measured)
-		}
+		lines.Add("Result", observed(f)+page.If(interval(f) != "", " (95%% CI %s)", interval(f))+page.If(f.Measured > 0, ", measured for %.3g s", f.Measured))
 	}
-	lines.Add("limit", limitText(f))
-	lines.Add("at", where(f))
-	lines.Add("observed", seen)
-	lines.Add("reason", f.Reason())
-	lines.Add("cause", causeOf(f))
-	lines.Add("log", strings.Join(f.Log, "; "))
-	lines.Add("for NATS", f.Meaning)
-	lines.Add("to do", f.Advice())
+	lines.Add("Reason", f.Reason())
+	lines.Add("Cause", causeOf(f, math.MaxInt))
+	lines.Add("Log", f.Log...)
+	lines.Add("Impact", f.Meaning)
+	lines.Add("Fix", f.Advice())
 	return lines
 }
 
-// causeOf is what is to blame, with the evidence; empty when nothing is.
-func causeOf(f results.Finding) string {
-	if f.Cause == nil {
-		return ""
-	}
-	return strings.TrimSuffix(string(f.Cause.Name)+": "+strings.Join(f.Cause.Evidence, "; "), ": ")
+// stepOf returns the step of a finding with its parameters.
+func stepOf(f results.Finding) string {
+	return strings.TrimSuffix(cmp.Or(f.Step, "the whole run")+": "+f.Asked, ": ")
 }
 
-func bracketed(s string) string {
-	if s == "" {
+// observed returns the value of a finding; a lower bound begins with ">".
+func observed(f results.Finding) string {
+	if f.Observed == nil && f.Limit == nil {
 		return ""
 	}
-	return "[" + s + "]"
+	return page.If(f.AtLeast && f.Observed != nil, "> ") + figure(f.Observed, f.Unit)
 }
 
-// limitText is the limit as profiles and --threshold write it, where the title is another; nothing where no user can set it.
-func limitText(f results.Finding) string {
-	if f.Limit == nil || f.Planned() {
+// bound returns the threshold of a finding, such as "< 4 s".
+func bound(f results.Finding) string {
+	if f.Limit == nil {
 		return ""
 	}
-	return f.Name
+	if unit := cmp.Or(f.Unit, f.Limit.Unit); unit != measure.BytesPerSecond {
+		return string(f.Limit.Op) + " " + measure.Amount(f.Limit.Bound, unit)
+	}
+	return fmt.Sprintf("%s %s MB/s", f.Limit.Op, measure.Amount(f.Limit.Bound/1e6, measure.Count))
+}
+
+func interval(f results.Finding) string { return span(f.Low, f.High, f.Unit) }
+
+// span formats an interval whose ends may be unknown.
+func span(low, high *float64, unit measure.Unit) string {
+	from, to := figure(low, unit), figure(high, unit)
+	switch {
+	case to == missing && (from == missing || from == "0"):
+		return ""
+	case to == missing:
+		return "≥ " + from
+	case from == missing:
+		return "≤ " + to
+	case from == to:
+		return from
+	}
+	return from + " to " + to
+}
+
+// margin formats the factor by which a threshold is passed or missed; empty if it is inconclusive.
+func margin(f results.Finding) string {
+	const smallest, largest = 1.005, 1e6
+	if f.Headroom == nil || f.Limit != nil && (f.Status == results.Inconclusive || f.Undecided) {
+		return ""
+	}
+	passed := *f.Headroom >= 1 && (f.Status == results.Pass || !f.AtLeast)
+	factor, prefix, suffix := *f.Headroom, page.If(f.AtLeast, "≤ "), ""
+	if !passed {
+		factor, prefix, suffix = 1/max(*f.Headroom, math.SmallestNonzeroFloat32), page.If(f.AtLeast, "≥ "), " over"
+		if f.Limit != nil && f.Limit.Op.Upward() {
+			suffix = " short"
+		}
+	}
+	switch {
+	case !passed && factor < smallest:
+		return ""
+	case factor > largest:
+		return "over " + measure.Number(largest) + "×"
+	case factor < 99.5:
+		return prefix + measure.Significant(factor) + "×" + suffix
+	}
+	return prefix + measure.Number(factor) + "×" + suffix
+}
+
+func bracketed(s string) string { return page.If(s != "", "[%s]", s) }
+
+func btoi(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -49,7 +49,7 @@ func TestPrometheusLints(t *testing.T) {
 // one of ours.
 func TestPrometheusLabels(t *testing.T) {
 	got := ownLabels(map[string]string{"io-semaphore": "6", "step": "mine", "8th": "x"})
-	want := []string{"_8th", "x", "max_concurrent_io", "6", "label_step", "mine"}
+	want := []string{"_8th", "x", "io_semaphore", "6", "label_step", "mine"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("labels (-want +got):\n%s", diff)
 	}
@@ -87,7 +87,7 @@ func TestJUnitCounts(t *testing.T) {
 		for _, f := range verdict.Findings {
 			want[f.Status]++
 		}
-		if len(verdict.Findings) == 0 {
+		if len(verdict.Findings) == 0 || verdict.Status == results.Incomplete {
 			want[results.Inconclusive] = 1
 		}
 		if diff := cmp.Diff(want, cases); diff != "" || skipped != len(verdict.Skipped) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"storebench/results"
@@ -42,15 +43,15 @@ func renderGitHub(w io.Writer, r Report) error {
 	place := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path)
 	title := "storebench " + verdictWord(r.Verdict)
 	var all []annotation
-	for _, f := range notMet(r.Verdict) {
+	for _, f := range r.Verdict.Problems() {
 		all = append(all, annotation{levelOf(r, f), title, place + ": " + titleOf(f) + ": " + shortly(f)})
 	}
-	if len(all) == 0 {
+	if len(all) == 0 || r.Verdict.Status == results.Incomplete {
 		level := ghNotice
-		if r.Verdict.Status != results.Pass { // no limit was judged
+		if r.Verdict.Status != results.Pass {
 			level = ghError
 		}
-		all = []annotation{{level, title, place + ": " + sentence(r)}}
+		all = slices.Insert(all, 0, annotation{level, title, place + ": " + sentence(r)})
 	}
 	return annotate(w, all)
 }

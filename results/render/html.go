@@ -3,22 +3,18 @@ package render
 import (
 	"io"
 
+	"storebench/internal/measure"
 	"storebench/results"
-	"storebench/results/page"
 	"storebench/results/render/html"
 )
 
 var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML, Survey: surveyHTML})
 
 func renderHTML(w io.Writer, r Report) error {
-	told := tell(r.whole())
-	told.drawing = &drawing{}
-	p := pageOf(told)
-	if told.Run.Kind() != results.Sweeping && told.Run.Kind() != results.Counting {
-		p.Parts = append(p.Parts, page.Part{Title: "How it was judged", Folded: true, Figure: html.Figure{Template: "method", Data: told.Run.Kind() == results.Planning}})
-	}
-	if len(told.drawing.charts) > 0 {
-		p.Script = html.Figure{Template: "charts.js", Data: told.drawing.charts}
+	d := &drawing{}
+	p := pageOf(r.whole(), d)
+	if len(d.charts) > 0 {
+		p.Script = html.Figure{Template: "charts.js", Data: d.charts}
 	}
 	return p.HTML(w)
 }
@@ -42,16 +38,30 @@ type htmlChart struct {
 }
 
 // draw puts charts on a page, if there is one that can show them.
-func (s story) draw(charts ...chart) html.Figure {
-	if s.drawing == nil || len(charts) == 0 {
+func (d *drawing) draw(charts ...chart) html.Figure {
+	if d == nil || len(charts) == 0 {
 		return html.Figure{}
 	}
 	var all []htmlChart
 	for _, c := range charts {
-		all = append(all, htmlChart{ID: len(s.drawing.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks, Table: c.table()})
-		s.drawing.charts = append(s.drawing.charts, c)
+		all = append(all, htmlChart{ID: len(d.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks, Table: c.table()})
+		d.charts = append(d.charts, c)
 	}
 	return html.Figure{Template: "charts", Data: all}
+}
+
+// operationCharts plots the operations of the latency table by percentile and over time.
+func operationCharts(r Report) []chart {
+	var lines []latencyLine
+	for _, op := range r.Operations() {
+		if whole := measure.MergedRounds(op.Measurement.Rounds); whole.Count() > 0 {
+			lines = append(lines, latencyLine{operationTitle(op), op.Measurement, whole})
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return []chart{percentileChart(lines), timeChart(r.Run, lines, results.Step{})}
 }
 
 // stepCharts draw the latencies of a step, and what its largest values were made of.

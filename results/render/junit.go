@@ -27,8 +27,8 @@ func renderJUnit(w io.Writer, r Report) error {
 	if len(r.Verdict.Skipped) > 0 {
 		all.AddSuite(junitSkipped(r))
 	}
-	if len(r.Verdict.Findings) == 0 {
-		all.AddSuite(junitNothing(r))
+	if len(r.Verdict.Findings) == 0 || r.Verdict.Status == results.Incomplete {
+		all.AddSuite(junitRunError(r))
 	}
 	out := bytes.NewBufferString(xml.Header)
 	if err := all.WriteXML(out); err != nil {
@@ -42,7 +42,7 @@ func newSuite(r Report, name string) junit.Testsuite {
 	suite := junit.Testsuite{Name: clean(name), Package: "storebench"}
 	suite.SetTimestamp(r.Run.Started.UTC())
 	for _, p := range [][2]string{
-		{"run", r.Run.ID}, {"verdict", headline(r)}, {"profile", r.Run.Profile.ID()}, {"volume", r.Run.Volume.Path},
+		{"run", r.Run.ID}, {"verdict", verdictWord(r.Verdict)}, {"profile", r.Run.Profile.ID()}, {"volume", r.Run.Volume.Path},
 		{"file-system", r.Run.Volume.FileSystem}, {"nats-server", r.Run.Tool.NATSServer}, {"labels", joinLabels(r.Run.Labels)},
 	} {
 		if p[1] != "" {
@@ -53,7 +53,7 @@ func newSuite(r Report, name string) junit.Testsuite {
 }
 
 func junitSuite(r Report, group []results.Finding) junit.Testsuite {
-	suite := newSuite(r, heading(group))
+	suite := newSuite(r, stepOf(group[len(group)-1]))
 	suite.Time = junitTime(stepSeconds(r.Run.Step(group[0].Step)))
 	for _, f := range group {
 		suite.AddTestcase(junitCase(r, f))
@@ -98,22 +98,22 @@ func junitClass(r Report, step string) string {
 
 // junitSkipped are the limits that were not judged.
 func junitSkipped(r Report) junit.Testsuite {
-	suite := newSuite(r, "not judged")
+	suite := newSuite(r, "skipped")
 	for _, name := range r.Verdict.Skipped {
 		suite.AddTestcase(junit.Testcase{
 			Name: clean(name), Classname: junitClass(r, ""), Time: "0",
-			Skipped: &junit.Result{Message: "its step was left out"},
+			Skipped: &junit.Result{Message: "its step was skipped"},
 		})
 	}
 	return suite
 }
 
-// junitNothing keeps a run without a limit from looking like one that passed.
-func junitNothing(r Report) junit.Testsuite {
+// junitRunError fails a run in which no test case does, although it is not a pass.
+func junitRunError(r Report) junit.Testsuite {
 	suite := newSuite(r, "the whole run")
 	suite.AddTestcase(junit.Testcase{
-		Name: "a limit was judged", Classname: junitClass(r, ""), Time: "0",
-		Error: &junit.Result{Message: "no limit was judged", Type: r.Verdict.Status.String()},
+		Name: "all thresholds were evaluated", Classname: junitClass(r, ""), Time: "0",
+		Error: &junit.Result{Message: sentence(r), Type: r.Verdict.Status.String()},
 	})
 	return suite
 }
@@ -122,10 +122,10 @@ func junitNothing(r Report) junit.Testsuite {
 func shortly(f results.Finding) string {
 	words := []string{f.Reason()}
 	if f.Observed != nil {
-		words[0] = "observed " + strings.TrimSpace(observed(f)+" "+bracketed(interval(f)))
+		words[0] = "observed " + observed(f)
 	}
 	if f.Limit != nil {
-		words = append(words, fmt.Sprintf("limit %s %s", f.Limit.Stat, bound(f)))
+		words = append(words, fmt.Sprintf("threshold %s %s", f.Limit.Stat, bound(f)))
 	}
 	if f.Cause != nil {
 		words = append(words, "cause "+string(f.Cause.Name))

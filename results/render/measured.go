@@ -12,28 +12,28 @@ import (
 )
 
 // measured is a row a metric, over all rounds of its step.
-func (s story) measured() page.Part {
-	p := page.Part{Title: "What was measured", Folded: true, Columns: []string{"step and metric", "#p50", "#p99", "#p99.9", "#max", "#rate", "#operations"}}
+func measured(run *results.Run, d *drawing) page.Part {
+	p := page.Part{Title: "All measurements", Folded: true, Columns: []string{"step and metric", "#p50", "#p99", "#p99.9", "#max", "#rate", "#samples"}}
 	var charts []chart
-	for _, step := range s.Run.Measured() {
-		if s.drawing != nil {
-			charts = append(charts, stepCharts(s.Run, step)...)
+	for _, step := range run.Measured() {
+		if d != nil {
+			charts = append(charts, stepCharts(run, step)...)
 		}
 		p.Lines.Add(step.Title(), stepLine(step))
 		for _, m := range figuresOf(step) {
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
 			if gone := measure.MergedRounds(m.Rounds).LostWords(); gone != "" {
-				p.Lines.Add(step.Title(), "besides these "+gone)
+				p.Lines.Add(step.Title(), "in addition, "+gone)
 			}
 		}
 	}
-	p.Figure = s.draw(charts...)
+	p.Figure = d.draw(charts...)
 	return p
 }
 
 // memory is the peak memory of each step.
 func memory(run *results.Run) page.Part {
-	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "asked", "#peak memory"}}
+	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
 		if s.Peak > 0 {
 			p.Rows = append(p.Rows, []string{s.Title(), s.Asked, measure.Figure(float64(s.Peak), measure.Bytes)})
@@ -64,10 +64,10 @@ func firstTouch(t results.FirstTouch) string {
 func stepLine(s results.Step) string {
 	line := strings.TrimPrefix(s.Asked+", ", ", ") + measure.Counted(len(s.Measurements[0].Rounds), "round")
 	if s.Extended {
-		line += " (more than planned, since those did not decide a limit)"
+		line += " (extended to decide a threshold)"
 	}
 	if s.Informative {
-		line += " (for information)"
+		line += " (informational)"
 	}
 	return line
 }
@@ -107,7 +107,10 @@ func longest(d *measure.Distribution, unit measure.Unit) string {
 // figure writes a value of a unit for a person. One that is not known is a dash.
 func figure(x *float64, unit measure.Unit) string {
 	if x == nil || math.IsNaN(*x) || math.IsInf(*x, 0) {
-		return "–"
+		return missing
+	}
+	if unit == measure.BytesPerSecond { // as data sheets and thresholds give it
+		return measure.Number(*x/1e6) + " MB/s"
 	}
 	return measure.Figure(*x, unit)
 }
@@ -115,7 +118,7 @@ func figure(x *float64, unit measure.Unit) string {
 // medianRange writes the median of single values with their range.
 func medianRange(values []float64, unit measure.Unit) string {
 	if len(values) == 0 {
-		return "–"
+		return missing
 	}
 	middle, least, most := measure.Median(values), slices.Min(values), slices.Max(values)
 	if least == most {

@@ -13,49 +13,18 @@ import (
 func needsSentence(r Report) string {
 	n, atMost := r.Verdict.Needs, ""
 	if n == nil || n.Always == nil {
-		return "this run cannot tell what the workload asks of a disk"
+		return "This run cannot tell what the workload requires of a disk."
 	}
 	for _, m := range r.Run.Measurements() {
 		if m.Kind == measure.Demand && len(m.Warnings) > 0 { // with what the disk did for others
 			atMost = "at most "
 		}
 	}
-	said := fmt.Sprintf("this workload asks a disk for %s%s all of the time", atMost, workWords(*n.Always))
+	said := fmt.Sprintf("This workload requires %s%s sustained", atMost, workWords(*n.Always))
 	if most := busiest(n); most.Reads+most.Writes > n.Always.Reads+n.Always.Writes {
-		said += ", and " + workWords(most.Work) + " at times: " + most.Title
+		said += ", and " + workWords(most.Work) + " at peak: " + most.Title
 	}
-	return said
-}
-
-// needsBeside is that sentence for a check. Most count only the worst moments, and consumers ask for more all of the time.
-func needsBeside(r Report) string {
-	n, w := r.Verdict.Needs, r.Run.Profile.Workload
-	switch {
-	case n != nil && n.Always != nil:
-		return capital(needsSentence(r)) + "."
-	case n == nil || busiest(n).Title == "":
-		return ""
-	}
-	most, tried := busiest(n), statesTried(r.Run)
-	steady := page.If(w.Consumers > 0, "%s writes a second all of the time for its consumers' states (on ext4%s), and besides for ",
-		measure.Amount(float64(w.Consumers)*w.StateWrites(), measure.Count), page.If(tried != "", "; %s here", tried))
-	return fmt.Sprintf("This workload asks a disk for %s%s at times: %s. storebench plan --requirements counts all of it.", steady, workWords(most.Work), most.Title)
-}
-
-// statesTried says for how many of the workload's consumers it was tried what they write; empty where that is all, or
-// next to nothing.
-func statesTried(run *results.Run) string {
-	all, tried := run.Profile.Workload.Consumers, 0
-	for _, s := range run.Steps {
-		tried = max(tried, s.Busy)
-	}
-	switch {
-	case tried >= all || len(run.Needless) > 0:
-		return ""
-	case tried == 0:
-		return "not tried"
-	}
-	return fmt.Sprintf("tried for only %d of them", tried)
+	return said + "."
 }
 
 // busiest is the moment with the most reads and writes a second; the zero one where none has any.
@@ -68,10 +37,10 @@ func busiest(n *results.Need) (most results.Moment) {
 	return most
 }
 
-// workWords are such as "446 writes a second and 4.1 MiB/s".
+// workWords are such as "446 write IOPS and 4.1 MiB/s".
 func workWords(w results.Work) string {
-	reads := page.If(w.Reads >= 1, "%s reads and ", measure.Amount(w.Reads, measure.Count))
-	return fmt.Sprintf("%s%s writes a second and %s", reads, measure.Amount(w.Writes, measure.Count), measure.Amount(w.Bytes, measure.BytesPerSecond))
+	reads := page.If(w.Reads >= 1, "%s read IOPS, ", measure.Amount(w.Reads, measure.Count))
+	return fmt.Sprintf("%s%s write IOPS and %s", reads, measure.Amount(w.Writes, measure.Count), measure.Amount(w.Bytes, measure.BytesPerSecond))
 }
 
 // needParts are what the workload asks of a disk, beside what this volume gave, and the types of volume that are sold.
@@ -79,9 +48,9 @@ func needParts(n *results.Need) []page.Part {
 	if n == nil {
 		return nil
 	}
-	asks := page.Part{Title: "What this workload asks of a disk", Columns: []string{"when", "#reads", "#writes", "#flushes", "#bytes", "#this volume"}}
+	asks := page.Part{Title: "Disk requirements", Columns: []string{"when", "#reads", "#writes", "#device flushes", "#bytes", "#this volume"}}
 	if n.Always != nil {
-		asks.Rows = append(asks.Rows, workRow("all of the time", *n.Always, ""))
+		asks.Rows = append(asks.Rows, workRow("sustained", *n.Always, ""))
 	}
 	for _, m := range n.Moments {
 		if m.Within == 0 {
@@ -91,7 +60,7 @@ func needParts(n *results.Need) []page.Part {
 		asks.Rows = append(asks.Rows, workRow(m.Title+", within "+measure.Amount(m.Within, measure.Seconds), m.Work, page.If(m.AtLeast, "over ")+measure.Figure(m.Took, measure.Seconds)))
 	}
 	for _, f := range n.Flushes {
-		name := fmt.Sprintf("A flush, %s, within %s", f.Stat, measure.Amount(f.Bound, measure.Seconds))
+		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.Amount(f.Bound, measure.Seconds))
 		if f.Level == profiles.LevelWarn {
 			name += " (else a warning)"
 		}
@@ -99,12 +68,12 @@ func needParts(n *results.Need) []page.Part {
 	}
 	asks.Rest = roomWords(n)
 	if n.Always == nil {
-		asks.Rest = "What it asks all of the time was not counted in this run: storebench plan --requirements does that."
+		asks.Rest = "Sustained requirements were not measured in this run: use storebench plan --requirements."
 		return []page.Part{asks}
 	}
 	sold := page.Part{
-		Title: "Volumes that are sold, by their published limits", Columns: []string{"volume", "#enough from", "else"},
-		Rest: "Hardly a vendor publishes how long a flush takes, so a volume that is enough here may still be too slow: run storebench check on it.",
+		Title: "Cloud volume types, by their published limits", Columns: []string{"volume", "#enough from", "else"},
+		Rest: "Few vendors publish fsync latency, so a volume that suffices here may still be too slow: run storebench check on it.",
 	}
 	for _, v := range n.Volumes {
 		from := "no size"
@@ -125,9 +94,9 @@ func roomWords(n *results.Need) string {
 	case n.Files == 0:
 		return ""
 	case n.Room > 0:
-		return fmt.Sprintf("Room: %s, in %s files and directories.", measure.Size(n.Room).Human(), measure.Number(n.Files))
+		return fmt.Sprintf("Space: %s, in %s files and directories.", measure.Size(n.Room).Human(), measure.Number(n.Files))
 	}
-	return fmt.Sprintf("Room: %s files and directories, and what it stores (--stored 200GB says how much that is).", measure.Number(n.Files))
+	return fmt.Sprintf("Space: %s files and directories, and what it stores (--stored 200GB says how much that is).", measure.Number(n.Files))
 }
 
 // workRow has a figure for each thing that is asked at all.

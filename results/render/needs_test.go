@@ -8,7 +8,7 @@ import (
 	"storebench/results"
 )
 
-// TestNeedsInCheck: the default report of a check says what the workload asks of a disk, and no report says
+// TestNeedsInCheck: the verbose report of a check has the disk requirements of the workload, and no report says
 // that a volume took the time after which it was given up.
 func TestNeedsInCheck(t *testing.T) {
 	const name = "../testdata/corpus/flush-300-ms-raft-1.json.zst"
@@ -21,9 +21,9 @@ func TestNeedsInCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text := rendered(t, "text", run)
-	if want := "430 writes a second all of the time for its consumers' states (on ext4; not tried here), and besides for " +
-		"1.18 reads and 2,242 writes a second and 26.9 MiB/s at times: Election storm of 2,000 Raft groups"; !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
+	r := NewReport(run)
+	r.Detail = Full
+	if text, want := textOf(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
 		t.Errorf("the report lacks %q:\n%s", want, text)
 	}
 	storm := needParts(results.Judge(run).Needs)[0].Rows[0]

@@ -9,6 +9,14 @@ import (
 	"storebench/results"
 )
 
+// runNotes returns the notes that the summary shows if it has space.
+func runNotes(run *results.Run) []string {
+	if run.Volume.Thin() {
+		return append(slices.Clip(run.Notes), "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
+	}
+	return run.Notes
+}
+
 // notes are the caveats of a run, each once.
 func notes(r Report) []string {
 	run, notes := r.Run, []string(nil)
@@ -17,13 +25,10 @@ func notes(r Report) []string {
 			notes = append(notes, note)
 		}
 	}
-	for _, note := range slices.Concat(run.Notes, run.Volume.Notes) {
+	for _, note := range slices.Concat(runNotes(run), run.Volume.Notes) {
 		if !strings.Contains(run.Volume.Persistence.How, note) { // which is told with the volume
 			tell(note)
 		}
-	}
-	if run.Volume.Thin() {
-		tell("the volume is thin: unless it is mounted with discard, what this run wrote stays taken in its pool until fstrim gives it back")
 	}
 	if run.Raft != nil {
 		for _, v := range run.Raft.Targets {

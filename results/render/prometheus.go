@@ -67,7 +67,6 @@ func (e *exposition) run(r Report) {
 	if r.Verdict.Headroom != nil {
 		e.gauge("storebench_verdict_headroom_ratio", "How far the tightest limit at level fail is from its bound, as a factor; below 1 it is not met.", *r.Verdict.Headroom)
 	}
-	e.gauge("storebench_verdict_partial", "1 when a limit was not judged because its step was left out.", float64(btoi(r.Verdict.Partial)))
 }
 
 // finding tells of a limit, or of a rule that no profile changes.
@@ -138,7 +137,7 @@ func (e *exposition) gauge(name, help string, value float64, labels ...string) {
 
 // status is a series a status, of which one is 1.
 func (e *exposition) status(name, help string, is results.Status, labels ...string) {
-	for _, s := range []results.Status{results.Pass, results.Warn, results.Fail, results.Inconclusive} {
+	for _, s := range []results.Status{results.Pass, results.Warn, results.Fail, results.Inconclusive, results.Incomplete} {
 		e.gauge(name+"_status", help, float64(btoi(s == is)), append(slices.Clone(labels), "status", s.String())...)
 	}
 }

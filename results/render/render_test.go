@@ -65,7 +65,7 @@ func readable(data []byte) []byte {
 
 // extension is that of a format's golden files.
 func extension(f Format) string {
-	known := map[string]string{"text": "txt", "brief": "brief.txt", "markdown": "md", "junit": "xml", "benchfmt": "bench", "prometheus": "prom"}
+	known := map[string]string{"text": "txt", "brief": "brief.txt", "summary": "summary.json", "markdown": "md", "junit": "xml", "benchfmt": "bench", "prometheus": "prom"}
 	if ext, is := known[f.Name]; is {
 		return "." + ext
 	}
@@ -157,7 +157,7 @@ func TestFixtures(t *testing.T) {
 	}
 }
 
-// TestTextWidth keeps lines within a terminal of 80 columns and without blanks at their end, and a verdict last.
+// TestTextWidth keeps lines within a terminal of 80 columns and without blanks at their end.
 func TestTextWidth(t *testing.T) {
 	for _, fixture := range fixtures {
 		t.Run(fixture.name, func(t *testing.T) {
@@ -171,9 +171,6 @@ func TestTextWidth(t *testing.T) {
 				if strings.TrimRight(line, " \t") != line {
 					t.Errorf("line %d ends with a blank: %q", i+1, line)
 				}
-			}
-			if last := strings.Join(lines[len(lines)-2:], "\n"); run.Kind() != results.Sweeping && !strings.Contains(last, "VERDICT   ") {
-				t.Errorf("the verdict does not stand last: %s", last)
 			}
 		})
 	}
@@ -235,28 +232,13 @@ func TestJSONReadsBack(t *testing.T) {
 	}
 }
 
-// TestWarnSentence: a warning for nothing but what could not be decided does not say that
-// a figure was bad.
-func TestWarnSentence(t *testing.T) {
-	for undecided, want := range map[bool]string{
-		false: "qualified for profile small, with warnings: slower than a healthy node",
-		true:  "qualified for profile small; 1 warning limit could not be decided",
-	} {
-		f := results.Finding{Status: results.Warn, Undecided: undecided}
-		r := Report{Document: results.Document{Run: warned(t), Verdict: results.Verdict{Status: results.Warn, Findings: []results.Finding{{Status: results.Pass}, f}}}}
-		if got := sentence(r); got != want {
-			t.Errorf("undecided %v: %q, want %q", undecided, got, want)
-		}
-	}
-}
-
 // TestFailSentence: where nothing fails but the memory of servers, the volume is not said to
 // be at fault.
 func TestFailSentence(t *testing.T) {
 	memory, flush := results.Finding{Status: results.Fail, OfMemory: true}, results.Finding{Status: results.Fail}
 	for want, findings := range map[string][]results.Finding{
-		"a server takes more memory than profile small allows": {memory, {Status: results.Warn}, memory},
-		"this volume cannot sustain what profile small asks":   {memory, flush},
+		"A server uses more memory than the threshold allows.": {memory, {Status: results.Warn}, memory},
+		"This volume cannot sustain the workload.":             {memory, flush},
 	} {
 		r := Report{Document: results.Document{Run: healthy(t), Verdict: results.Verdict{Status: results.Fail, Findings: findings}}}
 		if got := sentence(r); got != want {
@@ -277,7 +259,7 @@ func TestFigure(t *testing.T) {
 	if got := figure(&x, measure.Seconds); got != "12.3 ms" {
 		t.Errorf("%g s is written %q", x, got)
 	}
-	if got := figure(nil, measure.Seconds); got != "–" {
+	if got := figure(nil, measure.Seconds); got != missing {
 		t.Errorf("what is not known is written %q", got)
 	}
 }

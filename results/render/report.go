@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -12,42 +11,124 @@ import (
 	"storebench/results/page"
 )
 
-// pageOf lays a report out: the answer, all limits that are near or beyond their bounds, what is to blame, what
-// the volume gave, and details.
-func pageOf(s story) page.Page {
-	p := page.Page{Command: s.Run.Volume.Path, Status: s.Verdict.Status.String(), Quote: quoted(s.Report), Lines: s.answer()}
-	switch s.Run.Kind() {
-	case results.Sweeping:
-		p.Parts = slices.Concat(s.swept(), []page.Part{s.limits()})
+// pageOf lays out a report with the verdict first, for HTML and Markdown, and for the text of
+// a plan. d collects the charts; it is nil for a format that has none.
+func pageOf(r Report, d *drawing) page.Page {
+	if r.Run.Kind() == results.Sweeping {
+		return sweepPage(r)
+	}
+	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: verdictWord(r.Verdict), Value: sentence(r)}}}
+	p.Lines = slices.Concat(p.Lines, explanation(r), header(r.Run))
+	switch r.Run.Kind() {
 	case results.Planning:
-		p.Parts = s.planned()
+		p.Parts = planParts(r, d)
 	case results.Counting:
-		p.Parts = needParts(s.Verdict.Needs)
+		p.Lines[0].Name = "REQUIRED"
+		p.Parts = needParts(r.Verdict.Needs)
 	default:
-		p.Parts = []page.Part{s.limits()}
+		p.Lines[0].Value += " " + tally(r)
+		latency, thresholds := latencyPart(r), resultsPart(r)
+		latency.Title, latency.Columns[0], latency.Figure = "Latency", "operation (ms)", d.draw(operationCharts(r)...)
+		thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
+		p.Parts = []page.Part{latency, thresholds}
 	}
-	if s.Detail == Brief {
-		return p
-	}
-	p.Parts = append(p.Parts, s.causes()...)
-	if s.Run.Kind() == results.Check {
-		p.Parts = slices.Concat(p.Parts, []page.Part{s.gave()}, s.compositions())
-	}
-	p.Parts = append(p.Parts, s.caveats()...)
-	// Paper has no other place for it.
-	p.Parts = append(p.Parts, page.Part{Title: "Volume, machine and run", Lines: factLines(s.Run), Folded: s.drawing == nil && s.Run.Kind() == results.Check})
-	if s.Run.Kind() == results.Check {
-		p.Parts = append(p.Parts, s.topics()...)
-		p.Parts = append(p.Parts, folded(needParts(s.Verdict.Needs))...)
-	}
-	p.Parts = append(p.Parts, s.measured(), memory(s.Run))
-	if s.Detail == Full {
-		p.Parts = append(p.Parts, rounds(s.Run))
+	if r.Detail != Brief {
+		p.Parts = append(p.Parts, details(r, d)...)
 	}
 	return p
 }
 
-// folded makes details of parts.
+// mark returns the sign of a finding's outcome in a table row.
+func mark(f results.Finding) string {
+	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "?"}[statusWord(f)]
+}
+
+// latencyPart returns the latency table: one row per operation, in milliseconds.
+func latencyPart(r Report) page.Part {
+	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, Whole: true}
+	var excluded, variants bool
+	for _, op := range r.Operations() {
+		sign, status, threshold := " ", "", ""
+		if f := op.Finding; f != nil {
+			sign, status = mark(*f), f.Status.String()
+			threshold = fmt.Sprintf("%s %s %s", f.Limit.Stat, f.Limit.Op, measure.Amount(f.Limit.Bound, f.Limit.Unit))
+			if f.Limit.Unit == measure.Seconds {
+				threshold = fmt.Sprintf("%s %s %.6g", f.Limit.Stat, f.Limit.Op, f.Limit.Bound*1e3)
+			}
+			threshold += page.If(f.Excluded, "*")
+			excluded = excluded || f.Excluded
+		}
+		variants = variants || op.Variants > 1
+		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
+		p.Marks = append(p.Marks, status)
+	}
+	p.Rest = strings.TrimSpace(page.If(excluded, "* Without samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
+	return p
+}
+
+// operationTitle names an operation with the settings that it ran with.
+func operationTitle(op results.Operation) string {
+	switch cipher := op.Step.Parameters["cipher"]; {
+	case op.ID == profiles.PublishAck:
+		return op.Title + " (R3)" // the test cluster has three servers
+	case op.ID != profiles.LastChecksum || cipher == "":
+		return op.Title
+	case cipher == "none":
+		return op.Title + " (plaintext)"
+	}
+	return op.Title + " (encrypted)"
+}
+
+// resultsPart returns the thresholds that have no row in the latency table, those that did not
+// pass first. Of several thresholds on one metric it shows the most severe.
+func resultsPart(r Report) page.Part {
+	shown := map[string]bool{}
+	for _, op := range r.Operations() {
+		shown[op.ID] = true
+	}
+	thresholds := r.Verdict.Thresholds()
+	rank := func(t results.Threshold) int {
+		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, statusWord(t.Finding))
+	}
+	slices.SortStableFunc(thresholds, func(a, b results.Threshold) int { return rank(a) - rank(b) })
+	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, Whole: true}
+	for _, t := range thresholds {
+		if !shown[t.Metric] {
+			shown[t.Metric] = true
+			p.Rows = append(p.Rows, []string{mark(t.Finding) + " " + t.Title, observed(t.Finding), bound(t.Finding) + page.If(t.Excluded, "*")})
+			p.Marks = append(p.Marks, t.Status.String())
+		}
+	}
+	return p
+}
+
+// details returns everything below the summary. The parts that are not folded are specific to
+// the run: a soak test's timeline, what a server's memory was used for, and notes.
+func details(r Report, d *drawing) (parts []page.Part) {
+	run := r.Run
+	if timeline := results.TimelineOf(run, tableStretches); timeline != nil {
+		parts = append(parts, overTimePart(r, timeline, d))
+	}
+	if run.Kind() == results.Check {
+		parts = append(parts, compositionParts(run)...)
+	}
+	parts = append(parts, page.Items("Notes", notes(r)...))
+	open := parts
+	parts = problemParts(r.Verdict)
+	if run.Kind() == results.Check {
+		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Needs))
+	}
+	parts = append(parts,
+		page.Items("Informational", informational(r, true)...), page.Items("Not tested", results.Unseen(run)...),
+		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: factLines(run)},
+		measured(run, d), memory(run))
+	if r.Detail == Full {
+		parts = append(parts, rounds(run))
+	}
+	return append(open, folded(parts)...)
+}
+
+// folded marks parts as details.
 func folded(parts []page.Part) []page.Part {
 	for i := range parts {
 		parts[i].Folded = true
@@ -55,192 +136,59 @@ func folded(parts []page.Part) []page.Part {
 	return parts
 }
 
-// mostLimits is how many limits stand below the answer, unless more are not met.
-const mostLimits = 5
-
-// closest are the limits at level fail that are met, those with the least headroom first.
-func closest(v results.Verdict) []results.Finding {
-	met := slices.DeleteFunc(slices.Clone(v.Findings), func(f results.Finding) bool {
-		return f.Status != results.Pass || f.Headroom == nil || f.Limit == nil || f.Limit.Level != profiles.LevelFail
-	})
-	slices.SortStableFunc(met, byHeadroom)
-	return met
-}
-
-// limits are those that are not met, the worst first, and then those that are met with the least headroom.
-func (s story) limits() page.Part {
-	p := page.Part{Title: "Limits: " + countWords(s.Verdict.Findings), Columns: []string{"what", "status", "#observed", "#limit", "#headroom"}}
-	causes := s.causeNames()
-	if len(causes) > 1 {
-		p.Columns = append(p.Columns, "cause")
-	}
-	add := func(f results.Finding) {
-		row := []string{titleOf(f) + when(f), f.Word(), observed(f), bound(f), margin(f)}
-		if len(causes) > 1 {
-			row = append(row, causeName(f))
+// problemParts returns a part for each finding that has data and did not pass.
+func problemParts(v results.Verdict) (parts []page.Part) {
+	for _, f := range v.Problems() {
+		if !f.NoData {
+			parts = append(parts, page.Part{Status: f.Status.String(), Title: strings.ToUpper(f.Word()) + " " + titleOf(f), Lines: findingLines(f)})
 		}
-		p.Rows, p.Marks, p.Headroom = append(p.Rows, row), append(p.Marks, f.Status.String()), append(p.Headroom, reach(f))
-	}
-	for _, f := range slices.SortedStableFunc(slices.Values(s.Verdict.Findings), severity) {
-		if s.missed(f) {
-			add(f)
-		}
-	}
-	if met := closest(s.Verdict); s.Detail != Brief {
-		for _, f := range met[:min(len(met), max(0, mostLimits-len(p.Rows)))] {
-			add(f)
-		}
-	}
-	if len(s.Verdict.Findings) == 0 && s.Run.Kind() == results.Check {
-		p.Title, p.Lines = "Limits", page.Lines{{Value: "No limit was judged."}}
-	}
-	return p
-}
-
-// missed says whether a finding has a row of its own although it is not met: what was not measured, or changes nothing
-// in the verdict, has none.
-func (s story) missed(f results.Finding) bool {
-	return f.Status == results.Fail || f.Status != results.Pass && f.Limit != nil && !f.NoData && !(decided(s.Verdict) && f.Undecided)
-}
-
-// reach is how far a limit is kept or broken, as a page draws it: what was cut is as far beyond as can be told, and
-// what is undecided is nowhere.
-func reach(f results.Finding) float64 {
-	switch {
-	case f.Status == results.Inconclusive || f.Undecided:
-		return math.NaN()
-	case f.Headroom == nil, f.AtLeast && f.Status != results.Pass:
-		return 0
-	}
-	return *f.Headroom
-}
-
-// causeNames are those of limits that are not met.
-func (s story) causeNames() (names []string) {
-	for _, f := range s.Verdict.Findings {
-		if name := causeName(f); name != "" && s.missed(f) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-func causeName(f results.Finding) string {
-	if f.Cause == nil || f.Status == results.Pass {
-		return ""
-	}
-	return string(f.Cause.Name)
-}
-
-// causes are what does not hold, by what is to blame. What to do about the first one stands in the answer.
-func (s story) causes() (parts []page.Part) {
-	for i, t := range s.troubles {
-		word := strings.ToUpper(t.worst().Word())
-		p := page.Part{Status: t.worst().Status.String(), Title: word, Text: t.heading}
-		if name, evidence, found := strings.Cut(t.heading, ": "); found && name == causeName(t.worst()) {
-			p.Title, p.Text = word+" "+name, evidence
-		}
-		if !t.listed {
-			for _, f := range t.rows() {
-				if reason := reasonOf(t, f); reason != "" {
-					p.Lines.Add("reason", titleOf(f)+": "+reason)
-				}
-			}
-		}
-		p.Lines.Add("log", t.log...)
-		if i == 0 { // details have what the others mean
-			p.Lines.Add("for NATS", t.worst().Meaning)
-		} else {
-			p.Lines.Add("to do", t.advice)
-		}
-		parts = append(parts, p)
 	}
 	return parts
 }
 
-// gave is what the volume gave in plain figures, with what the workload asks of a disk; of a long run over its time.
-func (s story) gave() page.Part {
-	if s.timeline != nil {
-		return s.overTime()
-	}
-	p := page.Part{Title: "What this volume gave", Columns: []string{"figure", "#measured", "#asked"}, Rest: needsBeside(s.Report)}
-	for _, c := range s.Verdict.Carries {
-		p.Rows = append(p.Rows, []string{c.Title, carried(c), asked(c)})
-	}
-	return p
-}
-
-func carried(c results.Carried) string {
-	if c.AtLeast {
-		return "over " + figure(&c.Value, c.Unit)
-	}
-	return figure(&c.Value, c.Unit)
-}
-
-func asked(c results.Carried) string {
-	if c.Asked == nil {
-		return ""
-	}
-	return figure(c.Asked, c.Unit)
-}
-
-// caveats are what must be known besides: what was left out, notes, other servers and workloads, and what the run
-// could not see, which takes nothing of a fail away.
-func (s story) caveats() []page.Part {
-	skipped := page.Items("Limits that were not judged, because their steps were left out: "+strings.Join(s.Run.Skipped, ", "), s.Verdict.Skipped...)
-	informative := page.Items("For information, without a part in the verdict", s.informative()...)
-	unseen := page.Items("What this run could not see", s.unseen...)
-	skipped.Folded, informative.Folded, unseen.Folded = true, decided(s.Verdict), decided(s.Verdict)
-	return []page.Part{page.Items("Notes", s.notes...), informative, unseen, skipped}
-}
-
-// informative tells of limits held against informative steps: whether this volume carries other servers, and which
-// other workloads it does not.
-func (s story) informative() (lines []string) {
-	for _, f := range s.Verdict.Informative {
-		step, what := s.Run.Step(f.Step), "with "+f.Step
-		switch {
-		case step.Note != "":
-			what = fmt.Sprintf("with %s (%s)", measure.Counted(step.Slots, "I/O slot"), step.Note)
-		case f.Status == results.Pass:
+// thresholdParts returns a table of every threshold at every step, and their rationale.
+func thresholdParts(v results.Verdict) []page.Part {
+	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#95% CI", "#threshold", "#ID"}}
+	why := page.Part{Title: "Rationale"}
+	for _, f := range v.Findings {
+		if f.Limit == nil {
 			continue
 		}
-		lines = append(lines, fmt.Sprintf("%s: %s: %s", what, figuresOfLimit(f), outcome(f)))
+		table.Rows = append(table.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f) + " (" + string(f.Limit.Level) + ")", f.ID})
+		table.Marks = append(table.Marks, f.Status.String())
+		if line := (page.Line{Name: f.ID + " " + bound(f), Value: f.Meaning}); !slices.Contains(why.Lines, line) {
+			why.Lines.Add(line.Name, line.Value)
+		}
+	}
+	return []page.Part{table, why}
+}
+
+// carriedPart returns the profile's additional metrics.
+func carriedPart(r Report) page.Part {
+	p := page.Part{Title: "Further results", Columns: []string{"metric", "#measured", "#required"}}
+	if w := r.Run.Profile.Workload; w.Consumers > 0 {
+		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.Amount(float64(w.Consumers)*w.StateWrites(), measure.Count))
+	}
+	for _, c := range r.Verdict.Carries {
+		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Asked != nil, "%s", figure(c.Asked, c.Unit))})
+	}
+	return p
+}
+
+func carried(c results.Carried) string { return page.If(c.AtLeast, "> ") + figure(&c.Value, c.Unit) }
+
+// informational describes the thresholds of informative steps, such as an election with the I/O
+// semaphore of an older server: all that did not pass, or with all set, every one.
+func informational(r Report, all bool) (lines []string) {
+	for _, f := range r.Verdict.Informative {
+		step, with := r.Run.Step(f.Step), f.Step
+		if step.Note != "" {
+			version, _, _ := strings.Cut(step.Note, ":")
+			with = fmt.Sprintf("an I/O semaphore of %d (%s)", step.Slots, version)
+		}
+		if all || step.Note != "" && f.Status == results.Fail {
+			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, result(f), statusWord(f)))
+		}
 	}
 	return lines
-}
-
-func outcome(f results.Finding) string {
-	switch {
-	case f.Undecided || f.Status == results.Inconclusive:
-		return "undecided"
-	case f.Status == results.Pass:
-		return "met"
-	}
-	return "not met"
-}
-
-// topics are all limits, by what of a server they are about, each with its reason and what it means.
-func (s story) topics() (parts []page.Part) {
-	for _, t := range topics(s.Verdict.Findings) {
-		p := page.Part{Title: capital(t.name) + ": " + countWords(t.findings), Folded: true, Columns: []string{"what", "status", "#observed", "#95 % CI", "#limit", "#headroom", "#as --threshold takes it"}}
-		told := map[string]bool{}
-		for _, f := range t.findings {
-			p.Rows, p.Marks = append(p.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f), margin(f), limitText(f)}), append(p.Marks, f.Status.String())
-			why := f.Reason()
-			if f.Measured > 0 {
-				why += fmt.Sprintf(" (in %.3g s of measuring)", f.Measured)
-			}
-			if cause := causeOf(f); cause != "" {
-				why += "; cause: " + cause
-			}
-			if f.Meaning != "" && !told[f.Meaning] {
-				why += ". " + f.Meaning
-			}
-			told[f.Meaning] = true
-			p.Lines.Add(titleOf(f), why)
-		}
-		parts = append(parts, p)
-	}
-	return parts
 }

@@ -53,6 +53,9 @@ const (
 	noneWord = "NONE"
 )
 
+// mostLines is the length of the answer, so that it is on the first screen.
+const mostLines = 12
+
 // mostNamed is how many volumes besides the best an answer names for a workload.
 const mostNamed = 3
 
@@ -97,7 +100,7 @@ func (s Survey) told(v results.Volume, on string) string {
 func (s Survey) ranking(w results.Surveyed) page.Part {
 	p := page.Part{
 		Title:   w.Profile,
-		Text:    workload(w.Workload) + page.If(len(w.Slots) > 0, ", max_concurrent_io %s", joinInts(w.Slots)),
+		Text:    workload(w.Workload) + ", sync " + w.Workload.Sync + page.If(w.Workload.Cipher != "none", ", cipher %s", w.Workload.Cipher) + page.If(len(w.Slots) > 0, ", max_concurrent_io %s", joinInts(w.Slots)),
 		Columns: []string{strings.Join(s.By, ", "), "verdict", "#headroom", "closest limit"},
 	}
 	for _, v := range w.Volumes {
@@ -146,10 +149,10 @@ func failsWords(v results.Volume) string {
 	switch {
 	case v.Carries():
 		return ""
-	case v.Verdict.Status <= results.Warn:
-		return notJudged(v.Verdict)
+	case v.Verdict.Status == results.Incomplete || len(v.Verdict.Problems()) == 0:
+		return "not all thresholds were evaluated"
 	}
-	worst := troubles(v.Verdict)[0].worst()
+	worst := v.Verdict.Problems()[0]
 	words := statusWord(worst) + ": " + titleOf(worst)
 	if worst.Cause != nil {
 		words += " (" + string(worst.Cause.Name) + ")"
@@ -203,9 +206,9 @@ func topicTable(by []string, volumes []results.Volume) page.Part {
 	return surveyTable("limits, with the least headroom", by, volumes, func(v results.Volume) (names, cells []string) {
 		names, cells = append(names, "runs, and the headroom of each"), append(cells, strings.TrimSuffix(fmt.Sprint(len(v.Runs), ": ", headroomSpread(v)), ": "))
 		limits := slices.DeleteFunc(slices.Clone(v.Verdict.Findings), func(f results.Finding) bool { return f.Limit == nil })
-		for _, t := range topics(limits) {
-			worst := slices.MinFunc(t.findings, severity)
-			names, cells = append(names, t.name), append(cells, strings.TrimSpace(worst.Status.String()+" "+margin(worst)))
+		for _, topic := range results.GroupBy(limits, func(f results.Finding) string { return f.Topic }) {
+			worst := slices.MinFunc(topic, results.BySeverity)
+			names, cells = append(names, worst.Topic), append(cells, strings.TrimSpace(worst.Status.String()+" "+margin(worst)))
 		}
 		return names, cells
 	})

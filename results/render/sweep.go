@@ -11,35 +11,13 @@ import (
 	"storebench/results/page"
 )
 
-// swept are the figures of every cell, and what they show.
-func (s story) swept() []page.Part {
-	return slices.Concat(matrices(s.Document), s.wholes(), s.findings())
-}
-
-// foundLines are what a sweep found, without the reasons.
-func (s story) foundLines() (lines page.Lines) {
-	for _, f := range s.found {
-		lines.Add(f.name, f.what)
+func sweepPage(r Report) page.Page {
+	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: "SWEEP", Value: sweptSentences[r.Verdict.Status]}}}
+	for _, f := range foundBy(r.Document) {
+		p.Lines.Add(f.name, f.what)
 	}
-	all := len(lines)
-	for len(lines.Text()) > mostLines/2 {
-		lines = lines[:len(lines)-1]
-	}
-	lines.Add("and", page.If(all > len(lines), "%s, below", measure.Counted(all-len(lines), "more finding")))
-	return lines
-}
-
-// findings are what a run found with the reasons. Lines for nats.conf stand alone, to be copied.
-func (s story) findings() (parts []page.Part) {
-	why := page.Part{Title: "What was found, and why"}
-	for _, f := range s.found {
-		if f.conf != "" {
-			parts = append(parts, page.Part{Title: "For nats.conf, based on these measurements", Code: f.conf})
-			continue
-		}
-		why.Lines.Add(f.name, f.what+": "+f.reason)
-	}
-	return append(parts, why)
+	p.Parts = slices.Concat(matrices(r.Document), wholes(r.Run))
+	return p
 }
 
 // sweptWords say what was varied and what was not.

@@ -1,26 +1,166 @@
 package render
 
 import (
+	"fmt"
 	"io"
+	"slices"
+	"strings"
 
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"storebench/results"
 	"storebench/results/page"
+	"storebench/results/render/html"
 )
 
-var _ = register(Format{Name: "text", Render: renderText, Compare: compareText, Survey: surveyText})
+var (
+	_ = register(Format{Name: "text", Render: renderText, Compare: compareText, Survey: surveyText})
+	_ = register(Format{Name: "brief", Render: renderBrief})
+)
 
-// renderText writes the answer first, and of a long report once more where a terminal shows it: last.
+// The size of a check's summary: one terminal screen.
+const (
+	screenLines   = 35
+	screenColumns = 80
+)
+
+// minResultRows is how many rows of the second table are shown before notes get space, and
+// maxPassedRows how many it has if all passed.
+const minResultRows, maxPassedRows = 4, 7
+
+// renderText writes the summary of a check with the verdict last, next to the prompt. With
+// full detail, everything else comes before it.
 func renderText(w io.Writer, r Report) error {
-	p := pageOf(tell(r))
-	if r.Detail != Full {
-		p = p.Open()
+	if r.Run.Kind() != results.Check {
+		p := pageOf(r, nil)
+		if r.Detail != Full {
+			p = p.Open()
+		}
+		return p.Text(w)
 	}
-	if err := p.Text(w); err != nil || r.Detail == Brief || p.Lines[0].Name != verdictWord(r.Verdict) {
-		return err
+	lines := summaryLines(r, page.Painter(w))
+	if r.Detail == Full {
+		if err := (page.Page{Parts: details(r, nil)}).Text(w); err != nil {
+			return err
+		}
+		lines = append([]string{""}, lines...)
 	}
-	if _, err := io.WriteString(w, "\n"); err != nil {
-		return err
-	}
-	return page.Page{Status: p.Status, Lines: page.Lines{{Name: "VERDICT", Value: headline(r) + ": " + sentence(r)}}}.Text(w)
+	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
+	return err
+}
+
+// renderBrief writes only the verdict, for a container's termination message.
+func renderBrief(w io.Writer, r Report) error {
+	r.Detail = Brief
+	return renderText(w, r)
 }
 
 func compareText(w io.Writer, c Comparison) error { return comparePage(c, false).Text(w) }
+
+// summaryLines returns the summary of a check. By default it fits screenLines: texts are cut to
+// a few lines each, and notes and the second table take what is left.
+func summaryLines(r Report, paint func(status, word string) string) []string {
+	limit := func(lines int) int {
+		if r.Detail != Usual {
+			return screenLines
+		}
+		return lines
+	}
+	word := verdictWord(r.Verdict)
+	verdict := wrap(word+"  ", sentence(r), 2)
+	verdict[0] = strings.Replace(verdict[0], word, paint(r.Verdict.Status.String(), word), 1)
+	verdict = append(verdict, wrap(strings.Repeat(" ", len(word)+2), tally(r), 2)...)
+	for _, line := range explanation(r) {
+		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3}[line.Name]))...)
+	}
+	if r.Detail == Brief {
+		return verdict
+	}
+
+	var top, bottom []string
+	for _, line := range header(r.Run) {
+		top = append(top, wrap(fmt.Sprintf("%-10s", line.Name), line.Value, limit(2))...)
+	}
+	latency := latencyPart(r)
+	top = slices.Concat(top, []string{""}, tableLines(latency, paint))
+	if latency.Rest != "" {
+		top = append(top, wrap("  ", latency.Rest, 1)...)
+	}
+	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r.Run), 1))
+	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table's head
+
+	table := resultsPart(r)
+	if r.Detail == Usual {
+		for _, note := range slices.Concat(runNotes(r.Run), informational(r, false)) {
+			if lines := wrap("Note: ", period(note), 2); free-len(lines) >= minResultRows {
+				bottom, free = append(bottom, lines...), free-len(lines)
+			}
+		}
+		table = truncated(table, free)
+	}
+	if len(table.Rows) > 0 {
+		top = slices.Concat(top, []string{""}, tableLines(table, paint))
+	}
+	if table.Rest != "" {
+		top = append(top, "  "+table.Rest)
+	}
+	return slices.Concat(top, bottom, []string{""}, verdict)
+}
+
+// truncated cuts a table to at most limit lines, including one that counts the rows left out.
+func truncated(p page.Part, limit int) page.Part {
+	problems := len(p.Marks)
+	if i := slices.Index(p.Marks, results.Pass.String()); i >= 0 {
+		problems = i
+	}
+	if limit = min(limit, max(problems, maxPassedRows)+1); len(p.Rows) > limit {
+		keep := max(0, limit-1)
+		p.Rows, p.Rest = p.Rows[:keep], fmt.Sprintf("%d more: storebench report -v", len(p.Rows)-keep)
+	}
+	return p
+}
+
+// tableLines aligns a table whose rows begin with a mark. The first column takes the width that
+// the others leave, and the last one is at least as wide as a usual threshold.
+func tableLines(p page.Part, paint func(status, word string) string) (lines []string) {
+	rows := append([][]string{p.Header()}, p.Rows...)
+	widths := slices.Repeat([]int{5}, len(p.Columns))
+	widths[0], widths[len(widths)-1] = screenColumns, 12
+	for c := 1; c < len(widths); c++ {
+		for _, row := range rows {
+			widths[c] = max(widths[c], text.RuneWidthWithoutEscSequences(row[c]))
+		}
+		widths[0] -= widths[c] + 2
+	}
+	for i, row := range rows {
+		line := text.Pad(text.Snip(html.Visible(row[0]), widths[0], "…"), widths[0], ' ')
+		if sign, _, _ := strings.Cut(line, " "); i > 0 && sign != "" {
+			line = paint(p.Mark(i-1), sign) + line[len(sign):]
+		}
+		for c, cell := range row[1 : len(row)-1] {
+			line += "  " + text.AlignRight.Apply(cell, widths[c+1])
+		}
+		lines = append(lines, strings.TrimRight(line+"  "+row[len(row)-1], " "))
+	}
+	return lines
+}
+
+// wrap folds body after prefix with a hanging indent, and cuts it to at most limit lines.
+func wrap(prefix, body string, limit int) []string {
+	width := screenColumns - len(prefix)
+	var lines []string
+	for word := range strings.FieldsSeq(html.Visible(body)) {
+		if last := len(lines) - 1; last >= 0 && text.RuneWidthWithoutEscSequences(lines[last]+" "+word) <= width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, text.Snip(word, width, "…"))
+		}
+	}
+	if len(lines) > limit {
+		lines = append(lines[:limit-1], text.Snip(lines[limit-1]+" "+lines[limit], width, "…"))
+	}
+	for i := range lines {
+		lines[i], prefix = prefix+lines[i], strings.Repeat(" ", len(prefix))
+	}
+	return lines
+}

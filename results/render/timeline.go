@@ -22,19 +22,15 @@ func stood(share float64) string {
 	return page.If(share != 0, "%.2g %%", 100*share)
 }
 
-// clock is the time of day so many seconds into the run.
-func (s story) clock(seconds float64) string {
-	return page.Clock(s.Run.Started.Add(after(seconds)).UTC())
-}
-
-// overTime is a long run stretch by stretch, and last as a whole.
-func (s story) overTime() page.Part {
-	p, whole := page.Part{Title: "What this volume gave over time", Columns: []string{"from (UTC)"}}, []string{"all"}
-	for _, f := range s.timeline.Figures {
+// overTimePart is a long run stretch by stretch, and last as a whole.
+func overTimePart(r Report, timeline *results.Timeline, d *drawing) page.Part {
+	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(after(seconds)).UTC()) }
+	p, whole := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
+	for _, f := range timeline.Figures {
 		p.Columns, whole = append(p.Columns, "#"+f.Title), append(whole, carried(f))
 	}
-	for _, stretch := range s.timeline.Stretches {
-		row := []string{s.clock(stretch.At)}
+	for _, stretch := range timeline.Stretches {
+		row := []string{clock(stretch.At)}
 		for _, f := range stretch.Figures {
 			if f == nil {
 				row = append(row, "")
@@ -44,14 +40,14 @@ func (s story) overTime() page.Part {
 		}
 		p.Rows = append(p.Rows, append(row, stood(stretch.Stalled)))
 	}
-	p.Columns, p.Rows = append(p.Columns, "#stood still"), append(p.Rows, append(whole, stood(s.timeline.Stalled)))
-	c := timelineChart(s.Run)
-	if s.Verdict.Cliff != nil {
-		slower := "slower from " + s.clock(s.Verdict.Cliff.At) + " on"
+	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(whole, stood(timeline.Stalled)))
+	c := timelineChart(r.Run)
+	if r.Verdict.Cliff != nil {
+		slower := "slower from " + clock(r.Verdict.Cliff.At) + " on"
 		p.Text = capital(slower) + "."
-		c.Syncs, c.marks = []float64{s.Verdict.Cliff.At}, []htmlMark{{"sync", slower}}
+		c.Syncs, c.marks = []float64{r.Verdict.Cliff.At}, []htmlMark{{"sync", slower}}
 	}
-	p.Figure = s.draw(c)
+	p.Figure = d.draw(c)
 	return p
 }
 
@@ -59,7 +55,7 @@ func (s story) overTime() page.Part {
 func timelineChart(run *results.Run) chart {
 	line := results.TimelineOf(run, chartStretches)
 	c := chart{
-		Kind: "time", Unit: measure.Seconds, caption: "The figures over time", x: "time of the run",
+		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", x: "time of the run",
 		words: func(x float64) string { return after(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
 	}
 	for _, s := range line.Stretches {

@@ -4,8 +4,8 @@
 		<properties>
 			<property name="verdict" value="INCONCLUSIVE"></property>
 		</properties>
-		<testcase name="a limit was judged" classname="storebench." time="0">
-			<error message="no limit was judged" type="inconclusive"></error>
+		<testcase name="all thresholds were evaluated" classname="storebench." time="0">
+			<error message="This run cannot tell whether the volume sustains the workload." type="inconclusive"></error>
 		</testcase>
 	</testsuite>
 </testsuites>

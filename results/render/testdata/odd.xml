@@ -23,7 +23,7 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 	<testsuite name="odd size=8KiB" tests="3" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
@@ -36,34 +36,34 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="odd.lost rate &gt; 1/s" classname="storebench.small.odd.size=8KiB" time="1.000">
-			<system-out><![CDATA[WARN odd.lost rate > 1/s
-limit: odd.lost rate > 1/s
-at: odd size=8KiB
-observed: 0/s [≥ 0/s], in 1 s of measuring
-reason: not enough data: the limit lies within the 95 % CI over 1 round; a longer --duration may decide it
-for NATS: Nothing.
-to do: run it again with a longer --duration on a quiet machine
+		<testcase name="odd lost" classname="storebench.small.odd.size=8KiB" time="1.000">
+			<system-out><![CDATA[WARN odd lost
+Threshold: odd.lost rate > 1/s
+Step: odd size=8KiB
+Result: 0/s (95% CI ≥ 0/s), measured for 1 s
+Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it
+Impact: Nothing.
+Fix: run it again with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
-		<testcase name="odd.huge value &lt; 1KiB" classname="storebench.small.odd.size=8KiB" time="3.000">
-			<system-out><![CDATA[WARN odd.huge value < 1KiB
-limit: odd.huge value < 1KiB
-at: odd size=8KiB
-observed: 4194304 TiB, in 3 s of measuring
-reason: over the limit in the worst of 3 rounds
-cause: unknown: this system has neither pressure figures (PSI) nor counters of the block device
-for NATS: Nothing.
-to do: run it again with a longer --duration, and look at the rounds with --verbose
+		<testcase name="odd huge" classname="storebench.small.odd.size=8KiB" time="3.000">
+			<system-out><![CDATA[WARN odd huge
+Threshold: odd.huge value < 1KiB
+Step: odd size=8KiB
+Result: 4194304 TiB, measured for 3 s
+Reason: above the threshold in the worst of 3 rounds
+Cause: cause unknown: this system has neither pressure figures (PSI) nor counters of the block device
+Impact: Nothing.
+Fix: run it again with a longer --duration, and inspect the rounds with --verbose
 ]]></system-out>
 		</testcase>
-		<testcase name="odd.missing p99.9 &lt; 1s" classname="storebench.small.odd.size=8KiB" time="0.000">
-			<error message="no data: no round of this step got this far, limit p99.9 &lt; 1 s" type="inconclusive"><![CDATA[odd.missing p99.9 < 1s
-limit: odd.missing p99.9 < 1s
-at: odd size=8KiB
-reason: no data: no round of this step got this far
-for NATS: Nothing.
-to do: run it again; if it stays inconclusive, remove what the reason names
+		<testcase name="odd missing, p99.9" classname="storebench.small.odd.size=8KiB" time="0.000">
+			<error message="no data: no round of this step got this far, threshold p99.9 &lt; 1 s" type="inconclusive"><![CDATA[odd missing, p99.9
+Threshold: odd.missing p99.9 < 1s
+Step: odd size=8KiB
+Reason: no data: no round of this step got this far
+Impact: Nothing.
+Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
 	</testsuite>

@@ -35,13 +35,13 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="Raft groups" classname="storebench.small.election-storm.groups=1190" time="0.000">
-			<failure message="observed 1,090 [1,090 to 1,190], limit value &gt;= 2,000, cause device" type="fail"><![CDATA[Raft groups
-at: election-storm groups=1190
-observed: 1,090 [1,090 to 1,190]
-reason: at 1,190 groups: Election storm of 1,190 Raft groups: 4.17 s, limit < 4 s
-cause: device: nvme1n1 was 98 % busy; a flush took 30 ms on average; a write took 2 ms on average
-for NATS: Groups stand for election again.
-to do: take a volume whose device flushes faster (more provisioned IOPS, a local disk, a cache that survives a power cut), or put fewer streams and Raft groups on it
+			<failure message="observed 1,090, threshold value &gt;= 2,000, cause device" type="fail"><![CDATA[Raft groups
+Step: election-storm groups=1190
+Result: 1,090 (95% CI 1,090 to 1,190)
+Reason: at 1,190 groups: Election storm of 1,190 Raft groups: 4.17 s, limit < 4 s
+Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30 ms; mean device write latency 2 ms
+Impact: Groups stand for election again.
+Fix: use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it
 ]]></failure>
 		</testcase>
 	</testsuite>

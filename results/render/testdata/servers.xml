@@ -3,7 +3,7 @@
 	<testsuite name="election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
-			<property name="verdict" value="PASS 2.00× on small/3"></property>
+			<property name="verdict" value="PASS"></property>
 			<property name="profile" value="small/3"></property>
 			<property name="volume" value="/data/jetstream"></property>
 			<property name="file-system" value="ext4"></property>
@@ -15,7 +15,7 @@
 	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
-			<property name="verdict" value="PASS 2.00× on small/3"></property>
+			<property name="verdict" value="PASS"></property>
 			<property name="profile" value="small/3"></property>
 			<property name="volume" value="/data/jetstream"></property>
 			<property name="file-system" value="ext4"></property>
@@ -23,7 +23,7 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 </testsuites>

@@ -12,11 +12,11 @@
 		</properties>
 		<testcase name="The volume does not persist data" classname="storebench.small" time="0.000">
 			<failure message="the mount option nobarrier turns flushing off, cause file system" type="fail"><![CDATA[The volume does not persist data
-at: the whole run
-reason: the mount option nobarrier turns flushing off
-cause: file system: the mount option nobarrier turns flushing off
-for NATS: acknowledged messages, votes and terms are gone after a power cut or a restart of the machine; Raft relies on them
-to do: take a volume that keeps what it acknowledged, or mount it without the option that turns that off
+Step: the whole run
+Reason: the mount option nobarrier turns flushing off
+Cause: file system: the mount option nobarrier turns flushing off
+Impact: acknowledged messages, votes and terms are lost on power loss or reboot
+Fix: use a persistent volume, or remove the mount option that disables durability
 ]]></failure>
 		</testcase>
 	</testsuite>
@@ -30,22 +30,22 @@ to do: take a volume that keeps what it acknowledged, or mount it without the op
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="The volume stopped answering" classname="storebench.small.election-storm" time="0.000">
-			<failure message="stalled after 9s: no answer from process 4711, which is blocked in the kernel and was left behind, cause device" type="fail"><![CDATA[The volume stopped answering
-at: election-storm
-reason: stalled after 9s: no answer from process 4711, which is blocked in the kernel and was left behind
-cause: device: no answer from process 4711, which is blocked in the kernel and was left behind
-for NATS: a server on this volume stands still: its connections wait, its publishes are not acknowledged, and its Raft groups lose their leaders
-to do: find out why it stopped answering before anything else: the kernel's log of this machine (dmesg), and the state of the storage behind the volume
+		<testcase name="I/O hang" classname="storebench.small.election-storm" time="0.000">
+			<failure message="stalled after 9s: no answer from process 4711, which is blocked in the kernel and was left behind, cause device" type="fail"><![CDATA[I/O hang
+Step: election-storm
+Reason: stalled after 9s: no answer from process 4711, which is blocked in the kernel and was left behind
+Cause: device: no answer from process 4711, which is blocked in the kernel and was left behind
+Impact: a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders
+Fix: find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume
 ]]></failure>
 		</testcase>
 		<testcase name="Election storm of 2,000 Raft groups" classname="storebench.small.election-storm" time="0.000">
-			<error message="no data: no round of this step was measured, limit max &lt; 4 s" type="inconclusive"><![CDATA[Election storm of 2,000 Raft groups
-limit: term-vote.election max < 4s
-at: election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots
-reason: no data: no round of this step was measured
-for NATS: A group that is not done within 4 s stands for election again.
-to do: run it again; if it stays inconclusive, remove what the reason names
+			<error message="no data: no round of this step was measured, threshold max &lt; 4 s" type="inconclusive"><![CDATA[Election storm of 2,000 Raft groups
+Threshold: term-vote.election max < 4s
+Step: election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots
+Reason: no data: no round of this step was measured
+Impact: A group that is not done within 4 s stands for election again.
+Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
 	</testsuite>
@@ -60,7 +60,7 @@ to do: run it again; if it stays inconclusive, remove what the reason names
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync.fdatasync rate &gt; 500/s" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 </testsuites>

@@ -12,19 +12,19 @@
 		</properties>
 		<testcase name="The run was interrupted" classname="storebench.small" time="0.000">
 			<error message="interrupted after 12.3s: before all was measured" type="inconclusive"><![CDATA[The run was interrupted
-at: the whole run
-reason: interrupted after 12.3s: before all was measured
-for NATS: what was measured before is kept
-to do: run it again and let it end
+Step: the whole run
+Reason: interrupted after 12.3s: before all was measured
+Impact: what was measured before is kept
+Fix: run it again and let it finish
 ]]></error>
 		</testcase>
 		<testcase name="every cell was measured" classname="storebench.small" time="0.000">
 			<error message="observed 2" type="inconclusive"><![CDATA[every cell was measured
-at: the whole run
-observed: 2
-reason: 1 of 3 cells have no data: term-vote io-semaphore=64
-for NATS: the table has gaps; its other cells are valid
-to do: run it again; if it stays inconclusive, remove what the reason names
+Step: the whole run
+Result: 2
+Reason: 1 of 3 cells have no data: term-vote io-semaphore=64
+Impact: the table has gaps; its other cells are valid
+Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
 	</testsuite>

@@ -213,7 +213,7 @@ func newEngine(req Request, p *plan, profile profiles.Profile) *engine {
 		req: req, plan: p, deadline: now.Add(budget), grounds: groundsOf(req, p),
 		rand: rand.New(rand.NewPCG(req.Seed, 1)),
 	}
-	slots := results.Slots{Source: req.SlotsSource}
+	slots := results.Slots{Source: req.SlotsSource, Version: req.Judged}
 	if p.sweep == nil {
 		slots.Judged = p.slots(req.Options)
 	}

@@ -254,8 +254,8 @@ func TestTargets(t *testing.T) {
 	if r := run.Raft; r == nil || r.Linked || r.Server != run.Tool.NATSServer || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
 		t.Errorf("the run's servers are %+v", run.Raft)
 	}
-	if !run.Verdict.Partial || !slices.Equal(run.Verdict.Skipped, snapshotLimits) {
-		t.Errorf("partial %v, skipped %v; want %v left out", run.Verdict.Partial, run.Verdict.Skipped, snapshotLimits)
+	if !slices.Equal(run.Verdict.Skipped, snapshotLimits) {
+		t.Errorf("%s, skipped %v; want %v left out", run.Verdict.Status, run.Verdict.Skipped, snapshotLimits)
 	}
 	requireSays(t, a.Stdout, "step meta-snapshot was left out", "lie on one file system")
 }

@@ -229,7 +229,8 @@ func (c *Checkup) addFlushes() {
 		return
 	}
 	verdict := results.Judge(run)
-	slow := verdict.Status == results.Fail || verdict.Status == results.Warn
+	status := verdict.Measured() // doctor runs only the fsync step
+	slow := status == results.Fail || status == results.Warn
 	said := flushWords(run)
 	for _, f := range c.Findings {
 		if f.Is(finding.Device) {
@@ -250,9 +251,9 @@ func (c *Checkup) addFlushes() {
 		return
 	}
 	f := finding.Device.On("the machine of "+run.Volume.Path).Says("flushes take too long beside %s", run.Volume.Path)
-	f.Status, f.Certainty, f.Since, f.For = verdict.Status, finding.Likely, c.Seen.At, []string{said}
+	f.Status, f.Certainty, f.Since, f.For = status, finding.Likely, c.Seen.At, []string{said}
 	for _, found := range verdict.Findings {
-		if found.Status == verdict.Status && found.Cause != nil {
+		if found.Status == status && found.Cause != nil {
 			f.For = append(f.For, found.Cause.Evidence...)
 		}
 	}

@@ -1,0 +1,226 @@
+package render
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"storebench/internal/cause"
+	"storebench/internal/measure"
+	"storebench/profiles"
+	"storebench/results"
+)
+
+func readRun(t *testing.T, file string) *results.Run {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run, err := results.Read(file, bytes.NewReader(data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return run
+}
+
+// checkSummary asserts what the default report of every check must have.
+func checkSummary(t *testing.T, r Report) {
+	t.Helper()
+	text := textOf(t, r)
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	if len(lines) > 35 {
+		t.Errorf("%d lines:\n%s", len(lines), text)
+	}
+	for _, line := range lines {
+		if n := utf8.RuneCountInString(line); n > 80 {
+			t.Errorf("%d columns: %s", n, line)
+		}
+	}
+	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", ". block write  ", ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
+		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
+			t.Errorf("%d lines begin with %q:\n%s", n, start, text)
+		}
+	}
+	last := text[strings.LastIndex(text, "\n\n")+2:]
+	if !strings.HasPrefix(last, verdictWord(r.Verdict)+"  ") {
+		t.Errorf("the verdict is not last:\n%s", text)
+	}
+	for _, name := range []string{"Cause", "Impact", "Fix"} {
+		if got, want := strings.Contains(last, "\n"+name+" "), r.Verdict.Status != results.Pass; got != want {
+			t.Errorf("has a line %s: %v, want %v\n%s", name, got, want, last)
+		}
+	}
+}
+
+func TestSummaryOfRecordedRuns(t *testing.T) {
+	files, err := filepath.Glob("../testdata/corpus/*-raft-1.json.zst")
+	if err != nil || len(files) == 0 {
+		t.Fatal("no recorded runs", err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			run := readRun(t, file)
+			r := NewReport(run)
+			checkSummary(t, r)
+			var summary bytes.Buffer
+			if err := renderSummary(&summary, r); err != nil || summary.Len() >= 20_000 {
+				t.Errorf("the JSON summary has %d bytes, error %v", summary.Len(), err)
+			}
+
+			run.Volume.Path = strings.Repeat("/long directory name", 20)
+			run.Notes = slices.Repeat([]string{strings.Repeat("a long note ", 40)}, 10)
+			checkSummary(t, r)
+
+			const terminationMessage = 4096 // bytes that Kubernetes keeps
+			r.Detail = Brief
+			if n := len(textOf(t, r)); n > terminationMessage {
+				t.Errorf("the brief report has %d bytes", n)
+			}
+		})
+	}
+}
+
+func TestSummaryOfFixtures(t *testing.T) {
+	for _, fixture := range fixtures {
+		if run := fixture.make(t); run.Kind() == results.Check {
+			t.Run(fixture.name, func(t *testing.T) { checkSummary(t, NewReport(run)) })
+		}
+	}
+}
+
+func TestSummaryJSON(t *testing.T) {
+	_, data := rendered(t, "summary", readRun(t, "../testdata/corpus/flush-15-ms-raft-1.json.zst"))
+	var got struct {
+		Verdict string
+		Metrics map[string]struct {
+			P50, P99, P999, Max *float64
+			Count               int
+		}
+		Thresholds []struct {
+			ID, Status  string
+			Value, Warn *float64
+		}
+	}
+	if err := json.Unmarshal(data, &got); err != nil {
+		t.Fatal(err)
+	}
+	if got.Verdict != "warn" {
+		t.Errorf("verdict %q, want warn", got.Verdict)
+	}
+	for _, id := range []string{"fsync", "block_write", "last_checksum", "write_full_state"} {
+		if _, ok := got.Metrics[id]; !ok {
+			t.Errorf("metric %s is missing", id)
+		}
+	}
+	fsync := got.Metrics["fsync"]
+	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil || *fsync.P50 < .015 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
+		t.Errorf("fsync on a volume with a 15 ms flush: %s", data)
+	}
+	seen := map[string]bool{}
+	for _, threshold := range got.Thresholds {
+		if seen[threshold.ID] {
+			t.Errorf("threshold %s appears twice", threshold.ID)
+		}
+		seen[threshold.ID] = true
+		if threshold.ID == "fsync.p99" && (threshold.Status != "warn" || *threshold.Warn != .01 || *threshold.Value != *fsync.P99) {
+			t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
+		}
+	}
+	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "write_throughput"} {
+		if !seen[id] {
+			t.Errorf("threshold %s is missing", id)
+		}
+	}
+}
+
+func TestPercentileCells(t *testing.T) {
+	for samples, want := range map[int]string{
+		0: "- - - - 0", 1: "- - - 2.00 1", 99: "2.00 - - 2.00 99", 100: "2.00 2.00 - 2.00 100", 1000: "2.00 2.00 2.00 2.00 1,000",
+	} {
+		recorder := measure.NewRecorder(1, 1e9)
+		for range samples {
+			recorder.Shard(0).Record(0, 2e6)
+		}
+		p := results.PercentilesOf([]measure.Round{{Distribution: recorder.Distribution()}})
+		if got := strings.Join(percentileCells(p), " "); got != want {
+			t.Errorf("%d samples: %q, want %q", samples, got, want)
+		}
+	}
+}
+
+// TestExplanation checks which of several problems gives the cause and the fix.
+func TestExplanation(t *testing.T) {
+	limit := &profiles.Limit{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
+	device := &cause.Cause{Name: cause.Device}
+	slow := results.Finding{Title: "slow", Limit: limit, Status: results.Fail, Cause: device, Headroom: new(.5)}
+	warned := results.Finding{Title: "warned", Limit: limit, Status: results.Warn, Cause: device, Headroom: new(.9)}
+	noisy := results.Finding{Title: "noisy", Limit: limit, Status: results.Warn, Undecided: true, Headroom: new(.1)}
+	unmeasured := results.Finding{Title: "unmeasured", Limit: limit, Status: results.Inconclusive, NoData: true}
+	incident := func(kind results.IncidentKind) results.Finding {
+		return results.Judge(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
+	}
+	for _, tt := range []struct {
+		findings   []results.Finding
+		cause, fix string
+	}{
+		{[]results.Finding{warned, unmeasured, slow}, "slow", "Use a volume"},
+		{[]results.Finding{noisy, warned}, "warned", "Use a volume"},
+		{[]results.Finding{slow, incident(results.Stalled)}, "I/O hang", "Find out why"},
+		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free space"},
+	} {
+		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
+		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[len(got)-1].Value, tt.fix) {
+			t.Errorf("%v, want cause %q and fix %q", got, tt.cause, tt.fix)
+		}
+	}
+}
+
+// TestSkippedStepIsIncomplete also covers a step that has no threshold.
+func TestSkippedStepIsIncomplete(t *testing.T) {
+	for _, fixture := range fixtures {
+		run := fixture.make(t)
+		if run.Kind() != results.Check {
+			continue
+		}
+		run.Skipped = append(run.Skipped, "dir-sync")
+		want := fixture.want
+		if want == results.Pass || want == results.Warn {
+			want = results.Incomplete
+		}
+		if got := NewReport(run).Verdict.Status; got != want {
+			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, got, want)
+		}
+		if _, junit := rendered(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
+			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
+		}
+	}
+}
+
+func TestMargin(t *testing.T) {
+	less, more := &profiles.Limit{Op: profiles.Less}, &profiles.Limit{Op: profiles.Greater}
+	for _, tt := range []struct {
+		limit    *profiles.Limit
+		headroom float64
+		atLeast  bool
+		want     string
+	}{
+		{less, 1, false, "1.00×"},
+		{less, 1234, false, "1,234×"},
+		{less, .25, false, "4.00× over"},
+		{more, .25, false, "4.00× short"},
+		{less, .25, true, "≥ 4.00× over"},
+		{less, .9999, true, ""},
+		{less, 1e-12, false, "over 1,000,000×"},
+	} {
+		if got := margin(results.Finding{Status: results.Fail, Limit: tt.limit, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
+			t.Errorf("headroom %g: %q, want %q", tt.headroom, got, tt.want)
+		}
+	}
+}

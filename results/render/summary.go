@@ -1,0 +1,83 @@
+package render
+
+import (
+	"io"
+	"strings"
+	"time"
+
+	"storebench/internal/measure"
+	"storebench/profiles"
+	"storebench/results"
+)
+
+var _ = register(Format{Name: "summary", Render: renderSummary})
+
+// summaryJSON is what --json prints: a few kB for jq, unlike the result file. Latencies are in
+// seconds, and a value that is not known is null.
+type summaryJSON struct {
+	Verdict  results.Status    `json:"verdict"`
+	Cause    string            `json:"cause,omitempty"`
+	Impact   string            `json:"impact,omitempty"`
+	Fix      string            `json:"fix,omitempty"`
+	ID       string            `json:"id"`
+	Started  time.Time         `json:"started"`
+	Duration float64           `json:"duration"`
+	Profile  string            `json:"profile"`
+	Labels   map[string]string `json:"labels,omitempty"`
+	Volume   volumeJSON        `json:"volume"`
+	Workload profiles.Workload `json:"workload"`
+	Server   serverJSON        `json:"server"`
+	// Metrics has the rows of the latency table by metric ID.
+	Metrics      map[string]results.Percentiles `json:"metrics"`
+	Thresholds   []thresholdJSON                `json:"thresholds"`
+	SkippedSteps []string                       `json:"skipped_steps"`
+}
+
+type volumeJSON struct {
+	Path       string `json:"path"`
+	FileSystem string `json:"file_system"`
+	Device     string `json:"device"`
+	FreeBytes  int64  `json:"free_bytes"`
+	Durability string `json:"durability"`
+}
+
+type serverJSON struct {
+	Version     string `json:"version"`
+	IOSemaphore []int  `json:"io_semaphore"`
+}
+
+// thresholdJSON passes if "Value Op Warn" and "Value Op Fail" hold with confidence.
+type thresholdJSON struct {
+	ID     string         `json:"id"`
+	Status results.Status `json:"status"`
+	Value  *float64       `json:"value"`
+	Unit   measure.Unit   `json:"unit,omitempty"`
+	Op     profiles.Op    `json:"op"`
+	Warn   *float64       `json:"warn"`
+	Fail   *float64       `json:"fail"`
+	Step   string         `json:"step,omitempty"`
+}
+
+func renderSummary(w io.Writer, r Report) error {
+	run, v := r.Run, r.Run.Volume
+	s := summaryJSON{
+		Verdict: r.Verdict.Status, ID: run.ID, Started: run.Started, Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
+		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Slots.Judged},
+		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, string(v.Persistence.State)},
+		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
+	}
+	for _, line := range explanation(r) {
+		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value
+	}
+	for _, op := range r.Operations() {
+		s.Metrics[op.ID] = op.Percentiles
+	}
+	for _, t := range r.Verdict.Thresholds() {
+		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Limit.Unit, t.Limit.Op, t.Warn, t.Fail, t.Step})
+	}
+	for _, f := range capacities(r.Verdict) {
+		id := "max_" + strings.ReplaceAll(run.Plan.Dimension(f).Name, "-", "_")
+		s.Thresholds = append(s.Thresholds, thresholdJSON{id, f.Status, f.Observed, f.Unit, f.Limit.Op, nil, &f.Limit.Bound, ""})
+	}
+	return writeJSON(w, s)
+}

@@ -1,0 +1,163 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/cause"
+	"storebench/internal/measure"
+	"storebench/results"
+	"storebench/results/page"
+)
+
+// verdictWord returns the verdict in capitals, such as PASS.
+func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.String()) }
+
+// sentence states the verdict.
+func sentence(r Report) string {
+	v := r.Verdict
+	switch {
+	case r.Run.Needs:
+		return needsSentence(r)
+	case v.Status == results.Incomplete:
+		return "Nothing failed, but skipped steps leave the volume unqualified."
+	case r.Run.Plan != nil:
+		return planSentence(r)
+	case v.Status == results.Fail && onlyMemory(v):
+		return "A server uses more memory than the threshold allows."
+	case v.SlowerThanBaseline():
+		return "This volume is slower than in the baseline."
+	case v.Status == results.Fail:
+		return "This volume cannot sustain the workload."
+	case v.Status == results.Inconclusive:
+		return "This run cannot tell whether the volume sustains the workload."
+	case slices.ContainsFunc(v.Findings, results.Finding.Doubt):
+		return "This volume is fast enough, but may not persist data."
+	case v.Status == results.Warn:
+		return "This volume can sustain the workload, with warnings."
+	}
+	return "This volume can sustain the workload."
+}
+
+// onlyMemory reports whether server memory is all that failed, which is not the volume's fault.
+func onlyMemory(v results.Verdict) bool {
+	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.OfMemory })
+}
+
+// tally counts the thresholds by outcome and gives the duration of the run.
+func tally(r Report) string {
+	count := map[string]int{"skipped": len(r.Verdict.Skipped)}
+	for _, t := range r.Verdict.Thresholds() {
+		count[statusWord(t.Finding)]++
+	}
+	var words []string
+	for _, word := range []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"} {
+		if count[word] > 0 {
+			words = append(words, fmt.Sprint(count[word], " ", word))
+		}
+	}
+	took := r.Run.Ended.Sub(r.Run.Started).Round(time.Second)
+	return fmt.Sprintf("Thresholds: %s (%v%s).", cmp.Or(strings.Join(words, ", "), "none"), took, page.If(r.Run.Interrupted, ", interrupted"))
+}
+
+// statusWord returns the outcome of a finding.
+func statusWord(f results.Finding) string {
+	switch {
+	case f.NoData:
+		return "not measured"
+	case f.Status == results.Fail:
+		return "failed"
+	case f.Warned():
+		return "warned"
+	case f.Status == results.Pass:
+		return "passed"
+	}
+	return "inconclusive"
+}
+
+// explanation returns the cause, impact and fix of the most severe problem; nothing for a pass.
+func explanation(r Report) (lines page.Lines) {
+	problems := r.Verdict.Problems()
+	switch {
+	case r.Verdict.Status == results.Incomplete:
+		lines.Add("Cause", "Skipped: "+strings.Join(r.Run.SkippedSteps(), ", ")+".")
+		lines.Add("Impact", "The volume may fail a threshold that was not evaluated.")
+		lines.Add("Fix", "Run all steps, without --probe, --skip or --allow-live.")
+	case len(problems) > 0:
+		f := problems[0]
+		why := causeOf(f, 2)
+		if why == "" && len(f.Reasons) > 0 {
+			why = f.Reasons[0]
+		}
+		impact, _, _ := strings.Cut(f.Meaning, ". ") // the rest is the source of the threshold
+		if f.Limit != nil && !f.Warned() && f.Status != results.Fail {
+			impact = "unknown; if the threshold is exceeded: " + lower(impact)
+		}
+		lines.Add("Cause", period(result(f))+" "+period(capital(why)))
+		lines.Add("Impact", period(capital(impact)))
+		lines.Add("Fix", period(capital(f.Advice())))
+	case r.Verdict.Status == results.Inconclusive:
+		lines.Add("Cause", "No threshold was evaluated.")
+		lines.Add("Impact", "Nothing is known about this volume.")
+		lines.Add("Fix", "Use a profile with thresholds, or add one with --threshold.")
+	}
+	return lines
+}
+
+// result returns a finding's title with its value and threshold, if it has them.
+func result(f results.Finding) string {
+	if f.Limit == nil || f.Observed == nil {
+		return titleOf(f)
+	}
+	return fmt.Sprintf("%s: %s (threshold %s)", titleOf(f), observed(f), bound(f))
+}
+
+// causeNames has the wording of the causes whose name does not explain itself.
+var causeNames = map[cause.Name]string{
+	cause.Slots: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
+	cause.CPU: "CPU contention", cause.Memory: "memory pressure", cause.Unknown: "cause unknown",
+}
+
+// causeOf returns a finding's cause with at most limit items of evidence; empty if it has none.
+func causeOf(f results.Finding, limit int) string {
+	if f.Cause == nil {
+		return ""
+	}
+	evidence := f.Cause.Evidence[:min(limit, len(f.Cause.Evidence))]
+	return strings.TrimSuffix(cmp.Or(causeNames[f.Cause.Name], string(f.Cause.Name))+": "+strings.Join(evidence, "; "), ": ")
+}
+
+// notTested lists in a few words each what the run cannot show.
+func notTested(run *results.Run) string {
+	all := []string{"power loss"}
+	if !run.Profile.Steady {
+		all = append(all, "burst credits")
+	}
+	if run.Raft == nil {
+		all = append(all, "a cluster")
+	} else {
+		all = append(all, "network")
+	}
+	busy := 0
+	for _, s := range run.Steps {
+		busy = max(busy, s.Busy)
+	}
+	if busy > 0 && busy < run.Profile.Workload.Consumers {
+		all = append(all, "over "+measure.Counted(busy, "active consumer"))
+	}
+	return strings.Join(all, ", ") + "."
+}
+
+// capital starts s with a capital letter.
+func capital(s string) string {
+	if s == "" {
+		return ""
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// period ends s with a period, unless it is empty.
+func period(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }

@@ -1,0 +1,117 @@
+package results
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"storebench/internal/measure"
+	"storebench/profiles"
+)
+
+// BySeverity orders findings with the most important first: by status, then rules about the run
+// (a hang explains every slow operation), then decided before inconclusive, then by headroom.
+func BySeverity(a, b Finding) int {
+	rank := func(f Finding) int {
+		switch {
+		case f.Limit == nil && (f.Status != Inconclusive || f.OwnAdvice()):
+			return 0
+		case f.Status == Warn && f.Undecided:
+			return 2
+		}
+		return 1
+	}
+	headroom := func(f Finding) float64 {
+		if f.Headroom == nil {
+			return math.Inf(1)
+		}
+		return *f.Headroom
+	}
+	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(rank(a), rank(b)), cmp.Compare(headroom(a), headroom(b)))
+}
+
+// Problems returns the findings that did not pass, the most important first.
+func (v Verdict) Problems() []Finding {
+	all := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.Status == Pass })
+	slices.SortStableFunc(all, BySeverity)
+	return all
+}
+
+// Threshold is the outcome of all findings with the same ID: the warn and the fail level of a
+// statistic, over all steps that measured it.
+type Threshold struct {
+	Finding // the most severe one
+	// Warn and Fail are the bounds of the two levels in the base unit, nil if there is none.
+	Warn, Fail *float64
+}
+
+// Thresholds returns one entry for each threshold ID that was evaluated, in the order of
+// profiles.Metrics.
+func (v Verdict) Thresholds() []Threshold {
+	evaluated := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.ID == "" })
+	var all []Threshold
+	for _, group := range GroupBy(evaluated, func(f Finding) string { return f.ID }) {
+		t := Threshold{Finding: slices.MinFunc(group, BySeverity)}
+		for _, f := range append(group, t.Finding) { // of several bounds at a level, the deciding one
+			if f.Limit.Level == profiles.LevelWarn {
+				t.Warn = &f.Limit.Bound
+			} else {
+				t.Fail = &f.Limit.Bound
+			}
+		}
+		all = append(all, t)
+	}
+	metrics := profiles.Metrics()
+	order := func(t Threshold) uint { // unnamed metrics last
+		return uint(slices.IndexFunc(metrics, func(m profiles.Metric) bool { return m.ID == t.Metric }))
+	}
+	slices.SortStableFunc(all, func(a, b Threshold) int { return cmp.Compare(order(a), order(b)) })
+	return all
+}
+
+// Operation is the latency of one operation: a row of a report's latency table.
+type Operation struct {
+	profiles.Metric
+	Percentiles
+	// Step and Measurement are the source of the row; both are zero if it was not measured.
+	// Of several variants of a step it is the one with the most severe finding.
+	Step        Step
+	Measurement measure.Measurement
+	Variants    int
+	// Finding is the most severe one on that measurement, nil if no threshold applies.
+	Finding *Finding
+}
+
+// Operations returns the four filestore operations, measured or not, and then WriteFullState
+// during a periodic sync and the publish ack if they were measured.
+func (d Document) Operations() []Operation {
+	required := []string{profiles.Fsync, profiles.BlockWrite, profiles.LastChecksum, profiles.WriteFullState}
+	var all []Operation
+	for _, metric := range profiles.Metrics() {
+		always := slices.Contains(required, metric.ID)
+		if !always && metric.ID != profiles.WriteFullStateSync && metric.ID != profiles.PublishAck {
+			continue
+		}
+		if op := d.operation(metric); always || op.Variants > 0 {
+			all = append(all, op)
+		}
+	}
+	return all
+}
+
+func (d Document) operation(metric profiles.Metric) Operation {
+	op := Operation{Metric: metric}
+	findings := slices.DeleteFunc(slices.Clone(d.Verdict.Findings), func(f Finding) bool { return f.Metric != metric.ID })
+	if len(findings) > 0 {
+		op.Finding = new(slices.MinFunc(findings, BySeverity))
+	}
+	for step, m := range d.Measurements() {
+		if step.Informative || profiles.MetricOf(step.subject(m)).ID != metric.ID {
+			continue
+		}
+		if op.Variants++; op.Variants == 1 || op.Finding != nil && op.Finding.Step == step.Title() {
+			op.Step, op.Measurement, op.Percentiles = step, m, PercentilesOf(m.Rounds)
+		}
+	}
+	return op
+}
