@@ -103,12 +103,12 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, 
 	if err != nil {
 		return nil, err
 	}
-	sampler, start := env.Measure(), time.Now()
+	sampler, waits, start := env.Measure(), s.waitsAfter(env.Warmup), time.Now()
 	outcomes, runErr := s.run(ctx, func(i int) load.Config {
 		return load.Config{Workers: p.writers(i), Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace}
 	})
 	around := sampler.Stop()
-	around.Slots = s.slotWaits()
+	around.Slots = waits()
 	all, err := merge(outcomes)
 	if err != nil {
 		return nil, err

@@ -198,7 +198,7 @@ func (p *Catchup) fit(r Room) string {
 	if p.StreamSize == asked {
 		return ""
 	}
-	return fmt.Sprintf("the stream has %s, not the %s that were asked for, by what this machine's memory, the volume and the budget allow; a larger one takes longer and more memory (storebench sweep --predict extrapolates both, scale=exact takes it as it was asked)",
+	return fmt.Sprintf("the stream has %s, not the %s that were asked for, by what this machine's memory, the volume and the budget allow; a larger one takes longer and more memory (storebench bench --predict extrapolates both, scale=exact takes it as it was asked)",
 		p.StreamSize.Human(), asked.Human())
 }
 

@@ -339,18 +339,16 @@ func (m *meetings) measured(r measure.Round) []measure.Measurement {
 }
 
 // alone is a round of calls that meet nothing: one caller a stream, each of
-// which stores a message before its call, for a clean state is not written.
+// which marks the state dirty first, because a clean state is not written.
 func (p *FullState) alone(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
 	calls := measure.NewRecorder(len(s.stores), env.Duration)
 	took := make([]time.Duration, len(s.stores))
-	sampler, start := env.Measure(), time.Now()
+	sampler, waits, start := env.Measure(), s.waitsAfter(env.Warmup), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: len(s.stores), Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(stream int, _, end time.Duration) { calls.Shard(stream).Record(end, took[stream]) },
 	}, func(stream int, _ int64) error {
-		if err := s.turn(stream); err != nil {
-			return err
-		}
+		s.stores[stream].MarkDirty()
 		write := s.stores[stream].WriteFullState
 		if p.Deletes > mostWritten {
 			write = s.stores[stream].ForceWriteFullState
@@ -361,7 +359,7 @@ func (p *FullState) alone(ctx context.Context, env *Env, s *streams) ([]measure.
 		return err
 	})
 	around := sampler.Stop()
-	around.Slots = s.slotWaits()
+	around.Slots = waits()
 	start = start.Add(env.Warmup)
 	d := calls.Distribution()
 	d.AddLost(out.Response)

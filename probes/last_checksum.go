@@ -51,17 +51,18 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 		return nil, err
 	}
 	w := newWaves(s.stores, filepath.Join(env.Dir, "stores"), env)
+	w.counters = s.server.SlotWaits
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
 		err = w.pair(ctx, false)
 	}
-	sampler, before := env.Measure(), s.server.SlotWaits()
+	sampler := env.Measure()
 	w.start = time.Now()
 	for err == nil && (w.pairs == 0 || time.Since(w.start) < env.Duration) {
 		err = w.pair(ctx, true)
 	}
 	around := sampler.Stop()
-	around.Slots = slotWaits(s.server.SlotWaits().Sub(before))
+	around.Slots = slotWaits(w.waits)
 	return s.warn(w.measured(around)), cutOr(err, s.close(ctx))
 }
 
@@ -109,6 +110,9 @@ type waves struct {
 	stores []*natsfs.Store
 	dir    string // of their files
 
+	counters func() natsfs.SlotWaits // the server's I/O semaphore counters
+	waits    natsfs.SlotWaits        // of the measured cold reads
+
 	start            time.Time
 	pairs            int
 	lost             int64         // reads that had not ended when their wave was given up
@@ -130,7 +134,13 @@ func (w *waves) pair(ctx context.Context, measured bool) error {
 	if err != nil {
 		return err
 	}
+	before := w.counters()
 	cold, err := w.read(ctx)
+	if measured {
+		waits := w.counters().Sub(before)
+		waits.Waits, waits.Wait, waits.MaxWait = waits.Waits+w.waits.Waits, waits.Wait+w.waits.Wait, max(waits.MaxWait, w.waits.MaxWait)
+		w.waits = waits
+	}
 	if err != nil {
 		return err
 	}
@@ -200,6 +210,7 @@ func (w *waves) measured(around measure.Context) []measure.Measurement {
 	}
 	elapsed := time.Since(w.start)
 	warmed := around
+	warmed.Slots = nil
 	around.Cache = w.cache
 	var measured []measure.Measurement
 	for _, m := range []struct {

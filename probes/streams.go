@@ -249,6 +249,20 @@ func (s *streams) store(stream int) error {
 // slotWaits is the server's counters as a round's context carries them.
 func (s *streams) slotWaits() *measure.SlotWaits { return slotWaits(s.server.SlotWaits()) }
 
+// waitsAfter returns a function that reports the I/O semaphore waits since the end of a
+// warm-up that begins now.
+func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SlotWaits {
+	var before atomic.Pointer[natsfs.SlotWaits]
+	mark := func() {
+		w := s.server.SlotWaits()
+		before.Store(&w)
+	}
+	if mark(); warmup > 0 {
+		time.AfterFunc(warmup, mark)
+	}
+	return func() *measure.SlotWaits { return slotWaits(s.server.SlotWaits().Sub(*before.Load())) }
+}
+
 func slotWaits(w natsfs.SlotWaits) *measure.SlotWaits {
 	return &measure.SlotWaits{
 		Slots: w.Slots, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),

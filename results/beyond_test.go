@@ -50,7 +50,7 @@ func TestExtrapolated(t *testing.T) {
 		run := plannedRun(t, test.took, nil)
 		d := run.Plan.Dimensions[0]
 		d.Asked = test.asked
-		run.Sweep, run.Extrapolated = nil, &d
+		run.Bench, run.Extrapolated = nil, &d
 		f := extrapolated(run)[0]
 		if f.Status != test.status || !strings.Contains(f.Reason(), test.says) {
 			t.Errorf("%v from %v: %v: %s", test.asked, test.took, f.Status, f.Reason())

@@ -281,3 +281,12 @@ func (d Dimension) amount(x float64) string {
 	}
 	return measure.Amount(x, d.Unit)
 }
+
+// valueWords formats parameter values, such as "concurrency 64, size 4 KiB".
+func valueWords(at map[string]string) string {
+	var words []string
+	for _, name := range slices.Sorted(maps.Keys(at)) {
+		words = append(words, name+" "+measure.Readable(at[name]))
+	}
+	return strings.Join(words, ", ")
+}

@@ -14,10 +14,14 @@ func (run *Run) crowded() error {
 		measurements++
 		parts += len(m.Rounds)
 	}
-	cells, points := 1, 0
-	if run.Sweep != nil {
-		for _, a := range run.Sweep.Axes {
-			cells = min(cells, maxCells+1) * min(max(2, len(a.Values)), maxCells+1)
+	cells, points := 0, 0
+	if run.Bench != nil {
+		for _, op := range run.Bench.Operations {
+			n := 1
+			for _, a := range op.Axes {
+				n = min(n, maxCells+1) * min(max(2, len(a.Values)), maxCells+1)
+			}
+			cells += n
 		}
 	}
 	if run.Plan != nil {
@@ -38,7 +42,7 @@ func (run *Run) crowded() error {
 		{"figures", len(run.Profile.Figures), 1000},
 		{"incidents", len(run.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
-		{"cells of a sweep", cells, maxCells},
+		{"cells of a benchmark", cells, maxCells},
 		{"points of a plan", points, 2000},
 	} {
 		if of.have > of.most {
@@ -48,5 +52,5 @@ func (run *Run) crowded() error {
 	return nil
 }
 
-// maxCells is many times what a sweep may have.
+// maxCells is many times what a benchmark may have.
 const maxCells = 4096

@@ -30,12 +30,12 @@ const MaxDocument = 240 << 20
 // Read takes the run alone from a file, and Conclude finds the rest anew.
 type Document struct {
 	*Run
-	Rules   int     `json:"judging_rules"`    // those of this verdict, in the place of the run's
-	Matrix  *Matrix `json:"matrix,omitempty"` // of a sweep; nil for a check
-	Verdict Verdict `json:"verdict"`
+	Rules    int      `json:"judging_rules"`      // those of this verdict, in the place of the run's
+	Matrices []Matrix `json:"matrices,omitempty"` // of a benchmark, one per operation
+	Verdict  Verdict  `json:"verdict"`
 }
 
-// Conclude judges a run and evaluates the matrix of a sweep.
+// Conclude judges a run and evaluates the matrices of a benchmark.
 func Conclude(run *Run) Document { return Document{run, Rules, Evaluate(run), Judge(run)} }
 
 // Encode returns the document as indented JSON.

@@ -201,7 +201,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(full)
 	f.Add(encode(f, "run.json.zst", fullRun(f)))
 	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops{100, ms})), "disk.write p99 < 10ms")))
-	f.Add(encode(f, "run.json", sweepRun()))
+	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"limits":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
@@ -251,12 +251,12 @@ func mustBeEarned(t *testing.T, run *Run, v Verdict) {
 		t.Fatalf("%s of %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
 	}
 	for _, in := range run.Incidents {
-		if in.Kind != OutOfTime && !(in.Kind == Cut && run.Sweep != nil) {
+		if in.Kind != OutOfTime && !(in.Kind == Cut && run.Bench != nil) {
 			t.Fatalf("%s after an incident: %+v", v.Status, in)
 		}
 	}
 	for _, found := range v.Findings {
-		if found.Limit == nil && found.Name != sweptRule || found.Observed == nil {
+		if found.Limit == nil && found.Name != measuredRule || found.Observed == nil {
 			t.Fatalf("%s with a finding that shows no figure: %+v", v.Status, found)
 		}
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 // Judge compares a run with its profile's limits and with the rules that no profile
-// changes. It needs nothing but the run. A sweep has limits only of the user's: its
+// changes. It needs nothing but the run. A benchmark has limits only of the user's: its
 // verdict says whether every cell was measured. That of a plan whether the volume carries what its profile
 // asks, in each dimension, and that of a count whether the device was seen.
 func Judge(run *Run) Verdict { return judgeBy(slices.Concat(ruled(run), found(run)), run) }
 
-// Undecided names the steps, by title, that further rounds could decide: those of limits,
-// and the cells of a sweep that its knees and slots are undecided about. A look after which
+// Undecided names the steps, by title, that further rounds could decide.
+// A look after which
 // the run may go on is to be surer (measure.Early) than one that gives a verdict.
 func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 	undecided := map[string]bool{}
@@ -28,11 +28,6 @@ func Undecided(run *Run, sure measure.Confidence) map[string]bool {
 		}
 		if f.watcher != "" {
 			undecided[f.watcher] = true
-		}
-	}
-	if matrix := evaluate(run, sure); matrix != nil {
-		for _, title := range matrix.Undecided {
-			undecided[title] = true
 		}
 	}
 	return undecided
@@ -78,8 +73,8 @@ func findings(run *Run, sure measure.Confidence) []Finding {
 // found is what a run says that judges no limit.
 func found(run *Run) []Finding {
 	switch run.Kind() {
-	case Sweeping:
-		return swept(run)
+	case Benchmarking:
+		return measuredCells(run)
 	case Planning:
 		return capacities(run)
 	case Counting:
@@ -90,6 +85,9 @@ func found(run *Run) []Finding {
 
 // ruled are the findings of the rules that no profile changes.
 func ruled(run *Run) []Finding {
+	if run.Bench != nil {
+		return incidents(run)
+	}
 	return slices.Concat(persistence(run), incidents(run), doubts(run), pace(run), cliff(run), extrapolated(run))
 }
 

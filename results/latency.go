@@ -37,7 +37,7 @@ func latenciesOf(whole *Run, runs []*Run) []Latency {
 		if d.Count()+d.Lost() == 0 {
 			continue
 		}
-		l := Latency{Name: step.Title() + " " + m.Metric, ByQuantile: byQuantile, P50: sure(d, .5), P90: sure(d, .9), P99: sure(d, p99), P999: sure(d, .999)}
+		l := Latency{Name: step.Title() + " " + m.Metric, ByQuantile: byQuantile, P50: sure(d, .5), P90: sure(d, .9), P99: sure(d, .99), P999: sure(d, .999)}
 		l.Least, l.Most = l.P99, l.P99
 		if len(runs) > 1 {
 			l.Least, l.Most = spread(step, m, runs)
@@ -79,7 +79,7 @@ func spread(step Step, m measure.Measurement, runs []*Run) (least, most *float64
 				continue
 			}
 			if d := measure.MergedRounds(same.Rounds); d.Count()+d.Lost() > 0 {
-				if x := sure(d, p99); x != nil {
+				if x := sure(d, .99); x != nil {
 					values = append(values, *x)
 				} else {
 					unknown = true

@@ -5,121 +5,137 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"storebench/internal/measure"
 )
 
-// Evaluate finds the matrix of a sweep from its measurements. It is nil for a
-// run that is none, and for a plan.
-func Evaluate(run *Run) *Matrix { return evaluate(run, measure.Final) }
+// Matrix holds the results of one operation of a benchmark.
+type Matrix struct {
+	BenchOp `json:"operation"`
+	// Unit is the unit of the cells' throughput.
+	Unit measure.Unit `json:"throughput_unit"`
+	// Cells are in the order of the axes' values, the last axis varying fastest.
+	Cells []Cell `json:"cells"`
+	Knees []Knee `json:"knees,omitempty"`
+	// Semaphore is nil if no operation waited for the I/O semaphore.
+	Semaphore   *SemaphoreEffect `json:"semaphore,omitempty"`
+	Predictions []Prediction     `json:"predictions,omitempty"`
+}
 
-func evaluate(run *Run, sure measure.Confidence) *Matrix {
-	if run.Sweep == nil {
+// Cell is the result for one combination of axis values. Times are in seconds, and a
+// value that was not measured is nil.
+type Cell struct {
+	Step    string            `json:"step"` // the step's title
+	At      map[string]string `json:"at"`   // the value on each axis
+	Latency Percentiles       `json:"latency"`
+	Mean    *float64          `json:"mean,omitempty"`
+	// Throughput is the mean of the rounds.
+	Throughput *float64 `json:"throughput,omitempty"`
+	// SemaphoreWait is the mean time that an operation waited for the I/O semaphore,
+	// from nats-server's own counters. It is part of Mean.
+	SemaphoreWait *float64 `json:"semaphore_wait,omitempty"`
+}
+
+// Estimate is a value with its 95% confidence interval. Unknown parts are nil.
+type Estimate struct {
+	Value *float64 `json:"value,omitempty"`
+	Low   *float64 `json:"low,omitempty"`
+	High  *float64 `json:"high,omitempty"`
+}
+
+// Evaluate returns the results of each operation of a benchmark, and nil for other runs.
+func Evaluate(run *Run) (all []Matrix) {
+	if run.Bench == nil {
 		return nil
 	}
-	g := newGrid(run, sure)
-	m := &Matrix{Metric: run.Sweep.Metric, Unit: g.unit, Longest: g.longest}
-	for _, axis := range run.Sweep.Axes {
-		m.Knees = append(m.Knees, g.knees(axis.Parameter)...)
-	}
-	m.Slots, m.Predictions = g.slots(), g.predictions(run)
-	for _, c := range g.cells {
-		m.Cells = append(m.Cells, c.Cell)
-		if g.undecided[c.Step] {
-			m.Undecided = append(m.Undecided, c.Step)
+	for _, op := range run.Bench.Operations {
+		g := newGrid(run, op)
+		m := Matrix{BenchOp: op, Unit: g.unit, Knees: g.knees(), Semaphore: g.semaphoreEffect(), Predictions: g.predictions(run)}
+		for _, c := range g.cells {
+			m.Cells = append(m.Cells, c.Cell)
 		}
+		all = append(all, m)
 	}
-	return m
+	return all
 }
 
-// grid is the cells of a sweep with what each of their rounds brought.
+// grid holds the cells of one operation with their per-round values.
 type grid struct {
-	sweep   *Sweep
-	sure    measure.Confidence
-	cells   []gridCell // in the order of the axes' values
-	unit    measure.Unit
-	longest bool
-	// noise is the half width of the interval of a single ratio, as a logarithm:
-	// what a cell with one round is given, from the noisiest two neighbours that
-	// have several. Infinite where there are none.
-	noise float64
-	// undecided are the titles of the cells of which more rounds could settle
-	// what was looked for.
-	undecided map[string]bool
+	BenchOp
+	cells []gridCell
+	unit  measure.Unit
 }
 
-// gridCell is a cell with the throughput of its rounds. Round i of one cell and
-// round i of another belong to the same set of rounds: they lie near each other
-// in time.
+// gridCell is a cell with its per-round values. Round i of all cells ran close together
+// in time, so comparisons pair them.
 type gridCell struct {
 	Cell
-	rates []rate
-	order []int // where its values stand on the axes
+	rates, means []float64 // throughput and mean latency; NaN where unknown
+	queued       bool      // an operation waited for the I/O semaphore
+	paced        bool      // open loop: the load determines the throughput
+	order        []int     // index on each axis
 }
 
-// rate is the throughput of one round, NaN where there is none. floor is what is
-// taken for it in a ratio when no operation ended: half an operation.
-type rate struct{ value, floor float64 }
-
-func (r rate) known() bool { return !math.IsNaN(r.value) && r.floor > 0 }
-
-func newGrid(run *Run, sure measure.Confidence) *grid {
-	g := &grid{sweep: run.Sweep, sure: sure, unit: measure.PerSecond, undecided: map[string]bool{}}
+func newGrid(run *Run, op BenchOp) *grid {
+	g := &grid{BenchOp: op, unit: measure.PerSecond}
 	for _, step := range run.Steps {
-		at, order, ok := run.Sweep.coordinates(step)
-		if !ok {
+		if step.Probe != op.Probe {
 			continue
 		}
-		c := gridCell{Cell: Cell{Step: step.Title(), At: at}, order: order}
-		if m := step.metric(run.Sweep.Metric); m != nil {
-			c.Rounds = len(m.Rounds)
-			c.P99 = g.latency(m.Rounds)
-			c.Median, c.Short = typical(m.Rounds, step)
-			c.rates = ratesOf(m.Rounds)
+		c := gridCell{Cell: Cell{Step: step.Title(), At: map[string]string{}}}
+		mode := step.Parameters["mode"]
+		c.paced = step.Loop == measure.AtRate && mode != "alone" && mode != "storm"
+		for _, axis := range op.Axes {
+			c.At[axis.Parameter] = step.Parameters[axis.Parameter]
+			c.order = append(c.order, slices.Index(axis.Values, c.At[axis.Parameter]))
 		}
-		if m := step.metric(run.Sweep.ThroughputMetric); m != nil {
-			g.unit = m.Unit
-			c.rates = valuesOf(m.Rounds)
+		c.summarize(step.RoundsOf(op.Metric))
+		if m := step.metric(op.ThroughputMetric); m != nil {
+			g.unit, c.rates = m.Unit, roundValues(m.Rounds)
+		} else if drains := step.RoundsOf("drain"); step.Probe == "last-checksum" {
+			// Its rounds also drop the page cache and read warm: only the cold reads' time counts.
+			reads, _ := strconv.ParseFloat(step.Parameters[ConcurrencyAxis], 64)
+			c.rates = roundValues(drains)
+			for i := range c.rates {
+				c.rates[i] = reads / c.rates[i]
+			}
 		}
-		c.Rate = meanOf(c.rates, sure)
+		c.Throughput = meanOfKnown(c.rates)
 		g.cells = append(g.cells, c)
 	}
 	slices.SortStableFunc(g.cells, func(a, b gridCell) int { return slices.Compare(a.order, b.order) })
-	g.noise = noiseOf(g.cells, sure)
 	return g
 }
 
-// noiseOf is the half width of the interval of a single ratio between two cells.
-func noiseOf(cells []gridCell, sure measure.Confidence) float64 {
-	most := 0.0
-	for i := range max(0, len(cells)-1) {
-		logs := ratios(cells[i], cells[i+1])
-		if interval := measure.MeanInterval(logs, sure); len(logs) > 1 {
-			most = max(most, (interval.High-interval.Low)/2*math.Sqrt(float64(len(logs))))
+// summarize sets the cell's latencies, throughput and semaphore wait from its rounds.
+func (c *gridCell) summarize(rounds []measure.Round) {
+	waited, counted := 0.0, false
+	for _, r := range rounds {
+		rate, mean := math.NaN(), math.NaN()
+		switch d := r.Distribution; {
+		case d != nil && d.Count()+d.Lost() > 0:
+			rate, mean = d.Rate(r.Elapsed), d.Mean()
+		case r.Value != nil && *r.Value > 0:
+			rate, mean = 1 / *r.Value, *r.Value
+		}
+		c.rates, c.means = append(c.rates, rate), append(c.means, mean)
+		if w := r.Context.Slots; w != nil {
+			waited, counted, c.queued = waited+w.Seconds, true, c.queued || w.Waits > 0 || w.Waiters > 0
 		}
 	}
-	if most == 0 {
-		return math.Inf(1)
-	}
-	return most
-}
-
-// coordinates are where a step stands on the axes; ok is false for one that is no cell.
-func (s *Sweep) coordinates(step Step) (at map[string]string, order []int, ok bool) {
-	at = map[string]string{}
-	for _, axis := range s.Axes {
-		value, has := step.Labels[axis.Parameter]
-		i := slices.Index(axis.Values, value)
-		if !has || i < 0 {
-			return nil, nil, false
+	c.Latency, c.Mean = PercentilesOf(rounds), finite(measure.MergedRounds(rounds).Mean())
+	if values := known(c.means); c.Latency.Count == 0 && len(values) > 0 { // one value per round
+		slices.Sort(values)
+		c.Latency, c.Mean = Percentiles{Count: int64(len(values)), Max: &values[len(values)-1]}, meanOfKnown(values)
+		if len(values) > 1 {
+			c.Latency.P50 = &values[(len(values)-1)/2]
 		}
-		at[axis.Parameter], order = value, append(order, i)
+	} else if counted && c.Latency.Count > 0 {
+		c.SemaphoreWait = finite(waited / float64(c.Latency.Count))
 	}
-	return at, order, len(order) > 0
 }
 
-// metric is a step's measurement of a metric, nil when it has none.
+// metric returns a step's measurement of a metric, or nil.
 func (s Step) metric(name string) *measure.Measurement {
 	i := slices.IndexFunc(s.Measurements, func(m measure.Measurement) bool { return m.Metric == name })
 	if i < 0 || name == "" {
@@ -128,160 +144,72 @@ func (s Step) metric(name string) *measure.Measurement {
 	return &s.Measurements[i]
 }
 
-// p99 is the quantile that cells are shown by.
-const p99 = .99
-
-// latency is the p99 of all rounds, the lost operations as the slowest; of a
-// metric with one value a round the longest.
-func (g *grid) latency(rounds []measure.Round) Estimate {
-	if ds := measure.Distributions(rounds); len(ds) > 0 {
-		value, atLeast := measure.Merged(ds).QuantileOfAll(p99)
-		interval := measure.QuantileInterval(ds, p99)
-		return Estimate{finite(value), finite(interval.Low), finite(interval.High), atLeast && finite(value) != nil}
+// RoundsOf returns the rounds in which the step measured a metric.
+func (s Step) RoundsOf(metric string) []measure.Round {
+	if m := s.metric(metric); m != nil {
+		return m.Rounds
 	}
-	most := math.Inf(-1)
-	for _, r := range rounds {
-		if r.Value != nil && finite(*r.Value) != nil {
-			most, g.longest = max(most, *r.Value), true
+	return nil
+}
+
+// roundValues returns the value of each round, NaN where it has none.
+func roundValues(rounds []measure.Round) []float64 {
+	values := make([]float64, len(rounds))
+	for i, r := range rounds {
+		if values[i] = math.NaN(); r.Value != nil {
+			values[i] = *r.Value
 		}
 	}
-	return Estimate{Value: finite(most)}
+	return values
 }
 
-// fewInARow is how many operations one after another a turn must hold at least.
-const fewInARow = 3
-
-// typical is the median latency of all rounds, and whether a turn of a closed
-// loop is too short for it. A turn of a storm is as long as the storm.
-func typical(rounds []measure.Round, step Step) (median *float64, short bool) {
-	ds := measure.Distributions(rounds)
-	if len(ds) == 0 {
-		return nil, false
-	}
-	half, _ := measure.Merged(ds).QuantileOfAll(.5)
-	return finite(half), step.Loop == measure.Closed && step.Duration > 0 && fewInARow*half > step.Duration.Seconds()
+func known(values []float64) []float64 {
+	return slices.DeleteFunc(slices.Clone(values), func(x float64) bool { return finite(x) == nil })
 }
 
-// ratesOf are the operations a second of each round. A metric with one value a
-// round is one operation, and its rate is how many of them would fit into a
-// second one after the other.
-func ratesOf(rounds []measure.Round) []rate {
-	var rates []rate
-	for _, r := range rounds {
-		next := rate{value: math.NaN()}
-		switch {
-		case r.Distribution != nil && r.Distribution.Count()+r.Distribution.Lost() > 0 && r.Elapsed > 0:
-			next = rate{r.Distribution.Rate(r.Elapsed), .5 / r.Elapsed}
-		case r.Value != nil && *r.Value > 0:
-			next = rate{1 / *r.Value, .5 / *r.Value}
-		}
-		rates = append(rates, next)
+func meanOfKnown(values []float64) *float64 {
+	if values = known(values); len(values) == 0 {
+		return nil
 	}
-	return rates
+	return finite(measure.Mean(values))
 }
 
-// valuesOf are the rounds of a metric that is a throughput itself.
-func valuesOf(rounds []measure.Round) []rate {
-	var rates []rate
-	for _, r := range rounds {
-		next := rate{value: math.NaN()}
-		if r.Value != nil && *r.Value >= 0 && r.Elapsed > 0 {
-			next = rate{*r.Value, .5 / r.Elapsed}
-		}
-		rates = append(rates, next)
-	}
-	return rates
-}
-
-// meanOf is the mean of the rounds with its t-interval.
-func meanOf(rates []rate, sure measure.Confidence) Estimate {
-	var values []float64
-	for _, r := range rates {
-		if r.known() {
-			values = append(values, r.value)
-		}
-	}
-	if len(values) == 0 {
-		return Estimate{}
-	}
-	interval := measure.MeanInterval(values, sure)
-	return Estimate{Value: finite(measure.Mean(values)), Low: finite(max(0, interval.Low)), High: finite(interval.High)}
-}
-
-// ratio is how a's throughput compares with b's: the natural logarithm of their
-// ratio with its t-interval over the sets of rounds. What drifted from one set to
-// the next met both, so it is in neither. ok is false where no set has both.
-func (g *grid) ratio(a, b gridCell) (mean float64, interval measure.Interval, ok bool) {
-	logs := ratios(a, b)
-	switch len(logs) {
-	case 0:
-		return 0, measure.Interval{}, false
-	case 1: // a storm that was cut has no second round
-		return logs[0], measure.Interval{Low: logs[0] - g.noise, High: logs[0] + g.noise}, true
-	}
-	return measure.Mean(logs), measure.MeanInterval(logs, g.sure), true
-}
-
-// ratios are the logarithms of the ratios of two cells, one for each set of
-// rounds that has both.
-func ratios(a, b gridCell) []float64 {
+// logRatio returns the mean of log(a/b) over paired rounds and its 95% confidence
+// interval, which is unbounded with fewer than two pairs.
+func logRatio(a, b []float64) (float64, measure.Interval) {
 	var logs []float64
-	for i := range min(len(a.rates), len(b.rates)) {
-		if x, y := a.rates[i], b.rates[i]; x.known() && y.known() {
-			logs = append(logs, math.Log(max(x.value, x.floor)/max(y.value, y.floor)))
-		}
+	for i := range min(len(a), len(b)) {
+		logs = append(logs, math.Log(a[i]/b[i]))
 	}
-	return logs
+	if logs = known(logs); len(logs) < 2 {
+		return measure.Mean(logs), measure.Interval{Low: math.Inf(-1), High: math.Inf(1)}
+	}
+	return measure.Mean(logs), measure.MeanInterval(logs, measure.Final)
 }
 
-// lines are the cells along an axis, one line for each value of the other, as
-// far as they have a throughput, ascending. There are none where a value is no
-// quantity.
+// lines groups the measured cells that differ only in one parameter, in ascending order
+// of it. It returns nil if a value of the parameter is not a quantity.
 func (g *grid) lines(parameter string) [][]gridCell {
 	var lines [][]gridCell
 	for _, c := range g.cells {
 		if _, ok := quantity(c.At[parameter]); !ok {
 			return nil
 		}
-		if c.Rate.Value == nil {
+		if c.Latency.Count == 0 {
 			continue
 		}
-		i := slices.IndexFunc(lines, func(line []gridCell) bool { return maps.Equal(others(parameter, line[0].At), others(parameter, c.At)) })
+		i := slices.IndexFunc(lines, func(line []gridCell) bool { return maps.Equal(line[0].Without(parameter), c.Without(parameter)) })
 		if i < 0 {
 			i, lines = len(lines), append(lines, nil)
 		}
 		lines[i] = append(lines[i], c)
 	}
-	for _, line := range lines {
-		slices.SortStableFunc(line, func(a, b gridCell) int { return byQuantity(a.At[parameter], b.At[parameter]) })
-	}
 	return lines
 }
 
-// others are coordinates without one parameter, nil where there is no other.
-func others(parameter string, at map[string]string) map[string]string {
-	rest := maps.Clone(at)
+// Without returns the cell's values on all axes but one.
+func (c Cell) Without(parameter string) map[string]string {
+	rest := maps.Clone(c.At)
 	delete(rest, parameter)
-	if len(rest) == 0 {
-		return nil
-	}
 	return rest
-}
-
-// quantity reads a value that has a size: a number, a size in bytes or a time,
-// above zero.
-func quantity(value string) (float64, bool) {
-	x, err := strconv.ParseFloat(value, 64)
-	if err != nil {
-		var size measure.Size
-		if err = size.UnmarshalText([]byte(value)); err == nil {
-			x = float64(size)
-		}
-	}
-	if err != nil {
-		var d time.Duration
-		d, err = time.ParseDuration(value)
-		x = d.Seconds()
-	}
-	return x, err == nil && x > 0 && !math.IsInf(x, 0)
 }

@@ -37,8 +37,8 @@ const (
 
 // Beyond is a value that figures can be extrapolated to. It is an error where the parameter
 // was varied over too few quantities, or the value lies among them.
-func (s *Sweep) Beyond(parameter, value string) (*Wanted, error) {
-	values := s.Values(parameter)
+func (o BenchOp) Beyond(parameter, value string) (*Wanted, error) {
+	values := o.Values(parameter)
 	target, ok := quantity(value)
 	switch {
 	case values == nil:
@@ -75,7 +75,7 @@ type sample struct {
 // predictions extrapolate to what is wanted the mean of the latency that cells are compared by,
 // and memory, of which that whose parts are known will do.
 func (g *grid) predictions(run *Run) (all []Prediction) {
-	want := g.sweep.Wanted
+	want := run.Bench.Wanted
 	if want == nil {
 		return nil
 	}
@@ -85,13 +85,13 @@ func (g *grid) predictions(run *Run) (all []Prediction) {
 		apart := slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Part })
 		for _, m := range step.Measurements {
 			memory := m.Kind == measure.Memory && (!apart || len(step.PartsOf(m)) > 0)
-			if m.Metric != g.sweep.Metric && !memory {
+			if m.Metric != g.Metric && !memory {
 				continue
 			}
 			p := Prediction{Metric: m.Metric, Labels: m.Labels, Unit: m.Unit, At: maps.Clone(line[0].At)}
 			p.At[want.Parameter] = want.Value
 			samples, whole := samplesOf(run, line, want.Parameter, m)
-			p.Extrapolated, p.Reason = predict(samples, whole, m.Unit, target, g.sure)
+			p.Extrapolated, p.Reason = predict(samples, whole, m.Unit, target, measure.Final)
 			all = append(all, p)
 		}
 	}

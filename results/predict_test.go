@@ -8,13 +8,13 @@ import (
 	"storebench/internal/measure"
 )
 
-// timeOf is how long a size takes in these sweeps.
+// timeOf is how long a size takes in these benchmarks.
 func timeOf(x float64) float64 { return 5 + x/10 }
 
-// grown is a sweep over sizes of which each round has one time and one server's memory.
+// grown is a benchmark over sizes of which each round has one time and one server's memory.
 func grown(sizes []string, figure func(x float64) float64, wanted string) *Run {
-	run := sweepOf([]Axis{axis("size", sizes...)}, func(map[string]string) []float64 { return []float64{1} })
-	run.Sweep.Wanted = &Wanted{"size", wanted}
+	run := benchOf([]Axis{axis("size", sizes...)}, func(map[string]string) []float64 { return []float64{1} })
+	run.Bench.Wanted = &Wanted{"size", wanted}
 	for i := range run.Steps {
 		x, _ := quantity(sizes[i])
 		y, seconds := figure(x), timeOf(x)
@@ -43,7 +43,7 @@ func TestPredictions(t *testing.T) {
 		{"faster and faster", func(x float64) float64 { return x * x }, "measure larger values"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			all := Evaluate(grown(sizes, test.figure, "3200")).Predictions
+			all := Evaluate(grown(sizes, test.figure, "3200"))[0].Predictions
 			if len(all) != 2 || all[0].Metric != "write" || all[1].Metric != "taken" || all[0].At["size"] != "3200" {
 				t.Fatalf("%+v, want the time and the memory at 3200", all)
 			}
@@ -74,19 +74,19 @@ func TestPredictionsRefused(t *testing.T) {
 	run := grown([]string{"1", "2", "4"}, line, "40")
 	run.Steps[2].Measurements[0].Rounds[1] = measure.Round{Elapsed: 1, Distribution: &measure.Distribution{Unfinished: 1}}
 	run.Steps[1].Measurements[1].Rounds = nil
-	for _, p := range Evaluate(run).Predictions {
+	for _, p := range Evaluate(run)[0].Predictions {
 		if p.Extrapolated.Value != nil || !strings.Contains(p.Reason, "given up") {
 			t.Errorf("%+v, want none", p)
 		}
 	}
-	if all := Evaluate(sweepRun()).Predictions; all != nil {
+	if all := Evaluate(benchRun())[0].Predictions; all != nil {
 		t.Errorf("%+v, and none was asked for", all)
 	}
 }
 
 // TestBeyond: a value can be wanted only beyond three or more that are measured.
 func TestBeyond(t *testing.T) {
-	s := Sweep{Axes: []Axis{axis("size", "1MiB", "2MiB", "4MiB"), axis("writers", "0", "5", "9"), axis("cipher", "a", "b")}}
+	s := BenchOp{Axes: []Axis{axis("size", "1MiB", "2MiB", "4MiB"), axis("writers", "0", "5", "9"), axis("cipher", "a", "b")}}
 	for _, test := range []struct{ parameter, value, want string }{
 		{"size", "1GB", ""},
 		{"depth", "1GB", "not varied"},

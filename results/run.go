@@ -23,9 +23,9 @@ const Schema = 2
 // version of its own.
 const Rules = 9
 
-// Run is the document that a check, a sweep or a plan writes: all that was measured, and
+// Run is the document that a check, a benchmark or a plan writes: all that was measured, and
 // what must be known to read it. The verdict is derived from it by Judge, a
-// sweep's matrix by Evaluate.
+// benchmark's matrices by Evaluate.
 type Run struct {
 	Schema int `json:"schema"`
 	// Rules is the version of the judging rules by which the verdict in the document was found; 0
@@ -48,7 +48,7 @@ type Run struct {
 	Needless []string `json:"needless,omitempty"`
 	Slots    Slots    `json:"slots"`
 	Raft     *Raft    `json:"raft,omitempty"`   // set where a step runs a Raft group
-	Sweep    *Sweep   `json:"sweep,omitempty"`  // set where the run is a sweep
+	Bench    *Bench   `json:"bench,omitempty"`  // set if the run is a benchmark
 	Plan     *Plan    `json:"plan,omitempty"`   // set where it is a plan
 	Needs    bool     `json:"needs,omitempty"`  // it counts what its workload asks of a disk, and judges no volume
 	Wanted   string   `json:"wanted,omitempty"` // the workload that a plan was asked about, in words
@@ -74,17 +74,17 @@ type Kind int
 
 // The kinds of run.
 const (
-	Check    Kind = iota // judges a volume
-	Sweeping             // compares the values of one or two parameters
-	Planning             // finds how much a volume carries
-	Counting             // tells what a workload asks of a disk
+	Check        Kind = iota // judges a volume
+	Benchmarking             // measures latency over a matrix of parameters
+	Planning                 // finds how much a volume carries
+	Counting                 // tells what a workload asks of a disk
 )
 
 // Kind is the run's.
 func (run *Run) Kind() Kind {
 	switch {
-	case run.Sweep != nil:
-		return Sweeping
+	case run.Bench != nil:
+		return Benchmarking
 	case run.Plan != nil:
 		return Planning
 	case run.Needs:

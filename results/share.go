@@ -65,7 +65,7 @@ var shared = map[string]func(*sharing, string) string{
 	"Cache.Unknown": (*sharing).words, "Withheld.Seen": harmless,
 
 	"Run.Skipped": harmless, "Run.Needless": harmless, "Run.Wanted": harmless, "Slots.Source": slotsSource, "Raft.Server": harmless,
-	"Sweep.Probe": harmless, "Sweep.SlotsAxis": harmless, "Sweep.Metric": harmless, "Sweep.ThroughputMetric": harmless,
+	"BenchOp.Probe": harmless, "BenchOp.Metric": harmless, "BenchOp.ThroughputMetric": harmless,
 	"Axis.Parameter": harmless, "Axis.Values": harmless, "Wanted.Parameter": harmless, "Wanted.Value": harmless,
 	"Dimension.Name": harmless, "Dimension.Title": harmless, "Dimension.Parameter": harmless, "Dimension.Setting": harmless, "Dimension.With": harmless,
 	"Point.Of": harmless, "Point.Step": harmless, "Point.Refused": (*sharing).words,

@@ -14,7 +14,7 @@ func Unseen(run *Run) []string {
 	switch {
 	case run.Profile.Steady:
 		longer = "a longer --duration measures"
-	case run.Sweep != nil:
+	case run.Bench != nil:
 		longer = "more --rounds and a longer --duration measure"
 	}
 	unseen := []string{

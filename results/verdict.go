@@ -172,12 +172,12 @@ func (v Verdict) Edge() *Finding {
 func (v Verdict) Measured() Status { return worst(v.Findings) }
 
 // worst is the verdict of findings. Where no limit was held against anything
-// there is nothing to pass by; a sweep and a count have rules of their own.
+// there is nothing to pass by; a benchmark and a count have rules of their own.
 func worst(findings []Finding) Status {
 	worst, judged := Pass, false
 	for _, f := range findings {
 		worst = max(worst, f.Status)
-		judged = judged || f.Limit != nil || f.Name == sweptRule || f.Name == countedRule
+		judged = judged || f.Limit != nil || f.Name == measuredRule || f.Name == countedRule
 	}
 	if !judged {
 		return max(worst, Inconclusive)

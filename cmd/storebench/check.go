@@ -59,7 +59,7 @@ Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
   storebench check /mnt/new --workload-from nats-0:8222 --cipher none
   storebench check /mnt/new --threshold 'fsync.p99<10ms' --fail-on warn
   storebench check /mnt/new --baseline last-month.json -o junit=storage.xml`,
-		SuggestFor: []string{"bench", "benchmark", "run", "start", "test"},
+		SuggestFor: []string{"run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}

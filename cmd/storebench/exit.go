@@ -138,6 +138,8 @@ func verdictCode(run *results.Run, v results.Verdict, failOn string) error {
 	switch {
 	case run.Interrupted:
 		return codeError(exitInterrupted)
+	case run.Bench != nil:
+		return benchCode(run)
 	case failOn == failNever:
 		return nil
 	case v.Status == results.Fail, failOn == failWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):

@@ -65,7 +65,7 @@ func TestHungVolume(t *testing.T) {
 		{"inspect", store}, {"facts", v.Path()}, {"logs", log}, {"logs", "--follow", log}, {"doctor", "--store", store},
 		{"report", log}, {"report"}, {"compare", log, log}, {"survey", log}, {"collect", "--dir", store, log},
 		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
-		{"sweep", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
+		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
 		{"check", "--nats-config", log}, {"check", dir, "--nats-server", log}, {"check", dir, "--workload-from", store},
 	} {
 		cmd := programtest.Command(t, "storebench", args...)

@@ -23,6 +23,7 @@ import (
 
 // outputs is the one way out: -o FORMAT[=FILE], repeatable.
 type outputs struct {
+	histogram      bool
 	names          []string // of the formats that can tell what there is to tell
 	specs          []string
 	quiet, verbose bool
@@ -209,6 +210,7 @@ func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.S
 // report tells a report in as much detail as the user wants, and by what --fail-on says.
 func (o *outputs) report(r render.Report) teller {
 	r.WarningsFail = o.failOn == failWarn
+	r.Histogram = o.histogram
 	switch {
 	case o.quiet:
 		r.Detail = render.Brief

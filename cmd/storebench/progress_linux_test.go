@@ -126,7 +126,7 @@ func TestTerminal(t *testing.T) {
 		told       []string // in this order, with nothing drawn between or after
 	}{
 		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
-		{"sweep", "sweep DIR --probe fsync --vary concurrency=1,2 --rounds 1 --round-duration 200ms --duration 3s", false, []string{"SWEEP  ", "volume  ", "saved; "}},
+		{"bench", "bench DIR --probe fsync --concurrency 1,2 --rounds 1 --duration 3s", false, []string{"Volume  ", "Results", "saved; "}},
 		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
 		{"refused", "check DIR/missing", false, []string{"storebench: "}},
 		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"asked  ", "VERDICT  ", "saved; "}},

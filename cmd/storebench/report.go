@@ -63,6 +63,7 @@ your own that includes its name and those of its steps.`,
 	}
 	out.addTo(cmd, render.Names())
 	out.addDetail(cmd)
+	out.addHistogram(cmd)
 	out.addJudging(cmd, &limits)
 	cmd.Flags().BoolVar(&share, "share", false, "leave out whatever says whose machine it is, labels included")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "with --share: keep the run's label KEY, or give it KEY=VALUE (repeatable)")

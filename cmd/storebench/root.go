@@ -41,11 +41,11 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 	cobra.EnableCommandSorting = false // the one that most people need is the first of its group
-	addGroup(root, "Choose a volume:", newCheck(), newPlan(), newK8s())
+	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
 	addGroup(root, "Something is wrong:", newDoctor(), newLogs(), newInspect(), newHeap(), newInfo())
 	addGroup(root, "Keep watch:", newMonitor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
-	addGroup(root, "For experts:", newSweep(), newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
+	addGroup(root, "For experts:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("For experts:")
 	root.SetCompletionCommandGroupID("For experts:")
 	root.AddCommand(hidden(newCollect()), newWorker(), newRaftServer(), newRehearsal())

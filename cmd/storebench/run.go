@@ -18,7 +18,7 @@ import (
 	"storebench/results/render"
 )
 
-// runFlags are those that check, plan and sweep have in common, as they were typed.
+// runFlags are those that check, plan and bench have in common, as they were typed.
 type runFlags struct {
 	reserve string
 	labels  []string

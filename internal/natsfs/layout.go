@@ -24,6 +24,7 @@ var wantedFields = []wantedField{
 	{"msgBlock", "mu", "sync.RWMutex"},
 	{"msgBlock", "mfn", "string"},
 	{"FileStoreConfig", "srv", "*server.Server"},
+	{"fileStore", "dirty", "int"},
 }
 
 // layout is where the wanted fields stand, in bytes from the start of their
@@ -32,6 +33,7 @@ type layout struct {
 	storeLock, storeErr, storeLast uintptr
 	blockLock, blockFile           uintptr
 	configServer                   uintptr
+	storeDirty                     uintptr
 }
 
 // loadLayout finds the wanted fields once for the process. It touches no disk.
@@ -48,7 +50,7 @@ func findLayout(store reflect.Type) (layout, error) {
 	if last, ok := store.FieldByName("lmb"); ok && last.Type.Kind() == reflect.Pointer {
 		owners[last.Type.Elem().Name()] = last.Type.Elem()
 	}
-	var offsets [6]uintptr
+	var offsets [7]uintptr
 	for i, w := range wantedFields {
 		owner := owners[w.owner]
 		if owner == nil {
@@ -63,7 +65,7 @@ func findLayout(store reflect.Type) (layout, error) {
 	return layout{
 		storeLock: offsets[0], storeErr: offsets[1], storeLast: offsets[2],
 		blockLock: offsets[3], blockFile: offsets[4],
-		configServer: offsets[5],
+		configServer: offsets[5], storeDirty: offsets[6],
 	}, nil
 }
 

@@ -224,6 +224,15 @@ func (s *Store) writeErr() error {
 	return s.layout.writeErr(s.fs)
 }
 
+// MarkDirty makes the next WriteFullState write, as storing a message would, but without
+// any I/O or wait for the I/O semaphore.
+func (s *Store) MarkDirty() {
+	lock := s.layout.lockOfStore(s.fs)
+	lock.Lock()
+	defer lock.Unlock()
+	*(*int)(unsafe.Add(s.fs, s.layout.storeDirty))++
+}
+
 // WriteFullState writes the stream's state to index.db as nats-server does every
 // 2 to 2.5 minutes: in place, without an fsync. It does nothing when the state is
 // clean or another call is running, and fails above 1,000,000 subjects or

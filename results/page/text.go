@@ -282,8 +282,8 @@ var bars = []rune(" ▁▂▃▄▅▆▇█")
 // Most is the largest count of a row.
 func (r StripRow) Most() int64 { return max(1, slices.Max(r.Counts)) }
 
-// bar draws a row of a strip.
-func (r StripRow) bar() string {
+// Bar draws a row of a strip.
+func (r StripRow) Bar() string {
 	most, drawn := r.Most(), make([]rune, len(r.Counts))
 	for i, n := range r.Counts {
 		drawn[i] = bars[(n*int64(len(bars)-1)+most-1)/most]
@@ -298,7 +298,7 @@ func (s Strip) rows() (lines []string) {
 		wide = max(wide, columns(r.Kind))
 	}
 	for _, r := range s.Rows {
-		lines = append(lines, "  "+text.AlignLeft.Apply(html.Visible(r.Kind), wide)+"  │"+r.bar()+"│")
+		lines = append(lines, "  "+text.AlignLeft.Apply(html.Visible(r.Kind), wide)+"  │"+r.Bar()+"│")
 	}
 	return lines
 }

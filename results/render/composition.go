@@ -176,7 +176,7 @@ func (c composition) part(title string) page.Part {
 	return p
 }
 
-// wholes are a row for each cell of a sweep: what it had at most, and for what.
+// wholes are a row for each cell of a benchmark: what it had at most, and for what.
 func wholes(run *results.Run) (parts []page.Part) {
 	metric := ""
 	for _, step := range run.Measured() {

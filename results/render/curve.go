@@ -9,7 +9,7 @@ import (
 // loadMarks are the lines in a chart of a latency over the load. One that is 0 is not there.
 type loadMarks struct {
 	Unit    measure.Unit `json:"unit"` // of the load
-	Limit   float64      `json:"limit"`
+	Limit   float64      `json:"limit,omitempty"`
 	Carried float64      `json:"carried,omitempty"`
 	Knee    float64      `json:"knee,omitempty"`
 }

@@ -19,10 +19,6 @@ func factLines(run *results.Run) (lines page.Lines) {
 	lines.Add("volume", v.Path+": "+strings.Join(volumeWords(v), ", ")+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", persistence(v.Persistence))
 	switch run.Kind() {
-	case results.Sweeping:
-		varied, fixed := sweptWords(run)
-		lines.Add("varied", varied)
-		lines.Add("fixed", fixed)
 	case results.Planning:
 		lines.Add("varied", searched(run)+": one at a time, until a threshold fails")
 		fallthrough

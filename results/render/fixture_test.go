@@ -29,8 +29,8 @@ var fixtures = []struct {
 	{"inconclusive", results.Inconclusive, unclear},
 	{"partial", results.Pass, partial},
 	{"servers", results.Pass, servers},
-	{"sweep", results.Pass, swept},
-	{"sweep-open", results.Inconclusive, sweptInPart},
+	{"bench", results.Pass, benched},
+	{"bench-open", results.Inconclusive, benchedInPart},
 	{"plan", results.Fail, planned},
 	{"soak", results.Warn, soaked},
 	{"empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }},
@@ -188,17 +188,17 @@ func servers(t testing.TB) *results.Run {
 	return run
 }
 
-// swept is a matrix whose throughput grows with the writers as far as there are
+// benched is a matrix whose throughput grows with the writers as far as there are
 // slots; one of its storms was cut. Its memory is wanted for more groups.
-func swept(t testing.TB) *results.Run {
-	run := sweepRun(t, []results.Axis{
+func benched(t testing.TB) *results.Run {
+	run := benchRun(t, []results.Axis{
 		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
 	}, func(at map[string]string) []measure.Round {
 		groups, slots := whole(t, at["groups"]), whole(t, at["io-semaphore"])
 		took := time.Duration(1+groups/min(groups, slots)) * 25 * time.Millisecond
 		if groups == 512 && slots == 4 {
 			cut := round(0, time.Second, 4*time.Second, 300)
-			cut.Elapsed = 4
+			cut.Elapsed, cut.Context.Slots = 4, &measure.SlotWaits{Slots: 4, Waits: 296, Waiters: 208, Seconds: 500}
 			cut.Distribution.GiveUp(4, 4, 212)
 			return []measure.Round{cut}
 		}
@@ -206,11 +206,12 @@ func swept(t testing.TB) *results.Run {
 		for i := range 3 {
 			r := round(i, took/2, took, groups)
 			r.Elapsed = took.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+slots%5+i%2)/500)
+			r.Context.Slots = &measure.SlotWaits{Slots: slots, Waits: uint64(max(0, groups-slots)), Seconds: float64(max(0, groups-slots)) * took.Seconds() / 3}
 			rounds = append(rounds, r)
 		}
 		return rounds
 	})
-	run.Sweep.Wanted = &results.Wanted{Parameter: "groups", Value: "4096"}
+	run.Bench.Wanted = &results.Wanted{Parameter: "groups", Value: "4096"}
 	for i := range run.Steps {
 		s := &run.Steps[i]
 		groups := float64(whole(t, s.Labels["groups"]))
@@ -223,10 +224,10 @@ func swept(t testing.TB) *results.Run {
 	return run
 }
 
-// sweptInPart is a sweep along one axis, interrupted, with a cell that the noise
+// benchedInPart is a benchmark along one axis, interrupted, with a cell that the noise
 // says little of, one with too short a turn and one without data.
-func sweptInPart(t testing.TB) *results.Run {
-	run := sweepRun(t, []results.Axis{{Parameter: "io-semaphore", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
+func benchedInPart(t testing.TB) *results.Run {
+	run := benchRun(t, []results.Axis{{Parameter: "io-semaphore", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
 		if at["io-semaphore"] == "64" {
 			return nil
 		}
@@ -257,13 +258,13 @@ func whole(t testing.TB, text string) int {
 	return n
 }
 
-// sweepRun is a sweep of election storms with a cell for each combination of the
+// benchRun is a benchmark of election storms with a cell for each combination of the
 // axes' values.
-func sweepRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
+func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
 	run := healthy(t)
 	run.Steps, run.Profile.Limits, run.Slots = nil, nil, results.Slots{}
 	run.Profile.Figures = nil
-	run.Sweep = &results.Sweep{Probe: "term-vote", Axes: axes, Metric: "election", SlotsAxis: "io-semaphore"}
+	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "term-vote", Axes: axes, Metric: "election"}}}
 	set := map[string]string{}
 	for _, axis := range axes {
 		set[axis.Parameter] = strings.Join(axis.Values, ",")

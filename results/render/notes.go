@@ -78,7 +78,7 @@ func addWords(all []stepsWords, words, step string) []stepsWords {
 	return all
 }
 
-// joined is a line for each thing to be said. Of several cells of a sweep it says how many.
+// joined is a line for each thing to be said. Of several cells of a benchmark it says how many.
 func joined(run *results.Run, all []stepsWords) []string {
 	var lines []string
 	for _, s := range all {

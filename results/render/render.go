@@ -16,6 +16,8 @@ import (
 type Report struct {
 	results.Document
 	Detail Detail // of the text formats
+	// Histogram adds the latency distribution of each cell of a benchmark.
+	Histogram bool
 	// WarningsFail says that the exit code counts a warning as a failure, and so does JUnit.
 	WarningsFail bool
 }

@@ -195,7 +195,7 @@ func TestWriteError(t *testing.T) {
 	}
 }
 
-// TestShared: checks, sweeps and plans say nothing of their machine in any format once they are
+// TestShared: checks, benchmarks and plans say nothing of their machine in any format once they are
 // shared, and get the same verdict.
 func TestShared(t *testing.T) {
 	for _, fixture := range fixtures {

@@ -14,8 +14,8 @@ import (
 // pageOf lays out a report with the verdict first, for HTML and Markdown, and for the text of
 // a plan. d collects the charts; it is nil for a format that has none.
 func pageOf(r Report, d *drawing) page.Page {
-	if r.Run.Kind() == results.Sweeping {
-		return sweepPage(r)
+	if r.Run.Kind() == results.Benchmarking {
+		return benchPage(r, d)
 	}
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: verdictWord(r.Verdict), Value: sentence(r)}}}
 	p.Lines = slices.Concat(p.Lines, explanation(r), header(r.Run))

@@ -117,7 +117,7 @@ func TestSchemaIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	walker := schemaWalker{defs: root.Defs}
-	for name, beside := range map[string]reflect.Type{"verdict": reflect.TypeFor[results.Verdict](), "matrix": reflect.TypeFor[results.Matrix]()} {
+	for name, beside := range map[string]reflect.Type{"verdict": reflect.TypeFor[results.Verdict](), "matrices": reflect.TypeFor[[]results.Matrix]()} {
 		if root.Properties[name] == nil {
 			t.Fatalf("the schema has no %s", name)
 		}

@@ -59,6 +59,9 @@ type thresholdJSON struct {
 }
 
 func renderSummary(w io.Writer, r Report) error {
+	if r.Run.Kind() == results.Benchmarking {
+		return writeJSON(w, benchSummary(r))
+	}
 	run, v := r.Run, r.Run.Volume
 	s := summaryJSON{
 		Verdict: r.Verdict.Status, ID: run.ID, Started: run.Started, Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),

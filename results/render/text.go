@@ -31,6 +31,9 @@ const minResultRows, maxPassedRows = 4, 7
 // renderText writes the summary of a check with the verdict last, next to the prompt. With
 // full detail, everything else comes before it.
 func renderText(w io.Writer, r Report) error {
+	if r.Run.Kind() == results.Benchmarking {
+		return benchText(w, r)
+	}
 	if r.Run.Kind() != results.Check {
 		p := pageOf(r, nil)
 		if r.Detail != Full {

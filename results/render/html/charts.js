@@ -73,7 +73,7 @@
     }),
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
     load: (chart) => axis({
-      splits: (u) => loads(chart.load.unit, u.scales.x.min, u.scales.x.max),
+      splits: (u) => !chart.load.limit && chart.data[0].length <= 6 ? chart.data[0] : loads(chart.load.unit, u.scales.x.min, u.scales.x.max),
       filter: (u, all) => all,
       values: (u, all) => all.map(chart.load.unit === "bytes" ? bytes : (n) => n.toLocaleString("en")),
     }),
@@ -100,7 +100,7 @@
       ctx.lineTo(x, bbox.top + bbox.height);
       ctx.stroke();
     }
-    if (chart.load) {
+    if (chart.load?.limit) {
       const { limit, carried, knee } = chart.load;
       const line = (name, width, dash, from, to) => {
         ctx.strokeStyle = colour(name);
@@ -142,7 +142,7 @@
     cursor: { show: false },
     scales: {
       x: { time: false, distr: chart.kind === "time" ? 1 : 3 },
-      y: { distr: 3, ...(chart.load && { range: (u, least, most) => uPlot.rangeLog(Math.min(least, chart.load.limit), Math.max(most, chart.load.limit), 10, false) }) },
+      y: { distr: 3, ...(chart.load?.limit && { range: (u, least, most) => uPlot.rangeLog(Math.min(least, chart.load.limit), Math.max(most, chart.load.limit), 10, false) }) },
     },
     axes: [axes[chart.kind](chart), axis({ filter: lines, values: (u, all) => all.map(seconds), size: 64 })],
     series: [{}].concat(chart.series.map((label, i) => ({

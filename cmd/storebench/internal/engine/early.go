@@ -39,7 +39,9 @@ func (e *engine) check(ctx context.Context) {
 		defer e.stop(nil)
 	}
 	e.planned(ctx)
-	e.extend(ctx)
+	if e.plan.bench == nil {
+		e.extend(ctx)
+	}
 }
 
 // add adds what a step measured to the run.

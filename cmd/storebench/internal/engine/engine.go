@@ -149,11 +149,11 @@ func (e *engine) enter(ctx context.Context) error {
 }
 
 // prepare checks what is asked and plans it. It returns the profile with what its limits
-// and figures left out. A sweep's profile takes the place of the one that it was given,
+// and figures left out. A benchmark's profile takes the place of the one that it was given,
 // whose workload it keeps.
 func (req *Request) prepare() (*plan, profiles.Profile, error) {
-	if req.Sweep != nil {
-		plan, err := planSweep(&req.Options)
+	if req.Bench != nil {
+		plan, err := planBench(&req.Options)
 		full := *req.Profile
 		full.Limits = []profiles.Limit{}
 		return plan, full, err
@@ -214,7 +214,7 @@ func newEngine(req Request, p *plan, profile profiles.Profile) *engine {
 		rand: rand.New(rand.NewPCG(req.Seed, 1)),
 	}
 	slots := results.Slots{Source: req.SlotsSource, Version: req.Judged}
-	if p.sweep == nil {
+	if p.bench == nil {
 		slots.Judged = p.slots(req.Options)
 	}
 	profile.Workload.Groups = profile.Workload.RaftGroups() // a document has the number
@@ -222,7 +222,7 @@ func newEngine(req Request, p *plan, profile profiles.Profile) *engine {
 		Schema: results.Schema, Tool: req.Tool, StartAt: req.StartAt, Started: now.UTC(), Seed: req.Seed, Labels: req.Labels,
 		ID:   volume.NewRunID("", now),
 		Host: req.Host, Profile: profile, Wanted: req.Wanted, Budget: budget.Seconds(), Slots: slots, Skipped: p.skipped, Needless: p.needless,
-		Sweep: p.sweep, Plan: p.search, Needs: req.Needs, Incidents: p.incidents, Notes: slices.Concat(req.Notes, p.notes),
+		Bench: p.bench, Plan: p.search, Needs: req.Needs, Incidents: p.incidents, Notes: slices.Concat(req.Notes, p.notes),
 	}
 	for _, s := range p.steps {
 		e.total += s.Rounds
@@ -241,7 +241,7 @@ func (e *engine) end() *results.Run {
 	if e.run.Raft != nil {
 		e.run.Raft.Seconds = e.raftSeconds()
 	}
-	if e.plan.sweep != nil {
+	if e.plan.bench != nil {
 		e.nameMetrics()
 	}
 	return e.run
@@ -267,6 +267,13 @@ func (e *engine) tell(p Progress) {
 	if e.req.Observe != nil {
 		p.Overall = float64(e.done) / float64(max(1, e.total))
 		p.Left = max(0, time.Until(e.deadline)).Round(time.Second)
+		if e.plan.bench != nil { // its deadline is far beyond the expected end
+			each := e.plan.steps[0].Duration + overhead
+			if e.done > 0 {
+				each = time.Since(e.began()) / time.Duration(e.done)
+			}
+			p.Left = min(p.Left, (each * time.Duration(e.total-e.done)).Round(time.Second))
+		}
 		if p.Plan = e.req.Plan; p.Plan {
 			p.Overall = 1 - float64(p.Left)/float64(e.req.Budget)
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 // fit makes the steps smaller that were told to fit, by the room that the grounds have, and
-// notes it. The cells of a sweep stay as they were asked for.
+// notes it. The cells of a benchmark stay as they were asked for.
 func (e *engine) fit() {
 	if !e.plan.checks() {
 		return

@@ -36,9 +36,9 @@ func TestFit(t *testing.T) {
 	if len(e.run.Notes) != 1 || !strings.Contains(e.run.Notes[0], "not the 8.4 GiB that were asked for") {
 		t.Errorf("notes %q", e.run.Notes)
 	}
-	e.plan.sweep, step.Parameters["stream-size"] = &results.Sweep{}, "as it was"
+	e.plan.bench, step.Parameters["stream-size"] = &results.Bench{}, "as it was"
 	e.fit()
 	if step.Parameters["stream-size"] != "as it was" {
-		t.Error("the cell of a sweep was changed")
+		t.Error("the cell of a benchmark was changed")
 	}
 }

@@ -11,11 +11,11 @@ func (p *plan) raft() bool {
 	return slices.ContainsFunc(p.steps, func(s *plannedStep) bool { return s.Raft })
 }
 
-// addNeeds adds up what the rounds take. The cells of a sweep or a plan are many, and each
+// addNeeds adds up what the rounds take. The cells of a benchmark or a plan are many, and each
 // round's files go before the next one's come.
 func (p *plan) addNeeds(o Options) {
 	add := sum
-	if o.Sweep != nil || o.Plan {
+	if o.Bench != nil || o.Plan {
 		add = larger
 	}
 	for _, s := range p.steps {

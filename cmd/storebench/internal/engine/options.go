@@ -31,9 +31,9 @@ type Options struct {
 	// Precondition writes as much as the rounds may take before the first of
 	// them. Its time is none of the budget's.
 	Precondition bool
-	// Sweep puts a matrix of cells in the place of the profile's steps and
-	// limits; nil for a check. It needs a Budget.
-	Sweep *Sweep
+	// Bench puts a matrix of cells in the place of the profile's steps and
+	// limits; nil for a check.
+	Bench *Bench
 	// Plan makes the workload of the profile larger until limits are not met, in the
 	// place of a check. It needs a Budget. Search names the dimensions; all where it is empty.
 	Plan   bool

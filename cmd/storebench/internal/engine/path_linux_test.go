@@ -127,12 +127,12 @@ func TestCommandsWriteByNoPath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	swept, planned, watched := programtest.Target(t), programtest.Target(t), programtest.Target(t)
+	benched, planned, watched := programtest.Target(t), programtest.Target(t), programtest.Target(t)
 	for name, test := range map[string]struct {
 		dir     string
 		command []string
 	}{
-		"sweep":  {swept, []string{programtest.Path, "sweep", swept, "--probe", "fsync", "--vary", "concurrency=1,2", "--duration", "8s"}},
+		"bench":  {benched, []string{programtest.Path, "bench", benched, "--probe", "fsync", "--vary", "concurrency=1,2", "--duration", "8s"}},
 		"plan":   {planned, []string{programtest.Path, "plan", planned, "--dimension", "rate", "--duration", "15s"}},
 		"watch":  {watched, []string{"timeout", "--preserve-status", "-s", "INT", "10", programtest.Path, "monitor", watched, "--listen", "127.0.0.1:0"}},
 		"doctor": {store, []string{programtest.Path, "doctor", "--store", store, "--probe", "10s"}},

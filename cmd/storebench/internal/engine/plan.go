@@ -21,15 +21,15 @@ type plan struct {
 	need     probes.Need    // of all rounds on the volume
 	target   probes.Need    // of all rounds on each further target
 	peer     probes.Need    // of the largest round, of a server elsewhere than on the volume
-	sweep    *results.Sweep // nil where none was asked for
+	bench    *results.Bench // nil where none was asked for
 	search   *results.Plan  // the same
 	notes    []string       // caveats of the plan
 	// incidents are those of steps that an earlier run measured.
 	incidents []results.Incident
 }
 
-// checks says whether the profile's own steps are run, and no sweep or search.
-func (p *plan) checks() bool { return p.sweep == nil && p.search == nil }
+// checks says whether the profile's own steps are run, and no benchmark or search.
+func (p *plan) checks() bool { return p.bench == nil && p.search == nil }
 
 // askedStep is a step of the profile with its probe, which is looked up once for the plan.
 type askedStep struct {

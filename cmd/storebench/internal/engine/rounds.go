@@ -103,7 +103,7 @@ const firstSets = 3
 // bad moment nor what the step before left is taken for the volume. The first set
 // keeps the profile's order, in which storms come last: on a volume that is slow
 // enough a storm leaves writes in flight that nothing ends, and what follows it
-// could not be measured. The cells of a sweep are all alike, and have no order.
+// could not be measured. The cells of a benchmark are all alike, and have no order.
 //
 // The steps whose limits are undecided after the first sets, and after each one that
 // follows, get the time that further rounds of the others would take. Runs that begin

@@ -48,13 +48,15 @@ func (e *engine) timeFor(s *plannedStep) bool {
 	return time.Until(e.deadline)-closing >= max(s.Duration+s.Warmup+overhead, e.longestOf(s))
 }
 
-// longestOf is how long a round of a step took so far. Of a cell of a sweep that
+// longestOf is how long a round of a step took so far. Of a cell of a benchmark that
 // had none yet its sisters tell.
 func (e *engine) longestOf(s *plannedStep) time.Duration {
 	longest := s.longest
 	if !e.plan.checks() && s.done == 0 {
 		for _, sister := range e.plan.steps {
-			longest = max(longest, sister.longest)
+			if e.plan.bench == nil || sister.Probe == s.Probe {
+				longest = max(longest, sister.longest)
+			}
 		}
 	}
 	return longest

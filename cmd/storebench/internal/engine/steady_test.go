@@ -38,14 +38,14 @@ func TestSteadyRounds(t *testing.T) {
 	}
 }
 
-// A sweep takes the workload of a steady profile and ends when its cells are decided.
-func TestSweepOfSteadyProfile(t *testing.T) {
-	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6, Sweep: &Sweep{Probe: "fsync", Vary: vary("concurrency=1,4"), Rounds: 3}}
-	if _, err := planSweep(&o); err != nil {
+// A benchmark takes the workload of a steady profile, but is not steady itself.
+func TestBenchOfSteadyProfile(t *testing.T) {
+	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6, Bench: &Bench{Probes: []string{"fsync"}, Vary: vary("concurrency=1,4"), Rounds: 3}}
+	if _, err := planBench(&o); err != nil {
 		t.Fatal(err)
 	}
 	if o.Profile.Steady {
-		t.Error("the sweep is steady")
+		t.Error("the benchmark is steady")
 	}
 }
 

@@ -22,8 +22,7 @@ Fix: run it again and let it finish
 			<error message="observed 2" type="inconclusive"><![CDATA[every cell was measured
 Step: the whole run
 Result: 2
-Reason: 1 of 3 cells have no data: term-vote io-semaphore=64
-Impact: the table has gaps; its other cells are valid
+Reason: 1 of 3 cells have no data
 Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>

@@ -17,25 +17,7 @@ import (
 	"storebench/results/render"
 )
 
-// TestSlotsAreNATSConf reads what a sweep recommends as a nats.conf, with nats-server's own
-// parser.
-func TestSlotsAreNATSConf(t *testing.T) {
-	run := &results.Run{
-		Schema: results.Schema,
-		Sweep: &results.Sweep{Probe: "term-vote", Metric: "election", SlotsAxis: "io-semaphore", Axes: []results.Axis{
-			results.NewAxis("io-semaphore", []string{"4", "16", "64"}),
-		}},
-	}
-	for slots, rate := range map[string]float64{"4": 10, "16": 40, "64": 40} {
-		at := map[string]string{"io-semaphore": slots}
-		run.Steps = append(run.Steps, results.Step{Name: "term-vote", Probe: "term-vote", Labels: at, Measurements: measured("election", rate)})
-	}
-	if conf := pasted(t, run); conf.JetStreamConcurrentIOs != 16 {
-		t.Errorf("nats-server reads %d slots, want 16", conf.JetStreamConcurrentIOs)
-	}
-}
-
-// TestPlanIsNATSConf does the same with what a plan ends with.
+// TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanIsNATSConf(t *testing.T) {
 	const election, write = "term-vote.election max < 4s", "block-write.store max < 4s"
 	limits, err := withLimits(nil, []string{election, write})

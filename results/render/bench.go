@@ -1,0 +1,356 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"storebench/internal/measure"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/page"
+)
+
+// operations has the names of the four filestore operations, by probe.
+var operations = map[string]struct{ id, title string }{
+	"fsync":         {profiles.Fsync, "fsync"},
+	"block-write":   {profiles.BlockWrite, "block write"},
+	"last-checksum": {profiles.LastChecksum, "lastChecksum"},
+	"full-state":    {profiles.WriteFullState, "WriteFullState"},
+}
+
+func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].title, m.Probe) }
+
+func benchText(w io.Writer, r Report) error { return benchPage(r, nil).Text(w) }
+
+// benchPage lays out a benchmark: a table per operation, then the conclusions.
+func benchPage(r Report, d *drawing) page.Page {
+	run := r.Run
+	p := page.Page{Command: run.Volume.Path}
+	p.Lines.Add("Volume", volumeLine(run.Volume))
+	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Counted(run.Host.CPUs, "CPU"))
+	if len(run.Steps) > 0 {
+		s := run.Steps[0]
+		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Counted(len(run.Steps), "cell"), measure.Counted(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
+	}
+	p.Lines.Add("Units", "latency in ms; wait is the I/O semaphore's part of the mean")
+	var conclusions []string
+	for _, m := range r.Matrices {
+		part := benchTable(run, m)
+		part.Figure = d.draw(benchCharts(m)...)
+		if r.Histogram {
+			part.Code = histograms(run, m)
+		}
+		if r.Detail != Brief {
+			p.Parts = append(p.Parts, part)
+		}
+		conclusions = append(conclusions, benchSentences(m)...)
+	}
+	if r.Detail != Brief {
+		p.Parts = append(p.Parts, wholes(run)...)
+	}
+	if r.Detail == Full {
+		p.Parts = append(p.Parts, rounds(run))
+	}
+	p.Parts = append(p.Parts, page.Items("Notes", benchNotes(r)...), page.Items("Results", append(conclusions, semaphoreSentences(r.Matrices)...)...))
+	return p
+}
+
+// benchTable has one row per cell.
+func benchTable(run *results.Run, m results.Matrix) page.Part {
+	p := page.Part{Title: benchHeading(run, m)}
+	for _, axis := range m.Axes {
+		p.Columns = append(p.Columns, "#"+axisName(axis.Parameter))
+	}
+	p.Columns = append(p.Columns, "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean", "#wait")
+	if m.Unit != measure.PerSecond {
+		p.Columns[len(p.Columns)-3] = "#throughput"
+	}
+	if m.Values(results.SemaphoreAxis) == nil {
+		p.Columns = p.Columns[:len(p.Columns)-1]
+	}
+	for _, c := range m.Cells {
+		var row []string
+		for _, axis := range m.Axes {
+			row = append(row, c.At[axis.Parameter])
+		}
+		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), optionalMillis(c.Mean), optionalMillis(c.SemaphoreWait))
+		p.Rows = append(p.Rows, row[:len(p.Columns)])
+	}
+	return p
+}
+
+func axisName(parameter string) string { return strings.TrimPrefix(parameter, "io-") }
+
+func optionalMillis(seconds *float64) string {
+	switch {
+	case seconds == nil:
+		return missing
+	case *seconds == 0:
+		return "0"
+	}
+	return milliseconds(*seconds)
+}
+
+func cellThroughput(m results.Matrix, c results.Cell) string {
+	switch {
+	case c.Throughput == nil:
+		return missing
+	case m.Unit != measure.PerSecond:
+		return figure(c.Throughput, m.Unit)
+	}
+	return measure.Number(*c.Throughput)
+}
+
+// benchHeading names an operation with the parameters that all its cells ran with: the
+// main ones, and those that the user set.
+func benchHeading(run *results.Run, m results.Matrix) string {
+	if len(m.Cells) == 0 {
+		return benchTitle(m)
+	}
+	step := run.Step(m.Cells[0].Step)
+	fixed, rest := maps.Clone(step.Parameters), maps.Clone(step.Labels)
+	for _, c := range m.Cells {
+		other := run.Step(c.Step).Parameters
+		maps.DeleteFunc(fixed, func(name, value string) bool { return other[name] != value })
+	}
+	var words []string
+	add := func(name, format string, show bool) {
+		if value, has := fixed[name]; has && show && m.Values(name) == nil {
+			words = append(words, strings.Replace(format, "%s", measure.Readable(value), 1))
+			delete(rest, name)
+		}
+	}
+	add("size", "%s writes", true)
+	add("message-size", "%s messages", true)
+	add("block-size", "%s block", m.Probe == "last-checksum")
+	add("cipher", "cipher %s", true)
+	add("sync", "sync %s", true)
+	add("rate", "%s msg/s", fixed["mode"] != "closed" && fixed["mode"] != "alone")
+	add("mode", "%s loop", fixed["mode"] == "closed" || fixed["mode"] == "open")
+	add("streams", "streams %s", true)
+	for _, name := range slices.Sorted(maps.Keys(rest)) {
+		add(name, name+" %s", true)
+	}
+	switch {
+	case m.Probe == "last-checksum" && m.Metric == "cold":
+		words = append(words, "cold cache")
+	case !slices.Contains([]string{"", "fdatasync", "store", "alone"}, m.Metric):
+		words = append(words, m.Metric)
+	}
+	return benchTitle(m) + page.If(len(words) > 0, " (%s)", strings.Join(words, ", "))
+}
+
+// cellName names a cell by its values on those axes that vary, except the given ones.
+func cellName(m results.Matrix, c results.Cell, except ...string) string {
+	var words []string
+	for _, axis := range m.Axes {
+		if len(axis.Values) > 1 && !slices.Contains(except, axis.Parameter) {
+			words = append(words, axisName(axis.Parameter)+" "+c.At[axis.Parameter])
+		}
+	}
+	return strings.Join(words, ", ")
+}
+
+func throughputPhrase(m results.Matrix, c results.Cell) string {
+	return cellThroughput(m, c) + page.If(m.Unit == measure.PerSecond, " ops/s")
+}
+
+// benchSentences state where an operation saturates, and its extrapolations.
+func benchSentences(m results.Matrix) (all []string) {
+	for _, k := range m.Knees {
+		verb, at := "still scales at", k.Cell.At[k.Parameter]
+		if k.Saturated {
+			verb = "saturates near"
+		}
+		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "noisy"))
+		all = append(all, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
+	}
+	for _, p := range m.Predictions {
+		what, e := metricName(measure.Measurement{Metric: p.Metric, Labels: p.Labels})+" at "+joinLabels(p.At), p.Extrapolated
+		if e.Value == nil {
+			all = append(all, fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason))
+			continue
+		}
+		all = append(all, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, figure(e.Value, p.Unit), figure(e.Low, p.Unit), figure(e.High, p.Unit), p.Reason))
+	}
+	return all
+}
+
+// semaphoreSentences state whether the I/O semaphore mattered. They recommend a size only
+// if a smaller one limited an operation.
+func semaphoreSentences(matrices []results.Matrix) (all []string) {
+	var idle []string
+	recommended := 0
+	for _, m := range matrices {
+		e := m.Semaphore
+		if e == nil {
+			if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.SemaphoreWait != nil }) {
+				idle = append(idle, benchTitle(m))
+			}
+			continue
+		}
+		c := e.Queued
+		text := fmt.Sprintf("%s queued behind a semaphore of %s%s: %s ms of its %s ms mean latency", benchTitle(m), c.At[results.SemaphoreAxis],
+			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), optionalMillis(c.SemaphoreWait), optionalMillis(c.Mean))
+		switch {
+		case e.Limited:
+			size, _ := strconv.Atoi(e.Larger.At[results.SemaphoreAxis])
+			recommended = max(recommended, size)
+			text += fmt.Sprintf(". With %d the mean was %s ms (%s, against %s)", size, optionalMillis(e.Larger.Mean), throughputPhrase(m, *e.Larger), cellThroughput(m, c))
+		case e.Larger != nil:
+			text += fmt.Sprintf(", but %s was not significantly faster", e.Larger.At[results.SemaphoreAxis])
+		default:
+			text += ". No larger size was measured"
+		}
+		all = append(all, text+".")
+	}
+	return append(all, page.If(len(idle) > 0, "%s never waited for the I/O semaphore.", page.Names(idle)),
+		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (%s).", recommended, slotsVersions))
+}
+
+// benchNotes lists errors, missing cells and caveats, each once.
+func benchNotes(r Report) []string {
+	run, all := r.Run, slices.Clone(r.Run.Notes)
+	add := func(note string) {
+		if note != "" && !slices.Contains(all, note) {
+			all = append(all, note)
+		}
+	}
+	for _, in := range run.Incidents {
+		switch in.Kind {
+		case results.OutOfTime:
+			add("Not all rounds fitted into --duration.")
+		case results.Cut:
+			add(in.Step + ": operations timed out; values marked > are lower bounds")
+		default:
+			add(strings.TrimPrefix(in.Step+": "+in.Detail, ": "))
+		}
+	}
+	for _, m := range r.Matrices {
+		for _, c := range m.Cells {
+			add(page.If(c.Latency.Count == 0, "A row of dashes is a cell that was not measured."))
+			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
+				cache := round.Context.Cache
+				add(page.If(cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100), "The page cache could not be emptied: %s read from memory.", benchTitle(m)))
+			}
+		}
+	}
+	for step, m := range run.Measurements() {
+		for _, warning := range m.Warnings {
+			add(step.Probe + ": " + warning)
+		}
+	}
+	return all
+}
+
+// benchCharts plots p50 and p99 against the first numeric axis that varies, with one line
+// per combination of the other axes.
+func benchCharts(m results.Matrix) (all []chart) {
+	i := slices.IndexFunc(m.Axes, func(a results.Axis) bool {
+		return len(a.Values) > 1 && !slices.ContainsFunc(a.Values, func(v string) bool { x, _ := strconv.ParseFloat(v, 64); return positive(x) == nil })
+	})
+	if i < 0 {
+		return nil
+	}
+	axis := m.Axes[i]
+	for _, stat := range []string{"p50", "p99"} {
+		c := chart{
+			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), x: axis.Parameter,
+			words: measure.Number, Data: make([][]*float64, 1), Load: &loadMarks{Unit: measure.Count},
+		}
+		for _, value := range axis.Values {
+			x, _ := strconv.ParseFloat(value, 64)
+			c.Data[0] = append(c.Data[0], &x)
+		}
+		for _, cell := range m.Cells {
+			y := map[string]*float64{"p50": cell.Latency.P50, "p99": cell.Latency.P99}[stat]
+			name, at := cmp.Or(cellName(m, cell, axis.Parameter), stat), slices.Index(axis.Values, cell.At[axis.Parameter])
+			if y == nil || at < 0 {
+				continue
+			}
+			if !slices.Contains(c.Series, name) {
+				c.Series, c.Data = append(c.Series, name), append(c.Data, make([]*float64, len(axis.Values)))
+			}
+			c.Data[1+slices.Index(c.Series, name)][at] = positive(*y)
+		}
+		if len(c.Series) > 0 {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// histograms draws each cell's latency distribution as one line of bars, on a logarithmic
+// axis that all cells share. A bar's height is its share of the fullest bucket.
+func histograms(run *results.Run, m results.Matrix) string {
+	const width = 60
+	var names []string
+	var cells []*measure.Distribution
+	low, high := math.Inf(1), math.Inf(-1) // in powers of ten
+	for _, c := range m.Cells {
+		if d := measure.MergedRounds(run.Step(c.Step).RoundsOf(m.Metric)); d.Count() > 0 {
+			var name string
+			for _, axis := range m.Axes {
+				name += fmt.Sprintf("%5s", c.At[axis.Parameter]) + " "
+			}
+			names, cells = append(names, name), append(cells, d)
+			low, high = min(low, math.Floor(math.Log10(max(d.Min(), 1e-6)))), max(high, math.Floor(math.Log10(max(d.Max(), 1e-6)))+1)
+		}
+	}
+	if len(cells) == 0 {
+		return ""
+	}
+	indent := len(slices.MaxFunc(names, func(a, b string) int { return len(a) - len(b) }))
+	perDecade, out := width/int(high-low), ""
+	for i, d := range cells {
+		row, above := page.StripRow{}, d.Count()
+		for bucket := 1; bucket <= perDecade*int(high-low); bucket++ {
+			beyond := d.Beyond(math.Pow(10, low+float64(bucket)/float64(perDecade)))
+			row.Counts, above = append(row.Counts, above-beyond), beyond
+		}
+		out += fmt.Sprintf("%*s│%s│\n", indent, names[i], row.Bar())
+	}
+	out += strings.Repeat(" ", indent+1)
+	for decade := low; decade < high; decade++ {
+		out += fmt.Sprintf("%-*s", perDecade, measure.Number(math.Pow(10, decade+3))+page.If(decade == high-1, " ms"))
+	}
+	return strings.TrimRight(out, " ")
+}
+
+// benchSummary is the --json summary: a list of cells per operation. Times are in seconds.
+func benchSummary(r Report) any {
+	metrics, sentences := map[string][]map[string]any{}, []string{}
+	for _, m := range r.Matrices {
+		id, rate := cmp.Or(operations[m.Probe].id, strings.ReplaceAll(m.Probe, "-", "_")), "ops_per_second"
+		if m.Unit == measure.BytesPerSecond {
+			rate = "bytes_per_second"
+		}
+		for _, c := range m.Cells {
+			l := c.Latency
+			cell := map[string]any{"count": l.Count, "incomplete": l.Incomplete}
+			for name, x := range map[string]*float64{"p50": l.P50, "p99": l.P99, "p999": l.P999, "max": l.Max, "mean": c.Mean, rate: c.Throughput, "semaphore_wait": c.SemaphoreWait} {
+				if cell[name] = x; x != nil {
+					cell[name] = short(*x)
+				}
+			}
+			for name, value := range c.At {
+				name = strings.ReplaceAll(name, "-", "_")
+				if n, err := strconv.Atoi(value); err == nil {
+					cell[name] = n
+				} else {
+					cell[name] = value
+				}
+			}
+			metrics[id] = append(metrics[id], cell)
+		}
+		sentences = append(sentences, benchSentences(m)...)
+	}
+	sentences = slices.DeleteFunc(append(sentences, semaphoreSentences(r.Matrices)...), func(s string) bool { return s == "" })
+	return map[string]any{"volume": r.Run.Volume.Path, "metrics": metrics, "results": sentences, "notes": append([]string{}, benchNotes(r)...)}
+}

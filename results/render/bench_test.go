@@ -1,0 +1,38 @@
+package render
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"storebench/internal/measure"
+)
+
+// A semaphore size is recommended only where operations queued at a smaller one.
+func TestBenchRecommendation(t *testing.T) {
+	run := benched(t)
+	text := func() string { return strings.Join(semaphoreSentences(NewReport(run).Matrices), " ") }
+	if got := text(); !strings.Contains(got, "max_concurrent_io: 4096") {
+		t.Errorf("with queueing: %s", got)
+	}
+	for _, m := range run.Measurements() {
+		for i := range m.Rounds {
+			m.Rounds[i].Context.Slots = &measure.SlotWaits{}
+		}
+	}
+	if got := text(); strings.Contains(got, "max_concurrent_io") || !strings.Contains(got, "never waited") {
+		t.Errorf("without queueing: %s", got)
+	}
+}
+
+func TestBenchSummary(t *testing.T) {
+	data, err := json.Marshal(benchSummary(NewReport(benched(t))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"term_vote":[{`, `"io_semaphore":4096`, `"p50":0.`, `"p999":null`, `"ops_per_second":`, `"semaphore_wait":`} {
+		if !strings.Contains(string(data), want) {
+			t.Errorf("%s is not in %s", want, data)
+		}
+	}
+}
