@@ -111,7 +111,7 @@ func TestCorpusWithLessSeen(t *testing.T) {
 func TestCorpusAgainstVolume(t *testing.T) {
 	want := map[string]string{
 		"flush-3-ms-6-slots-two-cpu-burners-raft-1.json.zst": "against the volume: max was 571 ms also without the moments that lacked CPU",
-		"flush-15-ms-busy-neighbours-raft.json.zst":          "against the volume: loop0 was 96 % busy, a flush took 20.2 ms on average",
+		"flush-15-ms-busy-neighbours-raft.json.zst":          "against the volume: loop0 was at 96% utilization, mean device flush latency 20.2 ms",
 	}
 	for file, words := range want {
 		run, err := corpus.Entry{File: file}.Run(corpusDir)

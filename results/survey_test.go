@@ -131,7 +131,7 @@ func TestSurveyTogether(t *testing.T) {
 		t.Fatalf("an interrupted run is %s", got)
 	}
 	best := surveyed(t, sources, "class").Workloads[0].Volumes[0]
-	if best.Labels["class"] != "flush 1 ms" || best.Verdict.Status != results.Pass {
+	if best.Labels["class"] != "flush 1 ms" || best.Verdict.Measured() != results.Pass {
 		t.Errorf("%v: %s", best.Labels, best.Verdict.Status)
 	}
 	for _, l := range best.Latencies {

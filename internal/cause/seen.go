@@ -110,15 +110,15 @@ func (s seen) by(name Name, c Case) Cause {
 		tell(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.slots, seconds(s.longest))
 		tell(s.stuck > 0, "%d operations were still waiting for the semaphore when the round timed out", s.stuck)
 	}
-	tell(name == Memory, "tasks waited for memory %.0f %% of the time (PSI)", 100*s.memory)
+	tell(name == Memory, "tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)
 	if name == CPU || unknown && s.lost >= measure.CPULittle {
 		tell(true, "tasks waited for a CPU %.0f%% of the time", 100*s.lost)
 		tell(s.quota >= measure.CPULittle, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
-		tell(s.steal >= measure.CPULittle, "the hypervisor took %.0f %% of the CPU time", 100*s.steal)
+		tell(s.steal >= measure.CPULittle, "the hypervisor took %.0f%% of the CPU time", 100*s.steal)
 	}
 	served := name == Network || name == FileSystem && c.Kind != measure.Integrity
 	tell(served || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
-	tell(s.pressure && (served || above || unknown), "tasks waited for I/O %.0f %% of the time (PSI)", 100*s.io)
+	tell(s.pressure && (served || above || unknown), "tasks waited for I/O %.0f%% of the time (PSI)", 100*s.io)
 	tell(s.pressure && s.io < ioSilent && (served || unknown), "the wait is not in a block device")
 	if s.device != "" && (name == Device || above || unknown) {
 		tell(true, "%s was at %.0f%% utilization", s.device, 100*s.busy)

@@ -25,5 +25,5 @@ func Example() {
 		fmt.Println(err)
 	}
 	// Output:
-	// INCONCLUSIVE: this run cannot tell whether the volume sustains what profile mine asks
+	// INCONCLUSIVE: This run cannot tell whether the volume sustains the workload.
 }

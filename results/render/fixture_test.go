@@ -27,7 +27,7 @@ var fixtures = []struct {
 	{"stalled", results.Fail, stalled},
 	{"warn", results.Warn, warned},
 	{"inconclusive", results.Inconclusive, unclear},
-	{"partial", results.Pass, partial},
+	{"partial", results.Incomplete, partial},
 	{"servers", results.Pass, servers},
 	{"bench", results.Pass, benched},
 	{"bench-open", results.Inconclusive, benchedInPart},

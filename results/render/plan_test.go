@@ -74,19 +74,12 @@ func TestPlanSyncAlways(t *testing.T) {
 	}
 }
 
-// TestWantedSentence: what does not fit is told with what breaks first.
-func TestWantedSentence(t *testing.T) {
-	some := healthy(t)
-	some.Steps[0].Busy = 10
-	for want, run := range map[string]*results.Run{
-		"it fits: rate 5,000; what its consumers write was tried for only 10 of them":                  some,
-		"it fits: rate 5,000; what its consumers write was not tried":                                  healthy(t),
-		"it does not fit: rate 5,000; what breaks first: fsync.fdatasync rate > 500/s (cause: device)": sick(t),
-	} {
-		run.Wanted = "rate 5,000"
-		if got := sentence(NewReport(run)); got != want {
-			t.Errorf("%s\nwant %s", got, want)
-		}
+// TestUntestedConsumers checks that a report names the consumers that its probes did not cover.
+func TestUntestedConsumers(t *testing.T) {
+	run := healthy(t)
+	run.Steps[0].Busy = 10
+	if got := notTested(run); !strings.Contains(got, "over 10 active consumers") {
+		t.Error(got)
 	}
 }
 

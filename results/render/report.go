@@ -119,7 +119,7 @@ func details(r Report, d *drawing) (parts []page.Part) {
 		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Needs))
 	}
 	parts = append(parts,
-		page.Items("Informational", informational(r, true)...), page.Items("Not tested", results.Unseen(run)...),
+		page.Items("Other servers and workloads", informational(r, true)...), page.Items("Not tested", results.Unseen(run)...),
 		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: factLines(run)},
 		measured(run, d), memory(run))
 	if r.Detail == Full {

@@ -111,8 +111,8 @@ func TestSummaryJSON(t *testing.T) {
 	if err := json.Unmarshal(data, &got); err != nil {
 		t.Fatal(err)
 	}
-	if got.Verdict != "warn" {
-		t.Errorf("verdict %q, want warn", got.Verdict)
+	if got.Verdict != "incomplete" {
+		t.Errorf("verdict %q, want incomplete", got.Verdict)
 	}
 	for _, id := range []string{"fsync", "block_write", "last_checksum", "write_full_state"} {
 		if _, ok := got.Metrics[id]; !ok {
@@ -133,7 +133,7 @@ func TestSummaryJSON(t *testing.T) {
 			t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
 		}
 	}
-	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "write_throughput"} {
+	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "restart.max"} {
 		if !seen[id] {
 			t.Errorf("threshold %s is missing", id)
 		}

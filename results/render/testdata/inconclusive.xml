@@ -65,7 +65,7 @@ Threshold: term-vote.election max < 4s
 Step: election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots
 Result: 5.00 s, measured for 3 s
 Reason: above the threshold in the worst of 3 rounds; stalled 91 % of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; this machine was short of CPU, so this run cannot say whether the volume or the CPU is the cause: run it again on a quiet machine
-Cause: CPU contention: tasks waited for a CPU 40% of the time; the hypervisor took 40 % of the CPU time
+Cause: CPU contention: tasks waited for a CPU 40% of the time; the hypervisor took 40% of the CPU time
 Impact: A group that is not done within 4 s stands for election again.
 Fix: run it again on an idle machine, or with a higher CPU limit
 ]]></error>

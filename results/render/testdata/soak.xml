@@ -15,7 +15,7 @@
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 12.0 ms
 Reason: fdatasync of fsync took 0.5 ms until 12:19:30 UTC, 19m31s into the run, and 12 ms from then on (medians); by then the device had read and written 929 MiB in 29,237 operations: the size of the burst credit, if that is what ended
-Cause: cause unknown: tasks waited for I/O 0 % of the time (PSI); the wait is not in a block device
+Cause: cause unknown: tasks waited for I/O 0% of the time (PSI); the wait is not in a block device
 Impact: a server runs for longer than this: what counts for it is the time after the change
 Fix: use a volume whose baseline performance is sufficient without burst credits
 ]]></system-out>

@@ -30,7 +30,7 @@ Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 25.0 ms (95% CI ≥ 13.0 ms), measured for 3 s
 Reason: above the threshold
-Cause: cause unknown: tasks waited for I/O 0 % of the time (PSI); the wait is not in a block device
+Cause: cause unknown: tasks waited for I/O 0% of the time (PSI); the wait is not in a block device
 Impact: A rule of thumb for any Raft log.
 Fix: run it again with a longer --duration, and inspect the rounds with --verbose
 ]]></system-out>
