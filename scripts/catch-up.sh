@@ -25,7 +25,7 @@ server() {
 	mv "$work/nats-server" "$work/nats-server-$1"
 }
 
-# lines makes a line of each cell of a sweep that measured a catch-up.
+# lines makes a line of each cell of a benchmark that measured a catch-up.
 lines() {
 	jq -c --arg size "$size" --arg lost "$(cpu_lost "$1")" '
 		def servers($metric): [.measurements[] | select(.metric == $metric) | {key: .labels.server, value: .rounds[0].value}] | from_entries;
@@ -42,7 +42,7 @@ lines() {
 		}' "$1"
 }
 
-# knob is the flag for a parameter: a sweep varies what has several values, two at most.
+# knob is the flag for a parameter: a benchmark varies what has several values.
 knob() {
 	case $2 in
 	*,*) echo "--vary=$1=$2" ;;
@@ -62,11 +62,11 @@ measure() {
 		for version in $versions; do
 			begin=$SECONDS
 			rm -rf "$XDG_STATE_HOME"
-			run_job "$storebench" sweep "$dir" --probe catchup --nats-server "$work/nats-server-$version" \
+			run_job "$storebench" bench "$dir" --probe catchup --nats-server "$work/nats-server-$version" \
 				--set cause=wipe --set stream-size="$size" --set give-up=15m --set settle="$settle" \
 				"$(knob consumers "$consumers")" "$(knob cipher "$ciphers")" "$(knob go-memory-limit "$limits")" \
-				--rounds 1 --duration 2h >"$work/report" 2>&1 || tail -n 12 "$work/report" >&2
-			"$storebench" report -o json >"$work/run.json" || true # its exit code is the sweep's
+				--rounds 1 >"$work/report" 2>&1 || tail -n 12 "$work/report" >&2
+			"$storebench" report -o json >"$work/run.json" || true # its exit code is the benchmark's
 			[ -s "$work/run.json" ] || die "nats-server $version: nothing was measured"
 			lines "$work/run.json" >>"$file"
 			echo "run $run of $runs, nats-server $version: $((SECONDS - begin)) s"

@@ -11,14 +11,13 @@ set -euo pipefail
 source "$(dirname "$0")/volume.sh"
 
 readonly faults=${FAULTS:-read 3ms;iops 400;bandwidth 20MB/s}
-readonly budget=${BUDGET:-90s}
 failures=0
 
-# restarts runs a sweep of restarts after a kill.
+# restarts runs a benchmark of restarts after a kill.
 restarts() {
-	run_job "$storebench" sweep "$volume" --probe recovery --set state=killed --set cipher=none --set streams=1 --set consumers=0 --set cut-after=1m \
-		--rounds 3 --round-duration 100ms --duration "$budget" -q -o "json=$work/sweep.json" "$@" >"$work/out" 2>&1 || true
-	[ -s "$work/sweep.json" ] || die "$(cat "$work/out")"
+	run_job "$storebench" bench "$volume" --probe recovery --set state=killed --set cipher=none --set streams=1 --set consumers=0 --set cut-after=1m \
+		--rounds 3 -q -o "json=$work/bench.json" "$@" >"$work/out" 2>&1 || true
+	[ -s "$work/bench.json" ] || die "$(cat "$work/out")"
 }
 
 one_fault() {
@@ -26,11 +25,11 @@ one_fault() {
 	mount_simulated ext4 2GiB "$work/fault"
 	restarts --vary stored=8MiB,16MiB,32MiB --predict stored=128MiB
 	local predicted measured lost
-	predicted=$(jq -r '[.matrix.predictions[] | select(.metric == "restart")][0] | .extrapolated | "\(.value // "-") \(.low // "-") \(.high // "-")"' "$work/sweep.json")
-	lost=$(cpu_lost "$work/sweep.json")
+	predicted=$(jq -r '[.matrices[0].predictions[] | select(.metric == "restart")][0] | .extrapolated | "\(.value // "-") \(.low // "-") \(.high // "-")"' "$work/bench.json")
+	lost=$(cpu_lost "$work/bench.json")
 	restarts --vary stored=120MiB,128MiB
 	measured=$(jq -r '[.steps[] | select(.labels.stored == "128MiB") | .measurements[] | select(.metric == "restart") | .rounds[]
-		| .distribution | .sum_nanoseconds / .count / 1e9] | map(tostring) | join(" ")' "$work/sweep.json")
+		| .distribution | .sum_nanoseconds / .count / 1e9] | map(tostring) | join(" ")' "$work/bench.json")
 	unmount_simulated
 	awk -v fault="$1" -v predicted="$predicted" -v measured="$measured" -v lost="$lost" 'BEGIN {
 		split(predicted, p, " ")

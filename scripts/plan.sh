@@ -6,10 +6,10 @@
 #   rate    what one writer stores as fast as it can, in the best of some rounds. Beyond it messages
 #           queue up, so that in 5 s they wait longer than 500 ms: that is the plan's limit, and
 #           long enough that a busy machine seldom breaks it
-#   groups  the largest storm of a dense sweep (8 % from one to the next) in which all groups are
+#   groups  the largest storm of a dense benchmark (8 % from one to the next) in which all groups are
 #           elected within a second, in the median round; with "slots N" before the fault, of a
 #           server with N I/O slots
-#   store   the largest store of a dense sweep from which a killed server restarts within 2 s
+#   store   the largest store of a dense benchmark from which a killed server restarts within 2 s
 #
 # Prints a table, and fails where the two are over 20 % apart, unless this machine kept over QUIET
 # per cent of its CPUs from the plan: such a row says nothing.
@@ -44,19 +44,19 @@ profile() {
 	END
 }
 
-# sweep runs a dense sweep on the same volume.
-sweep() {
-	run_job "$storebench" sweep "$volume" --profile "$work/edges.yaml" "$@" -q -o "json=$work/sweep.json" >"$work/out" 2>&1 || true
+# bench runs a dense benchmark on the same volume.
+bench() {
+	run_job "$storebench" bench "$volume" --profile "$work/edges.yaml" "$@" -q -o "json=$work/bench.json" >"$work/out" 2>&1 || true
 }
 
 # writer prints the messages a second of one writer in the best round.
 writer() {
-	sweep --probe block-write --set mode=closed --vary concurrency=1,2 --rounds 8 --round-duration 1s --duration 25s
+	bench --probe block-write --set mode=closed --concurrency 1 --rounds 8 --duration 25s
 	jq -r '[.steps[] | select(.labels.concurrency == "1") | .measurements[] | select(.metric == "store") | .rounds[]
-		| .distribution.count / .elapsed_seconds] | max' "$work/sweep.json"
+		| .distribution.count / .elapsed_seconds] | max' "$work/bench.json"
 }
 
-# around prints values about one, a dense sweep's, each with a unit.
+# around prints values about one, a dense benchmark's, each with a unit.
 around() { awk -v x="$1" -v unit="${2:-}" 'BEGIN { for (k = -4; k <= 4; k++) printf "%s%d%s", (k > -4 ? "," : ""), x * 1.08 ^ k, unit }'; }
 
 # largest prints the largest of some values up to which the median round of a metric took less than
@@ -66,7 +66,7 @@ largest() {
 		($all | split(",") | map(rtrimstr("KiB") | tonumber)) as $values
 		| [.steps[] | [.measurements[] | select(.metric == $metric) | .rounds[].distribution
 			| if (.unfinished // 0) + (.failed // 0) + (.missed // 0) > 0 then infinite else .max_nanoseconds / 1e9 end] | sort | .[length / 2 | floor] < $bound]
-		| index(false) as $first | if ($first // 0) == 0 then "-" else $values[$first - 1] end' "$work/sweep.json"
+		| index(false) as $first | if ($first // 0) == 0 then "-" else $values[$first - 1] end' "$work/bench.json"
 }
 
 # truth prints how much of a dimension the volume carries. A plan found so much.
@@ -76,12 +76,12 @@ truth() {
 	rate) writer ;;
 	groups)
 		values=$(around "$2")
-		sweep --probe term-vote --set mode=storm --set bound=2s --set "io-semaphore=$slots" --vary "groups=$values" --rounds 2 --round-duration 100ms --duration 40s
+		bench --probe term-vote --set mode=storm --set bound=2s --set "io-semaphore=$slots" --vary "groups=$values" --rounds 2
 		largest "$values" election 1
 		;;
 	store)
 		values=$(around "$(($2 / 1024))" KiB)
-		sweep --probe recovery --set state=killed --set cipher=none --vary "stored=$values" --rounds 2 --round-duration 100ms --duration 75s
+		bench --probe recovery --set state=killed --set cipher=none --vary "stored=$values" --rounds 2
 		largest "$values" restart 2 | awk '{ print $1 == "-" ? $1 : $1 * 1024 }'
 		;;
 	esac
