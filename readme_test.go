@@ -100,7 +100,7 @@ func runCheck(t *testing.T, words []string) {
 	} else if err != nil {
 		t.Fatalf("%s: %v\n%s", cmd, err, stderr.String())
 	}
-	if !slices.Contains([]string{"0", "3", "4"}, code) || !strings.Contains(stdout.String(), "VERDICT") {
+	if !slices.Contains([]string{"0", "3", "4"}, code) || !strings.Contains(stdout.String(), "Thresholds: ") {
 		t.Errorf("exit code %s, want a verdict\n%s\n%s", code, stdout.String(), stderr.String())
 	}
 	left, err := os.ReadDir(dir)

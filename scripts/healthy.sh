@@ -75,7 +75,7 @@ one_run() {
 	took=$(awk -v from="$begin" -v to="$EPOCHREALTIME" 'BEGIN { printf "%.1f", to - from }')
 	lost=$([ -s "$work/run.json" ] && cpu_lost "$work/run.json" || echo -)
 	printf '| %s | %s | %d | %d | %s | %s | %s | %s |\n' "$file_system" "$profile" "$number" "$code" "$took" "$lost" \
-		"$(sed -n 's/^VERDICT *\(\(PARTIAL \)\{0,1\}[A-Z]*\).*/\1/p' "$work/report")" "$([ -s "$work/run.json" ] && warned "$work/run.json")"
+		"$(sed -n 's/^\([A-Z]\{4,\}\)  [A-Z].*/\1/p' "$work/report")" "$([ -s "$work/run.json" ] && warned "$work/run.json")"
 	if loud "$code" "$lost"; then
 		return 1
 	fi

@@ -125,11 +125,11 @@ func TestTerminal(t *testing.T) {
 		ctrlC      bool
 		told       []string // in this order, with nothing drawn between or after
 	}{
-		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"Workload  ", "Thresholds: ", "saved; "}},
 		{"bench", "bench DIR --probe fsync --concurrency 1,2 --rounds 1 --duration 3s", false, []string{"Volume  ", "Results", "saved; "}},
-		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"Workload  ", "What fails first", "saved; "}},
 		{"refused", "check DIR/missing", false, []string{"storebench: "}},
-		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"asked  ", "VERDICT  ", "saved; "}},
+		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"Workload  ", "Thresholds: ", "saved; "}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			shown := onTerminal(t, strings.Fields(strings.ReplaceAll(test.args, "DIR", dir)), state, "xterm", func(term *terminal, ended <-chan error) {

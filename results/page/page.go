@@ -21,7 +21,7 @@ import (
 type Page struct {
 	Command string // that says it, such as "doctor", or what it is about
 	Status  string // of the answer, by the name that results.Status has; empty where there is none
-	Quote   string // a number that belongs to the answer, such as 2.90× on raft/1
+	Quote   string // a number that belongs to the answer, such as the name of the best volume
 	Lines   Lines  // the answer first
 	Parts   []Part
 	Script  html.Figure // what draws those of parts

@@ -95,7 +95,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	table := resultsPart(r)
 	if r.Detail == Usual {
 		for _, note := range slices.Concat(runNotes(r.Run), informational(r, false)) {
-			if lines := wrap("Note: ", period(note), 2); free-len(lines) >= minResultRows {
+			if lines := wrap("Note: ", period(note), 3); free-len(lines) >= minResultRows {
 				bottom, free = append(bottom, lines...), free-len(lines)
 			}
 		}

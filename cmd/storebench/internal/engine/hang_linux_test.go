@@ -43,7 +43,7 @@ func TestHungVolumeGetsItsVerdict(t *testing.T) {
 	if o.Took > budget+late {
 		t.Errorf("it took %v, the deadline is %v\n%s", o.Took, budget, o.Stdout)
 	}
-	for _, word := range []string{"The volume stopped answering", "storebench clean"} {
+	for _, word := range []string{"I/O hang", "storebench clean"} {
 		if !strings.Contains(o.Stdout, word) {
 			t.Errorf("the report does not speak of %q\n%s", word, o.Stdout)
 		}
@@ -104,7 +104,7 @@ func TestHungMountBelow(t *testing.T) {
 // requireAnswer wants any verdict but that the volume stopped answering.
 func requireAnswer(t *testing.T, o programtest.Outcome) {
 	t.Helper()
-	if strings.Contains(o.Stdout, "stopped answering") || !strings.Contains(o.Stdout, "VERDICT") {
+	if strings.Contains(o.Stdout, "I/O hang") || !strings.Contains(o.Stdout, "Thresholds: ") {
 		programtest.RequireCode(t, o, 0)
 	}
 }

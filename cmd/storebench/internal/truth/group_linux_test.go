@@ -331,7 +331,7 @@ func TestBudgetEnds(t *testing.T) {
 	if starved := strings.Contains(o.Stdout, "while this machine was short of CPU"); !starved {
 		requireSays(t, o.Stdout, "0 of 1 rounds fitted into the budget")
 	}
-	if strings.Contains(o.Stdout, "stopped answering") {
+	if strings.Contains(o.Stdout, "I/O hang") {
 		t.Errorf("the volume is blamed:\n%s", o.Stdout)
 	}
 }

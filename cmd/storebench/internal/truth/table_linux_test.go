@@ -116,8 +116,8 @@ var truthTable = []truth{
 	// On a busy machine it takes long to fill, and keeps the disk from answering meanwhile.
 	{volume: "somebody else fills it", profile: "raft", make: filled, want: []results.Status{results.Inconclusive, results.Fail}, says: []string{"Free space ran out"},
 		short: []string{"--probe", "fsync,block-write", "--duration", "20s"}},
-	{volume: "hangs after 5 s", profile: "raft", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
-	{volume: "hangs after 5 s", profile: syncAlways, make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"The volume stopped answering"}},
+	{volume: "hangs after 5 s", profile: "raft", make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"I/O hang"}},
+	{volume: "hangs after 5 s", profile: syncAlways, make: block("ext4", "hang after 5s for 60s"), want: fails, says: []string{"I/O hang"}},
 	{volume: "overlay, volatile", profile: "raft", make: overlay, want: fails, fails: []string{persists}},
 	{volume: "overlay, volatile", profile: syncAlways, make: overlay, want: fails, fails: []string{persists}},
 	{volume: "tmpfs", profile: "raft", make: tmpfs, want: fails, fails: []string{persists},
@@ -127,8 +127,8 @@ var truthTable = []truth{
 	{volume: "ext4 with barrier=0", profile: syncAlways, make: noBarrier, want: fails, fails: []string{persists}},
 	// Its server and a storm share the CPUs: on 2 of them 2,000 groups take just 4 s.
 	{volume: "directory sync does nothing", profile: "raft", make: file("fsync 10ms", "fsyncdir nothing"), want: atLeastWarns, says: []string{mayNotPersist}, args: manyGroups},
-	{volume: "a lying cache", profile: "raft", make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
-	{volume: "a lying cache", profile: syncAlways, make: block("ext4", "lie"), want: passes, says: []string{"a power cut"}},
+	{volume: "a lying cache", profile: "raft", make: block("ext4", "lie"), want: passes, says: []string{"power loss"}},
+	{volume: "a lying cache", profile: syncAlways, make: block("ext4", "lie"), want: passes, says: []string{"power loss"}},
 	{volume: "two CPU burners", profile: "raft", make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU,
 		short: []string{"--probe", "fsync,block-write,block-sync", "--skip", "*-sequential,*-parallel", "--duration", "25s"}},
 	{volume: "two CPU burners", profile: syncAlways, make: burnt(2, block("ext4")), want: neverFails, excuse: cause.CPU},
