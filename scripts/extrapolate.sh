@@ -4,9 +4,9 @@
 # stores that a volume has no room for. FAULTS, parted by semicolons, are those of the volumes.
 # Prints a table, and fails where a restart is outside of its interval.
 #
-# Needs root, and twice BUDGET a fault.
+# Needs root.
 #
-#   FAULTS="read 3ms;iops 400;bandwidth 20MB/s" BUDGET=90s scripts/extrapolate.sh
+#   FAULTS="read 3ms;iops 400;bandwidth 20MB/s" scripts/extrapolate.sh
 set -euo pipefail
 source "$(dirname "$0")/volume.sh"
 

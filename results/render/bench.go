@@ -32,6 +32,7 @@ func benchText(w io.Writer, r Report) error { return benchPage(r, nil).Text(w) }
 func benchPage(r Report, d *drawing) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
+	p.Lines.Add("Benchmark", page.If(d != nil, "Latency distributions of nats-server's storage operations"))
 	p.Lines.Add("Volume", volumeLine(run.Volume))
 	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Counted(run.Host.CPUs, "CPU"))
 	if len(run.Steps) > 0 {
@@ -165,7 +166,10 @@ func throughputPhrase(m results.Matrix, c results.Cell) string {
 func benchSentences(m results.Matrix) (all []string) {
 	for _, k := range m.Knees {
 		verb, at := "still scales at", k.Cell.At[k.Parameter]
-		if k.Saturated {
+		switch values := m.Values(k.Parameter); {
+		case slices.Index(values, at) == 0:
+			verb = "does not scale beyond"
+		case k.Saturated:
 			verb = "saturates near"
 		}
 		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "noisy"))
@@ -249,8 +253,8 @@ func benchNotes(r Report) []string {
 	return all
 }
 
-// benchCharts plots p50 and p99 against the first numeric axis that varies, with one line
-// per combination of the other axes.
+// benchCharts plots p50 and p99 (max if a cell has too few samples) against the first
+// numeric axis that varies, with one line per combination of the other axes.
 func benchCharts(m results.Matrix) (all []chart) {
 	i := slices.IndexFunc(m.Axes, func(a results.Axis) bool {
 		return len(a.Values) > 1 && !slices.ContainsFunc(a.Values, func(v string) bool { x, _ := strconv.ParseFloat(v, 64); return positive(x) == nil })
@@ -258,8 +262,11 @@ func benchCharts(m results.Matrix) (all []chart) {
 	if i < 0 {
 		return nil
 	}
-	axis := m.Axes[i]
-	for _, stat := range []string{"p50", "p99"} {
+	axis, tail := m.Axes[i], "p99"
+	if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.Latency.P99 == nil && c.Latency.Max != nil }) {
+		tail = "max"
+	}
+	for _, stat := range []string{"p50", tail} {
 		c := chart{
 			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), x: axis.Parameter,
 			words: measure.Number, Data: make([][]*float64, 1), Load: &loadMarks{Unit: measure.Count},
@@ -269,7 +276,7 @@ func benchCharts(m results.Matrix) (all []chart) {
 			c.Data[0] = append(c.Data[0], &x)
 		}
 		for _, cell := range m.Cells {
-			y := map[string]*float64{"p50": cell.Latency.P50, "p99": cell.Latency.P99}[stat]
+			y := map[string]*float64{"p50": cell.Latency.P50, "p99": cell.Latency.P99, "max": cell.Latency.Max}[stat]
 			name, at := cmp.Or(cellName(m, cell, axis.Parameter), stat), slices.Index(axis.Values, cell.At[axis.Parameter])
 			if y == nil || at < 0 {
 				continue
