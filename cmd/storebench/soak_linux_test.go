@@ -60,7 +60,7 @@ func TestSoakFindsTheEndOfACredit(t *testing.T) {
 				time.Sleep(10 * time.Millisecond) // the disk does not tell by itself
 			}
 		}()
-		return programtest.Finish(t, steadily(t, volume.Path(), doc, "--threshold", "fsync.fdatasync p99 < 10ms"))
+		return programtest.Finish(t, steadily(t, volume.Path(), doc, "--threshold", "fsync.fdatasync p99 < 10ms", "--verbose"))
 	}, func(a programtest.Answer) (wrong []string) {
 		found := a.Run.Verdict.Cliff
 		if found == nil || found.Spent == nil {
@@ -101,7 +101,7 @@ func TestSoakInterrupted(t *testing.T) {
 		t.Errorf("exit code %d, want %d", code, exitInterrupted)
 	}
 	run := programtest.Document(t, doc)
-	if s := run.Verdict.Status; s != results.Pass && s != results.Warn || !strings.Contains(report.String(), "it was ended after ") {
+	if s := run.Verdict.Status; s != results.Pass && s != results.Warn || !strings.Contains(report.String(), ", interrupted)") {
 		t.Errorf("%s\n%s", s, report.String())
 	}
 	programtest.Empty(t, dir)

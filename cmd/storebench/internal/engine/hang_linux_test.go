@@ -68,7 +68,7 @@ func TestHungFromTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	programtest.RequireCode(t, o, 3)
-	if !strings.Contains(o.Stdout, volume.Path()+":") {
+	if !strings.Contains(o.Stdout, filepath.Base(volume.Path())+" (") {
 		t.Errorf("the report does not name %s\n%s", volume.Path(), o.Stdout)
 	}
 	programtest.RequireCode(t, cleaned, 1)

@@ -52,7 +52,7 @@ func Ask(t *testing.T, check func(doc string) Outcome, wrong func(Answer) []stri
 			return a
 		}
 		report := fmt.Sprintf("%s\n%s\n%s", strings.Join(found, "\n"), a.Stdout, a.Stderr)
-		passes := a.Run.Verdict.Status == results.Pass
+		passes := a.Run.Verdict.Measured() == results.Pass
 		switch {
 		case !passes && a.Again(try):
 		case !passes && a.Loud():

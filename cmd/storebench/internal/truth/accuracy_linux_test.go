@@ -89,7 +89,7 @@ func (row truth) whole(t *testing.T, turn int) tried {
 	}
 	a, broken := row.ask(t, args)
 	one := tried{
-		Volume: row.volume, Profile: row.profile, Budget: budget.Seconds(), When: time.Now().UTC().Truncate(time.Second), Status: a.Run.Verdict.Status,
+		Volume: row.volume, Profile: row.profile, Budget: budget.Seconds(), When: time.Now().UTC().Truncate(time.Second), Status: a.Run.Verdict.Measured(),
 		Wrong: a.wrong(row), Lost: a.Run.Lost(), Seconds: a.Took.Seconds(),
 	}
 	if !slices.Contains(row.want, one.Status) {

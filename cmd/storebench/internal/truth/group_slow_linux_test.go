@@ -28,7 +28,7 @@ func TestSlowFlushes(t *testing.T) {
 	t.Parallel()
 	g := newGround(t, "flush 50ms")
 	limits := []string{"raft-propose.cluster_formed max < 20s", "raft-propose.ack p50 < 25ms"}
-	ask(t, g.args(profile(t, []string{proposeStep}, limits), "--sync", "always", "--role", "leader,follower"), func(a programtest.Answer) []string {
+	ask(t, g.args(profile(t, []string{proposeStep}, limits), "--sync", "always", "--role", "leader,follower", "--verbose"), func(a programtest.Answer) []string {
 		wrong := a.Exits(3)
 		if len(failed(a.Run, "raft-propose place=leader")) == 0 {
 			wrong = append(wrong, "no limit fails under the leader")

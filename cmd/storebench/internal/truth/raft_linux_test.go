@@ -160,7 +160,7 @@ func (q question) answer(t *testing.T, turn int) told {
 	}
 	one := told{
 		Volume: q.row.volume, Server: q.server, Level: q.level, When: time.Now().UTC().Truncate(time.Second),
-		Status: a.Run.Verdict.Status, Lost: a.Run.Lost(), Seconds: a.Took.Seconds(),
+		Status: a.Run.Verdict.Measured(), Lost: a.Run.Lost(), Seconds: a.Took.Seconds(),
 	}
 	one.Failed = namesOf(a.Run.Verdict, results.Fail)
 	if q.level == cluster {

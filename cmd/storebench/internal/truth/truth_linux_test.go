@@ -96,7 +96,7 @@ func (row truth) failFast() string {
 // unsettled says that the answer is not the row's, though no false one: a false fail
 // is one on any machine, and so is a false pass.
 func (a answer) unsettled(row truth) bool {
-	status := a.Run.Verdict.Status
+	status := a.Run.Verdict.Measured()
 	falsely := (status == results.Fail || status == results.Pass) && !slices.Contains(row.want, status)
 	return !falsely && len(a.wrong(row))+len(a.blamed(row)) > 0
 }
@@ -105,13 +105,13 @@ func (a answer) inconclusive(row truth) bool {
 	return a.Run.Verdict.Status == results.Inconclusive && !slices.Contains(row.want, results.Inconclusive)
 }
 
-var exitCodes = map[results.Status]int{results.Pass: 0, results.Warn: 0, results.Fail: 3, results.Inconclusive: 4}
+var exitCodes = map[results.Status]int{results.Pass: 0, results.Warn: 0, results.Fail: 3, results.Incomplete: 4, results.Inconclusive: 4}
 
 // wrong lists what is not as the row has it, causes aside.
 func (a answer) wrong(row truth) []string {
 	var all []string
-	status := a.Run.Verdict.Status
-	if !slices.Contains(row.want, status) || a.Code != exitCodes[status] {
+	status := a.Run.Verdict.Measured() // short rows skip steps
+	if !slices.Contains(row.want, status) || a.Code != exitCodes[a.Run.Verdict.Status] {
 		all = append(all, fmt.Sprintf("verdict %s with exit code %d, want one of %v", status, a.Code, row.want))
 	}
 	for want, names := range map[results.Status][]string{results.Fail: row.fails, results.Warn: row.warns} {
