@@ -6,15 +6,19 @@ import (
 	"strings"
 
 	"storebench/internal/measure"
+	"storebench/internal/volume"
 	"storebench/results"
 )
 
 // runNotes returns the notes that the summary shows if it has space.
-func runNotes(run *results.Run) []string {
-	if run.Volume.Thin() {
-		return append(slices.Clip(run.Notes), "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
+func runNotes(run *results.Run) (notes []string) {
+	if p := run.Volume.Persistence; p.State == volume.PersistenceTested {
+		notes = append(notes, "durability "+persistence(p))
 	}
-	return run.Notes
+	if run.Volume.Thin() {
+		notes = append(notes, "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
+	}
+	return append(notes, run.Notes...)
 }
 
 // notes are the caveats of a run, each once.

@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/cause"
 	"storebench/internal/measure"
+	"storebench/internal/volume"
 	"storebench/results"
 	"storebench/results/page"
 )
@@ -132,7 +133,10 @@ func causeOf(f results.Finding, limit int) string {
 
 // notTested lists in a few words each what the run cannot show.
 func notTested(run *results.Run) string {
-	all := []string{"power loss"}
+	var all []string
+	if run.Volume.Persistence.State != volume.PersistenceTested {
+		all = append(all, "power loss")
+	}
 	if !run.Profile.Steady {
 		all = append(all, "burst credits")
 	}

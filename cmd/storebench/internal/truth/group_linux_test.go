@@ -203,7 +203,7 @@ func TestPasses(t *testing.T) {
 	t.Parallel()
 	g := newGround(t)
 	titles := []string{"raft-propose place=leader", "raft-propose place=follower"}
-	a := ask(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--role", "leader,follower"), func(a programtest.Answer) []string {
+	a := ask(t, g.args(profile(t, []string{proposeStep}, proposeLimits), "--role", "leader,follower", "--verbose"), func(a programtest.Answer) []string {
 		wrong := a.Exits(0)
 		for _, title := range titles {
 			for _, limit := range proposeLimits {
@@ -249,12 +249,12 @@ func TestTargets(t *testing.T) {
 		}()
 	}
 	a := ask(t, []string{"check", g.dir, "--profile", profile(t, []string{proposeStep, snapshotStep}, proposeLimits, snapshotLimits),
-		"--target", second, "--target", third, "--nats-server", natstest.Program(t)}, func(a programtest.Answer) []string { return a.Exits(0) })
+		"--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose"}, func(a programtest.Answer) []string { return a.Exits(4) })
 	run := a.Run
 	if r := run.Raft; r == nil || r.Linked || r.Server != run.Tool.NATSServer || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
 		t.Errorf("the run's servers are %+v", run.Raft)
 	}
-	if !slices.Equal(run.Verdict.Skipped, snapshotLimits) {
+	if run.Verdict.Status != results.Incomplete || !slices.Equal(run.Verdict.Skipped, snapshotLimits) {
 		t.Errorf("%s, skipped %v; want %v left out", run.Verdict.Status, run.Verdict.Skipped, snapshotLimits)
 	}
 	requireSays(t, a.Stdout, "step meta-snapshot was left out", "lie on one file system")
