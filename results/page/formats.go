@@ -136,13 +136,6 @@ func (p Part) Tables() (tables []Part) {
 			}
 			t.Rows = append(t.Rows, cells)
 		}
-		for _, row := range p.Shades {
-			shades := make([]int, len(piece)-1)
-			for i, c := range piece[1:] {
-				shades[i] = row[c-1]
-			}
-			t.Shades = append(t.Shades, shades)
-		}
 		tables = append(tables, t)
 	}
 	return tables
@@ -154,14 +147,6 @@ func (p Part) Mark(row int) string {
 		return ""
 	}
 	return p.Marks[row]
-}
-
-// Shade is that of a cell, by its column.
-func (p Part) Shade(row, column int) int {
-	if p.Shades == nil || column == 0 {
-		return 0
-	}
-	return p.Shades[row][column-1]
 }
 
 // Reach is a headroom on an axis by powers of ten, in per cent of its width: it goes from the limit to the

@@ -73,7 +73,6 @@ type Part struct {
 	// factor: 0 is as far beyond it as can be told, NaN is not known. Both are nil or have one for each row.
 	Marks    []string
 	Headroom []float64
-	Shades   [][]int // of the cells behind the first of each row: 0 to 5, the more the darker
 
 	Strip  Strip
 	Code   string      // to be copied as it is
