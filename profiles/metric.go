@@ -1,7 +1,10 @@
 package profiles
 
 import (
+	"errors"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -99,4 +102,146 @@ func (m Metric) ThresholdID(stat Stat) string {
 		return m.ID
 	}
 	return fmt.Sprintf("%s.%s", m.ID, stat)
+}
+
+// singleValues are the IDs of the metrics that are one number and not a distribution.
+var singleValues = []string{
+	"leaders_lost", "write_throughput", "restart_lost_messages", "readloop_pause", "leaders_lost_sync",
+	"leaders_lost_election", "replica_lag", "catchup_memory", "catchup_missing", "catchup_errors",
+}
+
+// Threshold is a threshold that a user adds to a profile.
+type Threshold struct {
+	Metric string // ID of the metric; empty in the long form, where Limit selects the measurements
+	Limit  Limit
+}
+
+// shortThreshold matches ID[.STAT] OP BOUND.
+var shortThreshold = regexp.MustCompile(`^\s*(\w+)(?:\.([\w.]+))?\s*([` + opCharacters + `].*)?$`)
+
+// ParseThreshold parses a threshold at level fail: ID.STAT<BOUND as in fsync.p99<10ms,
+// ID>BOUND for a single value, or the long form of ParseLimit. Its error is one line.
+func ParseThreshold(text string) (Threshold, error) {
+	var t Threshold
+	if m := shortThreshold.FindStringSubmatch(text); m != nil {
+		id, stat := m[1], m[2]
+		single := slices.Contains(singleValues, id)
+		switch named := slices.ContainsFunc(metrics, func(m Metric) bool { return m.ID == id }); {
+		case single && stat != "" && stat != StatValue:
+			return t, fmt.Errorf("%s is a single value; remove .%s", id, stat)
+		case named && !single && (stat == "" || stat == StatValue):
+			return t, fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", id)
+		case stat == "":
+			stat = StatValue
+		case strings.HasPrefix(stat, "p999") && !strings.Contains(stat, "."):
+			stat = "p99." + stat[len("p99"):]
+		}
+		t.Metric, text = id, "probe "+stat+" "+m[3] // Apply selects the measurements
+	}
+	var err error
+	t.Limit, err = ParseLimit(text)
+	if fault, ok := errors.AsType[*LimitError](err); ok {
+		if fault.Hint == limitExample || strings.Contains(fault.Reason, "name of a") {
+			fault.Hint = "expected METRIC.STAT<BOUND, such as fsync.p99<10ms"
+		}
+		return t, fmt.Errorf("%s; %s", fault.Reason, fault.Hint)
+	}
+	return t, err
+}
+
+// Apply returns limits with t in place of those on the same statistic of the same measurements,
+// at any level. steps are the steps that the limits evaluate, with all their parameters. It is an
+// error if none of them measures t.
+func (t Threshold) Apply(limits []Limit, steps []Step) ([]Limit, error) {
+	if t.Metric == "" {
+		if !slices.ContainsFunc(steps, t.Limit.MayMatch) {
+			return nil, fmt.Errorf("no step measures it; expected one of %s", strings.Join(measuredIDs(steps), ", "))
+		}
+		return replaceLimits(limits, []Limit{t.Limit}, func(old Limit) ([]Limit, bool) { return nil, maps.Equal(old.Labels, t.Limit.Labels) }), nil
+	}
+	metric, own := findMetric(t.Metric, steps)
+	if len(own) == 0 {
+		ids := measuredIDs(steps)
+		if near := Nearest(t.Metric, ids); near != "" {
+			return nil, fmt.Errorf("%s is not measured (did you mean %s?); expected one of %s", t.Metric, near, strings.Join(ids, ", "))
+		}
+		return nil, fmt.Errorf("%s is not measured; expected one of %s", t.Metric, strings.Join(ids, ", "))
+	}
+	others := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
+		return slices.ContainsFunc(own, func(o Step) bool { return o.Name == s.Name })
+	})
+	limit := t.Limit
+	limit.Probe, limit.Metric, limit.Labels = metric.of.Probe, metric.of.Metric, maps.Clone(metric.of.Labels)
+	limit.Text = limit.String()
+	added := []Limit{limit}
+	if slices.ContainsFunc(others, limit.MayMatch) { // an earlier metric claims some of the selection
+		added = limit.perStep(own)
+	}
+	// A limit that also covers the steps of another metric stays in force for those.
+	return replaceLimits(limits, added, func(old Limit) ([]Limit, bool) {
+		return old.perStep(others), slices.ContainsFunc(own, old.MayMatch)
+	}), nil
+}
+
+// findMetric returns the metric with the given ID and the steps that measure it.
+func findMetric(id string, steps []Step) (found Metric, measuring []Step) {
+	for _, s := range steps {
+		name, _ := strings.CutPrefix(id, strings.ReplaceAll(s.Probe, "-", "_")+"_")
+		if i := slices.IndexFunc(metrics, func(m Metric) bool { return m.ID == id }); i >= 0 {
+			name = metrics[i].of.Metric
+		}
+		if m := MetricOf(Subject{Step: s.Name, Probe: s.Probe, Metric: name, Labels: s.Set}); m.ID == id {
+			found, measuring = m, append(measuring, s)
+		}
+	}
+	return found, measuring
+}
+
+// measuredIDs returns the IDs of the named metrics that steps measure.
+func measuredIDs(steps []Step) []string {
+	var ids []string
+	for _, m := range metrics {
+		if _, measuring := findMetric(m.ID, steps); len(measuring) > 0 {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// perStep returns a copy of l for each of the steps that it matches, restricted to that step.
+func (l Limit) perStep(steps []Step) []Limit {
+	var all []Limit
+	for _, s := range steps {
+		if !l.MayMatch(s) || slices.ContainsFunc(all, func(have Limit) bool { return have.Labels[stepLabel] == s.Name }) {
+			continue
+		}
+		one := l
+		one.Labels = map[string]string{}
+		maps.Copy(one.Labels, l.Labels)
+		one.Labels[stepLabel] = s.Name
+		one.Text = one.String()
+		all = append(all, one)
+	}
+	return all
+}
+
+// replaceLimits returns limits with added, which share a statistic, in place of the limits on that
+// statistic that overlap reports; rest is what remains of such a limit. The added limits take the
+// position, title and rationale of the first one replaced.
+func replaceLimits(limits, added []Limit, overlap func(old Limit) (rest []Limit, ok bool)) []Limit {
+	var all []Limit
+	like := added[0]
+	for _, old := range limits {
+		rest, ok := overlap(old)
+		if !ok || old.Probe != like.Probe || old.Metric != like.Metric || old.Stat != like.Stat || old.Op.Upward() != like.Op.Upward() {
+			all = append(all, old)
+			continue
+		}
+		for _, l := range added {
+			l.Title, l.Why = old.Title, old.Why
+			all = append(all, l)
+		}
+		all, added = append(all, rest...), nil
+	}
+	return append(all, added...)
 }

@@ -15,6 +15,7 @@ import (
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/internal/natsfs"
 	"storebench/probes"
+	"storebench/results"
 )
 
 // checkFlags are the flags of check. bench and plan share most of them; see addSharedFlags.
@@ -197,11 +198,21 @@ func (f *checkFlags) setLimits(req *engine.Request) (err error) {
 	if err != nil {
 		return err
 	}
+	if len(f.limits) == 0 && f.memoryLimit == "" {
+		return nil
+	}
+	steps, err := engine.Steps(req.Options)
+	if err != nil {
+		return err
+	}
 	thresholds := f.limits // these do not scale with the workload
 	if f.memoryLimit != "" {
+		if !slices.ContainsFunc(steps, func(s results.Step) bool { return s.Probe == "catchup" }) {
+			return usagef("--memory-limit: expected a --profile with the catchup probe, such as incident-catchup")
+		}
 		thresholds = append(slices.Clone(thresholds), "catchup.peak value < "+f.memoryLimit)
 	}
-	profile.Limits, err = withLimits(profile.Limits, thresholds)
+	profile.Limits, err = withLimits(profile.Limits, thresholds, steps)
 	return err
 }
 

@@ -218,16 +218,16 @@ func (c *classCheck) tell(v *classVolume) {
 	case v.job.State == cluster.Waiting && v.job.Why.Do != "":
 		now += ": " + v.job.Why.What
 	}
-	left, share := c.timeLeft()
+	left := c.timeLeft()
 	if now != v.told && !c.out.quiet {
 		v.told = now
 		c.show.observe(engine.Progress{Note: v.name + ": " + now + page.If(v.job.State == cluster.Measuring, ", at most %v left", left)})
 	}
-	c.show.observe(engine.Progress{Step: v.name + ": " + now, Left: left, Overall: share})
+	c.show.observe(engine.Progress{Step: v.name + ": " + now})
 }
 
-// timeLeft is how long the checks take at most once their pods run, and the share that is done.
-func (c *classCheck) timeLeft() (left time.Duration, share float64) {
+// timeLeft is how long the checks take at most once their pods run.
+func (c *classCheck) timeLeft() (left time.Duration) {
 	whole := c.turn * time.Duration(len(c.volumes))
 	if c.together {
 		whole += c.turn
@@ -243,8 +243,7 @@ func (c *classCheck) timeLeft() (left time.Duration, share float64) {
 			}
 		}
 	}
-	left = max(left, time.Second)
-	return left.Round(time.Second), max(0, 1-left.Seconds()/whole.Seconds())
+	return max(left, time.Second).Round(time.Second)
 }
 
 // fetch takes the runs out of the log of a pod that has ended, and saves them. It is worth another try

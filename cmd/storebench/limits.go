@@ -1,54 +1,49 @@
 package main
 
 import (
-	"maps"
-	"slices"
-
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/profiles"
+	"storebench/results"
 )
 
-// withLimits adds the user's limits to a profile's. One on the same statistic
-// of the same measurements, in the same direction, takes the place of all that
-// the profile has there (a profile may have one a level) and keeps the first
-// one's why.
-func withLimits(have []profiles.Limit, texts []string) ([]profiles.Limit, error) {
-	have, err := engine.CheckLimits(have)
+// withLimits applies the values of --threshold to the limits of a run with the given steps.
+func withLimits(limits []profiles.Limit, thresholds []string, steps []results.Step) ([]profiles.Limit, error) {
+	limits, err := engine.CheckLimits(limits)
 	if err != nil {
 		return nil, err
 	}
-	var added []profiles.Limit
-	for _, text := range texts {
-		limit, err := profiles.ParseLimit(text)
-		if err != nil {
-			return nil, err
+	var evaluated []profiles.Step
+	for _, s := range steps {
+		if !s.Informative {
+			evaluated = append(evaluated, profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 		}
-		limit.Level, limit.Why = profiles.LevelFail, "asked for with --threshold"
-		added = append(added, limit)
 	}
-	if added, err = engine.CheckLimits(added); err != nil {
+	for _, text := range thresholds {
+		if limits, err = withThreshold(limits, text, evaluated); err != nil {
+			return nil, usagef("--threshold %q: %w", text, err)
+		}
+	}
+	return limits, nil
+}
+
+func withThreshold(limits []profiles.Limit, text string, steps []profiles.Step) ([]profiles.Limit, error) {
+	t, err := profiles.ParseThreshold(text)
+	if err != nil {
 		return nil, err
 	}
-	all := slices.Clone(have)
-	for _, limit := range added {
-		all = withLimit(all, limit)
+	t.Limit.Why = "set with --threshold"
+	if t.Metric == "" { // the long form may leave out the probe's metric
+		if t.Limit, err = engine.CheckLimit(t.Limit); err != nil {
+			return nil, err
+		}
 	}
-	return all, nil
-}
-
-func withLimit(all []profiles.Limit, limit profiles.Limit) []profiles.Limit {
-	same := func(old profiles.Limit) bool { return sameStatistic(old, limit) }
-	at := slices.IndexFunc(all, same)
-	if at < 0 {
-		return append(all, limit)
+	if limits, err = t.Apply(limits, steps); err != nil {
+		return nil, err
 	}
-	limit.Why, limit.Title = all[at].Why, all[at].Title
-	all[at] = limit
-	rest := slices.DeleteFunc(all[at+1:], same)
-	return all[:at+1+len(rest)]
-}
-
-func sameStatistic(a, b profiles.Limit) bool {
-	return a.Probe == b.Probe && a.Metric == b.Metric && a.Stat == b.Stat &&
-		a.Op[0] == b.Op[0] && maps.Equal(a.Labels, b.Labels)
+	for i := range limits {
+		if limits[i], err = engine.CheckLimit(limits[i]); err != nil {
+			return nil, err
+		}
+	}
+	return limits, nil
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/profiles"
+	"storebench/results"
 )
 
 func TestWithLimits(t *testing.T) {
@@ -31,7 +32,7 @@ func TestWithLimits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all, err := withLimits(profile.Limits, test.added)
+			all, err := withLimits(profile.Limits, test.added, []results.Step{{Name: "block-sync", Probe: "block-sync"}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -20,7 +20,7 @@ import (
 // TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanIsNATSConf(t *testing.T) {
 	const election, write = "term-vote.election max < 4s", "block-write.store max < 4s"
-	limits, err := withLimits(nil, []string{election, write})
+	limits, err := withLimits(nil, []string{election, write}, []results.Step{{Probe: "term-vote"}, {Probe: "block-write"}})
 	if err != nil {
 		t.Fatal(err)
 	}

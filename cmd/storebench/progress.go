@@ -12,27 +12,39 @@ import (
 	"golang.org/x/term"
 
 	"storebench/cmd/storebench/internal/engine"
-	"storebench/internal/measure"
 	"storebench/results/page"
 	"storebench/results/render/html"
 )
 
-// progressView shows on stderr what is under way: a bar on a terminal, a line a step
-// elsewhere, and only notes to a user who wants it quiet. The engine reports from one
-// goroutine, the one that Run was called in; the bar is drawn by another, and go-pretty locks
-// what both touch.
+// Line limits for output that is not a terminal. With the two lines that end a run, they
+// keep stderr to ten lines.
+const (
+	maxProgressLines = 5
+	maxLines         = 8
+)
+
+// progressView shows the progress of a run on stderr: one bar on a terminal, a few lines
+// elsewhere, and only notes if quiet. Its methods must be called from one goroutine.
 type progressView struct {
 	out     *os.File
 	quiet   bool
-	bar     progress.Writer // nil where there is none
+	bar     progress.Writer // nil if there is no bar
 	tracker *progress.Tracker
-	drawn   chan struct{} // closed once nothing draws the bar any more
+	drawing sync.WaitGroup // the goroutines that update and draw the bar
+	ended   chan struct{}
+
+	lines, progressLines int       // printed so far
+	lastLine             time.Time // of the last progress line
+
+	mu       sync.Mutex // guards the estimate, which the bar reads every second
+	step     string     // empty while there is no estimate
+	from, to time.Time  // start of the first round and estimated end of the run
 }
 
 // newProgress begins with a message on what comes first.
 func newProgress(out *os.File, quiet bool, message string) *progressView {
 	silent.end()
-	v := &progressView{out: out, quiet: quiet, drawn: make(chan struct{})}
+	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
 	if quiet || !page.IsScreen(out) {
 		return v
 	}
@@ -47,17 +59,25 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	v.bar.SetMessageLength(44)
 	v.bar.SetStyle(progress.StyleBlocks)
 	v.bar.Style().Options.KeepTrackersTogether = true // notes stand above the bar, also at the end
-	v.bar.Style().Options.TimeInProgressPrecision = time.Second
-	v.bar.Style().Options.PercentIndeterminate = "      "
+	v.bar.Style().Options.PercentIndeterminate = "    "
 	v.bar.Style().Visibility.Value = false
 	v.bar.Style().Visibility.Speed = false
+	v.bar.Style().Visibility.Time = false
+	v.bar.Style().Options.PercentFormat = "%3.0f%%"
 	v.tracker = &progress.Tracker{Message: message}
 	v.bar.AppendTracker(v.tracker)
 	barShown.Store(true)
-	go func() {
-		defer close(v.drawn)
-		v.bar.Render()
-	}()
+	v.drawing.Go(v.bar.Render)
+	v.drawing.Go(func() {
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-tick:
+				v.updateBar()
+			case <-v.ended:
+				return
+			}
+		}
+	})
 	return v
 }
 
@@ -79,35 +99,73 @@ func tellWaiting(name string) {
 var barShown atomic.Bool
 
 func (v *progressView) observe(p engine.Progress) {
-	p.Step, p.Tried, p.Note = html.Visible(p.Step), html.Visible(p.Tried), html.Visible(p.Note) // leftovers and errors are named
+	p.Step, p.Note = html.Visible(p.Step), html.Visible(p.Note) // they may quote file names and errors
 	switch {
-	case v.bar == nil:
-		v.line(p)
-	case p.Note != "":
+	case p.Note != "" && v.bar != nil:
 		v.log(p.Note)
-	case p.Tried != "":
-		v.log(p.Step + ": " + p.Tried)
-	case p.Rounds == 0 && !p.Plan:
+	case p.Note != "":
+		if !p.Incident || v.lines < maxLines {
+			v.println(p.Note)
+		}
+	case p.Rounds == 0: // no round is running
+		v.mu.Lock()
+		v.step = ""
+		v.mu.Unlock()
 		v.say("%s", p.Step)
-	case p.Plan:
-		v.say("%v left: %s", p.Left, p.Step)
-		v.reach(p.Overall)
-	default: // it ends early when all limits are decided
-		v.say("up to %v left: %s, %d of %d", p.Left, p.Step, p.Round, p.Rounds)
-		v.reach(p.Overall)
+	default:
+		v.setEstimate(p)
+		if v.bar != nil {
+			v.updateBar()
+		} else if !v.quiet {
+			v.printProgress()
+		}
 	}
 }
 
-// line writes notes at once, and a step when its last round is done.
-func (v *progressView) line(p engine.Progress) {
-	switch {
-	case p.Note != "":
-		fmt.Fprintln(v.out, p.Note)
-	case p.Tried != "" && !v.quiet:
-		fmt.Fprintf(v.out, "%v left  %s: %s\n", p.Left, p.Step, p.Tried)
-	case p.Done && p.Round == p.Rounds && !p.Plan && !v.quiet:
-		fmt.Fprintf(v.out, "%3.0f %%  %s: %s done\n", 100*p.Overall, p.Step, measure.Counted(p.Rounds, "round"))
+func (v *progressView) setEstimate(p engine.Progress) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.from.IsZero() {
+		v.from = time.Now()
 	}
+	v.step, v.to = p.Step, time.Now().Add(p.Left)
+}
+
+// status returns the elapsed fraction of the estimated run time, and a text with the time left.
+func (v *progressView) status() (fraction float64, message string) {
+	left, elapsed := max(time.Second, time.Until(v.to)), time.Since(v.from)
+	return float64(elapsed) / float64(elapsed+left), fmt.Sprintf("about %v left: %s", left.Round(time.Second), v.step)
+}
+
+func (v *progressView) updateBar() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.step == "" {
+		return
+	}
+	fraction, message := v.status()
+	v.tracker.UpdateMessage(message)
+	v.tracker.UpdateTotal(1000)
+	v.tracker.SetValue(min(990, int64(1000*fraction))) // a full bar would stop drawing
+}
+
+// printProgress prints a line at the first round, and spreads the rest evenly over the time left.
+func (v *progressView) printProgress() {
+	remaining := min(maxProgressLines-v.progressLines, maxLines-v.lines)
+	if remaining <= 0 {
+		return
+	}
+	if v.progressLines > 0 && time.Since(v.lastLine) < max(time.Second, v.to.Sub(v.lastLine)/time.Duration(remaining+1)) {
+		return
+	}
+	fraction, message := v.status()
+	v.println(fmt.Sprintf("%3.0f%%  %s", 100*fraction, message))
+	v.progressLines, v.lastLine = v.progressLines+1, time.Now()
+}
+
+func (v *progressView) println(line string) {
+	v.lines++
+	fmt.Fprintln(v.out, line)
 }
 
 // say puts a message beside the bar, if there is one.
@@ -122,12 +180,6 @@ func (v *progressView) log(line string) {
 	v.bar.Log("%s", "\r"+text.EraseLine.Sprint()+line)
 }
 
-// reach fills the bar to a share of 1; before that it only shows that something is under way.
-func (v *progressView) reach(share float64) {
-	v.tracker.UpdateTotal(1000)
-	v.tracker.SetValue(min(999, int64(1000*share))) // a full one would be done
-}
-
 // end takes the bar away. Nothing is drawn afterwards: it would erase what a report or an
 // error has written by then.
 func (v *progressView) end() {
@@ -135,7 +187,11 @@ func (v *progressView) end() {
 		return
 	}
 	barShown.Store(false)
+	close(v.ended)
+	v.mu.Lock()
+	v.step = ""
+	v.mu.Unlock()
 	v.tracker.MarkAsDone()
-	<-v.drawn
+	v.drawing.Wait()
 	fmt.Fprint(v.out, "\r", text.EraseLine.Sprint(), text.CursorUp.Sprint(), text.EraseLine.Sprint())
 }

@@ -64,10 +64,10 @@ func (term *terminal) close() string {
 // TestProgressEnds: once progress has ended nothing is drawn, whatever was shown before.
 func TestProgressEnds(t *testing.T) {
 	for name, events := range map[string][]engine.Progress{
-		"at once":      nil,
-		"after a note": {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
-		"after a step": {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true, Overall: 1}},
-		"in a plan":    {{Step: "rate", Plan: true, Left: time.Minute, Overall: .5}, {Step: "rate", Plan: true, Tried: "1,000/s held", Left: time.Minute}},
+		"at once":        nil,
+		"after a note":   {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
+		"after a step":   {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true}},
+		"with time left": {{Step: "rate", Round: 1, Rounds: 3, Left: time.Minute}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			term := openTerminal(t)
@@ -86,11 +86,54 @@ func TestProgressEnds(t *testing.T) {
 				t.Errorf("something was drawn after the report: %q", shown)
 			}
 			for _, event := range events {
-				if !strings.Contains(shown, event.Note) || !strings.Contains(shown, event.Tried) {
+				if !strings.Contains(shown, event.Note) {
 					t.Errorf("%+v is not shown: %q", event, shown)
 				}
 			}
 		})
+	}
+}
+
+// TestProgressBarFollowsTime checks that the bar advances during a long round.
+func TestProgressBarFollowsTime(t *testing.T) {
+	term := openTerminal(t)
+	synctest.Test(t, func(t *testing.T) {
+		show := newProgress(term.tty, false, "looking")
+		show.observe(engine.Progress{Step: "mixed", Round: 1, Rounds: 1, Left: 4 * time.Second})
+		time.Sleep(2500 * time.Millisecond)
+		show.end()
+	})
+	shown := term.close()
+	for _, want := range []string{"about 4s left: mixed", "about 2s left: mixed", " 50%"} {
+		if !strings.Contains(shown, want) {
+			t.Errorf("%q is missing from %q", want, shown)
+		}
+	}
+}
+
+// TestProgressLines checks the line limits of a long run whose stderr is a file.
+func TestProgressLines(t *testing.T) {
+	for incidentEvery, want := range map[int]int{5000: maxProgressLines, 100: maxLines} {
+		out, err := os.Create(t.TempDir() + "/stderr")
+		if err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(*testing.T) {
+			show := newProgress(out, false, "looking")
+			for round := 1; round <= 3600; round++ {
+				show.observe(engine.Progress{Step: "mixed", Round: round, Rounds: 3600, Left: time.Duration(3601-round) * time.Second})
+				if round%incidentEvery == 0 {
+					show.observe(engine.Progress{Note: "I/O error", Incident: true})
+				}
+				time.Sleep(time.Second)
+			}
+			show.end()
+		})
+		out.Close()
+		printed, err := os.ReadFile(out.Name())
+		if got := strings.Count(string(printed), "\n"); err != nil || got != want {
+			t.Errorf("%d lines, want %d (%v):\n%s", got, want, err, printed)
+		}
 	}
 }
 
@@ -125,11 +168,11 @@ func TestTerminal(t *testing.T) {
 		ctrlC      bool
 		told       []string // in this order, with nothing drawn between or after
 	}{
-		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"Workload  ", "Thresholds: ", "saved; "}},
-		{"bench", "bench DIR --probe fsync --concurrency 1,2 --rounds 1 --duration 3s", false, []string{"Volume  ", "Results", "saved; "}},
-		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"Workload  ", "What fails first", "saved; "}},
+		{"check", "check DIR --profile quick --probe fsync --duration 3s", false, []string{"Workload  ", "Thresholds: ", "Result saved"}},
+		{"bench", "bench DIR --probe fsync --concurrency 1,2 --rounds 1 --duration 3s", false, []string{"Volume  ", "Results", "Result saved"}},
+		{"plan", "plan DIR --profile quick --dimension rate --duration 3s", false, []string{"Workload  ", "What fails first", "Result saved"}},
 		{"refused", "check DIR/missing", false, []string{"storebench: "}},
-		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"Workload  ", "Thresholds: ", "saved; "}},
+		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"Workload  ", "Thresholds: ", "Result saved"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			shown := onTerminal(t, strings.Fields(strings.ReplaceAll(test.args, "DIR", dir)), state, "xterm", func(term *terminal, ended <-chan error) {
@@ -159,8 +202,8 @@ func TestTerminal(t *testing.T) {
 	}
 	t.Run("dumb", func(t *testing.T) {
 		shown := onTerminal(t, []string{"check", dir, "--profile", "quick", "--probe", "fsync", "--duration", "3s", "--fail-fast=false"}, state, "dumb", nil)
-		if strings.Contains(shown, "\x1b") || !strings.Contains(shown, "fsync: ") {
-			t.Errorf("a terminal that cannot move its cursor is to show a line a step: %q", shown)
+		if strings.Contains(shown, "\x1b") || !strings.Contains(shown, "left: fsync") {
+			t.Errorf("a terminal that cannot move its cursor must get plain lines: %q", shown)
 		}
 	})
 }

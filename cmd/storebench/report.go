@@ -25,7 +25,7 @@ kept, so the shared document (-o json=FILE) gets the same verdict again: of a pr
 your own that includes its name and those of its steps.`,
 		Example: `  storebench report run.json
   storebench report run.json.zst -o json=again.json
-  storebench report run.json --threshold "block-write{mode=open} p99.9 < 50ms"
+  storebench report run.json --threshold 'block_write.p99.9<50ms'
   storebench report run.json --share --label class=gp3 -o json=shared.json.zst -o html=shared.html`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
@@ -44,7 +44,7 @@ your own that includes its name and those of its steps.`,
 			if err != nil {
 				return err
 			}
-			if run.Profile.Limits, err = withLimits(run.Profile.Limits, limits); err != nil {
+			if run.Profile.Limits, err = withLimits(run.Profile.Limits, limits, run.Steps); err != nil {
 				return err
 			}
 			run.Profile.Changed = run.Profile.Changed || len(limits) > 0

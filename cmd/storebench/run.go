@@ -76,12 +76,12 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 func sayWhereKept(ctx context.Context, d results.Document) {
 	path, err := keep(ctx, d)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "storebench: the run is not saved: %s\n", errorText(err))
+		fmt.Fprintf(os.Stderr, "storebench: the result is not saved: %s\n", errorText(err))
 		return
 	}
-	fmt.Fprintf(os.Stderr, "saved; render it again with: storebench report %s\n", path)
+	fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 	if d.Plan != nil && d.Interrupted {
-		fmt.Fprintf(os.Stderr, "to go on from here, give the same flags again and --resume %s\n", path)
+		fmt.Fprintf(os.Stderr, "To continue, repeat the flags and add --resume %s\n", path)
 	}
 }
 

@@ -43,7 +43,7 @@ func (e *engine) distinct() error {
 			}
 		}
 		if g.kind == groundMemory && !g.Facts.InMemory() {
-			e.note("%s is not in memory (%s), so its disk is part of what the Raft probes see", g, orUnknown(g.Facts.FileSystem))
+			e.record("%s is not in memory (%s), so its disk is part of what the Raft probes see", g, orUnknown(g.Facts.FileSystem))
 		}
 	}
 	return nil
@@ -88,7 +88,7 @@ func (g *ground) onFileSystemOf(other *ground) bool {
 // guard refuses to load a file system that live streams stand on.
 func (e *engine) guard(g volume.Guard) error {
 	for _, blind := range g.Blind {
-		e.note("looking for live JetStream data: %s", blind)
+		e.record("looking for live JetStream data: %s", blind)
 	}
 	if len(g.Stores) == 0 {
 		return nil
@@ -122,7 +122,7 @@ func (e *engine) tidy(ctx context.Context, g *ground) error {
 		ending := old.Locked && old.Dead
 		switch {
 		case old.Locked && old.Marker.Canary:
-			e.note("a canary (storebench monitor) writes to %s meanwhile", g)
+			e.record("a canary (storebench monitor) writes to %s meanwhile", g)
 			continue
 		case g.kind == groundMemory && old.Foreign:
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"storebench/probes"
 	"storebench/profiles"
+	"storebench/results"
 )
 
 func chosen(o Options, s profiles.Step) bool {
@@ -47,6 +48,30 @@ func checkGlobs(o Options) error {
 		}
 	}
 	return nil
+}
+
+// Steps returns the steps of the profile with their parameters, including those that --probe
+// and --skip leave out.
+func Steps(o Options) ([]results.Step, error) {
+	var steps []results.Step
+	for _, step := range o.Profile.Steps {
+		probe, err := probes.New(step.Probe)
+		if err != nil {
+			return nil, usagef("step %s: %w", step.Name, err)
+		}
+		s := askedStep{step, probe}
+		variants, err := expand(o, s, 1)
+		if err != nil {
+			return nil, fmt.Errorf("step %s: %w", step.Name, err)
+		}
+		if s.needless(o, variants) {
+			continue
+		}
+		for _, v := range variants {
+			steps = append(steps, v.Step)
+		}
+	}
+	return steps, nil
 }
 
 // CheckConcurrency refuses a --concurrency that a selected step would not run as given: one

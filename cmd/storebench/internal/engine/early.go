@@ -96,6 +96,6 @@ func (e *engine) endEarly() {
 // tellCertain says that the run ends early, and what that means for its report.
 func (e *engine) tellCertain() {
 	e.deadline = e.toldBy()
-	e.note("the run ended after %.0f s, since the verdict was certain (%s): what was not measured by then changes nothing in it; --fail-fast=false runs all rounds",
+	e.record("the run ended after %.0f s, since the verdict was certain (%s): what was not measured by then changes nothing in it; --fail-fast=false runs all rounds",
 		time.Since(e.run.Started).Seconds(), cmp.Or(e.certain.Title, e.certain.Name))
 }

@@ -77,15 +77,13 @@ type Reserve struct {
 
 // Progress is one thing that happened in a run.
 type Progress struct {
-	Step    string // with its variant
-	Round   int    // from 1
-	Rounds  int
-	Done    bool          // the round has ended
-	Overall float64       // share of all planned rounds that are done; in a plan, of the time
-	Left    time.Duration // how long the run may go on
-	Plan    bool          // it is one, and Tried is what it found of a step
-	Tried   string
-	Note    string // something to tell the user
+	Step     string // with its variant
+	Round    int    // from 1
+	Rounds   int
+	Done     bool          // the round has ended
+	Left     time.Duration // estimated time until the run ends
+	Note     string        // something the user must see at once
+	Incident bool          // Note is an incident, which the report repeats
 }
 
 var (
@@ -265,30 +263,51 @@ func (e *engine) raftSeconds() float64 {
 
 func (e *engine) tell(p Progress) {
 	if e.req.Observe != nil {
-		p.Overall = float64(e.done) / float64(max(1, e.total))
-		p.Left = max(0, time.Until(e.deadline)).Round(time.Second)
-		if e.plan.bench != nil { // its deadline is far beyond the expected end
-			each := e.plan.steps[0].Duration + overhead
-			if e.done > 0 {
-				each = time.Since(e.began()) / time.Duration(e.done)
-			}
-			p.Left = min(p.Left, (each * time.Duration(e.total-e.done)).Round(time.Second))
-		}
-		if p.Plan = e.req.Plan; p.Plan {
-			p.Overall = 1 - float64(p.Left)/float64(e.req.Budget)
-		}
+		p.Left = e.timeLeft()
 		e.req.Observe(p)
 	}
 }
 
-// note tells a caveat of the run, once: two grounds may have the same.
-func (e *engine) note(format string, args ...any) {
+// timeLeft estimates how long the run will take from now: the time of the planned rounds that
+// remain, or the rest of the budget if the run has no fixed number of rounds or has exceeded it.
+func (e *engine) timeLeft() time.Duration {
+	budget := max(0, time.Until(e.deadline))
+	if e.req.Plan || e.run.Profile.Steady {
+		return budget
+	}
+	var left time.Duration
+	for _, s := range e.plan.steps {
+		switch {
+		case s.Beside || s.stopped:
+		case s.done > s.Rounds:
+			return budget
+		case s.done == 0 || s.longest == 0:
+			left += time.Duration(float64(s.Rounds) * float64(s.Duration+s.Warmup) * setupFactor)
+		default:
+			left += time.Duration(s.Rounds-s.done) * s.longest
+		}
+	}
+	return min(left, budget)
+}
+
+// setupFactor estimates the length of a round, with setup and cleanup, relative to its measured time.
+const setupFactor = 1.25
+
+// record adds a caveat to the result file and reports whether it is new.
+func (e *engine) record(format string, args ...any) bool {
 	text := fmt.Sprintf(format, args...)
 	if slices.Contains(e.run.Notes, text) {
-		return
+		return false
 	}
 	e.run.Notes = append(e.run.Notes, text)
-	e.tell(Progress{Note: text})
+	return true
+}
+
+// note records a caveat that the user may have to act on, and prints it once.
+func (e *engine) note(format string, args ...any) {
+	if e.record(format, args...) {
+		e.tell(Progress{Note: fmt.Sprintf(format, args...)})
+	}
 }
 
 func (e *engine) incident(kind results.IncidentKind, step string, round int, why error) {
@@ -296,7 +315,7 @@ func (e *engine) incident(kind results.IncidentKind, step string, round int, why
 	e.run.Incidents = append(e.run.Incidents, results.Incident{
 		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(why), Frozen: errors.Is(why, errFrozen),
 	})
-	e.tell(Progress{Step: step, Round: round, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
+	e.tell(Progress{Step: step, Round: round, Incident: true, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
 }
 
 // asUserError turns a worker's error into one that a caller can tell apart.

@@ -28,7 +28,7 @@ func (e *engine) fit() {
 	fitted := e.run.Profile.Workload.Stored > 0
 	for _, s := range e.plan.steps {
 		if said := probes.Fit(s.probe, room); said != "" {
-			e.note("%s: %s", s.Title(), said)
+			e.record("%s: %s", s.Title(), said)
 			s.retell()
 			fitted = true
 		}

@@ -179,7 +179,7 @@ func (e *engine) startKeeper(ctx context.Context, g *ground) error {
 			g.stood = e.standstills(g, keeper, false)
 		}
 		if first.Lockless {
-			e.note("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", g)
+			e.record("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", g)
 		}
 		return e.roomBeside(g, first.Others)
 	}

@@ -16,7 +16,7 @@ import (
 func CheckLimits(limits []profiles.Limit) ([]profiles.Limit, error) {
 	checked := make([]profiles.Limit, 0, len(limits))
 	for _, limit := range limits {
-		full, err := checkLimit(limit)
+		full, err := CheckLimit(limit)
 		if err != nil {
 			return nil, usagef("limit %q: %w", limit, err)
 		}
@@ -72,7 +72,8 @@ func has(limit profiles.Limit, metrics func(probes.Info) []string) bool {
 	return err == nil && slices.Contains(metrics(probe.Info()), limit.Metric)
 }
 
-func checkLimit(limit profiles.Limit) (profiles.Limit, error) {
+// CheckLimit validates one limit and fills in its metric; see CheckLimits.
+func CheckLimit(limit profiles.Limit) (profiles.Limit, error) {
 	limit, metric, err := checkSelection(limit, limit.Title)
 	if err != nil {
 		return limit, err

@@ -55,7 +55,7 @@ func (e *engine) preconditionOne(ctx context.Context, g *ground) error {
 	case err != nil:
 		return fmt.Errorf("preconditioning: %w", err)
 	}
-	e.note("the scratch area on %s (%s) was written once before measuring, in %v", g, size(bytes), took.Round(100*time.Millisecond))
+	e.record("the scratch area on %s (%s) was written once before measuring, in %v", g, size(bytes), took.Round(100*time.Millisecond))
 	return nil
 }
 

@@ -237,18 +237,4 @@ func (e *engine) try(ctx context.Context, s *plannedStep) {
 			break
 		}
 	}
-	if s.done > 0 {
-		e.tell(Progress{Step: s.Title(), Tried: triedWords(held)})
-	}
-}
-
-// triedWords say what became of a step of a plan.
-func triedWords(held results.Finding) string {
-	switch held.Status {
-	case results.Pass:
-		return "carried"
-	case results.Fail:
-		return "not carried: " + held.Title
-	}
-	return "undecided, which counts as not carried: " + held.Title
 }

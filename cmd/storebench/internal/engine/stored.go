@@ -115,7 +115,7 @@ func (e *engine) addStored(room int64) {
 			size := float64(int64(largest) >> (storeSizes - 1 - i))
 			s, err := base.at(d, size)
 			if err != nil {
-				e.note("%s: %v", base.Title(), err)
+				e.record("%s: %v", base.Title(), err)
 				continue
 			}
 			e.plan.steps = slices.Insert(e.plan.steps, at+i, s)
