@@ -10,10 +10,11 @@ import (
 	"storebench/internal/measure"
 )
 
-// The parameters that a benchmark varies by default.
+// Parameters that have the same meaning in every probe.
 const (
 	ConcurrencyAxis = "concurrency"
 	SemaphoreAxis   = "io-semaphore"
+	RateAxis        = "rate"
 )
 
 // Bench describes a benchmark. Its cells are the run's steps: one for each operation and
@@ -33,6 +34,12 @@ type BenchOp struct {
 	// ThroughputMetric is the probe's own throughput metric. If it is empty, throughput
 	// is the operations per second of Metric.
 	ThroughputMetric string `json:"throughput_metric,omitempty"`
+	// BatchMetric is set for a probe that starts one operation per worker at once. It is the
+	// time until all have finished, and throughput is the concurrency divided by it.
+	BatchMetric string `json:"batch_metric,omitempty"`
+	// OpenLoop reports whether the operations arrive at a fixed rate, which then determines
+	// the throughput.
+	OpenLoop bool `json:"open_loop,omitempty"`
 }
 
 // Axis is a parameter and the values that it ran with, in canonical form.

@@ -17,7 +17,7 @@ type Knee struct {
 }
 
 // loadAxes are the parameters that set the amount of load.
-var loadAxes = []string{ConcurrencyAxis, "groups", "streams", "consumers", "rate"}
+var loadAxes = []string{ConcurrencyAxis, "groups", "streams", "consumers", RateAxis}
 
 // scaling is the exponent by which throughput must follow the load to count as scaling:
 // twice the load must bring 19% more.
@@ -38,7 +38,7 @@ func (g *grid) knees() (all []Knee) {
 		}
 		for _, line := range g.lines(axis.Parameter) {
 			largest := len(sizes) == 0 || line[0].At[SemaphoreAxis] == sizes[len(sizes)-1]
-			if len(line) > 1 && largest && (!line[0].paced || axis.Parameter == "rate") {
+			if len(line) > 1 && largest && (!line[0].paced || axis.Parameter == RateAxis) {
 				all = append(all, findKnee(axis.Parameter, line))
 			}
 		}

@@ -83,8 +83,7 @@ func newGrid(run *Run, op BenchOp) *grid {
 			continue
 		}
 		c := gridCell{Cell: Cell{Step: step.Title(), At: map[string]string{}}}
-		mode := step.Parameters["mode"]
-		c.paced = step.Loop == measure.AtRate && mode != "alone" && mode != "storm"
+		c.paced = op.OpenLoop && step.Loop == measure.AtRate
 		for _, axis := range op.Axes {
 			c.At[axis.Parameter] = step.Parameters[axis.Parameter]
 			c.order = append(c.order, slices.Index(axis.Values, c.At[axis.Parameter]))
@@ -92,10 +91,9 @@ func newGrid(run *Run, op BenchOp) *grid {
 		c.summarize(step.RoundsOf(op.Metric))
 		if m := step.metric(op.ThroughputMetric); m != nil {
 			g.unit, c.rates = m.Unit, roundValues(m.Rounds)
-		} else if drains := step.RoundsOf("drain"); step.Probe == "last-checksum" {
-			// Its rounds also drop the page cache and read warm: only the cold reads' time counts.
+		} else if op.BatchMetric != "" {
 			reads, _ := strconv.ParseFloat(step.Parameters[ConcurrencyAxis], 64)
-			c.rates = roundValues(drains)
+			c.rates = roundValues(step.RoundsOf(op.BatchMetric))
 			for i := range c.rates {
 				c.rates[i] = reads / c.rates[i]
 			}

@@ -5,7 +5,7 @@
 # slowed one is a file system in memory, MEMORY: a disk would add what it takes itself,
 # which changes with its neighbours, to the 10 ms.
 #
-# The two run in turn, a few seconds each, and the figures are those of all turns
+# The two run in turn, 2 s each, and the figures are those of all turns
 # together: so neither gets in the other's way, and both see the machine in the same
 # state. Needs no root, since strace delays the return of fdatasync in both
 # programs alike, and a quiet machine: where CPUs are short, the p99 is theirs.
@@ -17,12 +17,6 @@ source "$(dirname "$0")/volume.sh"
 readonly delay_us=10000
 readonly tolerance=0.05
 readonly turns=${TURNS:-10}
-# What fio writes in a turn: etcd's usual 22 MB, and on the slowed volume a thousand
-# writes, which take 10 s. It must not wrap: overwriting needs no allocation, and its
-# fdatasync is another one.
-readonly -A fio_size=([plain]=22m [slowed]=2300000)
-# storebench runs five rounds a turn, which the budget stretches to over 2 s each.
-readonly budget=150s
 readonly plain=${1:-$work}
 readonly memory=${MEMORY:-/dev/shm}
 dir=$plain
@@ -51,7 +45,7 @@ plain() {
 fio_turn() {
 	fio_dir=$(mktemp -d "$dir/storebench-fio.XXXXXX")
 	run_job "$1" fio --name=etcd --rw=write --ioengine=sync --fdatasync=1 --fallocate=none \
-		--size="${fio_size[$1]}" --bs=2300 --directory="$fio_dir" \
+		--size=1g --runtime=2s --bs=2300 --directory="$fio_dir" \
 		--output-format=json+ >"$work/fio.json"
 	clean_more
 	fio_dir=
@@ -61,8 +55,7 @@ fio_turn() {
 # own_turn does the same with fsync, over all its rounds.
 own_turn() {
 	rm -f "$work/run.json"
-	# Only the figures matter here, not the verdict: 10 ms is over the limit.
-	run_job "$1" "$storebench" check "$dir" --probe fsync --skip 'fsync-*' --duration "$budget" \
+	run_job "$1" "$storebench" bench "$dir" --probe fsync --concurrency 1 --rounds 1 \
 		-o json="$work/run.json" >"$work/report" 2>&1 || true
 	[ -s "$work/run.json" ] || die "storebench measured nothing: $(cat "$work/report")"
 	jq -r '.steps[].measurements[]? | select(.metric == "fdatasync") | .rounds[].distribution.bins_nanoseconds

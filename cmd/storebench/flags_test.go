@@ -67,7 +67,6 @@ func TestBadInput(t *testing.T) {
 		"check --io-semaphore 4,096":              "list",
 		"check --concurrency many":                "from 1 to 1024",
 		"check --concurrency 1":                   "lower --streams or select --probe fsync",
-		"check --concurrency 128":                 "--skip dir-sync",
 		"check --server-version latest":           "such as 2.12",
 		"check --profile rafts":                   "quick",
 		"check --probe fsinc":                     "expected one of",

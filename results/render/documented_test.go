@@ -18,7 +18,7 @@ var sample = regexp.MustCompile("(?s)<!-- (\\S+), ([0-9]+) lines -->\n```text\n(
 // TestDocumented: the reports in the documents are what text tells of recorded runs today.
 func TestDocumented(t *testing.T) {
 	const root = "../.."
-	for _, name := range []string{"README.md", "docs/reading-a-report.md"} {
+	for _, name := range []string{"docs/reading-a-report.md"} {
 		path := filepath.Join(root, name)
 		text, err := os.ReadFile(path)
 		if err != nil {

@@ -128,7 +128,11 @@ func causeOf(f results.Finding, limit int) string {
 		return ""
 	}
 	evidence := f.Cause.Evidence[:min(limit, len(f.Cause.Evidence))]
-	return strings.TrimSuffix(cmp.Or(causeNames[f.Cause.Name], string(f.Cause.Name))+": "+strings.Join(evidence, "; "), ": ")
+	name, text := cmp.Or(causeNames[f.Cause.Name], string(f.Cause.Name)), strings.Join(evidence, "; ")
+	if strings.HasPrefix(text, name+" ") {
+		return text
+	}
+	return strings.TrimSuffix(name+": "+text, ": ")
 }
 
 // notTested lists in a few words each what the run cannot show.

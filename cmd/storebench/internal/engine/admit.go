@@ -87,9 +87,6 @@ func (g *ground) onFileSystemOf(other *ground) bool {
 
 // guard refuses to load a file system that live streams stand on.
 func (e *engine) guard(g volume.Guard) error {
-	for _, blind := range g.Blind {
-		e.record("looking for live JetStream data: %s", blind)
-	}
 	if len(g.Stores) == 0 {
 		return nil
 	}

@@ -248,6 +248,13 @@ func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results
 		}
 	}
 	nameVariants(cells, axes)
+	op.OpenLoop = slices.ContainsFunc(cells, func(cell *plannedStep) bool {
+		mode := cell.Parameters["mode"]
+		return cell.Loop == measure.AtRate && mode != "alone" && mode != "storm"
+	})
+	if s.Probe == "last-checksum" {
+		op.BatchMetric = "drain" // a round also drops the page cache and reads warm
+	}
 	for _, name := range axes {
 		var values []string
 		for _, cell := range cells {

@@ -74,8 +74,8 @@ func Steps(o Options) ([]results.Step, error) {
 	return steps, nil
 }
 
-// CheckConcurrency refuses a --concurrency that a selected step would not run as given: one
-// out of its probe's range, or one that it would raise to have a writer for each stream.
+// CheckConcurrency refuses a --concurrency that a selected step would raise in order to have
+// a writer for each stream.
 func CheckConcurrency(o Options) error {
 	if !slices.ContainsFunc(o.Set, func(ov Override) bool { return ov.Probe == "" && ov.Parameter == publishersParameter }) {
 		return nil
@@ -95,9 +95,6 @@ func CheckConcurrency(o Options) error {
 		}
 		for _, values := range (profiles.Step{Set: set}).Variants() {
 			given := values[publishersParameter]
-			if _, err := probes.Canonical(probe, publishersParameter, given); err != nil {
-				return usagef("--concurrency %s: step %s: %w; lower it or add --skip %[2]s", given, step.Name, err)
-			}
 			planned, err := newStep(o, s, 1, values, nil)
 			if err != nil {
 				return usagef("step %s: %w", step.Name, err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -137,6 +138,14 @@ func (e *engine) describe() {
 	if e.run.Volume.Path == "" { // it gave no answer
 		e.run.Volume, _ = volume.Glance(e.main().asked)
 		e.run.Volume.Path, e.run.Volume.Silent = cmp.Or(e.run.Volume.Path, e.main().asked), true
+	}
+	// Without root the search is always incomplete, so these are details and not warnings.
+	for _, g := range e.grounds {
+		for _, gap := range g.Guard.Blind {
+			if note := "search for live JetStream data: " + gap; !slices.Contains(e.run.Volume.Notes, note) {
+				e.run.Volume.Notes = append(slices.Clip(e.run.Volume.Notes), note)
+			}
+		}
 	}
 	if e.req.PowerCuts != nil && e.run.Volume.Persistence.State != volume.NotPersistent {
 		e.run.Volume.Persistence = *e.req.PowerCuts
