@@ -6,48 +6,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"storebench/internal/slowvolume"
 )
 
-// Run runs a package's tests (m.Run) in a temporary directory of their own, so
-// that what they leave behind can be told from what others do, and returns the
-// exit code: 1 when a mount, a loop device, a cgroup or a process is left. It waits
-// for its turn first: packages that call it run one after the other.
-func Run(tests func() int) int { return run(tests, Alone) }
-
-// RunTogether is Run for tests that hold no figures against each other: packages that
-// call it run at the same time. Where all tests are wanted they wait for nobody: the others have volumes of
-// their own there, and bear a busy machine. On a file system that all share no check begins beside their servers.
-func RunTogether(tests func() int) int { return run(tests, Together) }
-
-// Short is testing.Short for a TestMain, before the flags are parsed.
-func Short() bool { return slices.Contains(os.Args, "-test.short=true") }
-
-// Turn is what a package's tests share the machine with.
-type Turn int
-
-// The turns.
-const (
-	Alone    Turn = iota // no other package's tests that take a turn
-	Together             // others that run at the same time
-)
-
 const runPrefix = "slowtest-" // of the directory of a run
 
-func run(tests func() int, turn Turn) int {
-	if slices.Contains(os.Args, "-test.fuzzworker") {
-		return tests() // the process that fuzzes has the turn
-	}
-	if !Short() && (turn == Alone || os.Getenv(RequireEnv) == "") { // short ones load nothing for long
-		if err := TakeTurn(turn); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-	}
+// Run runs a package's tests (m.Run) in their own temporary directory and returns the
+// exit code. It is 1 if they leave a mount, a loop device, a cgroup or a process behind.
+func Run(tests func() int) int {
 	if err := clearKilled(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -31,9 +31,6 @@ var Path string
 func Main(tests func() int) int {
 	ServeIfChild()
 	return slowtest.Run(func() int {
-		if slowtest.Short() {
-			return tests() // Command skips them
-		}
 		Path = filepath.Join(os.TempDir(), "storebench")
 		build := exec.Command("go", "build", "-o", Path, "storebench/cmd/storebench")
 		if out, err := build.CombinedOutput(); err != nil {
@@ -75,18 +72,9 @@ func Run(t *testing.T, args ...string) Outcome {
 // Wide is how many columns a page has, so that what a test looks for stands on one line.
 const Wide = "400"
 
-// whole skips a test with -short, where the program is not built.
-func whole(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it drives whole runs of the program")
-	}
-}
-
 // Command prepares a program of any name.
 func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
-	whole(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, name, args...)
@@ -156,15 +144,9 @@ func (d Judged) finding(name, step string) (results.Finding, bool) {
 // it measured nothing, which is not the machine's doing.
 func (d Judged) Lost() float64 { return measure.MeanLost(d.Rounds()) }
 
-// Target is an empty directory to check. Where the machine can make one it is a
-// healthy volume of its own: on a file system that other tests share a run may
-// meet their JetStream stores, and is refused.
+// Target returns an empty directory on a healthy volume of its own.
 func Target(t *testing.T) string {
 	t.Helper()
-	whole(t)
-	if slowvolume.CanBlock("ext4") != nil {
-		return t.TempDir()
-	}
 	return slowtest.Block(t, slowvolume.BlockConfig{FS: "ext4", Size: 2 << 30, Dir: t.TempDir()}).Path()
 }
 
