@@ -15,9 +15,6 @@ import (
 const writeDir = "STOREBENCH_TEST_WRITE_DIR"
 
 func TestMain(m *testing.M) {
-	if os.Getpid() == 1 && os.Getenv("guest") != "" {
-		guest()
-	}
 	slowvolume.ServeIfChild()
 	if dir := os.Getenv(writeDir); dir != "" {
 		err := Write(context.Background(), Task{Dir: dir, Version: "test", SyncInterval: DefaultSyncInterval}, func(l Line) {
@@ -39,5 +36,5 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	os.Exit(slowtest.RunTogether(m.Run))
+	os.Exit(slowtest.Run(m.Run))
 }

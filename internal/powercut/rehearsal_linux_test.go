@@ -2,11 +2,14 @@ package powercut
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"storebench/internal/slowvolume"
 	"storebench/internal/slowvolume/slowtest"
@@ -109,6 +112,39 @@ var disks = []diskKind{
 	{"drops the sync of directories", "", "", "fsyncdir nothing", Lost},
 }
 
+var fileSystems = []string{"ext4", "xfs", "btrfs"}
+
+// mostCuts is the maximum number of power cuts per disk.
+const mostCuts = 10
+
+// cutTally is the result of the power cuts of one disk.
+type cutTally struct {
+	Cuts       int
+	Lost       bool   // an acknowledged write was lost
+	MountError string // the file system could not be mounted after a cut
+	Untested   int    // cuts that Verify did not recognize as one
+}
+
+// cutUntilLoss cuts the power of a new disk until an acknowledged write is lost, at most the given number of times.
+func (kind diskKind) cutUntilLoss(t *testing.T, fs string, most int) cutTally {
+	var a cutTally
+	d := disk{block: slowtest.Block(t, slowvolume.BlockConfig{FS: fs, Size: 2 << 30, Faults: faults(t, kind.all)}), late: faults(t, kind.late), over: faults(t, kind.over)}
+	var log bytes.Buffer
+	for a.Cuts < most && !a.Lost {
+		a.Cuts++
+		if err := d.cut(t, &log, time.Second+rand.N(2*time.Second)); errors.Is(err, unix.EBUSY) {
+			t.Fatalf("its power could not be cut, which says nothing of the disk: %v", err)
+		} else if err != nil {
+			a.Lost, a.MountError = true, err.Error()
+			return a
+		}
+		r := d.verified(t, log.Bytes())
+		a.Lost = len(r.Of(Lost)) > 0
+		a.Untested = len(r.Of(Untested))
+	}
+	return a
+}
+
 // faults are those of a text; nil for none.
 func faults(t *testing.T, text string) []slowvolume.Fault {
 	if text == "" {
@@ -123,11 +159,9 @@ func long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for disks and servers")
 	}
-	slowtest.Long(t)
 }
 
 // TestRehearsal cuts the power of simulated disks: of honest ones once, and of others until they are found.
-// TestDisks does so many times.
 func TestRehearsal(t *testing.T) {
 	long(t)
 	for _, fs := range fileSystems {
@@ -138,7 +172,7 @@ func TestRehearsal(t *testing.T) {
 				if kind.want == Kept {
 					most = 1
 				}
-				if a := kind.ask(t, fs, most); a.Lost != (kind.want == Lost) || a.Untested > 0 {
+				if a := kind.cutUntilLoss(t, fs, most); a.Lost != (kind.want == Lost) || a.Untested > 0 {
 					t.Errorf("%+v", a)
 				}
 			})
