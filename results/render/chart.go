@@ -174,7 +174,7 @@ func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
 	if len(c.Syncs) > 0 {
 		c.marks = append(c.marks, htmlMark{"sync", "sync"})
 	}
-	return c.fewTicks()
+	return c
 }
 
 // turn is a round on the axis of measured time: when it began, in seconds of the

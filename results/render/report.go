@@ -28,7 +28,7 @@ func pageOf(r Report, d *drawing) page.Page {
 	default:
 		p.Lines[0].Value += " " + tally(r)
 		latency, thresholds := latencyPart(r), resultsPart(r)
-		latency.Title, latency.Columns[0], latency.Figure = "Latency", "operation (ms)", d.draw(operationCharts(r)...)
+		latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.draw(operationCharts(r)...)
 		thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
 		p.Parts = []page.Part{latency, thresholds}
 	}

@@ -76,21 +76,5 @@ func timelineChart(run *results.Run) chart {
 		}
 		c.Series, c.Data = append(c.Series, f.Title), append(c.Data, column)
 	}
-	return c.fewTicks()
-}
-
-// maxTicks is how many rounds the axis of a chart names.
-const maxTicks = 12
-
-// fewTicks leaves out names of an axis where there is no room for all.
-func (c chart) fewTicks() chart {
-	every := (len(c.Rounds) + maxTicks - 1) / maxTicks
-	var few [][2]float64
-	for i, r := range c.Rounds {
-		if i%max(1, every) == 0 {
-			few = append(few, r)
-		}
-	}
-	c.Rounds = few
 	return c
 }

@@ -54,21 +54,35 @@
     return all.filter((n, i) => i % every === 0);
   };
 
+  // spaced drops the x-axis labels that would overlap their left neighbour.
+  const spaced = (pixels) => (u, all) => {
+    let last = -Infinity;
+    return all.map((x) => {
+      const at = u.valToPos(x, "x");
+      if (at - last < pixels) return null;
+      last = at;
+      return x;
+    });
+  };
+
   const axes = {
     percentile: (chart) => axis({
       splits: () => {
         const last = chart.data[0][chart.data[0].length - 1] || 10;
         return (last > 2e3 ? [1] : [1, 2]).concat(decades(10, last));
       },
-      filter: (u, all) => all,
-      values: (u, all) => all.map(share),
+      filter: spaced(56),
+      values: (u, all) => all.map((x) => (x === null ? "" : share(x))),
     }),
     // The axis names the second of the run at which each round began.
     time: (chart) => axis({
       splits: () => chart.rounds.map(([place]) => place),
-      values: () => {
+      filter: spaced(48),
+      grid: { show: false },
+      ticks: { filter: spaced(48), stroke: colour("line") },
+      values: (u, all) => {
         const long = chart.rounds.at(-1)?.[1] >= 600;
-        return chart.rounds.map(([, second]) => (long ? Math.round(second / 60) + " min" : Math.round(second) + " s"));
+        return chart.rounds.map(([, second], i) => (all[i] === null ? "" : long ? Math.round(second / 60) + " min" : Math.round(second) + " s"));
       },
     }),
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
