@@ -167,12 +167,16 @@ func benchSentences(m results.Matrix) (all []string) {
 	for _, k := range m.Knees {
 		verb, at := "still scales at", k.Cell.At[k.Parameter]
 		switch values := m.Values(k.Parameter); {
+		case !k.Significant && k.Saturated:
+			verb = "may saturate near"
+		case !k.Significant:
+			verb = "may still scale at"
 		case slices.Index(values, at) == 0:
 			verb = "does not scale beyond"
 		case k.Saturated:
 			verb = "saturates near"
 		}
-		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "noisy"))
+		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "rounds disagree"))
 		all = append(all, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
 	}
 	for _, p := range m.Predictions {
@@ -226,6 +230,9 @@ func benchNotes(r Report) []string {
 			all = append(all, note)
 		}
 	}
+	if lost := measure.MeanLost(run.Rounds()); lost >= measure.CPUMuch {
+		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated the latencies: repeat on an idle machine.", 100*lost))
+	}
 	for _, in := range run.Incidents {
 		switch in.Kind {
 		case results.OutOfTime:
@@ -239,6 +246,7 @@ func benchNotes(r Report) []string {
 	for _, m := range r.Matrices {
 		for _, c := range m.Cells {
 			add(page.If(c.Latency.Count == 0, "A row of dashes is a cell that was not measured."))
+			add(page.If(c.Latency.Count > 0 && c.Latency.P99 == nil, "p99 needs 100 samples and p99.9 needs 1,000: raise --duration for the missing ones."))
 			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
 				cache := round.Context.Cache
 				add(page.If(cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100), "The page cache could not be emptied: %s read from memory.", benchTitle(m)))

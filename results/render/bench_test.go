@@ -36,3 +36,17 @@ func TestBenchSummary(t *testing.T) {
 		}
 	}
 }
+
+func TestBenchNotesCPUContention(t *testing.T) {
+	for steal, want := range map[float64]bool{0.01: false, 0.5: true} {
+		run := benched(t)
+		for _, m := range run.Measurements() {
+			for i := range m.Rounds {
+				m.Rounds[i].Context.CPU = &measure.CPU{Steal: steal}
+			}
+		}
+		if notes := strings.Join(benchNotes(NewReport(run)), " "); strings.Contains(notes, "CPU contention 50%") != want {
+			t.Errorf("steal %v: %q", steal, notes)
+		}
+	}
+}

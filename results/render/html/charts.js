@@ -56,7 +56,7 @@
 
   // spaced drops the x-axis labels that would overlap their left neighbour.
   const spaced = (pixels) => (u, all) => {
-    let last = -Infinity;
+    let last = -pixels;
     return all.map((x) => {
       const at = u.valToPos(x, "x");
       if (at - last < pixels) return null;

@@ -88,7 +88,7 @@ func namesOf(all []dimension) []string {
 // dimensionOf is the one of a name, which is one of those that are known where it is asked.
 func dimensionOf(name string, known []string) (dimension, error) {
 	if !slices.Contains(known, name) {
-		return dimension{}, usagef("unknown dimension %q%s (there are: %s)", name, didYouMean(name, known), strings.Join(known, ", "))
+		return dimension{}, usagef("--dimension: unknown dimension %q%s (there are: %s)", name, didYouMean(name, known), strings.Join(known, ", "))
 	}
 	return dimensions[slices.IndexFunc(dimensions, func(d dimension) bool { return d.name == name })], nil
 }
