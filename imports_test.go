@@ -68,6 +68,7 @@ var rooms = map[string][]string{
 
 	"cmd/storebench/internal/worker":         {"internal/self", "internal/linux"},
 	"cmd/storebench/internal/engine":         {"cmd/storebench/internal/worker", "probes", "profiles", "results", "internal/measure", "internal/volume", "internal/host", "internal/natsfs", "internal/storedir", "internal/serverlog", "internal/userfile", "internal/linux"},
+	"cmd/storebench/internal/simrun":         {"cmd/storebench/internal/engine", "probes", "profiles", "results", "internal/load", "internal/measure", "internal/virtual", "internal/volume"},
 	"cmd/storebench/internal/watch":          {"cmd/storebench/internal/engine", "internal/measure", "internal/serverlog", "internal/monitor", "results/render/html"},
 	"cmd/storebench/internal/oncall/finding": {"results", "results/page", "internal/cause", "internal/defect", "internal/measure", "internal/volume"},
 	"cmd/storebench/internal/oncall/logs":    {"cmd/storebench/internal/oncall/finding", "results", "results/page", "internal/defect", "internal/measure", "internal/natsfs", "internal/serverlog"},

@@ -39,9 +39,7 @@ func TestAsksOtherwise(t *testing.T) {
 			req := Request{Options: Options{Profile: loaded(t, "raft"), Written: loaded(t, "raft"), CPUs: 2}}
 			tc.flag(t, &req.Options)
 			_, profile, err := req.prepare()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if profile.Changed != tc.want {
 				t.Errorf("%s, want changes: %v", profile.ID(), tc.want)
 			}

@@ -66,9 +66,7 @@ func TestBenchParameters(t *testing.T) {
 func TestBenchSchedule(t *testing.T) {
 	for budget, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 2170 * time.Millisecond} {
 		p, err := benched(Bench{}, budget, "4", "16", "4096")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if len(p.steps) != 30 || p.steps[0].Duration != want {
 			t.Errorf("budget %v: %d cells with rounds of %v, want 30 of %v", budget, len(p.steps), p.steps[0].Duration, want)
 		}

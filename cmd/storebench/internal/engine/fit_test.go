@@ -13,14 +13,10 @@ import (
 // told of it and needed for it says the same.
 func TestFit(t *testing.T) {
 	profile, err := profiles.Load("incident-catchup")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	req := Request{Options: Options{Profile: profile, Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}}
 	plan, full, err := req.prepare()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	e := newEngine(req, plan, full)
 	const free = 1 << 30
 	e.main().Facts.AvailableBytes = free

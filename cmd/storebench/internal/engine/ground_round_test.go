@@ -65,12 +65,7 @@ func TestRoundOnGrounds(t *testing.T) {
 			t.Chdir(".") // the round enters its scratch directory
 			var scratches []volume.Place
 			for range 4 {
-				s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(func() { _ = s.Release() })
-				scratches = append(scratches, s.Place)
+				scratches = append(scratches, scratchIn(t, t.TempDir()).Place)
 			}
 			probe := &fakeProbe{run: func(env *probes.Env) error {
 				if env.Raft.Program != "/bin/server" || env.Raft.Version != "2.12.4" || filepath.IsAbs(env.Dir) {
@@ -107,9 +102,7 @@ func TestRoundOnGrounds(t *testing.T) {
 func identified(t *testing.T, dir string) volume.Identity {
 	t.Helper()
 	id, err := volume.Identify(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return id
 }
 
@@ -117,11 +110,7 @@ func identified(t *testing.T, dir string) volume.Identity {
 // other directory.
 func TestRoundWithoutPeers(t *testing.T) {
 	t.Chdir(".")
-	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Release()
+	s := scratchIn(t, t.TempDir())
 	probe := &fakeProbe{run: func(env *probes.Env) error {
 		if env.Raft.Memory != "" || env.Raft.Targets != nil || len(env.Locks) != 1 {
 			t.Errorf("%+v with %d locks", env.Raft, len(env.Locks))

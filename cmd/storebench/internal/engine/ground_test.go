@@ -69,9 +69,7 @@ func engineOf(t *testing.T, o Options, dir string, steps ...*plannedStep) *engin
 	t.Helper()
 	p := &plan{steps: steps}
 	p.addNeeds(o)
-	if err := p.checkTargets(o); err != nil {
-		t.Fatal(err)
-	}
+	must(t, p.checkTargets(o))
 	o.Profile = &profiles.Profile{Name: "test", Budget: profiles.Duration(time.Minute)}
 	return newEngine(Request{Options: o, Dir: dir, Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}}, p, profiles.Profile{})
 }
@@ -96,19 +94,24 @@ func openApart(t *testing.T, e *engine) error {
 // opened is an engine that holds its grounds; they are given back at the end.
 func opened(t *testing.T, e *engine) *engine {
 	t.Helper()
-	if err := openApart(t, e); err != nil {
-		t.Fatal(err)
-	}
+	must(t, openApart(t, e))
 	return e
+}
+
+// scratchIn creates a scratch directory of another run, locked until the test ends.
+func scratchIn(t *testing.T, dir string) *volume.Scratch {
+	t.Helper()
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "other"})
+	must(t, err)
+	t.Cleanup(func() { _ = s.Release() })
+	return s
 }
 
 func entries(t *testing.T, dir string) []string {
 	t.Helper()
 	var names []string
 	found, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, entry := range found {
 		names = append(names, entry.Name())
 	}
@@ -239,9 +242,7 @@ func TestOneDirectoryTwice(t *testing.T) {
 // TestBadGrounds: what cannot be used is refused as the volume itself would be.
 func TestBadGrounds(t *testing.T) {
 	dir, file := emptyDir(t), filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, nil, 0o600))
 	tests := []struct {
 		name    string
 		options Options
@@ -276,22 +277,18 @@ func TestBadGrounds(t *testing.T) {
 	}
 }
 
-// abandoned is a scratch directory of a run that was killed.
-func abandoned(t *testing.T, dir string) {
-	t.Helper()
-	e := engineOf(t, Options{}, dir, raftStep("raft", placeAll, smallPeer))
-	opened(t, e)
-	k := e.main().keeper
-	process, err := os.FindProcess(k.PID())
-	if err == nil {
-		err = process.Kill()
+// The scratch directories are removed even if their keeper processes were killed.
+func TestKeeperKilled(t *testing.T) {
+	dir, memory := emptyDir(t), emptyDir(t)
+	e := opened(t, engineOf(t, Options{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	for _, g := range e.grounds {
+		process, err := os.FindProcess(g.keeper.PID())
+		must(t, err)
+		must(t, process.Kill())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-k.Exited
-	if err := os.WriteFile(filepath.Join(e.main().scratch.Path, "data"), []byte("left behind"), 0o600); err != nil {
-		t.Fatal(err)
+	e.close()
+	if left := append(entries(t, dir), entries(t, memory)...); len(left) != 0 {
+		t.Errorf("%v was left behind", left)
 	}
 }
 
@@ -302,7 +299,9 @@ func TestKilledRunsGrounds(t *testing.T) {
 	}
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
 	for _, d := range []string{dir, target, memory} {
-		abandoned(t, d)
+		dead := scratchIn(t, d)
+		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
+		must(t, dead.Release())
 	}
 	e := opened(t, engineOf(t, Options{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
 	for _, d := range []string{dir, target, memory} {
@@ -320,23 +319,15 @@ func TestBesideALivingRun(t *testing.T) {
 		t.Skip("there are no locks on directories")
 	}
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	held := func(in string) *volume.Scratch {
-		s, err := volume.CreateScratch(t.Context(), volume.Place{Path: in}, volume.Marker{RunID: "other"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.Release() })
-		return s
-	}
 	step := raftStep("raft", "leader", smallPeer)
-	other := held(memory)
+	other := scratchIn(t, memory)
 	e := opened(t, engineOf(t, Options{Targets: []string{target}, MemoryDir: memory}, dir, step))
 	requireNote(t, e, "was not removed")
 	e.close()
 	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, entries(t, memory)); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
-	held(target)
+	scratchIn(t, target)
 	e = engineOf(t, Options{Targets: []string{target}, MemoryDir: memory}, dir, step)
 	if err := openApart(t, e); err == nil || !strings.Contains(err.Error(), "holds it") {
 		t.Errorf("a target under another run: %v", err)
@@ -350,16 +341,10 @@ func TestLockFails(t *testing.T) {
 	}
 	dir, target := emptyDir(t), emptyDir(t)
 	e := engineOf(t, Options{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
-	if err := errors.Join(e.look(t.Context()), e.distinct(), e.room()); err != nil {
-		t.Fatal(err)
-	}
-	late, err := volume.CreateScratch(t.Context(), volume.Place{Path: target}, volume.Marker{RunID: "late"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer late.Release()
-	if err := e.lock(t.Context()); err == nil || !strings.Contains(err.Error(), "run late") {
-		t.Errorf("error %v, want that run late is alive", err)
+	must(t, errors.Join(e.look(t.Context()), e.distinct(), e.room()))
+	late := scratchIn(t, target)
+	if err := e.lock(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {
+		t.Errorf("error %v, want one that names the other run", err)
 	}
 	e.close()
 	if left := entries(t, dir); len(left) != 0 {

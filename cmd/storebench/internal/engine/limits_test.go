@@ -14,9 +14,7 @@ import (
 func parsed(t *testing.T, text string) profiles.Limit {
 	t.Helper()
 	limit, err := profiles.ParseLimit(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return limit
 }
 
@@ -39,9 +37,7 @@ func TestCheckLimits(t *testing.T) {
 			limit := parsed(t, test.text)
 			written := len(limit.Labels)
 			checked, err := CheckLimits([]profiles.Limit{limit})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if checked[0].Metric != test.metric {
 				t.Errorf("metric %q, want %q", checked[0].Metric, test.metric)
 			}
@@ -85,9 +81,7 @@ func TestCheckLimitsRefuses(t *testing.T) {
 func embeddedProfiles(t *testing.T) []*profiles.Profile {
 	t.Helper()
 	p, err := profiles.ForPlan()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	all := []*profiles.Profile{p}
 	for _, name := range profiles.Names() {
 		if p, err = profiles.Load(name); err != nil {
@@ -114,9 +108,7 @@ func TestBuiltinProfilesAreValid(t *testing.T) {
 func TestBuiltinLimitsHaveMetrics(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		limits, err := CheckLimits(p.Limits)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		plan := planned(t, Options{Profile: p})
 		for _, l := range limits {
 			for _, s := range plan.steps {
@@ -142,9 +134,7 @@ func TestJudgeable(t *testing.T) {
 		parsed(t, "raft-stall.raftz max < 100ms"), parsed(t, "block-write p99 < 10ms"), parsed(t, "raft-election.stepped_down max < 4s"),
 		parsed(t, "raft-lag.lag value < 100"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if kept, notes := Judgeable(limits, Server{}); len(kept) != len(limits) || notes != nil {
 		t.Errorf("linked in: %v, notes %q", kept, notes)
 	}

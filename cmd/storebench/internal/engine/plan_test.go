@@ -13,7 +13,6 @@ import (
 	"storebench/internal/measure"
 	"storebench/probes"
 	"storebench/profiles"
-	"storebench/results"
 )
 
 // testProfile asks for one step of each kind that a plan treats differently.
@@ -42,9 +41,7 @@ func planned(t *testing.T, o Options) *plan {
 		o.CPUs = 6
 	}
 	p, err := newPlan(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return p
 }
 
@@ -102,8 +99,6 @@ func TestPlanChooses(t *testing.T) {
 	}
 }
 
-// TestPlanParameters: the workload, then the step, then the slots that are
-// known, then what is set, in that order; the workload's label nothing.
 // A canary runs beside the rounds of the others, takes no time of theirs, and has none of its own.
 func TestPlanBeside(t *testing.T) {
 	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
@@ -138,6 +133,7 @@ func refusal(o Options) error {
 	return err
 }
 
+// Parameters come from the workload, the step, --io-semaphore and --set, in increasing priority.
 func TestPlanParameters(t *testing.T) {
 	tests := []struct {
 		name, step string
@@ -284,9 +280,7 @@ func TestBuiltinPlansFit(t *testing.T) {
 	for _, name := range profiles.Names() {
 		for _, sync := range []string{"default", "always"} {
 			profile, err := profiles.Load(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			profile.Workload.Sync = sync
 			profile.Resolve(false)
 			p := planned(t, Options{Profile: profile})
@@ -471,22 +465,5 @@ func TestPlanLinked(t *testing.T) {
 	foreign.Profile = testProfile()
 	if err := p.check(foreign); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), "--nats-server") {
 		t.Errorf("nothing left: %v, want ErrUsage and why", err)
-	}
-}
-
-func TestRoundsThatTheBudgetCutShort(t *testing.T) {
-	disk := planned(t, Options{}).steps[0]
-	group := raftStep("raft", "leader", smallPeer)
-	for _, test := range []struct {
-		step *plannedStep
-		err  error
-		want results.IncidentKind
-	}{{disk, errNoTimeLeft, results.Cut}, {group, errNoTimeLeft, results.Cut}, {group, errNoTimeToForm, results.OutOfTime}} {
-		e := &engine{run: &results.Run{}}
-		test.step.Rounds, test.step.done, test.step.stopped = 3, 2, false
-		e.failed(t.Context(), test.step, test.err)
-		if len(e.run.Incidents) != 1 || e.run.Incidents[0].Kind != test.want || !test.step.stopped {
-			t.Errorf("%s: %+v, want %s and no further round", test.step.Name, e.run.Incidents, test.want)
-		}
 	}
 }

@@ -1,37 +1,53 @@
 package engine
 
 import (
-	"os/exec"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// TestStoreGone: a store is gone where nothing is left of it, and not where it lies behind a link.
+// A store counts as gone if it has no files, but not if its files are behind a symbolic link.
 func TestStoreGone(t *testing.T) {
-	for change, want := range map[string]bool{
-		"true": false, "rm -r data": true, "rm -r data/jetstream": true, "rm -r data/jetstream/A": true, "find data -type f -delete": true,
-		"mv data far; ln -s /far data": false, "mv data far; ln -s /near data; ln -s ../far near": false, "mkdir far; rm -r data; ln -s /far data": true,
-		"mv data/jetstream far; ln -s ../far data/jetstream":                           false,
-		"mv data/jetstream/A far; ln -s ../../far data/jetstream/A":                    false,
-		"mv data/jetstream/A/streams/S far; ln -s $PWD/far data/jetstream/A/streams/S": false,
+	const block = "jetstream/A/streams/S/msgs/1.blk"
+	for _, test := range []struct {
+		files string // below the root: "dir/", "link=target" or a file
+		gone  bool
+	}{
+		{"data/" + block, false},
+		{"", true},
+		{"data/", true},
+		{"data/jetstream/", true},
+		{"data/jetstream/A/streams/S/msgs/", true},
+		{"far/ data=/far", true},
+		{"far/" + block + " data=/far", false},
+		{"far/" + block + " data=/near near=../far", false},
+		{"far/" + block + " data/jetstream=../far/jetstream", false},
+		{"far/" + block + " data/jetstream/A=../../far/jetstream/A", false},
+		{"far/" + block + " data/jetstream/A/streams/S=ROOT/far/jetstream/A/streams/S", false},
 	} {
-		prepare := exec.CommandContext(t.Context(), "sh", "-ec", "mkdir -p data/jetstream/A/streams/S/msgs; echo 1 >data/jetstream/A/streams/S/msgs/1.blk; "+change)
-		prepare.Dir = t.TempDir()
-		if said, err := prepare.CombinedOutput(); err != nil {
-			t.Fatal(err, string(said))
+		root := t.TempDir()
+		for entry := range strings.FieldsSeq(test.files) {
+			path, target, link := strings.Cut(root+"/"+entry, "=")
+			must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+			if link {
+				must(t, os.Symlink(strings.Replace(target, "ROOT", root, 1), path))
+			} else if !strings.HasSuffix(path, "/") {
+				must(t, os.WriteFile(path, []byte("1"), 0o600))
+			}
 		}
 		var last event
-		err := storeTask{Root: prepare.Dir, Dir: "/data"}.addUp(t.Context(), func(ev event) { last = ev })
-		if err != nil || last.Store.Gone != want {
-			t.Errorf("%s: %+v, %v", change, last.Store, err)
+		err := storeTask{Root: root, Dir: "/data"}.addUp(t.Context(), func(ev event) { last = ev })
+		if err != nil || last.Store.Gone != test.gone {
+			t.Errorf("%s: %+v, %v", test.files, last.Store, err)
 		}
 	}
 }
 
-// TestFollowEndsAtWhatIsMissing: any process can name a path of a million parts.
-func TestFollowEndsAtWhatIsMissing(t *testing.T) {
+// Any process can supply a path of a million elements, so Follow must stop at the first missing one.
+func TestFollowStopsAtMissingElement(t *testing.T) {
 	root, path := t.TempDir(), strings.Repeat("/a", 1<<20)
 	if Follow(root, path) != root+path {
-		t.Error("it leads elsewhere")
+		t.Error("the path changed")
 	}
 }

@@ -15,9 +15,7 @@ func loaded(t *testing.T, name string) *profiles.Profile {
 	if name == "plan" {
 		p, err = profiles.ForPlan()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	p.Resolve(false)
 	return p
 }
@@ -112,9 +110,7 @@ func TestSearchPlan(t *testing.T) {
 	profile := loaded(t, "quick")
 	o := Options{Profile: profile, Plan: true, Budget: time.Minute}
 	p, err := planSearch(&o, profile.Limits)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	steps := map[string]string{}
 	for _, d := range p.search.Dimensions {
 		for _, point := range d.Points {
@@ -140,9 +136,7 @@ func TestSearchPlan(t *testing.T) {
 	} {
 		o := Options{Profile: loaded(t, name), Plan: true, Budget: time.Minute, CPUs: 2, Search: []string{"store"}}
 		p, err := planSearch(&o, o.Profile.Limits)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		var got []string
 		for _, s := range p.steps {
 			asked := strings.NewReplacer("messages of 1 KiB, ", "", "43 consumers, state killed, page cache cold, ", "", ", 43 consumers, state killed, page cache cold", "").Replace(s.Asked)

@@ -51,11 +51,7 @@ func TestKindOf(t *testing.T) {
 // Operations that failed count against a volume. So none are told of that failed by no fault of its own.
 func TestFailuresThatDoNotCount(t *testing.T) {
 	t.Chdir(".") // the round enters its scratch directory
-	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Release()
+	s := scratchIn(t, t.TempDir())
 	for ends, counts := range map[error]bool{syscall.EMFILE: false, syscall.EFBIG: false, syscall.ENOSPC: false, syscall.ENOENT: false, syscall.EIO: true, syscall.ENOTSUP: true} {
 		probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return fmt.Errorf("19 of 48 groups failed: %w", ends) }}
 		var told strings.Builder
@@ -69,11 +65,7 @@ func TestFailuresThatDoNotCount(t *testing.T) {
 // Nor is anything told of a round whose process was stopped, by its step or by its canary.
 func TestStoppedRound(t *testing.T) {
 	t.Chdir(".")
-	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: t.TempDir()}, volume.Marker{RunID: "run"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Release()
+	s := scratchIn(t, t.TempDir())
 	stoppedFor = func() time.Duration { return 5 * time.Second }
 	defer func() { stoppedFor = measure.Stopped }()
 	probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrCut }}

@@ -22,8 +22,8 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	if len(os.Args) == 2 && listeners[os.Args[1]] != nil {
-		if err := listeners[os.Args[1]](); err != nil {
+	if len(os.Args) == 2 && parents[os.Args[1]] != nil {
+		if err := parents[os.Args[1]](); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -37,7 +37,7 @@ const step = 50 * time.Millisecond
 // works get a number of steps.
 var works = map[string]worker.Work{
 	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
-		for begin := time.Now(); time.Since(begin) < 40*step; {
+		for begin := time.Now(); time.Since(begin) < 60*step; {
 		}
 		for i := range 5 {
 			out.Say(i)
@@ -55,6 +55,13 @@ var works = map[string]worker.Work{
 		}
 		return err
 	},
+	"chatter": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
+		for range time.Minute / step {
+			time.Sleep(step)
+			out.Say(0)
+		}
+		return nil
+	},
 	"sleep": func(context.Context, json.RawMessage, *worker.Out) error {
 		time.Sleep(time.Minute)
 		return nil
@@ -65,35 +72,10 @@ var works = map[string]worker.Work{
 	"panic": func(context.Context, json.RawMessage, *worker.Out) error { panic("on purpose") },
 }
 
-// listeners make the test binary a process that waits for a worker.
-var listeners = map[string]func() error{"listen": listen, "doze": doze}
+// parents turn the test binary into a process that waits for a worker. End-to-end tests set them.
+var parents map[string]func() error
 
-// doze waits a second for a worker that never ends, and tells when it has begun to.
-func doze() error {
-	p, err := worker.Start[int]("it", "sleep", nil)
-	if err != nil {
-		return err
-	}
-	defer p.Stop(0)
-	messages := make(chan worker.Message[int], 1)
-	messages <- worker.Message[int]{}
-	p.Messages = messages
-	defer close(messages)
-	_ = p.Await(context.Background(), worker.Patience{Whole: time.Second}, func(worker.Message[int]) { fmt.Println() })
-	return nil
-}
-
-// listen hears a worker that speaks for five seconds, and whose silence may last one.
-func listen() error {
-	p, err := worker.Start[int]("it", "speak", 100)
-	if err != nil {
-		return err
-	}
-	defer p.Stop(0)
-	return p.Await(context.Background(), worker.Patience{Silence: time.Second}, func(worker.Message[int]) {})
-}
-
-// TestAwait: a worker is heard to its end, however long that takes, or given up in time.
+// Await delivers all messages of a worker, or returns its error or a timeout.
 func TestAwait(t *testing.T) {
 	for _, test := range []struct {
 		name, work string
@@ -101,9 +83,9 @@ func TestAwait(t *testing.T) {
 		want       string // of the error
 	}{
 		{"to the end", "speak", worker.Patience{}, ""},
-		{"signs of life", "speak", worker.Patience{Silence: 10 * time.Second}, ""},
-		{"whole", "speak", worker.Patience{Whole: 2 * step}, "no answer within 100ms"},
-		{"work", "compute", worker.Patience{Silence: 10 * step}, ""},
+		{"signs of life", "speak", worker.Patience{Silence: time.Minute}, ""},
+		{"deadline despite messages", "chatter", worker.Patience{Whole: 2 * step}, "no answer within 100ms"},
+		{"CPU time counts as progress", "compute", worker.Patience{Silence: 40 * step}, ""},
 		{"silence", "sleep", worker.Patience{Silence: step}, "no answer within 50ms"},
 		{"error", "fail", worker.Patience{}, "as told"},
 		{"crash", "panic", worker.Patience{}, "panic: on purpose"},
@@ -122,9 +104,8 @@ func TestAwait(t *testing.T) {
 					events += fmt.Sprint(m.Event)
 				}
 			})
-			if !p.Stop(0) {
-				t.Error("it is still there")
-			}
+			p.Stop(0)
+			<-p.Exited
 			if test.want != "" {
 				if err == nil || !strings.Contains(err.Error(), test.want) {
 					t.Errorf("error %v, want %q", err, test.want)
@@ -136,8 +117,7 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// TestAwaitEnds: whoever waits can stop at any time.
-func TestAwaitEnds(t *testing.T) {
+func TestAwaitCanceled(t *testing.T) {
 	t.Parallel()
 	p, err := worker.Start[int]("it", "sleep", nil)
 	if err != nil {
@@ -149,7 +129,6 @@ func TestAwaitEnds(t *testing.T) {
 	if err := p.Await(ctx, worker.Patience{}, func(worker.Message[int]) {}); !errors.Is(err, why) {
 		t.Errorf("%v, want %v", err, why)
 	}
-	if !p.Stop(0) {
-		t.Error("it is still there")
-	}
+	p.Stop(0)
+	<-p.Exited
 }

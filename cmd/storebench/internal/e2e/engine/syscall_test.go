@@ -1,6 +1,9 @@
+//go:build e2e && linux
+
 package engine_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -17,8 +19,7 @@ import (
 	"storebench/internal/slowvolume/slowtest"
 )
 
-// trace runs the program and returns its system calls of some kinds, one line
-// each, as strace tells them with the paths of descriptors.
+// trace runs storebench under strace -y and returns the given system calls, one per line.
 func trace(t *testing.T, calls string, args ...string) []string {
 	t.Helper()
 	return traceCommand(t, calls, append([]string{programtest.Path}, args...)...)
@@ -30,18 +31,16 @@ func traceCommand(t *testing.T, calls string, command ...string) []string {
 	slowtest.Need(t, "strace", err)
 	file := filepath.Join(t.TempDir(), "trace")
 	o := programtest.Finish(t, programtest.Command(t, strace, append([]string{"-f", "-qq", "-y", "--seccomp-bpf", "-e", "trace=" + calls, "-o", file}, command...)...))
-	if o.Code != 3 && o.Code != 4 { // so short a run says little
+	if o.Code != 3 && o.Code != 4 { // any verdict will do
 		programtest.RequireCode(t, o, 0)
 	}
 	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return strings.Split(string(data), "\n")
 }
 
-// count counts the lines that a pattern matches. A call that another thread
-// interrupts stands in two lines; "resumed" ones hold no arguments.
+// count returns the number of lines that match. A call that another thread interrupts
+// takes two lines, and only the first has the arguments.
 func count(lines []string, pattern string) int {
 	re, n := regexp.MustCompile(pattern), 0
 	for _, line := range lines {
@@ -54,17 +53,15 @@ func count(lines []string, pattern string) int {
 
 // A voter writes its term and then its vote, each through an O_SYNC temporary
 // file, a rename and an fsync of the directory; the role candidate does so once.
-func TestStormWritesAsElectionsDo(t *testing.T) {
-	t.Parallel()
+func TestElectionStormSyscalls(t *testing.T) {
 	const groups = 50
 	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
 		t.Run(role, func(t *testing.T) {
-			t.Parallel()
-			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "election-storm",
-				"--duration", "30s", "--set", "term-vote.groups="+strconv.Itoa(groups), "--set", "term-vote.role="+role)
-			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // its file of an earlier term, once a storm
+			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, bound: 1m, groups: %d, role: %s}", groups, role)
+			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", programtest.Target(t), "--profile", profile(t, step))
+			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 			if storms == 0 {
-				t.Fatal("no storm was made")
+				t.Fatal("no storm ran")
 			}
 			for what, pattern := range map[string]string{
 				"O_SYNC temporary files": `openat\(.*/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
@@ -81,14 +78,12 @@ func TestStormWritesAsElectionsDo(t *testing.T) {
 
 // With sync_interval always each message of a stream with one replica is one pwrite and one fsync of its
 // block; by default there is no fsync of a block at all.
-func TestBlockWriteSyncsAsTheServerDoes(t *testing.T) {
-	t.Parallel()
+func TestBlockWriteSyscalls(t *testing.T) {
 	for mode, perMessage := range map[string]int{"always": 1, "default": 0} {
 		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
-			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", "quick", "--probe", "block-write", "--sync", mode, "--replicas", "1",
-				"--duration", "30s", "--set", "block-write.rate=200", "-o", "json="+doc)
+			step := "probe: block-write, duration: 500ms, set: {mode: open, flushes: own, sync: " + mode + "}"
+			lines := trace(t, "pwrite64,write,fsync", "check", programtest.Target(t), "--profile", profile(t, step), "-o", "json="+doc)
 			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)
 			stored := int64(0)
@@ -110,8 +105,42 @@ func TestBlockWriteSyncsAsTheServerDoes(t *testing.T) {
 	}
 }
 
-// TestInspectOnlyReads: inspect opens the files of a store for reading alone, and calls nothing
-// that changes one.
+// lastChecksum reads a whole block if it is encrypted and 8 bytes if not, both with a cold page cache.
+func TestLastChecksumSyscalls(t *testing.T) {
+	const block = 1 << 20
+	blockRead := regexp.MustCompile(`(read|pread64)\(\d+<[^>]*\.blk>.* = (\d+)$`)
+	for cipher, want := range map[string]struct {
+		call     string
+		min, max int
+	}{"chacha": {"read", block * 9 / 10, block}, "none": {"pread64", 8, 8}} {
+		t.Run(cipher, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "run.json")
+			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
+			reads, rounds := 0, 0
+			for _, line := range trace(t, "read,pread64", "check", programtest.Target(t), "--profile", profile(t, step), "-o", "json="+file) {
+				if got := blockRead.FindStringSubmatch(line); got != nil {
+					reads++
+					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
+						t.Errorf("unexpected read: %s", line)
+					}
+				}
+			}
+			run := programtest.Document(t, file)
+			for _, m := range run.Measurements() {
+				if c := m.Rounds[0].Context; m.Metric == "cold" {
+					rounds++
+					if c.Cache == nil || !c.Cache.Cold() || c.Cache.Pages == 0 || c.Device == nil || c.Device.Reads == 0 {
+						t.Errorf("the blocks did not come from the disk: cache %+v, device %+v", c.Cache, c.Device)
+					}
+				}
+			}
+			if reads == 0 || rounds == 0 {
+				t.Errorf("%d block reads in %d cold rounds", reads, rounds)
+			}
+		})
+	}
+}
+
 func TestInspectOnlyReads(t *testing.T) {
 	store := t.TempDir()
 	writeStore(t, store)
@@ -131,27 +160,21 @@ func TestInspectOnlyReads(t *testing.T) {
 	}
 }
 
-// writeStore makes a store by a real server, which is closed again.
+// writeStore creates a JetStream store with a real server, and shuts the server down.
 func writeStore(t *testing.T, dir string) {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: dir, NoLog: true, NoSigs: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s.Start()
 	defer func() { s.Shutdown(); s.WaitForShutdown() }()
-	if !s.ReadyForConnections(10 * time.Second) {
+	if !s.ReadyForConnections(guard) {
 		t.Fatal("the server does not start")
 	}
 	nc, err := nats.Connect(s.ClientURL())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer nc.Close()
 	js, err := nc.JetStream()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if _, err := js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.>"}}); err != nil {
 		t.Fatal(err)
 	}

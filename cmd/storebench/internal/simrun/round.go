@@ -1,4 +1,4 @@
-package engine
+package simrun
 
 import (
 	"context"
@@ -7,52 +7,50 @@ import (
 	"sync"
 	"time"
 
+	"storebench/cmd/storebench/internal/engine"
 	"storebench/internal/load"
 	"storebench/internal/measure"
 	"storebench/internal/virtual"
 	"storebench/probes"
+	"storebench/results"
 )
 
-// simulation performs the rounds of a run on a virtual volume, in the time of a synctest bubble. The
-// load, the recorders, the plan and the judge are the product's own; only the operations are
-// simulated, each as a sleep.
+// simulation performs rounds on a virtual disk.
 type simulation struct {
-	engine *engine
 	began  time.Time
 	canary *probes.Watching // of the round
 
-	asking sync.Mutex // the steps' writers and the canary ask the disk
-	disk   *virtual.Disk
+	mu   sync.Mutex // guards disk
+	disk *virtual.Disk
 }
 
-// ofDisk asks the disk when something ends, or what it shows. Nobody sleeps meanwhile.
-func ofDisk[T any](x *simulation, what func(*virtual.Disk) T) T {
-	x.asking.Lock()
-	defer x.asking.Unlock()
-	return what(x.disk)
+// withDisk calls f, which must not sleep, with the disk locked.
+func withDisk[T any](x *simulation, f func(*virtual.Disk) T) T {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return f(x.disk)
 }
 
-// did is the work of the disk until now.
-func (x *simulation) did() virtual.Work {
-	return ofDisk(x, func(d *virtual.Disk) virtual.Work { return d.Did })
+// work returns the work that the disk has done so far.
+func (x *simulation) work() virtual.Work {
+	return withDisk(x, func(d *virtual.Disk) virtual.Work { return d.Did })
 }
 
-// around is what the machine shows of a time, before which the disk had done so much.
-func (x *simulation) around(from, to float64, before virtual.Work) measure.Context {
-	return ofDisk(x, func(d *virtual.Disk) measure.Context { return d.Context(x.began, from, to, before) })
+// stats returns the machine's statistics for an interval, given the disk's work before it.
+func (x *simulation) stats(from, to float64, before virtual.Work) measure.Context {
+	return withDisk(x, func(d *virtual.Disk) measure.Context { return d.Context(x.began, from, to, before) })
 }
 
-// now is the time of the run in seconds.
+// now returns the seconds since the run began.
 func (x *simulation) now() float64 { return time.Since(x.began).Seconds() }
 
-// until sleeps until then, and never less.
+// until sleeps until t, rounding up.
 func (x *simulation) until(t float64) { time.Sleep(time.Duration(math.Ceil((t - x.now()) * 1e9))) }
 
-// simulated are the rounds by the names of their probes. Whoever adds a probe or a metric adds it here, and
-// what is true of it to truths.
-var simulated = map[string]func(*simulation, *plannedStep) round{
+// models simulate a round of each probe. A new probe or metric needs an entry here and in truths.
+var models = map[string]func(*simulation, *step) round{
 	"canary":         (*simulation).canaryAlone,
-	"fsync":          (*simulation).rawSync,
+	"fsync":          (*simulation).fsync,
 	"dir-sync":       (*simulation).dirSync,
 	"block-write":    (*simulation).blockWrite,
 	"block-sync":     (*simulation).blockSync,
@@ -63,35 +61,45 @@ var simulated = map[string]func(*simulation, *plannedStep) round{
 	"term-vote":      (*simulation).termVote,
 }
 
-// preparations are how long a round takes before it measures, in seconds, beside its process.
-var preparations = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
+// setup is the time in seconds that a probe takes before it measures.
+var setup = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
+
+// processStart is the time to start and stop the worker of a round.
+const processStart = 150 * time.Millisecond
+
+// step is a step of the profile with its configured probe.
+type step struct {
+	results.Step
+	probe probes.Probe
+}
 
 // round is what a round measured.
 type round struct {
 	start, elapsed float64
-	metrics        []measure.Measurement // with neither start, time nor context yet
-	cut            bool                  // with writes in flight
+	metrics        []measure.Measurement // without start, duration and context
+	cut            bool                  // writes were still in flight
 }
 
-// perform is one round: engine.work without a process. What ctx ends is left behind.
-func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
-	time.Sleep(overhead)
-	told := make(chan measure.Round, 1000) // by the canary: more than in any round
-	canary := x.watch(func(r measure.Round) { told <- r })
+// perform runs one round. It abandons the operations in flight when ctx ends.
+func (x *simulation) perform(ctx context.Context, task engine.Round) error {
+	s := &step{task.Step, task.Probe}
+	time.Sleep(processStart)
+	canaryRounds := make(chan measure.Round, 1000) // more than any round produces
+	canary := x.startCanary(task.Canary, func(r measure.Round) { canaryRounds <- r })
 	x.canary = canary
-	x.until(x.now() + preparations[s.Probe])
+	x.until(x.now() + setup[s.Probe])
 	resume := func() {}
 	if !s.Beside {
 		resume = canary.Pause(s.probe.Info())
 	}
-	before := x.did()
+	before := x.work()
 	ended := make(chan round, 1)
-	go func() { ended <- simulated[s.Probe](x, s) }()
+	go func() { ended <- models[s.Probe](x, s) }()
 	var r round
 	for waiting := true; waiting; {
 		select {
-		case seen := <-told:
-			x.engine.add(x.engine.plan.watching(), probes.Seen(seen))
+		case seen := <-canaryRounds:
+			task.RecordCanary(probes.Seen(seen))
 		case r = <-ended:
 			waiting = false
 		case <-ctx.Done():
@@ -100,42 +108,41 @@ func (x *simulation) perform(ctx context.Context, s *plannedStep) error {
 		}
 	}
 	resume()
-	around := x.around(r.start, r.start+r.elapsed, before)
+	stats := x.stats(r.start, r.start+r.elapsed, before)
 	for i := range r.metrics {
 		one := &r.metrics[i].Rounds[0]
-		one.Start, one.Elapsed, one.Context = x.began.Add(time.Duration(r.start*1e9)), r.elapsed, around
+		one.Start, one.Elapsed, one.Context = x.began.Add(time.Duration(r.start*1e9)), r.elapsed, stats
 	}
 	s.probe.Info().Describe(r.metrics)
-	x.engine.add(s, r.metrics)
+	task.Record(r.metrics)
 	if r.cut {
-		x.engine.cut(s)
+		task.Cut()
 	}
 	err := canary.End(r.cut)
-	for len(told) > 0 {
-		x.engine.add(x.engine.plan.watching(), probes.Seen(<-told))
+	for len(canaryRounds) > 0 {
+		task.RecordCanary(probes.Seen(<-canaryRounds))
 	}
 	if r.cut {
-		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return d.Abandon(x.now()) }))
+		x.until(withDisk(x, func(d *virtual.Disk) float64 { return d.Abandon(x.now()) }))
 	}
 	return err
 }
 
-// watch begins the canary of a round: the product's own, but for its write and what it sees of the device.
-func (x *simulation) watch(tell func(measure.Round)) *probes.Watching {
-	canary := x.engine.plan.watching().probe.(*probes.Canary)
+// startCanary starts the real canary with a simulated write and simulated device counters.
+func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Round)) *probes.Watching {
 	return canary.WatchVolume(probes.Watched{
 		Write: func() (time.Duration, error) { return x.commitTimed(), nil },
 		Completed: func() (requests uint64, more bool) {
-			return ofDisk(x, func(d *virtual.Disk) uint64 { requests, more = d.Completed(x.now()); return requests }), more
+			return withDisk(x, func(d *virtual.Disk) uint64 { requests, more = d.Completed(x.now()); return requests }), more
 		},
 		Sample: func() func() measure.Context {
-			from, before := x.now(), x.did()
-			return func() measure.Context { return x.around(from, x.now(), before) }
+			from, before := x.now(), x.work()
+			return func() measure.Context { return x.stats(from, x.now(), before) }
 		},
-	}, tell)
+	}, report)
 }
 
-// latencies and value are metrics of a round.
+// latencies and value build a metric with one round.
 func latencies(metric string, d *measure.Distribution) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: measure.Seconds, Rounds: []measure.Round{{Distribution: d}}}
 }
@@ -144,7 +151,7 @@ func value(metric string, unit measure.Unit, x float64) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: unit, Rounds: []measure.Round{{Value: &x}}}
 }
 
-// clock wakes whoever waits for an operation to be due as late as the machine does.
+// clock adds the machine's scheduling delay to each wakeup.
 type clock struct {
 	load.Clock
 	x *simulation
@@ -153,13 +160,13 @@ type clock struct {
 func (c clock) SleepUntil(ctx context.Context, t time.Duration) {
 	c.Clock.SleepUntil(ctx, t)
 	now := c.x.now()
-	if ready := ofDisk(c.x, func(d *virtual.Disk) float64 { return d.Wake(now) }); ready > now {
+	if ready := withDisk(c.x, func(d *virtual.Disk) float64 { return d.Wake(now) }); ready > now {
 		c.x.until(ready)
 	}
 }
 
 // operate runs operations as a probe does.
-func (x *simulation) operate(s *plannedStep, workers int, pacer load.Pacer, op func(worker int)) load.Outcome {
+func (x *simulation) operate(s *step, workers int, pacer load.Pacer, op func(worker int)) load.Outcome {
 	const grace = 6 * time.Second // the probes'
 	out, err := load.Run(context.Background(), load.Config{
 		Workers: workers, Pacer: pacer, Duration: s.Duration, Warmup: s.Warmup, Grace: grace, Clock: clock{load.NewTimerClock(), x},
@@ -173,24 +180,23 @@ func (x *simulation) operate(s *plannedStep, workers int, pacer load.Pacer, op f
 	return out
 }
 
-// measured is a round of an outcome that began so long ago.
-func (x *simulation) measured(s *plannedStep, began float64, out load.Outcome, metrics ...measure.Measurement) round {
+// measured converts the outcome of a load that started at began.
+func (x *simulation) measured(s *step, began float64, out load.Outcome, metrics ...measure.Measurement) round {
 	return round{start: began + s.Warmup.Seconds(), elapsed: out.Elapsed.Seconds(), metrics: metrics, cut: out.Unfinished > 0}
 }
 
 // commit waits for a commit of the file system's journal.
 func (x *simulation) commit() { x.commitTimed() }
 
-// commitTimed returns besides for how long the thread had no CPU, as the kernel counts it: without what the
-// hypervisor took.
+// commitTimed also returns the thread's run-queue delay, which excludes steal time.
 func (x *simulation) commitTimed() (waited time.Duration) {
 	now := x.now()
-	ready := ofDisk(x, func(d *virtual.Disk) float64 { return d.Submit(now) })
+	ready := withDisk(x, func(d *virtual.Disk) float64 { return d.Submit(now) })
 	if ready > now {
 		x.until(ready)
 	}
 	late, stolen := ready-now, false
-	x.until(ofDisk(x, func(d *virtual.Disk) float64 {
+	x.until(withDisk(x, func(d *virtual.Disk) float64 {
 		end := d.Commit(x.now())
 		late, stolen = late+d.Waited, d.Machine != nil && d.Machine.Steal > 0
 		return end
@@ -201,8 +207,8 @@ func (x *simulation) commitTimed() (waited time.Duration) {
 	return time.Duration(late * 1e9)
 }
 
-// number is a parameter of a step.
-func (s *plannedStep) number(parameter string) float64 {
+// number returns a numeric parameter of the step.
+func (s *step) number(parameter string) float64 {
 	if x, err := strconv.ParseFloat(s.Parameters[parameter], 64); err == nil {
 		return x
 	}
@@ -214,49 +220,49 @@ func (s *plannedStep) number(parameter string) float64 {
 }
 
 // canaryAlone leaves the volume to the round's canary.
-func (x *simulation) canaryAlone(s *plannedStep) round {
+func (x *simulation) canaryAlone(s *step) round {
 	began := x.now()
 	time.Sleep(s.Duration)
 	return round{start: began, elapsed: x.now() - began}
 }
 
-func (x *simulation) rawSync(s *plannedStep) round {
+func (x *simulation) fsync(s *step) round {
 	began, writers, canary := x.now(), int(s.number("concurrency")), x.canary
 	if s.Parameters["pattern"] == "append" {
 		out := x.operate(s, writers, nil, func(int) { x.commit(); canary.Answered() })
 		return x.measured(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
 	}
-	// As the probe does, it counts bytes from the last flush of a round's first half on.
+	// As the probe does, it counts bytes from the last fsync in the first half of the round.
 	from, later := began, 0.0
 	out := x.operate(s, writers, nil, func(int) {
-		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return sequential(d, x.now()) }))
+		x.until(withDisk(x, func(d *virtual.Disk) float64 { return sequential(d, x.now()) }))
 		canary.Answered()
-		if later += flushEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
+		if later += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
 			from, later = x.now(), 0
 		}
 	})
 	return x.measured(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, later/(x.now()-from)))
 }
 
-// flushEvery is how many bytes large writes leave in the page cache before a flush.
-const flushEvery = 4 << 20
+// syncEvery is the number of bytes written sequentially between two fsyncs.
+const syncEvery = 4 << 20
 
-// sequential is such a flush.
+// sequential returns when a write of syncEvery bytes and its fsync end.
 func sequential(d *virtual.Disk, t float64) float64 {
-	return d.Commit(d.Submit(d.Write(t, flushEvery)))
+	return d.Commit(d.Submit(d.Write(t, syncEvery)))
 }
 
-func (x *simulation) dirSync(s *plannedStep) round {
+func (x *simulation) dirSync(s *step) round {
 	began := x.now()
 	out := x.operate(s, 1, nil, func(int) { x.commit() })
 	return x.measured(s, began, out, latencies("rename", out.Response))
 }
 
-// stores are how long a message takes that waits for no flush, in seconds: at a rate what a server
-// needs, and without pause ten times as much, since nothing depends on it and each costs the test time.
-const stores, storesFast = 20e-6, 0.5e-3
+// Latency in seconds of a store without fsync. In a closed loop it is unrealistically high,
+// because no threshold depends on it and each operation costs CPU time.
+const openLoopStore, closedLoopStore = 20e-6, 0.5e-3
 
-func (x *simulation) blockWrite(s *plannedStep) round {
+func (x *simulation) blockWrite(s *step) round {
 	began, streams := x.now(), int(s.number("streams"))
 	var pacer load.Pacer = load.Closed{}
 	op, open := func(int) { x.commit() }, s.Parameters["mode"] == "open"
@@ -264,9 +270,9 @@ func (x *simulation) blockWrite(s *plannedStep) round {
 		pacer = load.Bursts{Rate: s.number("rate") / float64(streams), Times: 1}
 	}
 	if s.Parameters["sync"] != "always" {
-		takes := storesFast
+		takes := closedLoopStore
 		if open {
-			takes = stores
+			takes = openLoopStore
 		}
 		op = func(int) { x.until(x.now() + takes) }
 	}
@@ -293,21 +299,21 @@ func (x *simulation) blockWrite(s *plannedStep) round {
 	return x.measured(s, began, out, latencies("store", out.Response))
 }
 
-// dirty is what a periodic sync finds unsynced of a stream: the messages of so many seconds.
-func (s *plannedStep) dirty() float64 {
+// dirty returns the bytes of one stream that a periodic sync has to write.
+func (s *step) dirty() float64 {
 	const seconds = 30
 	return seconds * s.number("rate") / s.number("streams") * s.number("message-size")
 }
 
 // blockSync syncs two streams while messages come that wait for nothing else.
-func (x *simulation) blockSync(s *plannedStep) round {
+func (x *simulation) blockSync(s *step) round {
 	began, each, stalls := x.now(), s.number("streams")/s.number("rate"), measure.NewRecorder(1, s.Duration)
 	x.until(began + s.Warmup.Seconds())
 	const syncs = 2
 	for i := range syncs {
 		x.until(max(x.now(), began+s.Warmup.Seconds()+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		var locked float64
-		end := ofDisk(x, func(d *virtual.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirty()); return end })
+		end := withDisk(x, func(d *virtual.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirty()); return end })
 		x.until(end)
 		stall := max(0, end-locked-each/2) // of the first message that comes while the lock is held
 		stalls.Shard(0).Record(time.Duration((locked-began)*1e9), time.Duration(stall*1e9))
@@ -315,7 +321,7 @@ func (x *simulation) blockSync(s *plannedStep) round {
 	x.until(max(x.now(), began+(s.Warmup+s.Duration).Seconds()))
 	between := measure.NewRecorder(1, s.Duration)
 	for due := time.Duration(0); due < s.Duration; due += time.Duration(1e9 / s.number("rate")) {
-		between.Shard(0).Record(due, time.Duration(stores*1e9))
+		between.Shard(0).Record(due, time.Duration(openLoopStore*1e9))
 	}
 	return round{start: began + s.Warmup.Seconds(), elapsed: x.now() - began - s.Warmup.Seconds(), metrics: []measure.Measurement{
 		latencies("stall", stalls.Distribution()), latencies("store_outside_sync", between.Distribution()),
@@ -323,23 +329,23 @@ func (x *simulation) blockSync(s *plannedStep) round {
 }
 
 // lastChecksum reads one block after the other with a cold page cache.
-func (x *simulation) lastChecksum(s *plannedStep) round {
+func (x *simulation) lastChecksum(s *step) round {
 	began := x.now()
 	out := x.operate(s, 1, nil, func(int) {
-		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return d.Read(x.now(), s.number("block-size")) }))
+		x.until(withDisk(x, func(d *virtual.Disk) float64 { return d.Read(x.now(), s.number("block-size")) }))
 	})
 	return x.measured(s, began, out, latencies("cold", out.Response))
 }
 
 // stateAlone is when a state file is written with no other load. Like a consumer's state, it
 // takes one write and no commit.
-func stateAlone(d *virtual.Disk, t float64) float64 { return d.Rename(t) + storesFast }
+func stateAlone(d *virtual.Disk, t float64) float64 { return d.Rename(t) + closedLoopStore }
 
-func (x *simulation) fullState(s *plannedStep) round {
+func (x *simulation) fullState(s *step) round {
 	if s.Parameters["mode"] == "alone" {
 		began := x.now()
 		out := x.operate(s, 1, nil, func(int) {
-			x.until(ofDisk(x, func(d *virtual.Disk) float64 { return stateAlone(d, x.now()) }))
+			x.until(withDisk(x, func(d *virtual.Disk) float64 { return stateAlone(d, x.now()) }))
 		})
 		return x.measured(s, began, out, latencies("alone", out.Response))
 	}
@@ -348,27 +354,27 @@ func (x *simulation) fullState(s *plannedStep) round {
 	for i := range syncs {
 		x.until(max(x.now(), began+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		from := x.now()
-		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return d.State(from, s.number("dirty")) }))
+		x.until(withDisk(x, func(d *virtual.Disk) float64 { return d.State(from, s.number("dirty")) }))
 		calls.Shard(0).Record(time.Duration((x.now()-began)*1e9), time.Duration((x.now()-from)*1e9))
 	}
 	x.until(max(x.now(), began+s.Duration.Seconds()))
 	return round{start: began, elapsed: x.now() - began, metrics: []measure.Measurement{latencies("during", calls.Distribution())}}
 }
 
-func (x *simulation) consumerState(s *plannedStep) round {
+func (x *simulation) consumerState(s *step) round {
 	began, consumers := x.now(), s.number("consumers")
-	out := x.operate(s, int(consumers), load.Open{Rate: consumers * s.number(statesParameter)}, func(int) {
-		x.until(ofDisk(x, func(d *virtual.Disk) float64 { return d.Rename(x.now()) }))
+	out := x.operate(s, int(consumers), load.Open{Rate: consumers * s.number("updates-per-second")}, func(int) {
+		x.until(withDisk(x, func(d *virtual.Disk) float64 { return d.Rename(x.now()) }))
 	})
 	return x.measured(s, began, out, latencies("write", out.Service))
 }
 
-func (x *simulation) recovery(s *plannedStep) round {
+func (x *simulation) recovery(s *step) round {
 	began, restarts := x.now(), measure.NewRecorder(1, s.Duration)
 	bound, r := s.probe.(*probes.Recovery).CutAfter.Seconds(), round{start: began}
 	for r.elapsed < s.Duration.Seconds() && !r.cut {
 		from := x.now()
-		end := ofDisk(x, func(d *virtual.Disk) float64 { return d.Restart(from) })
+		end := withDisk(x, func(d *virtual.Disk) float64 { return d.Restart(from) })
 		r.cut = end-from > bound
 		x.until(min(end, from+bound))
 		r.elapsed = x.now() - began
@@ -384,7 +390,7 @@ func (x *simulation) recovery(s *plannedStep) round {
 	return r
 }
 
-func (x *simulation) termVote(s *plannedStep) round {
+func (x *simulation) termVote(s *step) round {
 	began := x.now()
 	if s.Parameters["mode"] == "write" {
 		out := x.operate(s, 1, nil, func(int) { x.commit(); x.commit() })
@@ -392,7 +398,7 @@ func (x *simulation) termVote(s *plannedStep) round {
 	}
 	groups := s.number("groups")
 	bound := s.probe.(*probes.TermVote).Bound.Seconds()
-	took := ofDisk(x, func(d *virtual.Disk) float64 { return d.Storm(began, groups) }) - began
+	took := withDisk(x, func(d *virtual.Disk) float64 { return d.Storm(began, groups) }) - began
 	x.until(began + min(took, bound))
 	r := round{start: began, elapsed: x.now() - began, cut: took > bound}
 	elections, elected := measure.NewRecorder(1, s.Duration), 0.0
@@ -409,7 +415,7 @@ func (x *simulation) termVote(s *plannedStep) round {
 		r.metrics[0].Rounds[0].Progress = bound / took
 	}
 	for i := range r.metrics {
-		r.metrics[i].Labels = map[string]string{slotsParameter: s.Parameters[slotsParameter]}
+		r.metrics[i].Labels = map[string]string{"io-semaphore": s.Parameters["io-semaphore"]}
 	}
 	return r
 }
