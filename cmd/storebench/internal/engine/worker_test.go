@@ -71,7 +71,7 @@ func TestStoppedRound(t *testing.T) {
 	probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrCut }}
 	var told strings.Builder
 	w := &worker{out: processes.NewOut(&told)}
-	err = w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe)
+	err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe)
 	if err == nil || kindOf(err) != kindTool || !strings.Contains(err.Error(), "stopped for 5.0 s") || strings.Contains(told.String(), "metric") {
 		t.Errorf("it ended with %v and told %s", err, &told)
 	}

@@ -228,3 +228,20 @@ func TestBaseline(t *testing.T) {
 		}
 	}
 }
+
+// Random volumes that are at least a factor of 2 from another verdict. To investigate
+// one, or to measure error rates, use the program in ./seeds.
+func TestDrawnVolumes(t *testing.T) {
+	for want, seeds := range map[results.Status][]uint64{
+		results.Pass: {6, 8, 23, 28, 34, 46, 47, 58, 68, 83, 85, 103},
+		results.Warn: {2, 4, 16, 17, 20, 22, 38, 44, 51, 54, 61, 64},
+		results.Fail: {14, 24, 108, 121, 123, 148},
+	} {
+		for _, seed := range seeds {
+			s := Draw("quick", seed)
+			if score := s.Score(s.Run(t)); score.Truth != want || score.Outcome != Correct {
+				t.Errorf("seed %d is %s, want a correct %v\n%s", seed, score.Outcome, want, score.Explain())
+			}
+		}
+	}
+}
