@@ -48,7 +48,6 @@ var rooms = map[string][]string{
 	"internal/self":       nil,
 	"internal/userfile":   nil,
 	"internal/virtual":    {"internal/measure"},
-	"internal/busiest":    nil,
 
 	"internal/monitor":     {"internal/bounded"},
 	"internal/storedir":    {"internal/bounded"},
@@ -78,7 +77,7 @@ var rooms = map[string][]string{
 	"cmd/storebench/internal/oncall/checkup": {"cmd/storebench/internal/oncall/finding", "cmd/storebench/internal/oncall/logs", "cmd/storebench/internal/oncall/store", "cmd/storebench/internal/oncall/machine", "cmd/storebench/internal/oncall/servers", "results", "results/page", "internal/bounded", "internal/defect", "internal/host", "internal/measure", "internal/monitor"},
 	"cmd/storebench":                         {anyRoom},
 
-	"cmd/storebench/internal/workload": {"internal/busiest", "internal/monitor", "internal/storedir", "internal/natsfs", "internal/measure", "profiles"},
+	"cmd/storebench/internal/workload": {"internal/monitor", "internal/storedir", "internal/natsfs", "internal/measure", "profiles"},
 }
 
 const anyRoom = "*"

@@ -19,11 +19,7 @@ import (
 // presentTime is between the two looks that tell the present rate. Tests have less.
 var presentTime = 5 * time.Second
 
-const (
-	listWait     = 10 * time.Second // for an answer with all streams of a server
-	busiestTime  = time.Minute
-	storeMaxRead = 50 << 20 // bytes a second of a store's blocks, as with inspect --deep
-)
+const listWait = 10 * time.Second // for an answer with all streams of a server
 
 // place is where a workload is looked for.
 type place struct{ where, creds string }
@@ -51,8 +47,8 @@ func (p place) name() string {
 	return p.where
 }
 
-// look finds the workload there. What takes long is left out unless that is all that is missing.
-func (p place) look(ctx context.Context, missing func(workload.Found) error, say func(string, ...any)) (found workload.Found, err error) {
+// look finds the workload there.
+func (p place) look(ctx context.Context, say func(string, ...any)) (found workload.Found, err error) {
 	switch {
 	case p.isDirectory():
 		found, err = lookAtStore(ctx, p.where, say)
@@ -63,9 +59,9 @@ func (p place) look(ctx context.Context, missing func(workload.Found) error, say
 		}
 		found, err = lookAtServers(ctx, []*monitor.Server{server}, say)
 	case strings.Contains(p.where, "://"):
-		found, err = lookAtAccount(ctx, monitor.Login{URL: p.where, Creds: p.creds}, missing, say)
+		found, err = lookAtAccount(ctx, monitor.Login{URL: p.where, Creds: p.creds}, say)
 	default:
-		found, err = lookAtAccount(ctx, monitor.Login{Context: p.where}, missing, say)
+		found, err = lookAtAccount(ctx, monitor.Login{Context: p.where}, say)
 		if err != nil && strings.Contains(err.Error(), "unknown context") {
 			err = usagef("the nats CLI has no context %s (a monitoring port is written as %[1]s:8222, a directory as ./%[1]s)", p.where)
 		}
@@ -132,7 +128,7 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 // lookAtAccount looks at all servers through the system account, or at the streams of any other account.
-func lookAtAccount(ctx context.Context, login monitor.Login, missing func(workload.Found) error, say func(string, ...any)) (found workload.Found, err error) {
+func lookAtAccount(ctx context.Context, login monitor.Login, say func(string, ...any)) (found workload.Found, err error) {
 	client, err := monitor.Connect(login)
 	if err != nil {
 		return found, err
@@ -144,14 +140,14 @@ func lookAtAccount(ctx context.Context, login monitor.Login, missing func(worklo
 	case err == nil:
 		return lookAtServers(ctx, servers, say)
 	case errors.Is(err, monitor.ErrRefused):
-		return lookAtStreams(ctx, client, missing, say)
+		return lookAtStreams(ctx, client, say)
 	default:
 		return found, err
 	}
 }
 
 // lookAtStreams looks at those of the account that a client is in. They tell nothing of how servers are set up.
-func lookAtStreams(ctx context.Context, client *monitor.System, missing func(workload.Found) error, say func(string, ...any)) (found workload.Found, err error) {
+func lookAtStreams(ctx context.Context, client *monitor.System, say func(string, ...any)) (found workload.Found, err error) {
 	say("looking at the streams for %v", presentTime)
 	streams := func(consumers bool) ([]monitor.AccountStream, []string, error) {
 		ctx, stop := context.WithTimeout(ctx, listWait)
@@ -174,11 +170,7 @@ func lookAtStreams(ctx context.Context, client *monitor.System, missing func(wor
 	if len(silent) > 0 {
 		found.Notes = append(found.Notes, "not seen, as they gave no answer: "+strings.Join(silent, ", "))
 	}
-	found.Notes = append(found.Notes, "streams of other accounts are not seen: a context of the system account sees all, but not their busiest minute")
-	if missing(found) == nil {
-		say("looking for the busiest minute")
-		found.Peak = workload.OfMessages(ctx, client, found.Server, busiestTime)
-	}
+	found.Notes = append(found.Notes, "streams of other accounts are not seen: a context of the system account sees all")
 	return found, nil
 }
 
@@ -202,17 +194,17 @@ func sendStoreWorkload(ctx context.Context, dir string, out *worker.Out) error {
 	if whole, err := filepath.EvalSymlinks(store); err == nil {
 		store = whole
 	}
-	server, peak, err := workload.ReadStore(ctx, store, busiestTime, storeMaxRead, (&reporter{out: out}).seen)
+	server, err := workload.ReadStore(ctx, store, (&reporter{out: out}).seen)
 	if err != nil {
 		return err
 	}
 	server.Name = dir
-	out.Say(news[workload.Found]{Found: &workload.Found{Server: server, Of: 1, At: time.Now(), Peak: peak}})
+	out.Say(news[workload.Found]{Found: &workload.Found{Server: server, Of: 1, At: time.Now()}})
 	return nil
 }
 
 // lookHere adds what this machine tells of the server that was found, if it runs here: its process the version and
-// the I/O slots, its store the cipher and the busiest minute, and its monitoring port the sync mode.
+// the I/O slots, its store the cipher, and its monitoring port the sync mode.
 func lookHere(ctx context.Context, found *workload.Found, say func(string, ...any)) {
 	if found.StoreDir == "" {
 		return
@@ -238,7 +230,7 @@ func lookHere(ctx context.Context, found *workload.Found, say func(string, ...an
 			if err != nil {
 				found.Notes = append(found.Notes, "its store was not read: "+strings.ReplaceAll(errorText(err), p.Reach(""), ""))
 			}
-			found.Cipher, found.Peak = store.Cipher, store.Peak
+			found.Cipher = store.Cipher
 		}
 		found.Slots, found.Version = p.Slots, cmp.Or(found.Version, p.Version)
 		return

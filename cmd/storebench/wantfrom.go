@@ -33,7 +33,7 @@ func (f *checkFlags) fill(cmd *cobra.Command) (notes []string, err error) {
 	show := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.name()))
 	var found workload.Found
 	err = interruptible(cmd.Context(), func() (err error) {
-		found, err = f.from.look(cmd.Context(), f.missing, show.say)
+		found, err = f.from.look(cmd.Context(), show.say)
 		return err
 	})
 	show.end()
@@ -100,12 +100,6 @@ func (f *checkFlags) asFlags() string {
 		}
 	}
 	return line
-}
-
-// missing is unseen with what was found, which the flags do not keep.
-func (f checkFlags) missing(found workload.Found) error {
-	f.take(found)
-	return f.unseen()
 }
 
 // unseen asks for what was not seen, and nobody said.

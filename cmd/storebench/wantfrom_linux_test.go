@@ -55,7 +55,7 @@ func TestWantFromHere(t *testing.T) {
 	for _, place := range []string{monitored, store, store + "/jetstream"} {
 		_, told, err := showProfile(t, "raft", "--workload-from", place)
 		const want = ",size=500B,streams=1,consumers=0,replicas=1 --sync always --cipher none --server-version 2.15.3 --io-semaphore 64\n"
-		if err != nil || !strings.HasSuffix(told, want) || !strings.Contains(told, "in the busiest") {
+		if err != nil || !strings.HasSuffix(told, want) || !strings.Contains(told, "using the ") {
 			t.Errorf("%s: %v, want %q:\n%s", place, err, want, told)
 		}
 	}

@@ -84,41 +84,6 @@ func (s *System) list(ctx context.Context, what string, read func(*bounded.Memor
 	}
 }
 
-// StoredMessage is when a stream took a message, and how many bytes payload and headers have.
-type StoredMessage struct {
-	Seq  uint64
-	At   time.Time
-	Size int64
-}
-
-// Message is the first one that a stream of the account holds from a sequence on; its Seq is 0 when there
-// is none. The stream's leader reads the whole block of it.
-func (s *System) Message(ctx context.Context, stream string, from uint64) (StoredMessage, error) {
-	answer, err := s.request(ctx, "STREAM.MSG.GET."+stream, map[string]any{"seq": from, "next_by_subj": ">"})
-	var refused *apiError
-	if errors.As(err, &refused) && refused.Code == noMessage {
-		return StoredMessage{}, nil
-	} else if err != nil {
-		return StoredMessage{}, err
-	}
-	var got struct {
-		Message struct {
-			Seq     uint64    `json:"seq"`
-			Time    time.Time `json:"time"`
-			Headers []byte    `json:"hdrs"`
-			Data    []byte    `json:"data"`
-		} `json:"message"`
-	}
-	if err := json.Unmarshal(answer, &got); err != nil {
-		return StoredMessage{}, fmt.Errorf("read a message of %s: %w", stream, err)
-	}
-	m := got.Message
-	return StoredMessage{m.Seq, m.Time, int64(len(m.Headers) + len(m.Data))}, nil
-}
-
-// noMessage is JSNoMessageFoundErr in nats-server's errors.json.
-const noMessage = 10037
-
 // apiError is what JetStream's API answers in the place of what was asked for.
 type apiError struct {
 	Code        int    `json:"err_code"`

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// TestAccount: an account tells of more streams than one answer has, with their consumers, and when its messages came.
+// TestAccount: an account tells of more streams than one answer has, with their consumers.
 func TestAccount(t *testing.T) {
 	s := started(t, "")
 	nc, err := nats.Connect(clientURL(s, "app"))
@@ -34,21 +34,6 @@ func TestAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 3 {
-		m := nats.NewMsg("s7")
-		m.Header.Set("K", "v")
-		m.Data = []byte(secret)
-		if _, err := js.PublishMsg(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
-	}
-	stream, err := js.Stream(t.Context(), "S7")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := stream.DeleteMsg(t.Context(), 2); err != nil {
-		t.Fatal(err)
-	}
 	client, err := Connect(Login{URL: clientURL(s, "app")})
 	if err != nil {
 		t.Fatal(err)
@@ -64,12 +49,6 @@ func TestAccount(t *testing.T) {
 	}
 	if consumers != 2 {
 		t.Errorf("%d consumers", consumers)
-	}
-	for from, want := range map[uint64]uint64{1: 1, 2: 3, 3: 3, 4: 0} {
-		m, err := client.Message(t.Context(), "S7", from)
-		if err != nil || m.Seq != want || want > 0 && (m.At.IsZero() || m.Size != int64(len("NATS/1.0\r\nK: v\r\n\r\n"+secret))) {
-			t.Errorf("from %d on: %+v, %v, want %d", from, m, err, want)
-		}
 	}
 }
 

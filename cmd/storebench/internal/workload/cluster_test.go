@@ -3,7 +3,6 @@ package workload
 import (
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/monitor"
@@ -39,7 +37,7 @@ type counts struct{ Streams, Consumers, Groups int }
 func (s Server) counts() counts { return counts{len(s.Streams), s.consumers(), s.Groups} }
 
 // TestCluster: of three real servers with known streams and consumers, which are not the same on each, all that can be
-// asked tells exact counts, and the busiest time and the sizes in it as they follow from every single message.
+// asked tells exact counts.
 func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs a real cluster")
@@ -50,7 +48,7 @@ func TestCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(500))
+	js, err := jetstream.New(nc)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,18 +84,6 @@ func TestCluster(t *testing.T) {
 			}
 		}
 	}
-	publish(t, js)
-
-	all := messages(t, js, "ORDERS", "EVENTS", "LOGS", "AUDIT")
-	length := all[len(all)-1].at.Sub(all[0].at) / 9
-	busy, size := busiestOf(all, length)
-	near := func(who string, p *Peak) {
-		t.Helper()
-		if p == nil || math.Abs(float64(p.Messages)-busy) > .1*busy || math.Abs(p.Size-size) > .1*size || p.Ended != "" {
-			t.Fatalf("%s: %+v, want %v messages of %v bytes in %v", who, p, busy, size, length)
-		}
-		t.Logf("%s: %+.1f %% of the messages, %+.1f %% of their size, %d reads", who, 100*(float64(p.Messages)/busy-1), 100*(p.Size/size-1), p.Reads)
-	}
 
 	client, err := monitor.Connect(monitor.Login{URL: fmt.Sprintf("nats://%s:%s@%s", nc.Opts.User, nc.Opts.Password, nc.ConnectedAddr())})
 	if err != nil {
@@ -112,7 +98,6 @@ func TestCluster(t *testing.T) {
 	for _, s := range OfAccount("", "", streams, streams, time.Second) {
 		servers[s.Name] = s
 	}
-	near("the account", OfMessages(t.Context(), client, servers[c.Node(1).Name], length))
 
 	for i, node := range c.Nodes() {
 		at, err := monitor.At(node.MonitorURL())
@@ -133,15 +118,12 @@ func TestCluster(t *testing.T) {
 		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
 			t.Errorf("%s, by the account (-want +got):\n%s", node.Name, diff)
 		}
-		store, peak, err := ReadStore(t.Context(), filepath.Join(dirs[i], "jetstream"), length, 0, nil)
+		store, err := ReadStore(t.Context(), filepath.Join(dirs[i], "jetstream"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(want[i], store.counts()); diff != "" {
 			t.Errorf("%s, by its store (-want +got):\n%s", node.Name, diff)
-		}
-		if i == 1 { // which has them all
-			near(node.Name, peak)
 		}
 	}
 }
@@ -180,90 +162,4 @@ func soon(t *testing.T, do func() error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// publish stores messages one after the other at some times, and many at once at others.
-func publish(t *testing.T, js jetstream.JetStream) {
-	t.Helper()
-	for _, phase := range []struct {
-		subjects []string
-		count    int
-		size     int
-		atOnce   bool
-	}{
-		{[]string{"orders", "logs"}, 200, 100, false},
-		{[]string{"orders", "events"}, 3000, 300, true},
-		{[]string{"audit"}, 200, 5000, false},
-		{[]string{"events", "logs", "orders"}, 9000, 700, true},
-		{[]string{"orders", "events"}, 300, 200, false},
-		{[]string{"logs", "events"}, 2000, 100, true},
-	} {
-		for i := range phase.count {
-			m := nats.NewMsg(phase.subjects[i%len(phase.subjects)])
-			m.Data = make([]byte, phase.size/2+i%phase.size)
-			soon(t, func() (err error) {
-				if phase.atOnce {
-					_, err = js.PublishMsgAsync(m)
-				} else {
-					_, err = js.PublishMsg(t.Context(), m)
-				}
-				return err
-			})
-		}
-		<-js.PublishAsyncComplete()
-	}
-}
-
-// stored is a message as a consumer gets it.
-type stored struct {
-	at   time.Time
-	size int
-}
-
-// messages are all that streams have, in the order of time.
-func messages(t *testing.T, js jetstream.JetStream, streams ...string) (all []stored) {
-	t.Helper()
-	for _, name := range streams {
-		consumer, err := js.OrderedConsumer(t.Context(), name, jetstream.OrderedConsumerConfig{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		each, err := consumer.Messages()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for left := uint64(1); left > 0; {
-			m, err := each.Next()
-			if err != nil {
-				t.Fatal(err)
-			}
-			meta, err := m.Metadata()
-			if err != nil {
-				t.Fatal(err)
-			}
-			all, left = append(all, stored{meta.Timestamp, len(m.Data())}), meta.NumPending
-			if left == 0 {
-				each.Stop()
-				soon(t, func() error { return js.DeleteConsumer(t.Context(), name, meta.Consumer) })
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b stored) int { return a.at.Compare(b.at) })
-	return all
-}
-
-// busiestOf counts the most messages in a time, and their mean size.
-func busiestOf(all []stored, length time.Duration) (most, size float64) {
-	from, bytes := 0, 0
-	for i, m := range all {
-		bytes += m.size
-		for m.at.Sub(all[from].at) >= length {
-			bytes -= all[from].size
-			from++
-		}
-		if n := float64(i - from + 1); n > most {
-			most, size = n, float64(bytes)/n
-		}
-	}
-	return most, size
 }

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -16,9 +15,8 @@ import (
 // Found is the workload of a server, as far as it was seen.
 type Found struct {
 	Server
-	Of   int // so many servers
-	At   time.Time
-	Peak *Peak // nil where no message can be read
+	Of int // so many servers
+	At time.Time
 	// Notes say what was not seen.
 	Notes []string
 }
@@ -29,7 +27,7 @@ func Choose(servers []Server, at time.Time) Found {
 	if len(servers) == 0 {
 		return Found{}
 	}
-	return Found{Server: Busiest(servers, at), Of: len(servers), At: at}
+	return Found{Server: heaviest(servers, at), Of: len(servers), At: at}
 }
 
 // Want is a part of a workload, named after its dimension.
@@ -43,8 +41,7 @@ const (
 	mostGroups    = 32_000
 )
 
-// Wants are the parts that are known. Rate and size are those of the busiest time or, where messages cannot
-// be read, of the present or of all time, whichever is more.
+// Wants returns the workload values that are known.
 func (f Found) Wants() (all []Want) {
 	rate, size := f.load()
 	if rate > 0 {
@@ -70,20 +67,18 @@ func (f Found) Wants() (all []Want) {
 	return all
 }
 
-// load is the rate and the size that a volume has to carry; 0 is not known.
+// load returns the message rate and the mean message size; 0 means unknown. The rate is the
+// current one, or the average if the source has no current rate or the server is idle.
 func (f Found) load() (rate, size float64) {
 	rate, size = f.mean(f.At)
-	if p := f.Peak; p != nil && p.Messages > 0 {
-		if rate = max(rate, p.Rate()); p.Certain() {
-			rate = p.Rate()
-		}
-		size = cmp.Or(p.Size, size)
-	}
-	if f.Present != nil {
-		rate = max(rate, *f.Present)
+	if f.active() {
+		rate = *f.Present
 	}
 	return rate, size
 }
+
+// active reports whether the server was seen to store messages while it was sampled.
+func (f Found) active() bool { return f.Present != nil && *f.Present > 0 }
 
 // rounded has three digits.
 func rounded(x float64) float64 {
@@ -106,15 +101,6 @@ func (f Found) Compression() string {
 // Lines say what was found, and what was not.
 func (f Found) Lines() []string {
 	lines := append([]string{f.stores(), f.rates()}, f.Notes...)
-	switch p := f.Peak; {
-	case p != nil && p.Ended != "":
-		lines = append(lines, "the busiest minute was not looked for to the end: "+p.Ended)
-	case p != nil:
-	case f.Cipher != "" && f.Cipher != "none":
-		lines = append(lines, "the busiest minute is not known, as the store is encrypted: a context of its account can read the messages")
-	case f.ID != "":
-		lines = append(lines, "the busiest minute is known only where messages can be read: with a context of their account, or a store directory")
-	}
 	if len(f.Streams) > mostStreams || f.consumers() > mostConsumers || f.Groups > mostGroups {
 		lines = append(lines, fmt.Sprintf("a check has at most %d streams that it writes to, %s consumers and %s Raft groups", mostStreams, measure.Grouped(mostConsumers), measure.Grouped(mostGroups)))
 	}
@@ -152,21 +138,18 @@ func (f Found) streams() string {
 	return text + strings.TrimPrefix(strings.Join(parts, ""), strconv.Itoa(len(f.Streams)))
 }
 
-// rates say how many messages a second came when.
+// rates describes the current and the average message rate, and which of them is used.
 func (f Found) rates() string {
 	mean, _ := f.mean(f.At)
-	parts := []string{}
-	if p := f.Peak; p != nil && p.Messages > 0 {
-		least := "at least "
-		if p.Certain() {
-			least = ""
-		}
-		parts = append(parts, fmt.Sprintf("%s%s in the busiest %s, from %s on", least, perSecond(p.Rate()), lengthWords(p.Length), p.Begin.Format("2006-01-02 15:04:05 MST")))
+	switch {
+	case f.active():
+		return fmt.Sprintf("messages: %s now, %s on average; using the current rate", perSecond(*f.Present), perSecond(mean))
+	case mean == 0:
+		return "messages: the rate is unknown"
+	case f.Present != nil:
+		return fmt.Sprintf("messages: none now, %s on average; using the average rate", perSecond(mean))
 	}
-	if f.Present != nil {
-		parts = append(parts, perSecond(*f.Present)+" now")
-	}
-	return "messages: " + strings.Join(slices.Concat(parts, []string{perSecond(mean) + " on average"}), ", ")
+	return fmt.Sprintf("messages: %s on average; using the average rate, because a store directory has no current rate", perSecond(mean))
 }
 
 func perSecond(x float64) string {
@@ -174,11 +157,4 @@ func perSecond(x float64) string {
 		return strconv.FormatFloat(math.Round(x*100)/100, 'f', -1, 64) + "/s"
 	}
 	return measure.Grouped(int64(rounded(x))) + "/s"
-}
-
-func lengthWords(d time.Duration) string {
-	if d == time.Minute {
-		return "minute"
-	}
-	return measure.Readable(d.Round(min(time.Second, max(1, d))).String())
 }

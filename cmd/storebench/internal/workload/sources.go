@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -107,6 +108,15 @@ func stores(c *monitor.Cluster, alone string) (names []string) {
 		names = append(names, r.Name)
 	}
 	return names
+}
+
+// ReadStore returns the server that the store in dir belongs to.
+func ReadStore(ctx context.Context, dir string, progress func(files, bytes int64)) (Server, error) {
+	store, err := storedir.Read(ctx, dir, storedir.Options{Progress: progress})
+	if err != nil {
+		return Server{}, err
+	}
+	return ofStore(store), nil
 }
 
 // ofStore is the server that a store directory belongs to. Its version and its sync mode do not lie there.

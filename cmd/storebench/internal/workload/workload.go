@@ -111,8 +111,8 @@ func (s Server) consumers() (n int) {
 	return n
 }
 
-// Busiest is the server that writes the most: a volume has to carry whichever server it is below.
-func Busiest(servers []Server, at time.Time) Server {
+// heaviest returns the server that writes the most: the volume must sustain any of them.
+func heaviest(servers []Server, at time.Time) Server {
 	any := func(int) bool { return true }
 	return slices.MaxFunc(servers, func(a, b Server) int {
 		return cmp.Or(cmp.Compare(a.written(at, any), b.written(at, any)), cmp.Compare(a.Groups, b.Groups), cmp.Compare(b.Name, a.Name))

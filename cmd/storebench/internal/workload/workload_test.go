@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"storebench/internal/busiest"
 	"storebench/internal/monitor"
 )
 
@@ -35,30 +33,23 @@ func join(all ...[]Stream) (one []Stream) {
 // TestWants: a workload is expressed in the values and ranges of the workload flags.
 func TestWants(t *testing.T) {
 	rate := func(x float64) *float64 { return &x }
-	peak := func(messages, most uint64) *Peak {
-		return &Peak{Window: busiest.Window{Messages: messages, Most: most, Size: 1018.7}, Length: time.Minute}
-	}
-	restored := streams(1, 1, 0, 10) // its sequences go on where another stream ended
-	restored[0].Limits, restored[0].State.Last = false, 1e9
 	for _, test := range []struct {
 		name   string
 		server Server
-		peak   *Peak
 		want   string
 	}{
-		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, nil, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
-		{"one replica, and no cluster", Server{Streams: streams(4, 1, 10, 250)}, nil, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
-		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(1234.5)}, nil, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
-		{"in its busiest minute it was more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(10)}, peak(120_000, 120_000), "rate=2000,size=1020B,streams=4,consumers=40,replicas=3"},
-		{"a busiest minute that is certain is more than any mean", Server{Streams: restored}, peak(6000, 6000), "rate=100,size=1020B,streams=1,consumers=0,replicas=1"},
-		{"one that is not may be less", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, peak(600, 600_000), "rate=1000,size=1020B,streams=4,consumers=40,replicas=3"},
-		{"most is written to streams with replicas", Server{Streams: join(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, nil, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
-		{"most is written to streams without", Server{Streams: join(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, nil, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
-		{"fewer Raft groups than streams", Server{Streams: join(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, nil, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
-		{"more streams than a check writes to", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, nil, "rate=500,size=500B,streams=64,consumers=1000,replicas=3,groups=1501"},
-		{"nothing is published", Server{Streams: []Stream{{Replicas: 1}}}, nil, "streams=1,consumers=0,replicas=1"},
+		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"one replica, and no cluster", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
+		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
+		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(10)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
+		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"most is written to streams with replicas", Server{Streams: join(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
+		{"most is written to streams without", Server{Streams: join(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
+		{"fewer Raft groups than streams", Server{Streams: join(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
+		{"more streams than a check writes to", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=64,consumers=1000,replicas=3,groups=1501"},
+		{"nothing is published", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
 	} {
-		found := Found{Server: test.server, At: now, Peak: test.peak}
+		found := Found{Server: test.server, At: now}
 		var got []string
 		for _, want := range found.Wants() {
 			got = append(got, want.Name+"="+want.Value)
@@ -89,31 +80,16 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// TestCare: a search in a stream that its server has in memory does not wait, and one all over a large stream has no
-// more loaded than the server can forget again.
-func TestCare(t *testing.T) {
-	for _, test := range []struct {
-		name   string
-		bytes  uint64
-		reads  uint64
-		atMost time.Duration
-		least  time.Duration
-	}{
-		{"small", 80 << 20, 2000, 0, 0},
-		{"large", 1 << 40, 37, 21 * time.Second, 19 * time.Second}, // 200 MB after the first 96 MB, at 10 MB a second
+func TestRatesNamesTheRateUsed(t *testing.T) {
+	busy := streams(4, 3, 10, 250)
+	for want, server := range map[string]Server{
+		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, Present: new(10.0)},
+		"none now, 1,000/s on average; using the average rate": {Streams: busy, Present: new(0.0)},
+		"a store directory has no current rate":                {Streams: busy},
+		"the rate is unknown":                                  {Streams: []Stream{{Replicas: 1}}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			began := time.Now()
-			c := &care{began: began}
-			s := Stream{Name: "S", State: monitor.StreamState{Messages: test.bytes / 1024, Bytes: test.bytes}}
-			for i := range test.reads {
-				if err := c.wait(t.Context(), s, 1+i*s.State.Messages/test.reads); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if took := time.Since(began); took > test.atMost || took < test.least {
-				t.Errorf("%s: %d reads took %v", test.name, test.reads, took)
-			}
-		})
+		if got := (Found{Server: server, At: now}).rates(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
