@@ -12,8 +12,6 @@ import (
 // them is absent.
 type Latency struct {
 	Name string `json:"name"` // the step's title and the metric
-	// ByQuantile says that a limit on a quantile is about it, and not on the longest alone.
-	ByQuantile bool `json:"by_quantile,omitempty"`
 
 	P50  *float64 `json:"p50_seconds"`
 	P90  *float64 `json:"p90_seconds"`
@@ -29,15 +27,14 @@ type Latency struct {
 func latenciesOf(whole *Run, runs []*Run) []Latency {
 	var all []Latency
 	for step, m := range whole.Measurements() {
-		limited, byQuantile := whole.limits(step, m)
-		if m.Unit != measure.Seconds || step.Informative || !limited {
+		if m.Unit != measure.Seconds || step.Informative || !whole.hasThreshold(step, m) {
 			continue
 		}
 		d := measure.MergedRounds(m.Rounds)
 		if d.Count()+d.Lost() == 0 {
 			continue
 		}
-		l := Latency{Name: step.Title() + " " + m.Metric, ByQuantile: byQuantile, P50: sure(d, .5), P90: sure(d, .9), P99: sure(d, .99), P999: sure(d, .999)}
+		l := Latency{Name: step.Title() + " " + m.Metric, P50: sure(d, .5), P90: sure(d, .9), P99: sure(d, .99), P999: sure(d, .999)}
 		l.Least, l.Most = l.P99, l.P99
 		if len(runs) > 1 {
 			l.Least, l.Most = spread(step, m, runs)
@@ -47,16 +44,10 @@ func latenciesOf(whole *Run, runs []*Run) []Latency {
 	return all
 }
 
-// limits says whether a limit of the run is about a measurement, and whether one is about a
-// quantile of it.
-func (run *Run) limits(step Step, m measure.Measurement) (limited, byQuantile bool) {
+// hasThreshold reports whether a threshold of the run applies to m.
+func (run *Run) hasThreshold(step Step, m measure.Measurement) bool {
 	subject := step.subject(m)
-	for i := range run.Profile.Limits {
-		if limit := &run.Profile.Limits[i]; limit.Matches(subject) {
-			limited, byQuantile = true, byQuantile || limit.Stat.Name == profiles.StatQuantile
-		}
-	}
-	return limited, byQuantile
+	return slices.ContainsFunc(run.Profile.Limits, func(l profiles.Limit) bool { return l.Matches(subject) })
 }
 
 // sure is a quantile, nil where it falls among lost operations.

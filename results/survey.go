@@ -34,7 +34,6 @@ type Surveyed struct {
 	Workload profiles.Workload `json:"workload"`
 	Slots    []int             `json:"slots"` // that the volumes are judged at
 	Volumes  []Volume          `json:"volumes"`
-	Outliers []Outlier         `json:"outliers,omitempty"`
 }
 
 // Volume is what all runs of a volume say of it.
@@ -116,7 +115,6 @@ func NewSurvey(tool Tool, sources []Source, by []string) (*Survey, error) {
 	_ = work.Wait() // none fails
 	for i := range s.Workloads {
 		slices.SortStableFunc(s.Workloads[i].Volumes, byRank)
-		s.Workloads[i].Outliers = outliers(s.By[0], s.Workloads[i].Volumes)
 	}
 	return s, nil
 }

@@ -96,32 +96,6 @@ func TestSurveyAgrees(t *testing.T) {
 	}
 }
 
-// TestSurveyOneBadDisk: a volume whose flushes take 15 ms among twelve sound ones is named,
-// and no other; among the sound ones alone there is none.
-func TestSurveyOneBadDisk(t *testing.T) {
-	sources := recorded(t, "healthy ext4", "healthy xfs", "healthy btrfs", "flush 15 ms")
-	sources = slices.DeleteFunc(sources, func(s results.Source) bool { // those of December had busy neighbours, and one of them was slow for it
-		return s.File == "flush-15-ms-raft-2.json.zst" || strings.Contains(s.File, "-dec-")
-	})
-	for _, s := range sources {
-		s.Run.Labels["class"] = "local"
-	}
-	named := func(sources []results.Source) []string {
-		var nodes []string
-		for _, o := range surveyed(t, sources, "class", "node").Workloads[0].Outliers {
-			nodes = append(nodes, o.Volume["node"])
-		}
-		return slices.Compact(nodes)
-	}
-	if diff := cmp.Diff([]string{"flush-15-ms-raft-1"}, named(sources)); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-	sound := slices.DeleteFunc(sources, func(s results.Source) bool { return strings.HasPrefix(s.File, "flush") })
-	if got := named(sound); len(got) > 0 {
-		t.Errorf("of sound volumes %v are outliers", got)
-	}
-}
-
 // TestSurveyTogether: runs of a volume are judged by all their rounds, and what kept one from
 // telling takes nothing from the others.
 func TestSurveyTogether(t *testing.T) {

@@ -38,8 +38,7 @@ p99s, and what each carries. With --by two runs are ranked as well.
 
 Runs with the same labels (check --label class=gp3 --label node=a) are of one volume, and
 are judged by all their rounds together. Without labels, path, device and host tell the
-volumes apart. Volumes that are not like the others of their class are named: the first of
-the labels says what a class is.
+volumes apart.
 
 With --interference it says whether volumes hurt one another, as those do that share a
 backend: by the runs of each alone, and others that were under way at the same time.
@@ -61,7 +60,7 @@ could not be read (the others are told); 2 usage, or there is nothing to compare
 	c.addTo(cmd, render.ComparisonNames())
 	flags := cmd.Flags()
 	flags.StringVar(&c.failOn, "fail-on-regression", "", "exit with 3 when a figure is worse by more than this share, such as 20%, and that is significant")
-	flags.StringSliceVar(&c.by, "by", volumeLabels, "labels that tell volumes apart, as far as runs have them; the first one is the class")
+	flags.StringSliceVar(&c.by, "by", volumeLabels, "labels that tell volumes apart, as far as runs have them")
 	flags.BoolVar(&c.interference, "interference", false, "say whether volumes are slower at the same time than alone: name the runs of both, with two dashes between")
 	flags.StringVar(&c.link, "link", "", "where the report of each run is, for the HTML page of a ranking: {run} stands for its ID, {file} for its file without the ending")
 	return cmd

@@ -37,7 +37,7 @@ func surveyPage(s Survey) page.Page {
 		p.Quote, p.Lines[0].Value, _ = strings.Cut(p.Lines[0].Value, ": ")
 	}
 	for _, w := range s.Workloads {
-		p.Parts = append(p.Parts, s.ranking(w), outlierPart(s.By, w.Outliers), s.links(w))
+		p.Parts = append(p.Parts, s.ranking(w), s.links(w))
 		for _, t := range []page.Part{topicTable(s.By, w.Volumes), latencyTable(s.By, w.Volumes), gaveTable(s.By, w.Volumes)} {
 			t.Title, t.Folded = w.Profile+": "+t.Title, true
 			p.Parts = append(p.Parts, t)
@@ -113,9 +113,16 @@ func (s Survey) ranking(w results.Surveyed) page.Part {
 		}
 		p.Rows, p.Marks, p.Headroom = append(p.Rows, row), append(p.Marks, v.Verdict.Status.String()), append(p.Headroom, reach)
 	}
-	p.Figure = panels(s.By, w.Volumes)
 	return p
 }
+
+// htmlReports are the links to the reports of a volume's runs.
+type htmlReports struct {
+	Volume string
+	Runs   []htmlRun
+}
+
+type htmlRun struct{ Title, Link string }
 
 // links are where the reports of runs are.
 func (s Survey) links(w results.Surveyed) page.Part {
@@ -237,30 +244,6 @@ func gaveTable(by []string, volumes []results.Volume) page.Part {
 	})
 }
 
-func outlierPart(by []string, outliers []results.Outlier) page.Part {
-	p := page.Items("Outliers", outlierWords(by, outliers)...)
-	if len(p.Lines) > 0 {
-		p.Rest = outlierNote
-	}
-	return p
-}
-
-// outlierWords are a line for each volume that is apart from its class.
-func outlierWords(by []string, outliers []results.Outlier) []string {
-	var names, lines []string
-	for _, o := range outliers {
-		what := fmt.Sprintf("%s %s %s, typical of the class %s", o.Latency, o.Stat, figure(&o.Value, measure.Seconds), figure(&o.Typical, measure.Seconds))
-		name := volumeName(by, o.Volume)
-		if i := slices.Index(names, name); i >= 0 {
-			lines[i] += "; " + what
-			continue
-		}
-		names = append(names, name)
-		lines = append(lines, fmt.Sprintf("%s is not like the other %d of its class: %s", name, o.Of-1, what))
-	}
-	return lines
-}
-
 // surveySentence says what a survey found, in one sentence.
 func surveySentence(s Survey) string {
 	volumes, runs, carry := 0, 0, 0
@@ -278,7 +261,3 @@ func surveySentence(s Survey) string {
 // surveyNote says how a survey is to be read.
 const surveyNote = "Volumes that carry what was asked stand first, then those of which that is not known, then those that fail; each by headroom: " +
 	"how many times over the tightest limit is kept that can fail a volume, in the middle one of the runs. The verdict is that of the rounds of all runs together."
-
-// outlierNote says how outliers are found.
-const outlierNote = "Found by Rosner's test on the logarithms of p50 and p99, 1 ms and more, that differ from the class's median by 1.5 times and more. " +
-	"Of twenty classes of equal volumes about one has an outlier by chance."

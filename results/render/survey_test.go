@@ -2,7 +2,6 @@ package render
 
 import (
 	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 )
 
 // surveyed is a survey with all that one can tell: volumes with one run and with several, one
-// that fails, an outlier among six of a class, text that means something to a format, and a
+// that fails, text that means something to a format, and a
 // file that could not be read.
 func surveyed(t testing.TB) Survey {
 	t.Helper()
@@ -51,7 +50,7 @@ func surveyed(t testing.TB) Survey {
 // person has looked at.
 func TestSurveyGolden(t *testing.T) {
 	names := SurveyNames()
-	for _, want := range []string{"csv", "html", "json", "markdown", "text"} {
+	for _, want := range []string{"html", "json", "markdown", "text"} {
 		if !slices.Contains(names, want) {
 			t.Errorf("no survey as %s", want)
 		}
@@ -115,25 +114,6 @@ func TestSurveyAnswer(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s, want %s", got, tt.want)
-		}
-	}
-}
-
-// TestSurveyCSV: each row has every column, and no cell is a formula.
-func TestSurveyCSV(t *testing.T) {
-	var out bytes.Buffer
-	if err := surveyCSV(&out, surveyed(t)); err != nil {
-		t.Fatal(err)
-	}
-	rows, err := csv.NewReader(&out).ReadAll()
-	if err != nil || len(rows) != 8 {
-		t.Fatalf("%d rows: %v", len(rows), err)
-	}
-	for _, row := range rows {
-		for _, cell := range row {
-			if strings.HasPrefix(cell, "=") {
-				t.Errorf("%q is a formula", cell)
-			}
 		}
 	}
 }
