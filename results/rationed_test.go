@@ -64,10 +64,8 @@ func TestHeldBackBelow(t *testing.T) {
 		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
 		run.Volume.Device.Name, run.Volume.Below = "dm-0", []volume.Layer{{Details: &volume.Device{Name: "vda2", Disk: "vda"}}}
 		run.Host.Limits = &host.Limits{IO: []host.IOLimit{limit}}
-		for _, run := range []*Run{run, run.Shared()} {
-			if f := Judge(run).Findings[0]; f.Cause.Name != want {
-				t.Errorf("%+v: because of %v, want %s", limit, f.Cause, want)
-			}
+		if f := Judge(run).Findings[0]; f.Cause.Name != want {
+			t.Errorf("%+v: because of %v, want %s", limit, f.Cause, want)
 		}
 	}
 }

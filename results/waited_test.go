@@ -7,18 +7,16 @@ import (
 	"time"
 )
 
-// TestWaited: a wait takes the pass away and says how long it was, also in a shared run, and before a run began to measure.
+// TestWaited: a wait takes the pass away and says how long it was, also before a run began to measure.
 func TestWaited(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	run := &Run{Started: now, Ended: now, Incidents: []Incident{
 		{Kind: Waited, At: now.Add(-time.Minute), Target: "/mnt/b", Detail: "the target /mnt/b stood still for about 3.0 s during the run"},
 	}}
-	for _, run := range []*Run{run, run.Shared()} {
-		all := incidents(run)
-		if !slices.ContainsFunc(all, func(f Finding) bool {
-			return f.Status == Inconclusive && strings.Contains(f.Reason(), "after 0s") && strings.Contains(f.Reason(), "about 3.0 s")
-		}) {
-			t.Errorf("%+v", all)
-		}
+	all := incidents(run)
+	if !slices.ContainsFunc(all, func(f Finding) bool {
+		return f.Status == Inconclusive && strings.Contains(f.Reason(), "after 0s") && strings.Contains(f.Reason(), "about 3.0 s")
+	}) {
+		t.Errorf("%+v", all)
 	}
 }

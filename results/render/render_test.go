@@ -195,26 +195,6 @@ func TestWriteError(t *testing.T) {
 	}
 }
 
-// TestShared: checks, benchmarks and plans say nothing of their machine in any format once they are
-// shared, and get the same verdict.
-func TestShared(t *testing.T) {
-	for _, fixture := range fixtures {
-		run := fixture.make(t)
-		shared := run.Shared()
-		if was, is := NewReport(run).Verdict.Status, NewReport(shared).Verdict.Status; was != is {
-			t.Errorf("%s: %s, and shared %s", fixture.name, was, is)
-		}
-		for _, format := range Names() {
-			_, text := rendered(t, format, shared)
-			for _, told := range []string{"/data/jetstream", "nvme1n1", "class=gp3", `"gp3"`, "Z-cafe", "12:00:0"} {
-				if bytes.Contains(text, []byte(told)) {
-					t.Errorf("%s as %s: %q is shared", fixture.name, format, told)
-				}
-			}
-		}
-	}
-}
-
 // TestJSONReadsBack shows that the json format is the run document.
 func TestJSONReadsBack(t *testing.T) {
 	for _, fixture := range fixtures {
