@@ -107,8 +107,25 @@ func Read(nameOrPath string) (Source, error) {
 	return Source{nameOrPath, data}, err
 }
 
+// Source is the text of a profile and the name of its file.
+type Source struct {
+	File string `json:"file"`
+	Text []byte `json:"text"`
+}
+
 // Parse is Parse of the text.
 func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
+
+// YAML returns the complete profile in the form that Parse reads.
+func (p *Profile) YAML() ([]byte, error) {
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	if err := errors.Join(encoder.Encode(p), encoder.Close()); err != nil {
+		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
+	}
+	return out.Bytes(), nil
+}
 
 var versionNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
 
 	"storebench/profiles"
 )
@@ -74,7 +73,7 @@ limits:
 	}
 	for name, p := range tests {
 		t.Run(name, func(t *testing.T) {
-			data, err := yaml.Marshal(p)
+			data, err := p.YAML()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -334,7 +333,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		out, err := yaml.Marshal(p)
+		out, err := p.YAML()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -50,9 +49,9 @@ func newShowProfile() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
-		Long: `Print a profile with its comments. Workload and server flags replace its workload
-and scale the thresholds that depend on it. Save the output, edit it, and pass
-the file to --profile.`,
+		Long: `Print a profile. Workload and server flags replace its workload and scale the
+thresholds that depend on it; comments are then omitted. Save the output, edit it,
+and pass the file to --profile.`,
 		Example: `  storebench profiles show raft > mine.yaml
   storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
   storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
@@ -61,7 +60,7 @@ the file to --profile.`,
 			if err != nil {
 				return err
 			}
-			text, err := f.rewrite(cmd, source)
+			text, err := f.profileText(cmd, source)
 			if err != nil {
 				return err
 			}
@@ -74,8 +73,8 @@ the file to --profile.`,
 	return cmd
 }
 
-// rewrite is the text of a profile with the workload that the flags ask for.
-func (f *checkFlags) rewrite(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
+// profileText returns the profile as YAML, with the workload that the flags select.
+func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
 	p, err := source.Parse()
 	if err != nil {
 		return nil, asUsage(err)
@@ -107,11 +106,8 @@ func (f *checkFlags) rewrite(cmd *cobra.Command, source profiles.Source) ([]byte
 	}
 	if slices.Contains(profiles.Names(), p.Name) { // its version is known for another workload
 		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("What %s asks, for another workload.", written.ID())
-		for bytes.HasPrefix(source.Text, []byte("#")) {
-			_, source.Text, _ = bytes.Cut(source.Text, []byte("\n"))
-		}
 	}
-	return source.Rewrite(p)
+	return p.YAML()
 }
 
 // readProfile is the name of the work.
