@@ -247,7 +247,7 @@ func (f *Finding) breaks(d Dimension, edge Edge, by Finding) {
 		f.because("at %s: %s, undecided, which counts as not carried (%s)", at, what, by.Reasons[0])
 	}
 	if edge.Carried > 0 && edge.Broken > near*near*edge.Carried+1 {
-		f.Reasons[0] += "; the time was over before the values below that were tried (--resume goes on)"
+		f.Reasons[0] += "; the time was over before the values below that were tried (raise --duration)"
 	}
 }
 

@@ -50,7 +50,7 @@ func TestCapacity(t *testing.T) {
 		{"less than asked", map[float64]int{1000: 30, 500: 1}, map[float64]int{1000: 1}, Fail, 500, 1000, "at 1,000/s"},
 		{"less than asked, and it is open how much", map[float64]int{1000: 30, 700: 0, 500: 1}, map[float64]int{1000: 1}, Fail, 500, 700, "at 700/s"},
 		{"what is asked is open, whatever less did", map[float64]int{1000: 0, 500: 30}, map[float64]int{1000: 1}, Inconclusive, 0, 500, "at 500/s"},
-		{"the search did not end", map[float64]int{1000: 1, 4000: 50}, map[float64]int{1000: 1}, Pass, 1000, 4000, "--resume goes on"},
+		{"the search did not end", map[float64]int{1000: 1, 4000: 50}, map[float64]int{1000: 1}, Pass, 1000, 4000, "raise --duration"},
 		{"nothing ends it", map[float64]int{1000: 1, 2000: 2}, map[float64]int{1000: 1, 2000: 2}, Pass, 2000, 0, "it may carry more"},
 		{"the time ended before the second", map[float64]int{1000: 1, 2000: 2}, map[float64]int{1000: 0}, Inconclusive, 0, 1000, "counts as not carried"},
 	} {

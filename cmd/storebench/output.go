@@ -171,14 +171,14 @@ func (o *outputs) check(ctx context.Context) error {
 }
 
 // reads says whether the command was given the file that a flag names, as an argument or by another flag: as it is named,
-// or where its links lead. A plan that goes on may take the place of its beginning, which it holds.
+// or where its links lead.
 func (o *outputs) reads(file, named, flag string) bool {
 	named, _ = filepath.Abs(named) // else it fits none
 	given := slices.Concat(o.flags.Args(), o.found)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
-		case f.Name == flag, f.Name == "resume":
+		case f.Name == flag:
 		case isList:
 			given = append(given, list.GetSlice()...)
 		default:

@@ -14,7 +14,6 @@ import (
 type planFlags struct {
 	checkFlags
 	dimensions []string
-	resume     string
 	needs      bool
 }
 
@@ -39,12 +38,11 @@ use a fast disk: on a slow one, messages share fsyncs and the count is too low.
 
 Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
 2 usage, 3 it sustains less, 4 inconclusive or incomplete, 130 interrupted
-(partial results are printed and saved; continue with --resume).`,
+(partial results are printed and saved).`,
 		Example: `  storebench plan /mnt/new
   storebench plan /mnt/new --dimension rate,groups --duration 10m
   storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --raft-groups 4000
-  storebench plan /mnt/new --requirements --rate 5k --streams 20 --consumers 100
-  storebench plan /mnt/new --resume run.json`,
+  storebench plan /mnt/new --requirements --rate 5k --streams 20 --consumers 100`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
@@ -55,7 +53,6 @@ Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
 	flags := cmd.Flags()
 	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
 	flags.StringSliceVar(&f.dimensions, "dimension", nil, "search only this `LIST` of dimensions: "+strings.Join(engine.Dimensions(), ", ")+" (default: all with a threshold)")
-	flags.StringVar(&f.resume, "resume", "", "continue the search saved in `FILE`; repeat the flags of that run")
 	flags.BoolVar(&f.needs, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")
 	return cmd
 }
@@ -64,7 +61,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
-	if err := checkNamed(cmd, "dimension", "resume"); err != nil {
+	if err := checkNamed(cmd, "dimension"); err != nil {
 		return err
 	}
 	request := f.search
@@ -94,10 +91,7 @@ func (f *planFlags) search(cmd *cobra.Command, args []string) (*engine.Request, 
 		return nil, usagef("--duration 0s: expected at least 3s")
 	}
 	req.Plan, req.Search, req.Wanted = true, f.dimensions, ""
-	if f.resume != "" {
-		req.Resume, err = readRun(cmd.Context(), f.resume)
-	}
-	return req, err
+	return req, nil
 }
 
 // counting are the steps of the profile full that tell what a workload asks of a disk, and besides are their
@@ -112,8 +106,8 @@ const countingRounds = 2
 
 // count asks what the workload asks of a disk.
 func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	if len(f.dimensions) > 0 || f.resume != "" {
-		return nil, usagef("--requirements counts what one workload asks, --dimension and --resume find how far it can grow: give one of the two")
+	if len(f.dimensions) > 0 {
+		return nil, usagef("--requirements counts what one workload asks, --dimension finds how far it can grow: give one of the two")
 	}
 	if len(f.only)+len(f.skip) > 0 {
 		return nil, usagef("--requirements selects its own probes: remove --probe and --skip")
@@ -135,9 +129,6 @@ func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, e
 
 // wish asks for one workload, which is a check with another workload in the profile.
 func (f *planFlags) wish(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	if f.resume != "" {
-		return nil, usagef("--resume continues a search, but workload flags alone test one workload: name its --dimension again")
-	}
 	if !cmd.Flags().Changed("duration") {
 		f.budget = 0 // the profile's
 	}

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bufio"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"storebench/cmd/storebench/internal/programtest"
@@ -28,7 +25,7 @@ limits:
 `
 
 // TestPlanOnASlowVolume: where a flush takes 10 ms, one writer that waits for each stores no
-// more than 100 messages a second. A plan that was interrupted goes on from what it measured.
+// more than 100 messages a second.
 func TestPlanOnASlowVolume(t *testing.T) {
 	t.Parallel()
 	volume := slowtest.File(t, slowvolume.FileConfig{Faults: slowtest.Faults(t, "flush 10ms")})
@@ -38,23 +35,12 @@ func TestPlanOnASlowVolume(t *testing.T) {
 	if err := os.WriteFile(profile, []byte(oneWriter), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	begun := filepath.Join(dir, "begun.json")
 	plan := func(doc string, more ...string) *exec.Cmd {
 		return programtest.Command(t, "storebench", append([]string{"plan", volume.Path(),
 			"--profile", profile, "--dimension", "rate", "--duration", "10s", "-o", "text", "-o", "json=" + doc}, more...)...)
 	}
-	if err := interruptAfter(plan(begun, "--duration", "2m"), "carried"); err != nil {
-		t.Fatal(err)
-	}
-	before := programtest.Document(t, begun)
-	o := programtest.Finish(t, plan(doc, "--resume", begun))
+	o := programtest.Finish(t, plan(doc))
 	run := programtest.Document(t, doc)
-	if first := run.Step("write").Measurements; len(first) == 0 || !first[0].Rounds[0].Start.Equal(before.Step("write").Measurements[0].Rounds[0].Start) {
-		t.Errorf("the first step was measured again\n%s%s", o.Stdout, o.Stderr)
-	}
-	if run.Verdict.Status == results.Inconclusive && len(run.Incidents) > 0 {
-		t.Errorf("it is still told as interrupted: %+v", run.Incidents)
-	}
 	found := run.Verdict.Findings[len(run.Verdict.Findings)-1]
 	if !found.Planned() || found.Observed == nil {
 		t.Fatalf("no answer: %+v\n%s%s", found, o.Stdout, o.Stderr)
@@ -63,29 +49,6 @@ func TestPlanOnASlowVolume(t *testing.T) {
 		t.Errorf("it carries %v messages a second, and a flush each takes 10 ms\n%s", carried, o.Stdout)
 	}
 	programtest.Empty(t, volume.Path())
-}
-
-// interruptAfter ends a run with Ctrl-C once it says a word on stderr.
-func interruptAfter(cmd *exec.Cmd, word string) error {
-	progress, err := cmd.StderrPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		return err
-	}
-	var said strings.Builder
-	lines := bufio.NewScanner(progress)
-	for lines.Scan() {
-		fmt.Fprintln(&said, lines.Text())
-		if strings.Contains(lines.Text(), word) {
-			_ = cmd.Process.Signal(os.Interrupt)
-		}
-	}
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
-		return fmt.Errorf("%q after Ctrl-C: %v\n%s", cmd.Args, err, &said)
-	}
-	return nil
 }
 
 // restarts asks for nothing but restarts of a server.

@@ -80,9 +80,6 @@ func sayWhereKept(ctx context.Context, d results.Document) {
 		return
 	}
 	fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
-	if d.Plan != nil && d.Interrupted {
-		fmt.Fprintf(os.Stderr, "To continue, repeat the flags and add --resume %s\n", path)
-	}
 }
 
 // parseReserve reads a size or a share of the volume.

@@ -134,11 +134,6 @@ func (e *engine) enter(ctx context.Context) error {
 	if err := e.look(ctx); err != nil {
 		return err
 	}
-	if before := e.req.Resume; before != nil {
-		if err := sameVolume(before, e.main().Facts); err != nil {
-			return err
-		}
-	}
 	e.fit()
 	if err := e.admit(ctx); err != nil {
 		return err

@@ -40,8 +40,6 @@ type Options struct {
 	Search []string
 	// Needs makes a run that counts what the workload asks of a disk, and judges no volume.
 	Needs bool
-	// Resume is an earlier plan that the search goes on from; nil for a new one.
-	Resume *results.Run
 	// Baseline is an earlier run that a check is held against; nil for none.
 	Baseline *results.Baseline
 	// CPUs is how many processors nats-server would see here.

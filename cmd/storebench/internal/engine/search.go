@@ -65,11 +65,6 @@ func planSearch(o *Options, limits []profiles.Limit) (*plan, error) {
 		}
 	}
 	p.steps = begun
-	if o.Resume != nil {
-		if err := p.resume(o.Resume); err != nil {
-			return nil, err
-		}
-	}
 	p.need, p.target, p.peer = probes.Need{}, probes.Need{}, probes.Need{}
 	p.addNeeds(*o)
 	return p, nil
