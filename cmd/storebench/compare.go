@@ -52,7 +52,6 @@ could not be read (the others are told); 2 usage, or there is nothing to compare
   storebench compare 'runs/*gp3*' 'runs/*premium*' --by class
   storebench compare runs -o html=volumes.html --link 'reports/{run}.html'
   storebench compare --interference alone -- together`,
-		Aliases:    []string{oldSurvey},
 		SuggestFor: []string{"diff", "rank", "benchstat"},
 		Args:       cobra.MinimumNArgs(1),
 		RunE:       c.run,
@@ -84,7 +83,7 @@ func (c *comparing) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		if len(args) != 2 || !sameFiles(args, paths) || ranked || cmd.CalledAs() == oldSurvey {
+		if len(args) != 2 || !sameFiles(args, paths) || ranked {
 			return c.rank(cmd, paths, &c.outputs)
 		}
 	}

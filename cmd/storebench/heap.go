@@ -42,7 +42,6 @@ profile of a nats-server.`,
 		Example: `  storebench heap heap.pb.gz --rss 77GB
   storebench heap http://127.0.0.1:65432 --monitor http://127.0.0.1:8222
   storebench heap heap.pb.gz -o text -o html=heap.html`,
-		Aliases:    []string{"profile-heap"},
 		SuggestFor: []string{"memory", "pprof"},
 		Args:       cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -28,8 +28,8 @@ func TestHungVolume(t *testing.T) {
 		args  []string
 		names string // what gave no answer
 	}{
-		{[]string{"facts", v.Path()}, v.Path()},
-		{[]string{"facts", v.Path(), "-o", "json"}, v.Path()},
+		{[]string{"info", v.Path()}, v.Path()},
+		{[]string{"info", v.Path(), "-o", "json"}, v.Path()},
 		{[]string{"inspect", store}, store},
 		{[]string{"inspect", store, "-o", "json"}, store},
 		{[]string{"inspect", store, "-o", "markdown"}, "store"},
@@ -62,8 +62,8 @@ func TestHungVolume(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for _, args := range [][]string{
-		{"inspect", store}, {"facts", v.Path()}, {"logs", log}, {"logs", "--follow", log}, {"doctor", "--store", store},
-		{"report", log}, {"report"}, {"compare", log, log}, {"survey", log}, {"collect", "--dir", store, log},
+		{"inspect", store}, {"info", v.Path()}, {"logs", log}, {"logs", "--follow", log}, {"doctor", "--store", store},
+		{"report", log}, {"report"}, {"compare", log, log}, {"k8s", "collect", "--dir", store, log},
 		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
 		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
 		{"check", "--nats-config", log}, {"check", dir, "--nats-server", log}, {"check", dir, "--workload-from", store},
@@ -118,7 +118,7 @@ func TestSlowVolume(t *testing.T) {
 	t.Parallel()
 	slowtest.Long(t)
 	v, _, log := coldVolume(t, "read 3s")
-	for _, args := range [][]string{{"logs", log}, {"facts", v.Path()}} {
+	for _, args := range [][]string{{"logs", log}, {"info", v.Path()}} {
 		o := programtest.Finish(t, programtest.Command(t, "storebench", args...))
 		t.Logf("%q took %v", args, o.Took)
 		if strings.Contains(o.Stdout+o.Stderr, "volume-silent") || strings.Contains(o.Stdout+o.Stderr, "no answer") {

@@ -29,8 +29,7 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
   storebench info /var/lib/nats --verbose
   storebench info /data -o markdown=info.md -o json=info.json
   kubectl exec nats-0 -c nats -- /tmp/storebench info /data  # after kubectl cp storebench nats-0:/tmp/storebench -c nats`,
-		Aliases: []string{"facts"},
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return usagef("DIR is empty: name a directory on the volume")

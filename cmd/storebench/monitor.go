@@ -38,7 +38,6 @@ failed, 2 usage.`,
   storebench monitor /var/lib/nats --log /var/log/nats/nats.log --monitor http://127.0.0.1:8222
   storebench monitor /data --listen :9420 --every 5s
   curl -s http://127.0.0.1:9420/metrics | grep storebench_canary`,
-		Aliases:    []string{"watch"},
 		SuggestFor: []string{"exporter", "serve"},
 		Args:       cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

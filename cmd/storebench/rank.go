@@ -20,9 +20,6 @@ import (
 // people give, and those of the jobs of storebench k8s manifests.
 var volumeLabels = []string{"class", "storage-class", "node", "zone"}
 
-// oldSurvey is what the ranking was called when it was a command of its own.
-const oldSurvey = "survey"
-
 // ranking puts the volumes of many runs in order.
 type ranking struct {
 	by   []string

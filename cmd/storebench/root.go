@@ -48,7 +48,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	addGroup(root, "For experts:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("For experts:")
 	root.SetCompletionCommandGroupID("For experts:")
-	root.AddCommand(hidden(newCollect()), newWorker(), newRaftServer(), newRehearsal())
+	root.AddCommand(newWorker(), newRaftServer(), newRehearsal())
 	usageOfArgs(root)
 	normalizeDurations(root)
 	return root
@@ -67,12 +67,6 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 func parent(name, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: name, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(commands...)
-	return cmd
-}
-
-// hidden is a command under an old name, which scripts may have.
-func hidden(cmd *cobra.Command) *cobra.Command {
-	cmd.Hidden = true
 	return cmd
 }
 
