@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // String returns the duration as "1.5s", "2m" or "1h30m".
@@ -34,5 +36,13 @@ func (d *Duration) UnmarshalText(text []byte) error {
 		return fmt.Errorf("duration %q cannot be read; write a number with a unit, such as 1.5s, 300ms or 2m", s)
 	}
 	*d = Duration(v)
+	return nil
+}
+
+// UnmarshalYAML is UnmarshalText with the line number in its error.
+func (d *Duration) UnmarshalYAML(n *yaml.Node) error {
+	if err := d.UnmarshalText([]byte(n.Value)); err != nil {
+		return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %v", n.Line, err)}}
+	}
 	return nil
 }

@@ -3,8 +3,6 @@ package profiles
 import (
 	"encoding/json"
 	"fmt"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // Figure is a plain figure that a report gives of the volume: a statistic of a metric,
@@ -85,26 +83,6 @@ func (f *Figure) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("figure: %w", err)
 	}
 	return nil
-}
-
-// figure reads a figure of a file.
-func (r *reader) figure(n *yaml.Node, at string, f *Figure) {
-	before := len(r.errs)
-	var v figureText
-	r.mapping(n, at, map[string]field{
-		"figure": text(r, &v.Figure),
-		"title":  text(r, &v.Title),
-		"asked":  text(r, &v.Asked),
-	})
-	if len(r.errs) > before {
-		return
-	}
-	if v.Title == "" {
-		r.faultAt(join(at, "title"), "is missing; say what a reader sees")
-	}
-	if err := f.read(v); err != nil {
-		r.faultAt(join(at, "figure"), "%w", err)
-	}
 }
 
 func (v *validator) figures(p *Profile) {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -172,20 +171,19 @@ func readFile(path string) (data []byte, err error) {
 // line, and all of one kind joined, so that one does not hide among what
 // merely follows from another.
 func Parse(file string, data []byte) (*Profile, error) {
-	root, err := document(file, data)
+	f, root, err := decode(file, data)
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(file)
-	p := r.profile(root)
-	for _, faults := range []func() []*FieldError{p.faults, p.overBudget} {
-		if err := r.err(); err != nil {
-			return nil, err
-		}
-		r.check(faults())
+	p, faults := f.profile()
+	if len(faults) == 0 {
+		faults = p.faults()
 	}
-	if err := r.err(); err != nil {
-		return nil, err
+	if len(faults) == 0 {
+		faults = p.overBudget()
+	}
+	if len(faults) > 0 {
+		return nil, locate(file, root, faults)
 	}
 	p.identify()
 	return p, nil
@@ -202,61 +200,4 @@ func (p *Profile) overBudget() []*FieldError {
 	}
 	return []*FieldError{{Field: field, Reason: fmt.Sprintf(
 		"is %s, but the steps measure for %s in all; raise it, shorten steps or take fewer rounds", Duration(p.PlannedTime()), Duration(need))}}
-}
-
-// document returns the root of the only YAML document in data.
-func document(file string, data []byte) (*yaml.Node, error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var doc, more yaml.Node
-	err := decoder.Decode(&doc)
-	switch {
-	case errors.Is(err, io.EOF), err == nil && isNull(&doc):
-		return nil, &fileError{file: file, err: errors.New("the profile is empty; `storebench profiles show raft` prints one to start from")}
-	case err != nil:
-		return nil, syntaxError(file, err)
-	}
-	if err := decoder.Decode(&more); err == nil {
-		return nil, &fileError{file: file, line: more.Line, err: errors.New("a second YAML document begins; keep one profile a file")}
-	} else if !errors.Is(err, io.EOF) {
-		return nil, syntaxError(file, err)
-	}
-	if left := maxValues; !few(&doc, &left) {
-		return nil, &fileError{file: file, err: fmt.Errorf("it has over %d values, each alias counted as what it stands for; a profile has some hundred", maxValues)}
-	}
-	return resolve(doc.Content[0]), nil
-}
-
-// maxValues bounds the keys and values of a profile.
-const maxValues = 20_000
-
-// few counts a node and all in it down from what is left, and says whether that sufficed.
-func few(n *yaml.Node, left *int) bool {
-	*left--
-	for _, inner := range resolve(n).Content {
-		if *left < 0 || !few(inner, left) {
-			return false
-		}
-	}
-	return *left >= 0
-}
-
-func isNull(doc *yaml.Node) bool {
-	return len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null"
-}
-
-// quoted is what the YAML parser quotes of a file, which may be no profile and hold secrets.
-var quoted = regexp.MustCompile(`'.*'`)
-
-// syntaxError puts the line that the YAML parser names where ours stand.
-func syntaxError(file string, err error) error {
-	message := strings.TrimPrefix(err.Error(), "yaml: ")
-	e := &fileError{file: file}
-	if rest, ok := strings.CutPrefix(message, "line "); ok {
-		number, reason, _ := strings.Cut(rest, ": ")
-		if line, err := strconv.Atoi(number); err == nil {
-			e.line, message = line, reason
-		}
-	}
-	e.err = fmt.Errorf("not YAML: %s", quoted.ReplaceAllString(message, "…"))
-	return e
 }

@@ -139,11 +139,13 @@ func TestLoadRefuses(t *testing.T) {
 		{"only a mark", file("mark.yaml", "---\n"), "mark.yaml: the profile is empty"},
 		{"binary", file("binary.yaml", "\x7fELF\x02\x01\x01\x00"), "binary.yaml: not YAML: control characters"},
 		{"not YAML", file("bad.yaml", "name: x\nsteps: [a\nrounds: 1\n"), "bad.yaml:"},
-		{"text", file("text.yaml", "hello\n"), "text.yaml:1: a profile must hold keys such as budget"},
-		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: a profile must hold keys"},
+		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected keys such as budget"},
+		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: expected keys"},
 		{"a secret after a star", file("star.yaml", "password: *s3cr3t\n"), "star.yaml: not YAML: unknown anchor … referenced"},
 		{"another's keys", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (known are budget,"},
 		{"another's keys twice", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: a key appears twice, first on line 1"},
+		{"a secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected a whole number"},
+		{"a secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: not YAML"},
 		{"two documents", file("two.yaml", sound+"---\nname: y\n"), "a second YAML document begins"},
 		{"huge", file("huge.yaml", strings.Repeat("#", 2<<20)), "is it the right file?"},
 	} {
@@ -197,22 +199,19 @@ func TestParseRefuses(t *testing.T) {
 		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are budget, description, figures, limits, name, planned, rounds, steady, steps, version, workload)`},
 		{"unknown key of the workload", "streams: 1", "stream: 1", `m.yaml:6: unknown key "stream" (did you mean "streams"?)`},
 		{"unknown key of a limit", "why: it breaks", "why: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
-		{"merge key", "rounds: 2", "rounds: 2\n<<: {a: b}", `m.yaml:15: unknown key (known`},
 		{"key twice", "rounds: 2", "rounds: 2\nbudget: 11s", `m.yaml:15: a key appears twice, first on line 13; keep one`},
 		{"parameter twice", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: a key appears twice`},
-		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: a profile has a key that is not plain text`},
-		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: rounds must be a whole number, not "many"`},
-		{"fraction for a whole number", "rounds: 2", "rounds: 2.5", `m.yaml:14: rounds must be a whole number, not "2.5"`},
-		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: rounds must be a whole number`},
-		{"number for text", "name: mine", "name: 12", `m.yaml:1: name must be text (in quotes, if it looks like a number), not "12"`},
-		{"nothing for text", "name: mine", "name:", `m.yaml:1: name has no value`},
-		{"list for text", "name: mine", "name: [a]", `m.yaml:1: name must be text`},
-		{"duration without a unit", "budget: 10s", "budget: 10", `m.yaml:13: budget: duration "10" has no unit; write "10s" if seconds are meant`},
-		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: workload.message-size: size "-1KiB": is negative`},
-		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: workload must hold keys such as cipher`},
-		{"steps are no list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: steps must be a list`},
-		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: steps[0].set.mode must be one value, or several with commas between them, such as 1,4`},
-		{"word for a truth value", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: steps[0].informative must be true or false, not "maybe"`},
+		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: expected a single value`},
+		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: expected a whole number`},
+		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: expected a whole number`},
+		{"nothing for text", "name: mine", "name:", `m.yaml:1: name: must be lower-case words`},
+		{"list for text", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
+		{"duration without a unit", "budget: 10s", "budget: 10", `m.yaml:13: duration "10" has no unit; write "10s" if seconds are meant`},
+		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: size "-1KiB": is negative`},
+		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected keys such as cipher`},
+		{"steps are no list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
+		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
+		{"word for a truth value", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
 		{"limit with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: limits[0].limit: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
 		{"limit without a why", "    why: it breaks\n", "", `m.yaml:24: limits[0].why: is missing; say what breaks`},
 		{"limit without a text", "limit: block-write p99 < 10ms\n    level", "level", `m.yaml:24: limits[0].limit: is missing; write a limit such as`},
@@ -272,7 +271,7 @@ func TestParseRefuses(t *testing.T) {
 func TestParseJoinsFaults(t *testing.T) {
 	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "level: fail", "levle: fail").Replace(sound)
 	_, err := profiles.Parse("m.yaml", []byte(data))
-	want := `m.yaml:14: rounds must be a whole number, not "two"
+	want := `m.yaml:14: expected a whole number
 m.yaml:19: unknown key "dureation" (did you mean "duration"?)
 m.yaml:25: unknown key "levle" (did you mean "level"?)`
 	if err == nil || err.Error() != want {

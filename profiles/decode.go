@@ -1,0 +1,245 @@
+package profiles
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"storebench/internal/measure"
+)
+
+// profileFile is a profile as it is written, with thresholds and figures still as text.
+type profileFile struct {
+	Name        string       `yaml:"name"`
+	Version     int          `yaml:"version"`
+	Description string       `yaml:"description"`
+	Workload    Workload     `yaml:"workload"`
+	Budget      Duration     `yaml:"budget"`
+	Planned     Duration     `yaml:"planned"`
+	Steady      bool         `yaml:"steady"`
+	Rounds      int          `yaml:"rounds"`
+	Steps       []Step       `yaml:"steps"`
+	Limits      []limitYAML  `yaml:"limits"`
+	Figures     []figureText `yaml:"figures"`
+}
+
+// profile parses the thresholds and figures of f.
+func (f *profileFile) profile() (*Profile, []*FieldError) {
+	p := &Profile{
+		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Workload: f.Workload,
+		Budget: f.Budget, Planned: f.Planned, Steady: f.Steady, Rounds: f.Rounds,
+	}
+	for _, s := range f.Steps {
+		if len(s.Set) == 0 {
+			s.Set = nil
+		}
+		p.Steps = append(p.Steps, s)
+	}
+	var v validator
+	for i, text := range f.Limits {
+		at := fmt.Sprintf("limits[%d]", i)
+		l, err := ParseLimit(text.Limit)
+		l.Level, l.When, l.Title, l.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
+		v.require(l.Why != "", at+".why", "is missing; say what breaks and where the number comes from")
+		v.require(text.Limit != "", at+".limit", "is missing; %s", limitExample)
+		v.require(text.Limit == "" || err == nil, at+".limit", "%v", err)
+		p.Limits = append(p.Limits, l)
+	}
+	for i, text := range f.Figures {
+		at := fmt.Sprintf("figures[%d]", i)
+		text.Title = strings.TrimSpace(text.Title)
+		var figure Figure
+		err := figure.read(text)
+		v.require(text.Title != "", at+".title", "is missing; say what a reader sees")
+		v.require(err == nil, at+".figure", "%v", err)
+		p.Figures = append(p.Figures, figure)
+	}
+	return p, v.found
+}
+
+// decode reads the only YAML document in data and rejects unknown keys and values of the wrong
+// type. It also returns the syntax tree, which has the line numbers.
+func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
+	var doc yaml.Node
+	if err := yaml.Unmarshal(data, &doc); err != nil {
+		return nil, nil, yamlError(file, err)
+	}
+	if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
+		return nil, nil, &fileError{file: file, err: errors.New("the profile is empty; `storebench profiles show raft` prints one to start from")}
+	}
+	root := doc.Content[0]
+	if err := checkSizes(file, root); err != nil {
+		return nil, nil, err
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	decoder.KnownFields(true)
+	var f profileFile
+	if err := decoder.Decode(&f); err != nil {
+		return nil, nil, yamlError(file, err)
+	}
+	var second yaml.Node
+	if err := decoder.Decode(&second); err == nil {
+		return nil, nil, &fileError{file, second.Line, errors.New("a second YAML document begins; keep one profile per file")}
+	} else if !errors.Is(err, io.EOF) {
+		return nil, nil, yamlError(file, err)
+	}
+	return &f, root, nil
+}
+
+// checkSizes reports an invalid size with its line, which the decoder omits from the errors of
+// an encoding.TextUnmarshaler.
+func checkSizes(file string, root *yaml.Node) error {
+	for _, key := range []string{"message-size", "stored"} {
+		n := child(child(root, "workload"), key)
+		if n == nil || n.Kind != yaml.ScalarNode {
+			continue
+		}
+		if err := new(measure.Size).UnmarshalText([]byte(n.Value)); err != nil {
+			return &fileError{file, n.Line, err}
+		}
+	}
+	return nil
+}
+
+// child returns the value of a key in a mapping or the item at an index in a list, or nil.
+func child(n *yaml.Node, key string) *yaml.Node {
+	switch {
+	case n == nil:
+	case n.Kind == yaml.AliasNode:
+		return child(n.Alias, key)
+	case n.Kind == yaml.SequenceNode:
+		if i, err := strconv.Atoi(key); err == nil && i >= 0 && i < len(n.Content) {
+			return n.Content[i]
+		}
+	case n.Kind == yaml.MappingNode:
+		for i := 0; i < len(n.Content); i += 2 {
+			if n.Content[i].Value == key {
+				return n.Content[i+1]
+			}
+		}
+	}
+	return nil
+}
+
+// fileError is an error at a line of a profile.
+type fileError struct {
+	file string
+	line int // 0: the file as a whole
+	err  error
+}
+
+func (e *fileError) Error() string {
+	if e.line == 0 {
+		return e.file + ": " + e.err.Error()
+	}
+	return fmt.Sprintf("%s:%d: %v", e.file, e.line, e.err)
+}
+
+func (e *fileError) Unwrap() error { return e.err }
+
+// locate joins faults in the order of their lines. A missing field has the line of its parent.
+func locate(file string, root *yaml.Node, faults []*FieldError) error {
+	line := func(f *FieldError) int {
+		n := root
+		for key := range strings.FieldsFuncSeq(f.Field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
+			n = cmp.Or(child(n, key), n)
+		}
+		return n.Line
+	}
+	slices.SortStableFunc(faults, func(a, b *FieldError) int { return cmp.Compare(line(a), line(b)) })
+	var errs []error
+	for _, f := range faults {
+		errs = append(errs, &fileError{file, line(f), f})
+	}
+	return errors.Join(errs...)
+}
+
+// The messages of the YAML package name Go types and quote the file, which may not be a profile
+// and may contain secrets. These patterns match the parts to replace.
+var (
+	linePrefix   = regexp.MustCompile(`(?s)^line (\d+): (.*)`)
+	unknownField = regexp.MustCompile(`(?s)^field (.*) not found in type (\S+)$`)
+	wrongType    = regexp.MustCompile(`(?s)^cannot unmarshal .* into (\S+)$`)
+	duplicateKey = regexp.MustCompile(`(?s)^mapping key .* already defined at line (\d+)$`)
+	quoted       = regexp.MustCompile("(?s)['`\"].*['`\"]")
+)
+
+// yamlError converts an error of the YAML package to one line per fault, with file and line.
+func yamlError(file string, err error) error {
+	at := func(message string, reword func(string) string) error {
+		line := 0
+		if m := linePrefix.FindStringSubmatch(message); m != nil {
+			line, _ = strconv.Atoi(m[1]) // it is all digits
+			message = m[2]
+		}
+		return &fileError{file, line, errors.New(reword(message))}
+	}
+	typeErr, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return at(strings.TrimPrefix(err.Error(), "yaml: "), func(s string) string { return "not YAML: " + quoted.ReplaceAllString(s, "…") })
+	}
+	var errs []error
+	for _, message := range typeErr.Errors {
+		errs = append(errs, at(message, rewordTypeError))
+	}
+	return errors.Join(errs...)
+}
+
+func rewordTypeError(message string) string {
+	if m := unknownField.FindStringSubmatch(message); m != nil {
+		keys := keysOf(m[2])
+		if near := Nearest(m[1], keys); near != "" {
+			return fmt.Sprintf("unknown key %q (did you mean %q?)", m[1], near)
+		}
+		return "unknown key (known are " + strings.Join(keys, ", ") + ")"
+	}
+	if m := duplicateKey.FindStringSubmatch(message); m != nil {
+		return "a key appears twice, first on line " + m[1] + "; keep one"
+	}
+	if m := wrongType.FindStringSubmatch(message); m != nil {
+		return "expected " + describeType(m[1])
+	}
+	return message
+}
+
+// describeType returns what a value of the named Go type looks like in a profile.
+func describeType(name string) string {
+	switch keys := keysOf(name); {
+	case len(keys) > 0:
+		return "keys such as " + keys[0]
+	case strings.HasPrefix(name, "[]"):
+		return "a list: items that begin with a dash"
+	case strings.HasPrefix(name, "map["):
+		return "parameters, such as concurrency: 4"
+	case name == "int":
+		return "a whole number"
+	case name == "float64":
+		return "a number"
+	case name == "bool":
+		return "true or false"
+	}
+	return "a single value"
+}
+
+// keysOf returns the sorted YAML keys of the named struct type.
+func keysOf(name string) (keys []string) {
+	for _, section := range []any{profileFile{}, Workload{}, Step{}, limitYAML{}, figureText{}} {
+		if t := reflect.TypeOf(section); t.String() == name {
+			for field := range t.Fields() {
+				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+				keys = append(keys, key)
+			}
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
