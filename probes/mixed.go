@@ -12,18 +12,23 @@ import (
 // Mixed does at once what a node does: writers, periodic syncs, state files,
 // consumers' states, and in the background a store that is read at a restart.
 type Mixed struct {
-	Rate    float64      `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
-	Syncs   float64      `param:"syncs-per-second" min:"0.01" max:"100" help:"periodic syncs over all streams; a server syncs each every 2 minutes"`
-	States  float64      `param:"states-per-second" min:"0.01" max:"1000" help:"state files written over all streams; a server writes each every 2 to 2.5 minutes"`
-	Reopens float64      `param:"recoveries-per-second" min:"0.01" max:"100" help:"stores that are read in the background, as at a restart"`
-	Stored  measure.Size `param:"stored" min:"4096" max:"1073741824" help:"bytes of the store that is read"`
+	Rate   float64      `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
+	Stored measure.Size `param:"stored" min:"4096" max:"1073741824" help:"bytes of the store that is read"`
 	consumerParams
 	streamParams
 }
 
+// The rates of the background work, per second over all streams. They are far above those of a
+// server, which syncs a stream and writes its state every 2 minutes, so that a round has samples.
+const (
+	mixedSyncRate     = 4
+	mixedStateRate    = 8
+	mixedRecoveryRate = 8
+)
+
 var _ = register(func() Probe {
 	return &Mixed{
-		Rate: 1000, Syncs: 4, States: 8, Reopens: 8, Stored: 1900 << 10,
+		Rate: 1000, Stored: 1900 << 10,
 		consumerParams: defaultConsumers(), streamParams: defaultStreams(),
 	}
 })
@@ -89,8 +94,8 @@ func (p *Mixed) parts(ctx context.Context, env *Env, s *streams) ([]part, error)
 	n := int64(len(s.stores))
 	return []part{
 		p.writersPart(s, p.Rate),
-		loadPart("sync", 1, p.Syncs, func(_ int, i int64) error { return s.stores[i%n].SyncBlocks() }),
-		loadPart("state", 1, p.States, func(_ int, i int64) error { return s.stores[i%n].WriteFullState() }),
+		loadPart("sync", 1, mixedSyncRate, func(_ int, i int64) error { return s.stores[i%n].SyncBlocks() }),
+		loadPart("state", 1, mixedStateRate, func(_ int, i int64) error { return s.stores[i%n].WriteFullState() }),
 		consumers, reopen,
 	}, nil
 }
@@ -107,7 +112,7 @@ func (p *Mixed) background(ctx context.Context, env *Env, s *streams) (part, err
 	if err := Settle(dir); err != nil {
 		return part{}, err
 	}
-	return loadPart("recovery", 1, p.Reopens, func(int, int64) error {
+	return loadPart("recovery", 1, mixedRecoveryRate, func(int, int64) error {
 		if _, err := forget(dir); err != nil {
 			return err
 		}
