@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -25,20 +26,45 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func TestGolden(t *testing.T) {
 	for _, fixture := range fixtures {
 		for _, name := range Names() {
-			if name == "json" && fixture.name != "odd" {
-				continue
+			format, err := Find(name)
+			if err != nil {
+				t.Fatal(err)
 			}
-			t.Run(fixture.name+"/"+name, func(t *testing.T) {
-				format, got := rendered(t, name, fixture.make(t))
-				compareGolden(t, fixture.name+extension(format), readable(got))
-			})
+			if file := fixture.name + extension(format); slices.Contains(goldenFiles, file) {
+				t.Run(file, func(t *testing.T) {
+					_, got := rendered(t, name, fixture.make(t))
+					compareGolden(t, file, readable(got))
+				})
+			}
 		}
 	}
 }
 
-// compareGolden holds what was rendered against the file of that name.
+// goldenFiles are the outputs that are compared byte for byte: the text of every fixture, and of
+// the other formats only those that differ in structure. TestConformance checks the rest.
+var goldenFiles = []string{
+	"bench.bench", "odd.bench", "pass.bench",
+	"fail.brief.txt",
+	"bench.full.txt", "fail.full.txt", "plan.full.txt", "servers.full.txt", "soak.full.txt",
+	"compare-slower.github", "fail.github", "odd.github",
+	"bench.html", "fail.html", "survey.html",
+	"compare-slower.json", "odd.json", "survey.json",
+	"fail.log",
+	"compare-slower.md", "fail.md", "odd.md", "plan.md",
+	"bench.prom", "fail.prom", "odd.prom", "plan.prom",
+	"bench.summary.json", "fail.summary.json", "pass.summary.json", "plan.summary.json",
+	"bench-open.txt", "bench.txt", "compare-few.txt", "compare-same.txt", "compare-slower.txt", "compare-ungated.txt", "empty.txt", "fail.txt",
+	"inconclusive.txt", "odd.txt", "partial.txt", "pass.txt", "plan.txt", "servers.txt", "soak.txt", "stalled.txt",
+	"survey.txt", "warn.txt",
+	"fail.xml", "inconclusive.xml", "odd.xml", "pass.xml",
+}
+
+// compareGolden compares got with the named golden file, if goldenFiles lists it.
 func compareGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
+	if !slices.Contains(goldenFiles, name) {
+		return
+	}
 	golden := filepath.Join("testdata", name)
 	if *update {
 		write(t, golden, got)
