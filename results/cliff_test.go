@@ -49,9 +49,6 @@ func from(slow time.Duration, begin, end float64) func(float64) time.Duration {
 }
 
 func TestCliff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
 	const never = 1e9
 	tests := []struct {
 		name    string
@@ -103,9 +100,6 @@ func TestCliff(t *testing.T) {
 
 // Noise of shared disks, without any change, is hardly ever taken for one.
 func TestCliffFalseAlarms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
 	alarms := 0
 	for seed := range uint64(60) {
 		if cliffOf(hours(t, 30, seed, from(0, 1e9, 1e9))) != nil {

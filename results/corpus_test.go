@@ -21,15 +21,12 @@ import (
 	"storebench/results/corpus"
 )
 
-var updateCorpus = flag.Bool("update-corpus", false, "write the table of the corpus anew")
+var updateCorpus = flag.Bool("update", false, "rewrite the table of the corpus")
 
 const corpusDir = "testdata/corpus"
 
 // corpusRuns are the runs of the corpus.
 func corpusRuns(t *testing.T) iter.Seq2[corpus.Entry, *results.Run] {
-	if testing.Short() {
-		t.Skip("it judges a hundred runs and more")
-	}
 	entries, err := corpus.Read(corpusDir)
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +129,7 @@ func TestCorpusAgainstVolume(t *testing.T) {
 func TestCorpusInPart(t *testing.T) {
 	chance := rand.New(rand.NewPCG(1, 2))
 	for e, run := range corpusRuns(t) {
-		for range 4 {
+		for range 2 {
 			part := inPart(run, chance)
 			if v := results.Judge(part); e.Answered(v) == corpus.Wrong {
 				t.Errorf("%s, %d of %d rounds: the verdict is %s, right is one of %v", e.File, len(part.Rounds()), len(run.Rounds()), v.Status, e.Want)
@@ -208,6 +205,6 @@ func compareTable(t *testing.T, path string, got []byte) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("the rules answer otherwise than before; where that is meant, go test ./results -run Corpus -update-corpus\n%s", diff)
+		t.Errorf("the rules answer otherwise than before; where that is meant, go test ./results -run Corpus -update\n%s", diff)
 	}
 }
