@@ -32,7 +32,7 @@ var small = map[string]string{
 	"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
 	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle": "50ms",
-	"history": "2", "ttl": "300ms", "purge-every": "7",
+	"form-bound": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
 }
 
 // each runs a test for every registered probe.
@@ -168,23 +168,6 @@ func isDuration(text string) bool {
 	return err == nil
 }
 
-// hasGroup says whether a probe runs a Raft group, with these parameters or others.
-func hasGroup(p probes.Probe) bool {
-	return p.Info().Raft
-}
-
-// few leaves out the variants of a Raft group whose rounds differ in nothing but
-// what its servers do: each takes seconds to form.
-func few(name string, all map[string]probes.Probe) map[string]probes.Probe {
-	kept := map[string]probes.Probe{}
-	for variant, p := range all {
-		if !hasGroup(p) || variant == "defaults" || name == "raft-propose" && slices.Contains([]string{"mode=closed", "place=follower", "replicas=1"}, variant) {
-			kept[variant] = p
-		}
-	}
-	return kept
-}
-
 // TestNeed: whatever its parameters, a probe says what room it takes, on the volume
 // and for each server of its group beside it.
 func TestNeed(t *testing.T) {
@@ -194,7 +177,7 @@ func TestNeed(t *testing.T) {
 			if need := info.Need; need.Bytes <= 0 || need.Files <= 0 {
 				t.Errorf("%s: need %+v, want bytes and files above zero", variant, need)
 			}
-			beside := hasGroup(p) && variant != "place=all"
+			beside := p.Info().Raft && variant != "place=all"
 			if peers := info.Peers; (peers.Bytes > 0) != beside || (peers.Files > 0) != beside {
 				t.Errorf("%s: need %+v of a server elsewhere than on the volume, want some: %v", variant, peers, beside)
 			}
@@ -447,49 +430,50 @@ func TestErrorHasItsCause(t *testing.T) {
 	}
 }
 
-// TestRun runs every kind of round: it returns what it declares, each once and
-// with one round, and takes no more room than it said.
+// TestRun runs every probe against the real filestore. A round returns only declared metrics,
+// each once, and stays within its declared space; together the variants return every metric.
 func TestRun(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, name string) {
 		t.Parallel()
 		measured := map[string]bool{}
-		missing := func() (names []string) {
-			for _, m := range newProbe(t, name).Info().Metrics {
-				if !measured[m.Name] && m.Kind != measure.Demand { // it needs a device: see TestDiskUse
-					names = append(names, m.Name)
+		for variant, p := range variants(t, name) {
+			// A Raft group takes seconds to form, so most of its variants are left out.
+			if p.Info().Raft && variant != "defaults" && !slices.Contains(raftVariants[name], variant) {
+				continue
+			}
+			t.Run(variant, func(t *testing.T) {
+				for _, metric := range runOnce(t, p) {
+					measured[metric] = true
 				}
-			}
-			return names
+			})
 		}
-		// What meets an event may not do so in a short round of a busy machine.
-		for longer := time.Duration(1); longer <= 4 && len(missing()) > 0; longer *= 2 {
-			for variant, p := range few(name, variants(t, name)) {
-				t.Run(variant, func(t *testing.T) {
-					for _, metric := range runOnce(t, p, longer) {
-						measured[metric] = true
-					}
-				})
+		for _, m := range newProbe(t, name).Info().Metrics {
+			// Demand needs a block device; the end-to-end tests cover it.
+			if !measured[m.Name] && m.Kind != measure.Demand && !slices.Contains(timingDependent[name], m.Name) {
+				t.Errorf("no variant measures %s", m.Name)
 			}
-		}
-		if names := missing(); len(names) > 0 {
-			t.Errorf("no kind of round measures %v", names)
 		}
 	})
 }
 
-// runOnce runs one round, so many times as long as it must be, and returns the metrics that
-// it measured.
-func runOnce(t *testing.T, p probes.Probe, longer time.Duration) []string {
+// raftVariants are the variants of Raft probes that TestRun runs in addition to the defaults.
+var raftVariants = map[string][]string{"raft-propose": {"mode=closed", "place=follower", "replicas=1"}}
+
+// timingDependent are metrics that a short round reports only if two operations happen to overlap, or not to.
+var timingDependent = map[string][]string{}
+
+// runOnce runs one round and returns the metrics that it measured.
+func runOnce(t *testing.T, p probes.Probe) []string {
 	dir := roundDir(t)
 	info := p.Info()
-	around := env(t, p, dir, 300*time.Millisecond)
+	around := env(t, p, dir, 100*time.Millisecond)
 	if info.Name == "raft-stall" {
-		around.Duration = 3 * time.Second // it asks for one thing after another
+		around.Duration = time.Second // it asks for one thing after another
 		// At its usual rate publishes queue up on a busy machine, until each waited while the
 		// server did what it was asked for.
 		set(t, p, "rate", "50")
 	}
-	around.Duration *= longer
 	used, beside := watchRoom(t, dir), watchRoom(t, around.Raft.Memory)
 	measured, err := p.Run(t.Context(), around)
 	if err != nil && !errors.Is(err, probes.ErrCut) {
@@ -548,60 +532,42 @@ func checkMeasurement(t *testing.T, info probes.Info, m measure.Measurement) {
 	}
 }
 
-// patience is how long an ended context may take to end a round. It only tells
-// a probe that listens from one that runs its hour.
-const patience = 2 * time.Minute
+// timeout only guards against a hang.
+const timeout = 2 * time.Minute
 
-// TestCancel: a round that should take an hour ends with its context, without
-// a claim that it is whole.
+// TestCancel checks that cancellation ends an hour-long round with an error.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, name string) {
 		t.Parallel()
-		for variant, p := range few(name, variants(t, name)) {
-			if variant == "mode=storm" || variant == "mode=capacity" {
-				continue // it ends by its own bound
+		for variant, p := range variants(t, name) {
+			// A storm ends by its own timeout. Of other variants, only a mode has its own loop.
+			if variant != "defaults" && (p.Info().Raft || !strings.HasPrefix(variant, "mode=")) || variant == "mode=storm" || variant == "mode=capacity" {
+				continue
 			}
 			t.Run(variant, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				ended := underWay(ctx, t, p)
+				around, raft := env(t, p, roundDir(t), time.Hour), p.Info().Raft
+				ended := runFor(ctx, p, around)
+				await(t, "data below "+around.Dir, func() bool {
+					if len(ended) > 0 {
+						t.Fatalf("the round ended before it was canceled: %v", <-ended)
+					}
+					// The server on the volume may be killed before it has written anything.
+					return hasData(around.Dir, raft) || raft && hasData(around.Raft.Memory, true)
+				})
 				cancel()
 				endsSoon(t, ended)
 			})
 		}
-		t.Run("beforehand", func(t *testing.T) {
+		t.Run("before the start", func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			p := variants(t, name)["defaults"]
 			endsSoon(t, runFor(ctx, p, env(t, p, roundDir(t), time.Hour)))
 		})
 	})
-}
-
-// underWay begins a round of an hour and returns when it writes. On a starved machine a
-// Raft group may not form, which ends the round; then another is begun.
-func underWay(ctx context.Context, t *testing.T, p probes.Probe) <-chan error {
-	t.Helper()
-	for range 3 {
-		dir, over := roundDir(t), false
-		around := env(t, p, dir, time.Hour)
-		ended := runFor(ctx, p, around)
-		await(t, "data below "+dir, func() bool {
-			select {
-			case err := <-ended:
-				t.Logf("the round ended before it began to write, with error %v", err)
-				over = true
-			default:
-			}
-			// The server on the volume may be killed before it has written, and stay away.
-			return over || hasData(dir, hasGroup(p)) || hasGroup(p) && hasData(around.Raft.Memory, true)
-		})
-		if !over {
-			return ended
-		}
-	}
-	t.Fatal("no round began to write")
-	return nil
 }
 
 // runFor runs a round beside the test; its error comes on the channel.
@@ -621,22 +587,22 @@ func endsSoon(t *testing.T, ended <-chan error) {
 		if err == nil {
 			t.Error("a round whose context ended returned no error")
 		}
-	case <-time.After(patience):
-		t.Fatalf("still running %v after its context ended", patience)
+	case <-time.After(timeout):
+		t.Fatalf("still running %v after its context ended", timeout)
 	}
 }
 
 // await waits until something holds.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	tick, late := time.NewTicker(10*time.Millisecond), time.NewTimer(patience)
+	tick, late := time.NewTicker(10*time.Millisecond), time.NewTimer(timeout)
 	defer tick.Stop()
 	defer late.Stop()
 	for !holds() {
 		select {
 		case <-tick.C:
 		case <-late.C:
-			t.Fatalf("no %s after %v", what, patience)
+			t.Fatalf("no %s after %v", what, timeout)
 		}
 	}
 }
@@ -676,7 +642,7 @@ func env(t *testing.T, p probes.Probe, dir string, duration time.Duration) *prob
 		t.Fatal(err)
 	}
 	around := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
-	if hasGroup(p) {
+	if p.Info().Raft {
 		around.Raft.Memory = throughDescriptor(t, tempDir(t, memoryDir()))
 	}
 	return around
@@ -719,7 +685,7 @@ func tempDir(t *testing.T, in string) string {
 	}
 	t.Cleanup(func() {
 		var err error
-		for end := time.Now().Add(patience); time.Now().Before(end); {
+		for end := time.Now().Add(timeout); time.Now().Before(end); {
 			if err = os.RemoveAll(dir); err == nil {
 				return
 			}
