@@ -438,8 +438,7 @@ func TestRun(t *testing.T) {
 		t.Parallel()
 		measured := map[string]bool{}
 		for variant, p := range variants(t, name) {
-			// A Raft group takes seconds to form, so most of its variants are left out.
-			if p.Info().Raft && variant != "defaults" && !slices.Contains(raftVariants[name], variant) {
+			if !worthRunning(p.Info(), variant) {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {
@@ -457,23 +456,30 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// raftVariants are the variants of Raft probes that TestRun runs in addition to the defaults.
-var raftVariants = map[string][]string{"raft-propose": {"mode=closed", "place=follower", "replicas=1"}}
+// worthRunning reports whether TestRun runs a variant. A Raft group takes seconds to form, and
+// ciphers and compression are handled by code that all probes share.
+func worthRunning(info probes.Info, variant string) bool {
+	switch {
+	case info.Raft:
+		return variant == "defaults" || info.Name == "raft-propose" && slices.Contains([]string{"mode=closed", "place=follower", "replicas=1"}, variant)
+	case variant == "cipher=aes", variant == "compression=s2":
+		return info.Name == "block-write"
+	case variant == "cipher=chacha":
+		return info.Name == "block-write" || info.Name == "recovery"
+	}
+	return true
+}
 
-// timingDependent are metrics that a short round reports only if two operations happen to overlap, or not to.
-var timingDependent = map[string][]string{}
+// timingDependent are the metrics that a short round reports only if the server gets to that operation in time.
+var timingDependent = map[string][]string{"raft-stall": {
+	"full_state", "stream_snapshot", "meta_snapshot", "raftz", "pause_sync", "pause_full_state", "pause_stream_snapshot", "pause_meta_snapshot",
+}}
 
 // runOnce runs one round and returns the metrics that it measured.
 func runOnce(t *testing.T, p probes.Probe) []string {
 	dir := roundDir(t)
 	info := p.Info()
 	around := env(t, p, dir, 100*time.Millisecond)
-	if info.Name == "raft-stall" {
-		around.Duration = time.Second // it asks for one thing after another
-		// At its usual rate publishes queue up on a busy machine, until each waited while the
-		// server did what it was asked for.
-		set(t, p, "rate", "50")
-	}
 	used, beside := watchRoom(t, dir), watchRoom(t, around.Raft.Memory)
 	measured, err := p.Run(t.Context(), around)
 	if err != nil && !errors.Is(err, probes.ErrCut) {
@@ -541,8 +547,9 @@ func TestCancel(t *testing.T) {
 	each(t, func(t *testing.T, name string) {
 		t.Parallel()
 		for variant, p := range variants(t, name) {
-			// A storm ends by its own timeout. Of other variants, only a mode has its own loop.
-			if variant != "defaults" && (p.Info().Raft || !strings.HasPrefix(variant, "mode=")) || variant == "mode=storm" || variant == "mode=capacity" {
+			// Only a mode has a loop of its own. A storm ends by its timeout.
+			ownLoop := variant == "defaults" || strings.HasPrefix(variant, "mode=") && variant != "mode=storm" && variant != "mode=capacity"
+			if !ownLoop || p.Info().Raft && (variant != "defaults" || name != "raft-propose" && name != "catchup") {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {

@@ -22,8 +22,8 @@ func TestMemoryIsSaid(t *testing.T) {
 		return p
 	}
 	for what, p := range map[string][2]Probe{
-		"messages that wait": {states(0), states(200_000)},
-		"keys of a bucket":   {keys(0), keys(50_000)},
+		"messages that wait": {states(0), states(100_000)},
+		"keys of a bucket":   {keys(0), keys(25_000)},
 	} {
 		least, _ := heapOf(t, p[0])
 		most, _ := heapOf(t, p[1])

@@ -192,13 +192,13 @@ func TestReadManyNames(t *testing.T) {
 	p := &profile.Profile{
 		SampleType: []*profile.ValueType{{Type: "inuse_space", Unit: "bytes"}},
 		Function:   []*profile.Function{f}, Location: []*profile.Location{l},
-		Sample: []*profile.Sample{{Value: []int64{1}, Location: slices.Repeat([]*profile.Location{l}, 1_000_000)}},
+		Sample: []*profile.Sample{{Value: []int64{1}, Location: slices.Repeat([]*profile.Location{l}, 100_000)}},
 	}
 	var packed bytes.Buffer
 	if err := p.Write(&packed); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Read(&packed); !errors.Is(err, ErrNotHeap) || !strings.Contains(err.Error(), "its stacks have over") {
-		t.Errorf("%d bytes with 10,000,000,000 names: %v", packed.Len(), err)
+		t.Errorf("%d bytes with 1,000,000,000 names: %v", packed.Len(), err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -169,25 +168,6 @@ func TestLookEnds(t *testing.T) {
 			t.Errorf("%d servers, %v", len(facts.Servers), facts.Unread)
 		}
 	})
-}
-
-// TestManyServers: a user with thousands of processes named nats-server hides no other user's.
-func TestManyServers(t *testing.T) {
-	m := machine{linux.Kernel{Proc: t.TempDir(), Sys: t.TempDir()}, "/dev/null"}
-	for pid := range 2000 {
-		plant(t, m.Proc, strconv.Itoa(pid+100)+"/comm", "nats-server")
-	}
-	plant(t, m.Proc, "9000/comm", "nats-server")
-	if err := os.Chown(filepath.Join(m.Proc, "9000"), 12345, -1); err != nil {
-		t.Skip("only root has files of others:", err)
-	}
-	facts := m.look(t.Context(), Question{})
-	if len(facts.Servers) != mostServers || !slices.ContainsFunc(facts.Servers, func(s Server) bool { return s.PID == 9000 }) {
-		t.Errorf("%d servers: %+v", len(facts.Servers), facts.Unread)
-	}
-	if !slices.ContainsFunc(facts.Unread, func(u Unread) bool { return strings.HasPrefix(u.What, "1969 more") }) {
-		t.Errorf("the others are not told of: %+v", facts.Unread)
-	}
 }
 
 // TestMonitorOfThisMachine: anybody can name a process nats-server and have its configuration

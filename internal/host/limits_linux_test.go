@@ -1,11 +1,8 @@
 package host
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -73,48 +70,6 @@ func TestLimits(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestLimitsOfARealCgroup gives half a processor to a process that wants a whole one.
-func TestLimitsOfARealCgroup(t *testing.T) {
-	root, quota := "/sys/fs/cgroup", []string{"cpu.max", "5000 10000"}
-	if _, err := os.Stat(root + "/cgroup.controllers"); err != nil {
-		root, quota = root+"/cpu", []string{"cpu.cfs_period_us", "10000", "cpu.cfs_quota_us", "5000"}
-	}
-	dir := filepath.Join(root, fmt.Sprintf("storebench-test-%d", os.Getpid()))
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Skipf("no cgroup can be made: %v", err)
-	}
-	t.Cleanup(func() { _ = os.Remove(dir) })
-	for i := 0; i < len(quota); i += 2 {
-		if err := os.WriteFile(filepath.Join(dir, quota[i]), []byte(quota[i+1]), 0o600); err != nil {
-			t.Skipf("no quota can be set: %v", err)
-		}
-	}
-	// It ends by itself once the kernel has held it back.
-	busy := exec.CommandContext(t.Context(), "sh", "-c", `echo $$ > "$0/cgroup.procs" && until grep -q "throttled_[a-z]* [1-9]" "$0/cpu.stat"; do :; done; echo; read x`, dir)
-	in, err := busy.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := busy.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := busy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := out.Read(make([]byte, 1)); err != nil {
-		t.Fatalf("the process did not get into its cgroup: %v", err)
-	}
-	got, err := thisMachine.limits(strconv.Itoa(busy.Process.Pid))
-	if err != nil || got.CPUs != .5 || got.Throttled == 0 || got.ThrottledSeconds == 0 {
-		t.Errorf("%+v, %v; want half a CPU, and time that was lost", got, err)
-	}
-	if err := in.Close(); err != nil {
-		t.Fatal(err)
-	}
-	_ = busy.Wait() // its read finds the end
 }
 
 // TestLimitOfDevice: partitions share their disk's limit, and other disks do not, however alike their names.

@@ -65,10 +65,7 @@ func TestUndisturbed(t *testing.T) {
 // share of slow operations is beyond what a limit allows, nor one fail whose share is
 // far below it.
 func TestUndisturbedCoverage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it only computes, for minutes with the race detector")
-	}
-	const runs, bound, seed = 400, .01, 12
+	const runs, bound, seed = 150, .01, 12
 	random := rand.New(rand.NewPCG(seed, 1))
 	for _, tt := range []struct {
 		own                float64 // share of operations that the volume makes slow

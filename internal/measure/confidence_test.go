@@ -56,9 +56,6 @@ func TestBinomialInterval(t *testing.T) {
 // speed drifts within it, and now and then it pauses. None of it comes
 // to the bound, and that must do for a p99.
 func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it only computes, for minutes with the race detector")
-	}
 	const runs = 100
 	for _, rounds := range []int{3, 5} {
 		random := rand.New(rand.NewPCG(uint64(rounds), 1))
@@ -198,9 +195,6 @@ func TestMeanInterval(t *testing.T) {
 // a verdict, those in between surer. Of a volume whose share is just what a limit allows
 // every pass is wrong.
 func TestLookingOftenAddsLittleError(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it only computes, for minutes with the race detector")
-	}
 	const share, looks, more, runs = 0.01, 20, 400, 3000
 	wrong := func(between Confidence) float64 {
 		random := rand.New(rand.NewPCG(5, 5))

@@ -1,9 +1,7 @@
 package measure
 
 import (
-	"os"
 	"testing"
-	"time"
 )
 
 func TestServersNameThreads(t *testing.T) {
@@ -16,22 +14,5 @@ func TestServersNameThreads(t *testing.T) {
 		if got := s.names(thread); got != want {
 			t.Errorf("%q serves the volume: %v, want %v", thread, got, want)
 		}
-	}
-}
-
-// TestServersUseCPUs: what a server of the volume uses stands in the context, and keeps nobody
-// from a CPU who is the machine's.
-func TestServersUseCPUs(t *testing.T) {
-	stop := StartSentinel(Servers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
-	defer stop()
-	c := StartContext(nil)
-	used := ownSeconds()
-	for began := time.Now(); time.Since(began) < 250*time.Millisecond; { // use a CPU, as far as there is one
-	}
-	used = ownSeconds() - used
-	got, took := c.Lap()
-	volume := got.CPU.Volume * took.Seconds() * float64(c.start.cpu.processors)
-	if volume < 0.8*used || volume > 1.2*used+0.01 {
-		t.Errorf("the server used %.3f s, and %.3f s are told", used, volume)
 	}
 }

@@ -32,9 +32,6 @@ func (e *endless) Read(to []byte) (int, error) {
 // TestMemory: whatever a server answers, what is kept of it is no more than was granted, but for
 // what the runtime takes besides.
 func TestMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it reads much, which takes minutes with the race detector")
-	}
 	const most = 16 << 20
 	for name, tt := range map[string]struct {
 		in   io.Reader

@@ -241,24 +241,6 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// TestAnswerOfTooManyThings: what answers at an address may be anything.
-func TestAnswerOfTooManyThings(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it only computes, for minutes with the race detector")
-	}
-	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"account_details":[{"stream_detail":[%s{}]}]}`, strings.Repeat("{},", 5_000_000))
-	}))
-	defer page.Close()
-	at, err := At(page.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "in account_details.stream_detail they need more than") {
-		t.Errorf("5,000,000 streams without a name: %v", err)
-	}
-}
-
 // TestLoginAtMaxConnections: the server closes the connection, mostly before a client has read why.
 func TestLoginAtMaxConnections(t *testing.T) {
 	if err := explainLogin(errors.New("write tcp: write: broken pipe")); !strings.Contains(err.Error(), "max_connections") {

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"testing"
 	"time"
-
-	"storebench/internal/slowvolume/slowtest"
 )
 
 // TestMain also makes the test binary a process that another test kills, where
@@ -19,7 +17,7 @@ func TestMain(m *testing.M) {
 		writeUntilKilled(dir)
 		return
 	}
-	os.Exit(slowtest.RunTogether(m.Run))
+	os.Exit(m.Run())
 }
 
 // killedAfter runs this test binary with an environment that makes it a writer,

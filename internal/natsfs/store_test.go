@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -221,6 +222,9 @@ func TestLastChecksumThenStore(t *testing.T) {
 }
 
 func TestLastChecksumUnreadable(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot move or remove an open file")
+	}
 	dir, cfg := t.TempDir(), StoreConfig{Name: "S"}
 	st, err := OpenStore(dir, cfg)
 	if err != nil {
@@ -235,7 +239,7 @@ func TestLastChecksumUnreadable(t *testing.T) {
 	}
 	defer func() { _ = st.Close() }()
 	if err := os.Remove(filepath.Join(dir, "msgs", "1.blk")); err != nil {
-		t.Skipf("an open file cannot be removed here: %v", err)
+		t.Fatal(err)
 	}
 	if _, err := st.LastChecksum(); err == nil || !strings.Contains(err.Error(), "1.blk") {
 		t.Errorf("checksum of a block that is gone: %v", err)

@@ -80,3 +80,6 @@ func TestLosses(t *testing.T) {
 		})
 	}
 }
+
+// orders is the stream of every store here.
+const orders = "$G > ORDERS"

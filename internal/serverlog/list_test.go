@@ -12,10 +12,7 @@ import (
 	"testing"
 )
 
-var (
-	update = flag.Bool("update", false, "write testdata/lines.txt anew, from the versions that its first line names")
-	other  = flag.String("nats-server", "", "the directory of a nats-server's source whose lines are compared with the list")
-)
+var update = flag.Bool("update", false, "write testdata/lines.txt anew, from the versions that its first line names")
 
 // listFile has every warning and error that nats-server's source logs, and each other line that a rule is of:
 // a letter for the level, a mark for each version that has it, who says it, its format, and what it is taken for.
@@ -213,22 +210,5 @@ func (s *Server) Warnf(format string, v ...any) { s.log.Warnf(format, v...) }
 	}
 	if e, _ := (logLine{Warning, server, "one: %v"}).meaning(); e.Kind != Other {
 		t.Errorf("a new line is taken for %s", e.Kind)
-	}
-}
-
-// TestOtherVersion names the lines of another version that the list does not have, for scripts/log-lines.sh.
-func TestOtherVersion(t *testing.T) {
-	if *other == "" {
-		t.Skip("-nats-server names no source")
-	}
-	lines, err := readSource(*other)
-	if err != nil {
-		t.Fatal(err)
-	}
-	known := readList(t).marks
-	for _, line := range slices.SortedFunc(maps.Keys(lines), func(a, b logLine) int { return strings.Compare(a.format, b.format) }) {
-		if e, text := line.meaning(); line.asked() && known[line] == "" {
-			t.Errorf("new in %s: [%s] %s (taken for %s)", filepath.Base(*other), line.level, text, e.Kind)
-		}
 	}
 }

@@ -41,17 +41,3 @@ func TestDiskAgreesWithArrays(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkDiskWriteCommit(b *testing.B) {
-	d, err := newDisk(1000*blockSize, true)
-	if err != nil {
-		b.Fatal(err)
-	}
-	p := bytes.Repeat([]byte{1}, blockSize)
-	b.SetBytes(blockSize)
-	for i := range b.N {
-		p[0] = byte(i)
-		d.writeAt(p, int64(i%1000)*blockSize)
-		d.commit()
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -14,6 +15,9 @@ import (
 
 // TestWorkUnderWay: what a live server does while a stream is read is neither left over nor lost.
 func TestWorkUnderWay(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot move or remove an open file")
+	}
 	remove := func(name string) func(string) error {
 		return func(stream string) error { return os.RemoveAll(filepath.Join(stream, name)) }
 	}
@@ -41,7 +45,7 @@ func TestWorkUnderWay(t *testing.T) {
 			if !done && bytes >= int64(len(large)) {
 				done = true
 				if err := test.work(filepath.Join(dir, "A", "streams", "S")); err != nil {
-					t.Skip(err) // Windows moves no open directory
+					t.Fatal(err)
 				}
 			}
 		}})
@@ -79,6 +83,9 @@ func TestBlocksMoveOn(t *testing.T) {
 // TestWriteUnderWay: a record that is cut short at the end, and at a later place when it is read again, is no damage.
 // One that is wrong is, also where each reading finds another.
 func TestWriteUnderWay(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot move or remove an open file")
+	}
 	one := make([]byte, minRecord-hashLength)
 	one[0] = minRecord
 	hash, err := newHash("S-1")
@@ -100,7 +107,7 @@ func TestWriteUnderWay(t *testing.T) {
 			if reads++; reads == 1 { // the first reading has the old file
 				plant(t, dir, map[string]string{"new": record + ends[1]})
 				if err := os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "1.blk")); err != nil {
-					t.Skip(err) // Windows replaces no open file
+					t.Fatal(err)
 				}
 			}
 		}

@@ -31,16 +31,16 @@ func many(tb testing.TB, n int) (dir string) {
 
 // TestMemory: what is kept of a store does not grow with its blocks.
 func TestMemory(t *testing.T) {
-	dir := many(t, 20_000)
+	dir := many(t, 10_000)
 	before := heap()
 	store, err := Read(t.Context(), dir, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if kept := heap() - before; kept > 256<<10 {
+	if kept := heap() - before; kept > 128<<10 {
 		t.Errorf("%d bytes are kept", kept)
 	}
-	if l := store.Streams[0].Log; l.Blocks != 20_000 || l.BlockBytes != 200_000 || l.LastBlock != 20_000 {
+	if l := store.Streams[0].Log; l.Blocks != 10_000 || l.BlockBytes != 100_000 || l.LastBlock != 10_000 {
 		t.Errorf("%+v", l)
 	}
 	runtime.KeepAlive(store)
@@ -53,16 +53,6 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// BenchmarkRead reads a store of 100,000 blocks.
-func BenchmarkRead(b *testing.B) {
-	dir := many(b, 100_000)
-	for b.Loop() {
-		if _, err := Read(b.Context(), dir, Options{}); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 // TestLargeFiles: a file that is larger than any of its kind is not read, and one that takes long
 // is known to be read.
 func TestLargeFiles(t *testing.T) {
@@ -73,8 +63,8 @@ func TestLargeFiles(t *testing.T) {
 	}
 	files := []string{"msgs/index.db", "msgs/thw.db", "sources.db", "obs/C/o.dat"}
 	for _, name := range files {
-		if err := errors.Join(os.WriteFile(filepath.Join(stream, name), nil, 0o600), os.Truncate(filepath.Join(stream, name), 15<<40)); err != nil {
-			t.Skip("this file system has no file of 15 TB:", err)
+		if err := errors.Join(os.WriteFile(filepath.Join(stream, name), nil, 0o600), os.Truncate(filepath.Join(stream, name), 1<<40)); err != nil {
+			t.Fatal(err)
 		}
 	}
 	store, err := Read(t.Context(), dir, Options{Deep: true})

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -371,13 +372,15 @@ func TestDamaged(t *testing.T) {
 // TestPace: blocks are read no faster than asked.
 func TestPace(t *testing.T) {
 	dir := many(t, 50) // of 10 bytes each
-	began := time.Now()
-	if store := read(t, dir, Options{Deep: true, MaxRead: 1000}); store.Deep.Blocks != 50 || store.Deep.Damaged != 50 {
-		t.Errorf("%+v", store.Deep)
-	}
-	if took := time.Since(began); took < 400*time.Millisecond {
-		t.Errorf("500 bytes at 1,000 bytes/s took %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		if store := read(t, dir, Options{Deep: true, MaxRead: 1000}); store.Deep.Blocks != 50 || store.Deep.Damaged != 50 {
+			t.Errorf("%+v", store.Deep)
+		}
+		if took := time.Since(began); took < 400*time.Millisecond {
+			t.Errorf("500 bytes at 1,000 bytes/s took %v", took)
+		}
+	})
 }
 
 // TestKilled: a state file that was not written at the end is seen to be outdated, and so

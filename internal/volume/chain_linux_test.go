@@ -1,9 +1,7 @@
 package volume
 
 import (
-	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -98,74 +96,6 @@ func TestKindOf(t *testing.T) {
 		if got := kindOf(filepath.Join(k.sys, "devices", test.dir)); got != test.kind {
 			t.Errorf("%s: %q, want %q", test.dir, got, test.kind)
 		}
-	}
-}
-
-// TestInspectAgreesWithTools compares what is told of real volumes with findmnt and lsblk.
-func TestInspectAgreesWithTools(t *testing.T) {
-	needMounts(t, "findmnt", "lsblk")
-	image := func(t *testing.T, mkfs string, size int64) string {
-		needMounts(t, mkfs)
-		image := plant(t, t.TempDir(), "image")
-		if err := os.Truncate(image, size); err != nil {
-			t.Fatal(err)
-		}
-		command(t, mkfs, "-q", image)
-		return mountAt(t, t.TempDir(), "-o", "loop", image)
-	}
-	for kind, mount := range map[string]func(t *testing.T) string{
-		"ext4":    func(t *testing.T) string { return image(t, "mkfs.ext4", 16<<20) },
-		"xfs":     func(t *testing.T) string { return image(t, "mkfs.xfs", 300<<20) },
-		"btrfs":   func(t *testing.T) string { return image(t, "mkfs.btrfs", 128<<20) },
-		"tmpfs":   func(t *testing.T) string { return mountTmpfs(t, t.TempDir()) },
-		"overlay": func(t *testing.T) string { return mountOverlay(t, image(t, "mkfs.ext4", 16<<20), "") },
-	} {
-		t.Run(kind, func(t *testing.T) {
-			dir := mount(t)
-			facts := inspect(t, dir)
-			var mounts struct {
-				FileSystems []struct {
-					Target, Source, FSType string
-					Number                 string `json:"maj:min"`
-					Size, Avail            int64
-				}
-			}
-			tell(t, &mounts, "findmnt", "-J", "-b", "-T", dir, "-o", "TARGET,SOURCE,FSTYPE,MAJ:MIN,SIZE,AVAIL")
-			m := mounts.FileSystems[0]
-			if facts.MountPoint != m.Target || facts.FileSystem != m.FSType || m.FSType != kind || facts.Number != m.Number || facts.SizeBytes != m.Size || facts.AvailableBytes != m.Avail {
-				t.Errorf("%+v, but findmnt has %+v", facts, m)
-			}
-			if kind == "tmpfs" || kind == "overlay" {
-				return // no device of its own
-			}
-			var devices struct {
-				BlockDevices []struct {
-					Name, Sched string
-					Number      string `json:"maj:min"`
-					Rota        bool
-					Logical     int64 `json:"log-sec"`
-					Physical    int64 `json:"phy-sec"`
-					Queue       int64 `json:"rq-size"`
-				}
-			}
-			tell(t, &devices, "lsblk", "-J", "-b", "-d", "-o", "NAME,MAJ:MIN,ROTA,SCHED,LOG-SEC,PHY-SEC,RQ-SIZE", m.Source)
-			b, d := devices.BlockDevices[0], facts.Device
-			if d.Name != b.Name || d.Number != b.Number || *d.Rotational != b.Rota || d.Scheduler != b.Sched || d.LogicalBlock != b.Logical || d.PhysicalBlock != b.Physical || d.QueueDepth != b.Queue {
-				t.Errorf("%+v, but lsblk has %+v", d, b)
-			}
-		})
-	}
-}
-
-// tell reads what a program of util-linux tells as JSON.
-func tell(t *testing.T, to any, name string, args ...string) {
-	t.Helper()
-	out, err := exec.CommandContext(t.Context(), name, args...).Output()
-	if err == nil {
-		err = json.Unmarshal(out, to)
-	}
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", name, err, out)
 	}
 }
 

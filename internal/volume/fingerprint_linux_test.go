@@ -8,33 +8,6 @@ import (
 	"testing"
 )
 
-// TestFingerprint: a file system is known again under another path, and a new one on the same
-// disk is another.
-func TestFingerprint(t *testing.T) {
-	made := func(uuid string) Fingerprint {
-		t.Helper()
-		p, err := FingerprintOf(mountAt(t, t.TempDir(), "-o", "loop", ext4Image(t, t.TempDir(), "-U", uuid)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	const first, second = "6d2a7c1e-0f5b-4d3a-9c8e-1b2f3a4d5e6f", "00000000-0000-4000-8000-000000000001"
-	was := made(first)
-	if was.UUID == "" {
-		t.Skip("this kernel tells no UUID (before Linux 6.9), and there is no udev")
-	}
-	if was.UUID != first {
-		t.Errorf("UUID %q, want %q", was.UUID, first)
-	}
-	if same, known := made(first).Same(was); !same || !known {
-		t.Errorf("the same file system: %v, %v", same, known)
-	}
-	if same, known := made(second).Same(was); same || !known {
-		t.Errorf("a new file system: %v, %v", same, known)
-	}
-}
-
 func TestSerials(t *testing.T) {
 	sys := t.TempDir()
 	for file, serial := range map[string]string{

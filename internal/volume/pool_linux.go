@@ -44,7 +44,11 @@ func quotaPools(dir string, device Device) []pool {
 	if err != nil || handle.Size() < subvolumeAt+8 {
 		return nil
 	}
-	group := filepath.Join(found[0], "../../qgroups", fmt.Sprint("0_", binary.NativeEndian.Uint64(handle.Bytes()[subvolumeAt:])))
+	return qgroupPools(filepath.Join(found[0], "../../qgroups", fmt.Sprint("0_", binary.NativeEndian.Uint64(handle.Bytes()[subvolumeAt:]))))
+}
+
+// qgroupPools returns the limits of the quota group with the given sysfs directory.
+func qgroupPools(group string) []pool {
 	figure := func(name string) int64 {
 		bytes, _ := strconv.ParseInt(linux.Text(filepath.Join(group, name)), 10, 64) // 0 without quotas
 		return bytes

@@ -258,32 +258,6 @@ func TestClearInterruptedIsFoundAgain(t *testing.T) {
 	}
 }
 
-func TestClearRefusesMountInside(t *testing.T) {
-	needMounts(t)
-	tests := map[string]func(t *testing.T, at string) string{
-		"another file system": mountTmpfs,
-		"a bind mount of the same": func(t *testing.T, at string) string {
-			return mountAt(t, at, "--bind", t.TempDir())
-		},
-	}
-	for name, mount := range tests {
-		t.Run(name, func(t *testing.T) {
-			s := createScratch(t, t.TempDir(), "run")
-			inner := mount(t, filepath.Join(s.Path, "round", "mounted"))
-			precious := plant(t, inner, "precious")
-			if err := s.Release(); err != nil {
-				t.Fatal(err)
-			}
-			if err := Clear(within(t), s.Path, Asked{}); !errors.Is(err, ErrMountInside) {
-				t.Errorf("clear: %v, want %v", err, ErrMountInside)
-			}
-			if !exists(precious) || !exists(filepath.Join(s.Path, MarkerName)) {
-				t.Error("what is mounted, or the marker, is gone")
-			}
-		})
-	}
-}
-
 func TestOpenBelow(t *testing.T) {
 	dir := t.TempDir()
 	c := startChild(t, "open", filepath.Join(dir, "file"))

@@ -3,7 +3,6 @@ package volume
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"storebench/internal/slowvolume/slowtest"
 )
 
 // childTask names, in the environment, what the test binary does when a test
@@ -95,73 +92,9 @@ func (c *child) kill() {
 
 // within bounds a test that would otherwise wait for ever.
 func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// needMounts skips a test that mounts something where that is impossible, or where one of
-// the programs is missing that it needs for that.
-func needMounts(t *testing.T, programs ...string) {
-	t.Helper()
-	if os.Getuid() != 0 {
-		slowtest.Need(t, "loop", errors.New("mounting needs root"))
-	}
-	_, err := os.Stat("/dev/loop-control")
-	slowtest.Need(t, "loop", err)
-	for _, program := range programs {
-		_, err := exec.LookPath(program)
-		slowtest.Need(t, "loop", err)
-	}
-}
-
-func command(t *testing.T, name string, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-// mountAt mounts on dir, which is made, until the test ends.
-func mountAt(t *testing.T, dir string, args ...string) string {
-	t.Helper()
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	command(t, "mount", append(args, dir)...)
-	t.Cleanup(func() {
-		if exec.Command("umount", dir).Run() != nil {
-			command(t, "umount", "-l", dir)
-		}
-	})
-	return dir
-}
-
-func mountTmpfs(t *testing.T, dir string) string {
-	t.Helper()
-	return mountAt(t, dir, "-t", "tmpfs", "-o", "size=64m", "tmpfs")
-}
-
-// ext4Image makes an image of 16 MiB in dir.
-func ext4Image(t *testing.T, dir string, args ...string) string {
-	t.Helper()
-	needMounts(t, "mkfs.ext4")
-	image := filepath.Join(dir, "image")
-	if err := os.WriteFile(image, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(image, 16<<20); err != nil {
-		t.Fatal(err)
-	}
-	command(t, "mkfs.ext4", append(args, "-q", "-F", image)...)
-	return image
-}
-
-// mountExt4 mounts a fresh image with the options on a directory of the name.
-func mountExt4(t *testing.T, name, options string) string {
-	t.Helper()
-	image := ext4Image(t, t.TempDir())
-	return mountAt(t, filepath.Join(t.TempDir(), name), "-o", options, image)
 }
 
 // plant writes a file and the directories above it.

@@ -12,8 +12,7 @@ import (
 )
 
 // Program is a nats-server of the version that this module depends on. It is built
-// once in a process, in the directory for temporary files; with -short the test is
-// skipped.
+// once in a process, in the directory for temporary files.
 func Program(t testing.TB) string {
 	t.Helper()
 	return built(t, linked)
@@ -34,9 +33,6 @@ func Release(t testing.TB, version string) string {
 
 func built(t testing.TB, build func() (string, error)) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it builds nats-server")
-	}
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)

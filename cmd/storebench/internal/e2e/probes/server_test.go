@@ -46,7 +46,7 @@ func repeatLine(line string) string {
 func TestServerOnVolumeNeverStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
-	sabotage(t, env, "server-0", "exec sleep 1000")
+	sabotage(t, env, "/server-0", "exec sleep 1000")
 	r := metric(t, run(t, newProbe(t, "raft-propose", "form-bound=15s"), env), "cluster_formed")
 	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
@@ -70,7 +70,7 @@ func TestNoServerStarts(t *testing.T) {
 // A crash is attributed to the volume only if the server on the volume alone crashes.
 func TestServerCrashes(t *testing.T) {
 	t.Parallel()
-	for pattern, wantVolume := range map[string]bool{"server-0": true, "server-1": false, ".": false} {
+	for pattern, wantVolume := range map[string]bool{"/server-0": true, "/server-1": false, ".": false} {
 		t.Run(pattern, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			sabotage(t, env, pattern, "exit 2")
@@ -123,7 +123,7 @@ func children(t *testing.T, argument string) (pids []int) {
 // A logged pause counts only if that server stores on the volume.
 func TestLoggedPause(t *testing.T) {
 	t.Parallel()
-	for server, want := range map[string]bool{"server-0": true, "server-1": false} {
+	for server, want := range map[string]bool{"/server-0": true, "/server-1": false} {
 		t.Run(server, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), 2*time.Second)
 			sabotage(t, env, server, repeatLine(slowLine))
@@ -139,7 +139,7 @@ func TestLoggedPause(t *testing.T) {
 func TestServerResourceLimit(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), 500*time.Millisecond)
-	sabotage(t, env, "server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
+	sabotage(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
 	if _, err := newProbe(t, "raft-propose").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
 		t.Errorf("got %v, want EFBIG", err)
 	}
@@ -191,6 +191,17 @@ func checkParts(t *testing.T, measured []measure.Measurement) {
 	for server, bytes := range whole {
 		if math.Abs(parts[server]-bytes) > 1 {
 			t.Errorf("%s: the parts are %.0f bytes together, the peak %.0f", server, parts[server], bytes)
+		}
+	}
+}
+
+// The linked-in server is asked for state writes and snapshots while messages are published.
+func TestRaftStallMaintenance(t *testing.T) {
+	t.Parallel()
+	measured := run(t, newProbe(t, "raft-stall", "rate=50"), newEnv(t, t.TempDir(), 12*time.Second))
+	for _, name := range []string{"full_state", "stream_snapshot", "meta_snapshot", "raftz"} {
+		if !has(measured, name) {
+			t.Errorf("%s was not measured", name)
 		}
 	}
 }

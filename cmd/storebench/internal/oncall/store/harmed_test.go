@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -383,6 +384,9 @@ func entries(stream string, sizes []int) func(nats.JetStreamContext) error {
 
 // TestPurgeOfRaftLog: a log that a snapshot takes away while it is read is not lost.
 func TestPurgeOfRaftLog(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot move or remove an open file")
+	}
 	dir := t.TempDir()
 	served(t, dir, "", entries("S-R3F-A", []int{5000}))
 	account := filepath.Join(dir, "jetstream", "$G")
@@ -395,7 +399,7 @@ func TestPurgeOfRaftLog(t *testing.T) {
 		if old := filepath.Join(dir, "old"); !done && bytes > 5000 {
 			done = true
 			if err := errors.Join(os.Rename(msgs, old), os.Mkdir(msgs, 0o700), os.Remove(filepath.Join(old, "1.blk"))); err != nil {
-				t.Skip(err) // Windows moves no open directory
+				t.Fatal(err)
 			}
 		}
 	}})

@@ -1,0 +1,26 @@
+//go:build e2e && linux
+
+package monitor
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// TestAnswerOfTooManyThings: what answers at an address may be anything.
+func TestAnswerOfTooManyThings(t *testing.T) {
+	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"account_details":[{"stream_detail":[%s{}]}]}`, strings.Repeat("{},", 5_000_000))
+	}))
+	defer page.Close()
+	at, err := At(page.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "in account_details.stream_detail they need more than") {
+		t.Errorf("5,000,000 streams without a name: %v", err)
+	}
+}
