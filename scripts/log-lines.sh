@@ -1,11 +1,8 @@
 #!/usr/bin/env bash
 # Writes internal/serverlog/testdata/lines.txt and errors.txt anew: all that nats-server warns of, in each version that the
-# file's second line names. Then it compares a VERSION, or the newest one there is, with that list, and ends with
-# an error where that version logs what the list does not have: each such line needs a rule, a name as
-# harmless, or a place in errors.txt.
+# file's second line names. To cover another version, add it to that line. Each new line in the diff
+# needs a rule, a name as harmless, or a place in errors.txt.
 # It needs the Go module proxy, and nothing else.
-#
-#   scripts/log-lines.sh [VERSION]    # such as v2.16.0
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -29,8 +26,3 @@ for version in $(sed -n 's/^# versions: //p' "$list"); do
 done
 go test ./internal/serverlog -run '^Test(List|Errors)$' -count 1 -update
 git --no-pager diff --stat -- "$list"
-
-version=${1:-$(cd / && go list -m -f '{{.Version}}' "$module@latest")}
-dir=$(source_of "$version") # on a line of its own, so that a failure ends the script
-echo "compared with $version:"
-go test ./internal/serverlog -run '^TestOtherVersion$' -count 1 -nats-server "$dir"

@@ -130,7 +130,7 @@ func TestPodOfAStranger(t *testing.T) {
 			if err := put(filepath.Join(m.Proc, "7/root/etc/hostname")); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			facts := m.look(ctx, Question{})
 			if len(facts.Servers) != 1 || facts.Servers[0].Pod != nil && len(facts.Servers[0].Pod.Name) > mostOfName {

@@ -66,7 +66,7 @@ var theSentinel atomic.Pointer[sentinel]
 
 // StartSentinel begins to watch what is withheld from this process, what the servers of its
 // volumes use, and how long the volumes' devices take, for all contexts that are sampled from now on.
-// It returns a function that ends it. It costs about 3 % of a CPU (BenchmarkSentinel). A second call
+// It returns a function that ends it. It costs about 3 % of a CPU. A second call
 // while one watches does nothing.
 func StartSentinel(of Servers, devices []string) (stop func()) {
 	source := thisMachine()

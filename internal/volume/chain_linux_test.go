@@ -163,3 +163,11 @@ func TestDmsetupThatHangs(t *testing.T) {
 		t.Errorf("%d were started", len(runs))
 	}
 }
+
+func TestRAMDiskIsNotPersistent(t *testing.T) {
+	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
+	k.plantDevice(t, "251:0", "virtual/block/zram0")
+	if got := (descent{nil, k}).diskGround(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != NotPersistent {
+		t.Errorf("got %+v, want %s", got, NotPersistent)
+	}
+}

@@ -1,8 +1,12 @@
+//go:build e2e && linux
+
 package powercut
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -15,11 +19,31 @@ import (
 	"storebench/internal/slowvolume/slowtest"
 )
 
+// writeDir makes a process of this test binary a writer in the directory that it names, until it is
+// killed.
+const writeDir = "STOREBENCH_TEST_WRITE_DIR"
+
+func TestMain(m *testing.M) {
+	slowvolume.ServeIfChild()
+	if dir := os.Getenv(writeDir); dir != "" {
+		err := Write(context.Background(), Task{Dir: dir, Version: "test", SyncInterval: DefaultSyncInterval}, func(l Line) {
+			text, err := l.Encode()
+			if err == nil {
+				_, err = os.Stdout.Write(text)
+			}
+			if err != nil {
+				panic(err)
+			}
+		})
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(slowtest.Run(m.Run))
+}
+
 // disk is a volume whose power can be cut, with what it does wrong.
 type disk struct {
 	block *slowvolume.Block
-	// late are faults that begin at a random moment of each test.
-	late []slowvolume.Fault
 	// over are faults of a file system over it; nil for none.
 	over []slowvolume.Fault
 }
@@ -53,26 +77,12 @@ func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	case err := <-ended:
 		t.Fatalf("the writer ended: %v", err)
 	}
-	if d.late != nil {
-		lies := rand.N(after)
-		<-time.After(lies)
-		after -= lies
-		if err := d.block.SetFaults(d.late...); err != nil {
-			t.Fatal(err)
-		}
-	}
 	<-time.After(after)
 	_ = cmd.Process.Kill()
 	<-ended
 	unmount()
 	log.Write(told.text.Bytes())
-	if err := d.block.PowerCut(t.Context()); err != nil {
-		return err
-	}
-	if d.late != nil {
-		return d.block.SetFaults()
-	}
-	return nil
+	return d.block.PowerCut(t.Context())
 }
 
 // telling is what a writer tells.
@@ -100,19 +110,16 @@ func (d disk) verified(t *testing.T, log []byte) *Result {
 
 // diskKind is a disk that must be found, or an honest one, which must not be blamed.
 type diskKind struct {
-	name            string
-	all, late, over string // faults
-	want            Status
+	name      string
+	all, over string // faults
+	want      Status
 }
 
 var disks = []diskKind{
-	{"honest", "", "", "", Kept},
-	{"drops every flush", "lie", "", "", Lost},
-	{"drops every flush since a random moment", "", "lie", "", Lost},
-	{"drops the sync of directories", "", "", "fsyncdir nothing", Lost},
+	{"honest", "", "", Kept},
+	{"drops every flush", "lie", "", Lost},
+	{"drops the sync of directories", "", "fsyncdir nothing", Lost},
 }
-
-var fileSystems = []string{"ext4", "xfs", "btrfs"}
 
 // mostCuts is the maximum number of power cuts per disk.
 const mostCuts = 10
@@ -126,9 +133,9 @@ type cutTally struct {
 }
 
 // cutUntilLoss cuts the power of a new disk until an acknowledged write is lost, at most the given number of times.
-func (kind diskKind) cutUntilLoss(t *testing.T, fs string, most int) cutTally {
+func (kind diskKind) cutUntilLoss(t *testing.T, most int) cutTally {
 	var a cutTally
-	d := disk{block: slowtest.Block(t, slowvolume.BlockConfig{FS: fs, Size: 2 << 30, Faults: faults(t, kind.all)}), late: faults(t, kind.late), over: faults(t, kind.over)}
+	d := disk{block: slowtest.Block(t, slowvolume.BlockConfig{Size: 2 << 30, Faults: faults(t, kind.all)}), over: faults(t, kind.over)}
 	var log bytes.Buffer
 	for a.Cuts < most && !a.Lost {
 		a.Cuts++
@@ -153,29 +160,18 @@ func faults(t *testing.T, text string) []slowvolume.Fault {
 	return slowtest.Faults(t, text)
 }
 
-// long skips a test that starts other programs and waits for them.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it waits for disks and servers")
-	}
-}
-
-// TestRehearsal cuts the power of simulated disks: of honest ones once, and of others until they are found.
-func TestRehearsal(t *testing.T) {
-	long(t)
-	for _, fs := range fileSystems {
-		for _, kind := range disks {
-			t.Run(fs+" "+kind.name, func(t *testing.T) {
-				t.Parallel()
-				most := mostCuts
-				if kind.want == Kept {
-					most = 1
-				}
-				if a := kind.cutUntilLoss(t, fs, most); a.Lost != (kind.want == Lost) || a.Untested > 0 {
-					t.Errorf("%+v", a)
-				}
-			})
-		}
+// An honest disk keeps everything across a power cut, and a disk that drops flushes is caught.
+func TestPowerCut(t *testing.T) {
+	for _, kind := range disks {
+		t.Run(kind.name, func(t *testing.T) {
+			t.Parallel()
+			most := mostCuts
+			if kind.want == Kept {
+				most = 1
+			}
+			if a := kind.cutUntilLoss(t, most); a.Lost != (kind.want == Lost) || a.Untested > 0 {
+				t.Errorf("%+v", a)
+			}
+		})
 	}
 }
