@@ -64,8 +64,14 @@ func TestAccountRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
-		ctx, stop := context.WithTimeout(t.Context(), time.Second)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
+		go func() { // a forbidden request gets no reply, so end it once the server has objected
+			for client.nc.LastError() == nil && ctx.Err() == nil {
+				time.Sleep(time.Millisecond)
+			}
+			stop()
+		}()
 		if _, _, err := client.Streams(ctx, false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", user, err, want)
 		}
