@@ -1,3 +1,5 @@
+//go:build e2e && linux
+
 package workload
 
 import (
@@ -28,7 +30,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(slowtest.RunTogether(m.Run))
+	os.Exit(slowtest.Run(m.Run))
 }
 
 // counts are what a server stores.
@@ -39,9 +41,6 @@ func (s Server) counts() counts { return counts{len(s.Streams), s.consumers(), s
 // TestCluster: of three real servers with known streams and consumers, which are not the same on each, all that can be
 // asked tells exact counts.
 func TestCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs a real cluster")
-	}
 	c, dirs := formed(t)
 	nc, err := c.Connect(0, false)
 	if err != nil {
