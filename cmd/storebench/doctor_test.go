@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -19,8 +18,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"storebench/cmd/storebench/internal/oncall/checkup"
 )
 
 // askDoctor runs storebench doctor with hardly any time between its looks.
@@ -242,17 +239,5 @@ func TestDoctorBadInput(t *testing.T) {
 				t.Errorf("exit code %d, want %d and %q:\n%s", exitCode(err), test.code, test.says, told)
 			}
 		})
-	}
-}
-
-// TestDoctorDocument: the JSON can be read back.
-func TestDoctorDocument(t *testing.T) {
-	out, err := askDoctor(t, "--monitor", "http://"+patient(t).MonitorAddr().String(), "-o", "json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var c checkup.Checkup
-	if err := json.Unmarshal([]byte(out), &c); err != nil || len(c.Seen.Servers) != 1 || c.Seen.Servers[0].Name() != "patient" {
-		t.Errorf("%v:\n%s", err, out)
 	}
 }

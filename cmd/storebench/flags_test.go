@@ -1,24 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 )
-
-// executeRoot runs the command line in this process and returns its stdout.
-func executeRoot(t *testing.T, args ...string) (string, error) {
-	t.Helper()
-	var out bytes.Buffer
-	root := newRoot()
-	root.SetArgs(args)
-	root.SetOut(&out)
-	err := root.ExecuteContext(t.Context())
-	return out.String(), err
-}
 
 func TestFlagNotation(t *testing.T) {
 	for _, test := range []struct {
@@ -80,6 +68,17 @@ func TestBadInput(t *testing.T) {
 		"check --role boss":                       "leader, follower or all",
 		"check --min-free some":                   "such as 1GiB",
 		"check --memory-limit 8GiB":               "incident-catchup",
+		"check --min-free 100%":                   "between 0% and 100%",
+		"check --probe=":                          "expected a probe",
+		"check --target=":                         "is given as",
+		"check --set block-write":                 "PROBE.PARAMETER=VALUE",
+		"check --label novalue":                   "KEY=VALUE",
+		"check --start-at 12:00":                  "such as +30s",
+		"check --threshold fsync.pp99<5ms":        "did you mean p99?",
+		"check --fail-on-regression 20%":          "--baseline",
+		"bench --threshold fsync.p99<10ms":        "storebench check",
+		"bench --io-semaphore 4,16 --probe fsync": "has no effect",
+		"bench --vary concurrency":                "NAME=VALUE",
 		"plan --baseline old.json":                "storebench check",
 		"plan --concurrency 1":                    "lower --streams",
 		"plan --dimension rats":                   "rate, size",

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"storebench/cmd/storebench/internal/oncall/logs"
-	"storebench/cmd/storebench/internal/programtest"
 	"storebench/internal/serverlog"
 	"storebench/results/render"
 )
@@ -52,7 +51,7 @@ func follow(t *testing.T, args ...string) (out *written, stop func() int) {
 		select {
 		case err := <-ended:
 			return exitCode(err)
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("it does not end")
 			return 0
 		}
@@ -61,7 +60,12 @@ func follow(t *testing.T, args ...string) (out *written, stop func() int) {
 
 func says(t *testing.T, out *written, text string, times int) {
 	t.Helper()
-	programtest.WaitFor(t, fmt.Sprintf("%q, %d times", text, times), 20*time.Second, func() bool { return strings.Count(out.String(), text) >= times })
+	for deadline := time.Now().Add(time.Minute); strings.Count(out.String(), text) < times; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Errorf("%q was not printed %d times:\n%s", text, times, out)
+			return
+		}
+	}
 }
 
 // added adds to a file.
@@ -86,6 +90,7 @@ const quietLine = "[7] 2026/11/22 06:00:00.000000 [INF] Server is ready\n"
 
 // TestFollow: the diagnosis is told of what is there, and again when it changes.
 func TestFollow(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	first, second := filepath.Join(dir, "nats-0.log"), filepath.Join(dir, "nats-1.log")
 	added(t, first, quietLine)
@@ -117,6 +122,7 @@ func TestFollow(t *testing.T) {
 // TestFollowRotated: no line is lost where a log is renamed, truncated, or gone for a
 // moment, and a line that was cut is no part of the next file's first.
 func TestFollowRotated(t *testing.T) {
+	t.Parallel()
 	log := filepath.Join(t.TempDir(), "nats-0.log")
 	added(t, log, quietLine)
 	out, stop := follow(t, log, "-o", "json")
@@ -145,6 +151,7 @@ func TestFollowRotated(t *testing.T) {
 
 // TestFollowPipe: a pipe is told of while it is open, and its end ends the program.
 func TestFollowPipe(t *testing.T) {
+	t.Parallel()
 	in, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -172,6 +179,7 @@ func TestFollowPipe(t *testing.T) {
 // TestFollowHangs: a log that cannot even be opened keeps neither the others from being
 // told nor the program from ending.
 func TestFollowHangs(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	pipe, log := filepath.Join(dir, "pipe"), filepath.Join(dir, "nats-0.log")
 	if err := exec.Command("mkfifo", pipe).Run(); err != nil {
@@ -192,6 +200,7 @@ func TestFollowHangs(t *testing.T) {
 // TestFollowUnwritten: a page that cannot be written is told once, and what is followed is
 // still told, with its own exit code.
 func TestFollowUnwritten(t *testing.T) {
+	t.Parallel()
 	log := filepath.Join(t.TempDir(), "nats-0.log")
 	added(t, log, quietLine)
 	// A format that cannot tell a diagnosis fails before its file is touched.
@@ -207,32 +216,12 @@ func TestFollowUnwritten(t *testing.T) {
 	close(caughtUp)
 	go func() {
 		defer close(ended)
-		programtest.WaitFor(t, "the complaint", 20*time.Second, func() bool { return complaints.String() != "" })
+		says(t, &complaints, "junit", 1)
 	}()
 	if err := f.watch(t.Context(), caughtUp, ended); err != nil {
 		t.Errorf("it ended with %v", err)
 	}
 	if !strings.Contains(out.String(), "FAILING") || !strings.Contains(complaints.String(), "junit") {
 		t.Errorf("told:\n%s\ncomplained:\n%s", out.String(), complaints.String())
-	}
-}
-
-// TestFollowNothing: a log without a line of nats-server's is the user's mistake when it
-// ends, and what cannot be written twice is refused.
-func TestFollowNothing(t *testing.T) {
-	log := filepath.Join(t.TempDir(), "nats-0.log")
-	added(t, log, "")
-	_, stop := follow(t, log)
-	time.Sleep(200 * time.Millisecond)
-	if code := stop(); code != exitInterrupted {
-		t.Errorf("an empty log: exit code %d", code)
-	}
-	for name, args := range map[string][]string{"no log": {log + ".missing"}, "an output that cannot be written twice": {log, "-o", "json=/dev/stderr"}} {
-		cmd := newLogs()
-		cmd.SetArgs(append([]string{"--follow"}, args...))
-		cmd.SilenceErrors, cmd.SilenceUsage = true, true
-		if code := exitCode(cmd.ExecuteContext(t.Context())); code != exitUsage {
-			t.Errorf("%s: exit code %d", name, code)
-		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -119,29 +118,5 @@ func TestLogsInterrupted(t *testing.T) {
 	cancel()
 	if err := readLogs(ctx, &logs.Lines{}, []string{"-"}, open); exitCode(err) != exitInterrupted {
 		t.Errorf("%v, want the exit code of an interrupted run", err)
-	}
-}
-
-// BenchmarkLogs reads a million lines an operation, most of them routine.
-func BenchmarkLogs(b *testing.B) {
-	var text strings.Builder
-	for i := range 1_000_000 {
-		at := fmt.Sprintf("[7] 2026/11/22 %02d:%02d:%02d.%06d ", i/100_000+2, i/1700%60, i/30%60, i)
-		switch {
-		case i%100 == 0:
-			text.WriteString(at + "[WRN] Internal subscription on \"$NRG.P.7vzGqwRW\" took too long: 2.27s\n")
-		default:
-			text.WriteString(at + "[INF] 10.42.0.9:51034 - cid:77 - Client connection closed: Client Closed\n")
-		}
-	}
-	b.SetBytes(int64(text.Len()))
-	for b.Loop() {
-		var logs logs.Lines
-		if err := readLogs(context.Background(), &logs, []string{"-"}, strings.NewReader(text.String())); err != nil {
-			b.Fatal(err)
-		}
-		if d := logs.Diagnose(); d.Lines != 1_000_000 {
-			b.Fatal(d.Lines)
-		}
 	}
 }

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"storebench/internal/powercut"
@@ -38,4 +40,16 @@ func TestPowercutPage(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestPowercutLogTimeout checks that the test ends when nothing reads its log.
+func TestPowercutLogTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unread, log := io.Pipe()
+		defer unread.Close()
+		began := time.Now()
+		if err := tellWitness(log, powercut.Line{Test: "a"}); err == nil || time.Since(began) != witnessWait {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
 }

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,26 +14,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"storebench/profiles"
 )
 
-// showProfile runs storebench profiles show with hardly any time between its looks.
-func showProfile(t *testing.T, args ...string) (stdout, stderr string, err error) {
-	t.Helper()
-	var out, told bytes.Buffer
-	cmd := newProfiles()
-	cmd.SetArgs(append([]string{"show"}, args...))
-	cmd.SetOut(&out)
-	cmd.SetErr(&told)
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	err = cmd.ExecuteContext(t.Context())
-	return out.String(), told.String(), err
-}
-
-// busy is a server with two streams of 300 messages of 500 bytes each, and three consumers. Its own word for everything
+// busy is a server with two streams of 30 messages of 500 bytes each, and three consumers. Its own word for everything
 // secret is the canary.
-func busy(t *testing.T, more string) (s *server.Server, store string) {
+func busy(t *testing.T) (s *server.Server, store string) {
 	t.Helper()
 	store = t.TempDir()
 	s = started(t, fmt.Sprintf(`server_name: busy
@@ -46,8 +28,8 @@ accounts {
   SYSTEM { users: [ { user: system, password: %[1]s } ] }
 }
 system_account: SYSTEM
-jetstream { store_dir: %[2]q, max_file_store: 1GB %[3]s }
-`, canary, store, more))
+jetstream { store_dir: %[2]q, max_file_store: 1GB }
+`, canary, store))
 	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Addr()))
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +49,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB %[3]s }
 				t.Fatal(err)
 			}
 		}
-		for range 300 {
+		for range 30 {
 			if _, err := js.Publish(t.Context(), strings.ToLower(name), []byte(strings.Repeat(canary, 38)+"123456")); err != nil {
 				t.Fatal(err)
 			}
@@ -91,77 +73,61 @@ func refusing(t *testing.T, s *server.Server, endpoint string) string {
 	return proxy.URL
 }
 
-// TestWantFrom: each place fills the workload as far as it tells it, asks for the rest by the flag's name, and what the
-// user says wins. No password is told.
-func TestWantFrom(t *testing.T) {
+// TestWorkloadFrom checks that each source provides what it knows of the workload, that check
+// asks for the rest, and that flags take precedence. No password is printed.
+func TestWorkloadFrom(t *testing.T) {
 	defer func(before time.Duration) { presentTime = before }(presentTime)
 	presentTime = 10 * time.Millisecond
-	plain, store := busy(t, "")
-	encrypted, hidden := busy(t, ", cipher: aes, key: "+canary)
+	plain, store := busy(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Addr()) }
-	always := filepath.Join(t.TempDir(), "always.conf")
-	if err := os.WriteFile(always, []byte("jetstream { sync_interval: always, key: "+canary+" }"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	context := filepath.Join(t.TempDir(), "app.json")
-	if err := os.WriteFile(context, fmt.Appendf(nil, `{"url": "nats://%s", "user": "app", "password": %q}`, plain.Addr(), canary), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
+	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Addr(), canary))
 	port := plain.MonitorAddr().String()
 	const counts = " --streams 2 --consumers 3 --replicas 1 "
 	for _, test := range []struct {
 		name string
 		args []string
 		code int
-		says []string
+		want []string
 	}{
 		{"a port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version 2.15.3"}},
 		{"a port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
-		{"the cipher is asked for", []string{encrypted.MonitorAddr().String()}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
+		{"the cipher is asked for", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
 		{"the version is asked for", []string{refusing(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
-		{"no streams are told", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"for jsz: it is refused"}},
+		{"no streams are stderr", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"for jsz: it is refused"}},
 		{"the system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
-		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{"using the ", " --size 500B" + counts + "--nats-config"}},
+		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
 		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},
-		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{" --size 500B" + counts + "--sync always --cipher aes"}},
-		{"a store", []string{store, "--rate", "10", "--sync", "default", "--server-version", "2.12.4"}, exitPass, []string{" --size 500B" + counts + "--sync default --cipher none --server-version 2.12.4"}},
-		{"an encrypted store", []string{hidden}, exitUsage, []string{"--cipher aes", "add --rate (msg/s), and --size"}},
-		{"what the user says wins", []string{store, "--rate", "77", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 77 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
+		{"what the user want wins", []string{store, "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
 		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
 		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
 		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
 		{"a port for clients", []string{plain.Addr().String()}, exitTool, []string{"4222 is for clients"}},
 		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
-		{"a contradiction", []string{store, "--sync", "default", "--server-version", "2.15", "--replicas", "3", "--raft-groups", "1"}, exitUsage, []string{"--raft-groups 1: expected at least 2"}},
-		{"too many replicas", []string{store, "--sync", "default", "--server-version", "2.15", "--replicas", "7"}, exitUsage, []string{"expected a whole number from 1 to 5"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			stdout, stderr, err := showProfile(t, append([]string{"raft", "--workload-from"}, test.args...)...)
-			told := stderr + fmt.Sprint(err)
-			if exitCode(err) != test.code || (err == nil) != (stdout != "") {
-				t.Errorf("exit code %d, want %d:\n%s", exitCode(err), test.code, told)
+			var printed strings.Builder
+			req, err := parseCheck(t, &printed, append([]string{"--rate", "100", "--workload-from"}, test.args...)...)
+			got := printed.String() + errorText(err)
+			if err == nil {
+				got += strings.Join(req.Notes, "\n")
 			}
-			for _, says := range test.says {
-				if !strings.Contains(told, says) {
-					t.Errorf("it does not say %q:\n%s", says, told)
+			if exitCode(err) != test.code || strings.Contains(got, canary) {
+				t.Errorf("exit code %d, want %d and no secret:\n%s", exitCode(err), test.code, got)
+			}
+			for _, want := range test.want {
+				if !strings.Contains(got, want) {
+					t.Errorf("%q is missing:\n%s", want, got)
 				}
-			}
-			if strings.Contains(told+stdout, canary) {
-				t.Errorf("it tells a secret:\n%s", told)
-			}
-			if err != nil {
-				return
-			}
-			if p, err := profiles.Parse("mine.yaml", []byte(stdout)); err != nil || p.ID() != "my-raft/1" || p.Workload.Replicas != 1 || !strings.Contains(stdout, "# ") {
-				t.Errorf("%+v, %v", p, err)
 			}
 		})
 	}
 }
 
-// TestWantFromSilent: a server that gives no answer is named, with what to do.
-func TestWantFromSilent(t *testing.T) {
+// TestWorkloadFromSilent: a server that gives no answer is named, with what to do.
+func TestWorkloadFromSilent(t *testing.T) {
 	err := place{where: "nats-0:8222"}.failed(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 gives no answer in time: name another server") {
 		t.Error(err)

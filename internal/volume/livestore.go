@@ -22,6 +22,11 @@ const (
 	maxDepth   = 2     // below the mount point
 )
 
+// StoreSearchRoot is set only by tests, which share their file system with other JetStream
+// servers. If it is not empty, LiveStores treats it as the mount point and ignores open files.
+// No flag or environment variable of the shipped binary may set it.
+var StoreSearchRoot string
+
 // Guard is what was found of JetStream stores that a run would disturb.
 type Guard struct {
 	Stores []LiveStore `json:"stores,omitempty"`
@@ -54,8 +59,10 @@ func LiveStores(ctx context.Context, dir string) (Guard, error) {
 	}
 	begin := time.Now()
 	s := search{ctx: ctx, seen: make(map[string]bool)}
-	if err := s.openFiles(path); err != nil {
-		return Guard{}, err
+	if StoreSearchRoot == "" {
+		if err := s.openFiles(path); err != nil {
+			return Guard{}, err
+		}
 	}
 	s.directories(path)
 	s.tellUnread()
@@ -107,6 +114,7 @@ func (s *search) directories(path string) {
 	if err != nil {
 		s.blind("the mount point of %s is unknown: stores elsewhere on the volume were not looked for: %v", path, err)
 	}
+	around.mount = cmp.Or(StoreSearchRoot, around.mount)
 	s.around = around
 	for at := path; ; at = filepath.Dir(at) {
 		s.visit(at)

@@ -1,0 +1,139 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// workflowStep is a part of the workflow's job.
+type workflowStep struct{ Name, Uses, Run, If string }
+
+func workflowSteps(t *testing.T) (steps []workflowStep) {
+	t.Helper()
+	var workflow struct {
+		Name string
+		On   map[string]any
+		Env  map[string]string
+		Jobs map[string]struct {
+			RunsOn string `yaml:"runs-on"`
+			Steps  []workflowStep
+		}
+	}
+	readYAML(t, filepath.Join(repositoryRoot, "deploy", "github-actions.yaml"), &workflow)
+	for _, job := range workflow.Jobs {
+		steps = append(steps, job.Steps...)
+	}
+	return steps
+}
+
+// TestAction runs the action's steps as GitHub does, with a release that is there or not, and a program that says what it
+// was asked.
+func TestAction(t *testing.T) {
+	var action struct {
+		Runs struct{ Steps []workflowStep }
+	}
+	readYAML(t, filepath.Join(repositoryRoot, "action.yml"), &action)
+	dir := t.TempDir()
+	run := func(name string, env ...string) (string, error) {
+		at := slices.IndexFunc(action.Runs.Steps, func(s workflowStep) bool { return s.Name == name })
+		if at < 0 {
+			t.Fatalf("no step is named %s", name)
+		}
+		step := exec.Command("bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", action.Runs.Steps[at].Run)
+		step.Env = append(os.Environ(), append(env, "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"), "RUNNER_TEMP="+dir, "RUNNER_OS=Linux", "RUNNER_ARCH=X64",
+			"GITHUB_OUTPUT="+filepath.Join(dir, "output"), "GITHUB_STEP_SUMMARY="+filepath.Join(dir, "summary"))...)
+		out, err := step.CombinedOutput()
+		return string(out), err
+	}
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("gh", "#!/bin/sh\nexit 1\n")
+	if out, err := run("get storebench", "REF=v1.2.3", "REPOSITORY=owner/storebench", "IMAGE="); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || string(output) != "source=true\n" {
+		t.Errorf("without a release the outputs are %q, %v", output, err)
+	}
+	write("storebench/storebench", "#!/bin/sh\nfor a; do echo \"<$a>\"; case $a in *=*/*) touch \"${a#*=}\";; esac; done\nexit 3\n")
+	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "BASELINE=old.json", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--duration=20s")
+	var code *exec.ExitError
+	if !errors.As(err, &code) || code.ExitCode() != 3 {
+		t.Errorf("the step ends with %v, want exit code 3", err)
+	}
+	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--baseline>\n<old.json>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--duration=20s>\n"
+	if !strings.HasPrefix(out, want) {
+		t.Errorf("it runs\n%s\nwant\n%s", out, want)
+	}
+	if !strings.HasSuffix(out, "<-->\n</mnt/my data>\n") {
+		t.Errorf("it runs\n%s\nwhere the directory may be taken for a flag", out)
+	}
+	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || !strings.Contains(string(output), "run.json.zst\njunit=") {
+		t.Errorf("the outputs are %q, %v", output, err)
+	}
+}
+
+// TestWorkflowCode runs the workflow's check of several classes: one that fails decides, also beside
+// one without an answer, which is no pass either.
+func TestWorkflowCode(t *testing.T) {
+	steps := workflowSteps(t)
+	at := slices.IndexFunc(steps, func(s workflowStep) bool { return s.Name == "check each class" })
+	if at < 0 {
+		t.Fatal("no step checks the classes")
+	}
+	for _, test := range []struct {
+		classes string // each is its exit code, and whether it has a run and became slower
+		want    int
+	}{
+		{"0-run,0-run", 0},
+		{"4,3-run", 3},
+		{"3-run,4", 3},
+		{"0-run,4", 4},
+		{"130,3-run", 3},
+		{"4,1", 1},
+		{"0-run,130", 130},
+		{"0-run-slower,4", 3},
+	} {
+		dir := t.TempDir()
+		write := func(name, text string) {
+			if err := errors.Join(os.MkdirAll(filepath.Join(dir, "baselines"), 0o755), os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("baselines/0-run-slower.json.zst", "")
+		write("storebench", `#!/bin/sh
+case $1 in
+k8s) case $4 in *run*) touch "runs/$4/x.json.zst" ;; esac; exit "${4%%-*}" ;;
+compare) exit 3 ;;
+esac
+`)
+		step := exec.Command("bash", "-e", "-c", steps[at].Run)
+		step.Dir, step.Env = dir, append(os.Environ(), "CLASSES="+test.classes, "IMAGE=storebench:1.0", "RUNNER_TEMP="+dir, "GITHUB_STEP_SUMMARY="+filepath.Join(dir, "summary"))
+		out, err := step.CombinedOutput()
+		if got := step.ProcessState.ExitCode(); got != test.want {
+			t.Errorf("classes %s: exit code %d, want %d: %v\n%s", test.classes, got, test.want, err, out)
+		}
+	}
+}
+
+func readYAML(t *testing.T, path string, into any) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := yaml.Unmarshal(data, into); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+}
