@@ -9,6 +9,7 @@ import (
 // TestDoctorUnrelatedServers: servers that have nothing to do with each other are not missed by each
 // other, whether they are in no cluster or in several.
 func TestDoctorUnrelatedServers(t *testing.T) {
+	t.Parallel()
 	alone := func(name string) string {
 		return fmt.Sprintf("server_name: %s\njetstream { store_dir: %q }\n", name, t.TempDir())
 	}
@@ -40,6 +41,7 @@ func TestDoctorUnrelatedServers(t *testing.T) {
 
 // TestDoctorServerAskedTwice: a server of a cluster that is asked at two addresses misses no other one.
 func TestDoctorServerAskedTwice(t *testing.T) {
+	t.Parallel()
 	port := started(t, "server_name: alpha\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n").MonitorAddr().String()
 	out, err := askDoctor(t, "--monitor", "http://"+port, "--monitor", "http://"+strings.Replace(port, "127.0.0.1", "localhost", 1))
 	if exitCode(err) != exitPass || !strings.HasPrefix(out, "CLEAR ") {
@@ -49,6 +51,7 @@ func TestDoctorServerAskedTwice(t *testing.T) {
 
 // TestDoctorCutCluster: servers of one cluster without a route between them are found.
 func TestDoctorCutCluster(t *testing.T) {
+	t.Parallel()
 	var args []string
 	for _, name := range []string{"alpha", "beta"} {
 		s := started(t, fmt.Sprintf("server_name: %s\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n", name))

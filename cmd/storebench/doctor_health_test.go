@@ -17,6 +17,7 @@ import (
 // TestDoctorLostStream: a server that could not load a stream is failing, and the stream is named;
 // a redacted bundle tells the same without the name.
 func TestDoctorLostStream(t *testing.T) {
+	t.Parallel()
 	config := fmt.Sprintf("server_name: alpha\njetstream { store_dir: %q }", t.TempDir())
 	s := started(t, config)
 	nc, err := nats.Connect(s.ClientURL())
@@ -54,6 +55,7 @@ func TestDoctorLostStream(t *testing.T) {
 // TestDoctorUnhealthy: no server is clear that says of itself that it is not healthy, and its own
 // words are told.
 func TestDoctorUnhealthy(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name   string
 		status int
@@ -104,6 +106,7 @@ func TestDoctorUnhealthy(t *testing.T) {
 
 // TestDoctorDeletedStream: a stream that a server deleted hours ago is still gone, however healthy the server is.
 func TestDoctorDeletedStream(t *testing.T) {
+	t.Parallel()
 	log := filepath.Join(t.TempDir(), "alpha.log")
 	const lines = "[7] 2026/06/14 02:00:00.000000 [WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup\n" +
 		"[7] 2026/06/14 09:00:00.000000 [INF] Server is ready\n"
@@ -118,6 +121,7 @@ func TestDoctorDeletedStream(t *testing.T) {
 
 // TestDoctorWithoutLeader: where the other server of two is gone, JetStream does not work, and that server is named.
 func TestDoctorWithoutLeader(t *testing.T) {
+	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer, known := map[string]string{
 			"/varz":    `{"server_id":"A","server_name":"alpha","version":"2.15.3","cluster":{"name":"east"},"gomaxprocs":1,"cpu":99}`,
@@ -143,6 +147,7 @@ func TestDoctorWithoutLeader(t *testing.T) {
 
 // TestDoctorRefused: a server that may not tell its streams, its groups or its health is not clear.
 func TestDoctorRefused(t *testing.T) {
+	t.Parallel()
 	const page = "<html>log in</html>"
 	for _, test := range []struct {
 		refused string

@@ -64,6 +64,7 @@ func guarded(t *testing.T) (s *server.Server, creds string, secrets []string) {
 // TestDoctorKeepsLogins: what is secret in a credentials file and in a context of the nats CLI
 // is in no output and in no bundle.
 func TestDoctorKeepsLogins(t *testing.T) {
+	t.Parallel()
 	open := patient(t)
 	s, creds, secrets := guarded(t)
 	secrets = append(secrets, canary)

@@ -93,6 +93,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
 // configuration, its messages and its log is in no output and in no bundle, and a bundle
 // tells the same as the servers did.
 func TestDoctorKeepsSecrets(t *testing.T) {
+	t.Parallel()
 	t.Setenv("NATS_PASSWORD", canary)
 	s := patient(t)
 	log := filepath.Join(t.TempDir(), "nats.log")
@@ -178,6 +179,7 @@ func unpacked(t *testing.T, file string) string {
 // TestDoctorBadInput: what cannot be looked at is named, with what lets it be, and the rest
 // is diagnosed all the same.
 func TestDoctorBadInput(t *testing.T) {
+	t.Parallel()
 	s := patient(t)
 	port := "http://" + s.MonitorAddr().String()
 	closed, err := net.Listen("tcp", "127.0.0.1:0")

@@ -10,6 +10,7 @@ import (
 
 // TestDoctorWhat: doctor finds out what it is given.
 func TestDoctorWhat(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -89,6 +90,7 @@ func TestDoctorWhat(t *testing.T) {
 
 // TestConfigMapKeepsSecrets: an error names the line and nothing in it, and a ConfigMap includes no file of this machine.
 func TestConfigMapKeepsSecrets(t *testing.T) {
+	t.Parallel()
 	name := filepath.Join(t.TempDir(), "cm.yaml")
 	for data, says := range map[string]string{
 		"nats.conf: *" + canary:                            "not a ConfigMap",
