@@ -28,7 +28,8 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
 		Example: `  storebench info /var/lib/nats
   storebench info /var/lib/nats --verbose
   storebench info /data -o markdown=info.md -o json=info.json
-  kubectl exec nats-0 -c nats -- /tmp/storebench info /data  # after kubectl cp storebench nats-0:/tmp/storebench -c nats`,
+  kubectl cp storebench nats-0:/tmp/storebench -c nats
+  kubectl exec nats-0 -c nats -- /tmp/storebench info /data`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
