@@ -56,9 +56,13 @@ func (p *FullState) Info() Info {
 		Need:  p.room(),
 		Extra: syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
 
+		Small:     p.Mode == "alone" && p.Streams <= fewAhead && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
 		Watchable: p.Sync != "always" && p.Streams <= fewAhead && int64(p.Syncs)*int64(p.Dirty) <= littleAhead,
 	}
 }
+
+// smallStateEntries is a number of subjects and deletes whose state takes a few MiB at most.
+const smallStateEntries = 100_000
 
 // mostWritten is up to how many interior deletes nats-server writes a state while it
 // runs (highCardinalityThreshold in filestore.go). A larger one is written when it

@@ -41,6 +41,9 @@ func (p *LastChecksum) Info() Info {
 		},
 		Need:  Need{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
 		Extra: 2*grace + closeWait + preparation(stored),
+
+		Small:     stored <= syncEvery,
+		Watchable: p.Concurrency <= fewAhead && stored <= littleAhead,
 	}
 }
 

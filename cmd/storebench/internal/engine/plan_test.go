@@ -308,8 +308,8 @@ func TestPlanRefuses(t *testing.T) {
 		says    string
 	}{
 		{"a glob's typo", Options{Only: []string{"stom"}}, `did you mean "storm"?`},
-		{"a glob that reaches nothing", Options{Skip: []string{"xyz*"}}, "there are: floor, write, storm, storm-older"},
-		{"no glob", Options{Only: []string{"["}}, "no glob"},
+		{"a glob that reaches nothing", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
+		{"no glob", Options{Only: []string{"["}}, "syntax error in pattern"},
 		{"nothing left", Options{Skip: []string{"*"}}, "no step is left"},
 		{"nothing gentle left", Options{Only: []string{"storm"}, BesideLiveData: true}, "no step is left"},
 		{"a probe's typo", set("term-vot", "groups", "9"), `"term-vot"`},

@@ -166,7 +166,7 @@ func TestSearchPlan(t *testing.T) {
 		t.Errorf("each of 4 streams has a publisher: %+v, %v", fewer, err)
 	}
 	o = Options{Profile: profile, Plan: true, Search: []string{"consumers"}}
-	if _, err := planSearch(&o, profile.Limits); err == nil || !strings.Contains(err.Error(), "tells how far consumers can go") {
+	if _, err := planSearch(&o, profile.Limits); err == nil || !strings.Contains(err.Error(), "no fail threshold of profile quick depends on consumers") {
 		t.Errorf("consumers: %v", err)
 	}
 }

@@ -89,7 +89,7 @@ func (x *simulation) perform(ctx context.Context, task engine.Round) error {
 	x.canary = canary
 	x.until(x.now() + setup[s.Probe])
 	resume := func() {}
-	if !s.Beside {
+	if canary != nil && !s.Beside {
 		resume = canary.Pause(s.probe.Info())
 	}
 	before := x.work()
@@ -130,6 +130,9 @@ func (x *simulation) perform(ctx context.Context, task engine.Round) error {
 
 // startCanary starts the real canary with a simulated write and simulated device counters.
 func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Round)) *probes.Watching {
+	if canary == nil {
+		return nil
+	}
 	return canary.WatchVolume(probes.Watched{
 		Write: func() (time.Duration, error) { return x.commitTimed(), nil },
 		Completed: func() (requests uint64, more bool) {

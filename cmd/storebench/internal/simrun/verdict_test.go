@@ -60,7 +60,7 @@ func secondRound(run *results.Run, step results.Step) float64 {
 	return step.Measurements[0].Rounds[1].Start.Sub(run.Started).Seconds()
 }
 
-// Faults that once produced wrong verdicts, each starting early and late in the run.
+// Faults that once produced wrong verdicts. Periodic ones start both early and late in the run.
 func TestKnownFaults(t *testing.T) {
 	type (
 		V = *virtual.Volume
@@ -71,41 +71,44 @@ func TestKnownFaults(t *testing.T) {
 		name, profile string
 		fault         func(V, M)
 		truth         results.Status
+		undecided     bool // is accepted besides the truth
 	}{
-		{"3000 IOPS and 125 MB per second", "raft", func(v V, _ M) { v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6 }, results.Pass},
+		{"3000 IOPS and 125 MB per second", "raft", func(v V, _ M) { v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6 }, results.Pass, false},
 		{"slow periods that coincide with CPU contention", SyncAlways, func(v V, m M) {
 			v.Slow, v.More = every(2, 0.4), 0.012
 			m.Busy, m.Burners = v.Slow, 8
-		}, results.Fail},
-		{"2.5s stalls", "quick", func(v V, _ M) { v.Stalls = every(20, 2.5) }, results.Fail},
-		{"2.5s stalls without device statistics", "quick", func(v V, m M) { v.Stalls, m.Shown.Device = every(20, 2.5), false }, results.Fail},
-		{"0.4s stalls that a closed loop samples once each", "quick", func(v V, _ M) { v.Stalls = every(5, 0.4) }, results.Warn},
-		{"0.3s stalls with sync always", SyncAlways, func(v V, _ M) { v.Stalls = every(10, 0.3) }, results.Fail},
-		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail},
-		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail},
-		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.More = every(5, 1), 0.02 }, results.Warn},
-		{"first-touch penalty", "quick", func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass},
-		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass},
-		{"severe first-touch penalty", "raft", func(v V, _ M) { v.Touched, v.FirstTimes = 5, 200 }, results.Pass},
+		}, results.Fail, true},
+		{"2.5s stalls", "quick", func(v V, _ M) { v.Stalls = every(20, 2.5) }, results.Fail, false},
+		{"2.5s stalls without device statistics", "quick", func(v V, m M) { v.Stalls, m.Shown.Device = every(20, 2.5), false }, results.Fail, false},
+		{"0.4s stalls that a closed loop samples once each", "quick", func(v V, _ M) { v.Stalls = every(5, 0.4) }, results.Warn, false},
+		{"0.3s stalls with sync always", SyncAlways, func(v V, _ M) { v.Stalls = every(10, 0.3) }, results.Fail, false},
+		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, false},
+		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
+		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.More = every(5, 1), 0.02 }, results.Warn, false},
+		{"first-touch penalty", "quick", func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass, true},
+		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass, false},
+		{"severe first-touch penalty", "raft", func(v V, _ M) { v.Touched, v.FirstTimes = 5, 200 }, results.Pass, false},
 		{"slow above the device with undetected CPU contention", "quick", func(v V, m M) {
 			v.Slow, v.More, v.Above = every(4, 0.5), 0.02, true
 			m.Busy, m.Burners, m.Shown.Sentinel = every(16, 12), 2, false
-		}, results.Warn},
+		}, results.Warn, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			for seed, onset := range []float64{2.8, 8.4} {
 				s := Healthy(test.profile)
 				test.fault(s.Volume, s.Machine)
+				if seed > 0 && s.Volume.Slow.Every == 0 && s.Volume.Stalls.Every == 0 {
+					break
+				}
 				s.Seed, s.Volume.Seed, s.Machine.Seed = uint64(seed), uint64(seed), uint64(seed)
 				for _, spells := range []*virtual.Spells{&s.Volume.Slow, &s.Volume.Stalls, &s.Machine.Busy} {
 					spells.First = onset - spells.Every
 				}
 				score := s.Score(s.Run(t))
-				t.Log(score.Outcome)
 				if score.Truth != test.truth || score.Margin == 1 {
 					t.Fatalf("the truth is %v by a factor of %v, want a clear %v", score.Truth, score.Margin, test.truth)
 				}
-				if score.Outcome.Wrong() {
+				if score.Outcome != Correct && !(score.Outcome == Undecided && test.undecided) {
 					t.Errorf("onset at %vs: %s\n%s", onset, score.Outcome, score.Explain())
 				}
 			}
