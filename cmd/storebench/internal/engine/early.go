@@ -15,10 +15,12 @@ var errCertain = errors.New("the verdict is certain")
 
 // A run whose failure is certain goes on until each step had a round, so that its report shows what is
 // wrong. But it is to be over after 1/toldShare of the planned time, or after toldLeast where that is longer:
-// for quick that is 9 s, and for raft 29 s, so that a user waits for 10 and 30 s at most.
+// 9 s for quick. Profiles planned for up to shortProfile, such as raft in either sync mode, end within toldMost.
 const (
-	toldShare = 3
-	toldLeast = 9 * time.Second
+	toldShare    = 3
+	toldLeast    = 9 * time.Second
+	toldMost     = 29 * time.Second
+	shortProfile = 2 * time.Minute
 )
 
 // began is when the budget of the run began.
@@ -28,7 +30,12 @@ func (e *engine) began() time.Time {
 
 // toldBy is when a run is to be over whose failure is certain.
 func (e *engine) toldBy() time.Time {
-	return e.began().Add(max(toldLeast, e.run.Profile.PlannedTime()/toldShare))
+	planned := e.run.Profile.PlannedTime()
+	after := max(toldLeast, planned/toldShare)
+	if planned <= shortProfile {
+		after = min(after, toldMost)
+	}
+	return e.began().Add(after)
 }
 
 // check runs the rounds of a check. Runs that begin together are to be compared, and that takes
