@@ -22,6 +22,8 @@ type profileFile struct {
 	Name        string       `yaml:"name"`
 	Version     int          `yaml:"version"`
 	Description string       `yaml:"description"`
+	Extends     string       `yaml:"extends"`
+	Remove      removals     `yaml:"remove"`
 	Workload    Workload     `yaml:"workload"`
 	Budget      Duration     `yaml:"budget"`
 	Planned     Duration     `yaml:"planned"`
@@ -232,7 +234,7 @@ func describeType(name string) string {
 
 // keysOf returns the sorted YAML keys of the named struct type.
 func keysOf(name string) (keys []string) {
-	for _, section := range []any{profileFile{}, Workload{}, Step{}, limitYAML{}, figureText{}} {
+	for _, section := range []any{profileFile{}, Workload{}, Step{}, limitYAML{}, figureText{}, removals{}} {
 		if t := reflect.TypeOf(section); t.String() == name {
 			for field := range t.Fields() {
 				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")

@@ -6,107 +6,16 @@ description: >-
   a kill, encrypted and compressed stores, mixed load, and snapshots and failover in a
   real three-server cluster. It also measures KV buckets and work queues, without
   thresholds. About 6 minutes.
-workload:
-  messages-per-second: 1000
-  message-size: 1KiB
-  streams: 4
-  consumers: 43
-  replicas: 3
-  sync: default
-  cipher: none
-  compression: none
-  io-semaphore: 0 # nats-server's current default, 4096
+extends: raft
 planned: 345s
 budget: 8m
 rounds: 5
 steps:
-  # Small durable writes alongside all other steps, to detect stalls between measurements.
-  - name: canary
-    probe: canary
-    beside: true
-  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: fsync
-    probe: fsync
-    set: {size: 2300B, concurrency: 1, pattern: append}
-    duration: 900ms
-    warmup: 100ms
-  # Shows whether concurrent fsyncs share a journal commit.
-  - name: fsync-parallel
-    probe: fsync
-    set: {size: 4KiB, concurrency: 4, pattern: append}
-    duration: 400ms
-    rounds: 3
-  # Write throughput, which syncs, catch-ups and snapshots share.
-  - name: fsync-sequential
-    probe: fsync
-    set: {size: 1MiB, pattern: sequential}
-    duration: 1s
-    rounds: 3
-  # Checks that directory fsync reaches the disk. It has no threshold, but can warn.
-  - name: dir-sync
-    probe: dir-sync
-    duration: 200ms
-  # Block write latency at the workload rate (open loop).
   - name: block-write
     when: sync=default
-    probe: block-write
-    set: {mode: open}
     duration: 1.5s
-    warmup: 100ms
-  # With sync always every write waits for the disk. Long rounds catch stalls that are
-  # seconds apart.
-  - name: block-write
-    when: sync=always
-    probe: block-write
-    set: {mode: open}
-    duration: 6s
-    warmup: 100ms
-  # Maximum store rate (closed loop).
-  - name: block-write-max
-    probe: block-write
-    set: {mode: closed}
-    duration: 400ms
-    warmup: 100ms
-  # Maximum store rate with one fsync per message, as when a follower is slower than the
-  # leader.
-  - name: block-write-alone
-    when: sync=always
-    probe: block-write
-    set: {mode: closed, flushes: own}
-    duration: 600ms
-    warmup: 100ms
-    rounds: 3
-  # Write stalls while nats-server syncs its dirty blocks.
-  - name: block-sync
-    when: sync=default
-    probe: block-sync
-    duration: 1.6s
-    warmup: 100ms
-  # With sync always only Raft logs are synced on write; the blocks of replicated streams
-  # still wait for the periodic sync.
-  - name: block-sync
-    when: sync=always
-    probe: block-sync
-    duration: 2s
-    warmup: 100ms
-    rounds: 2
-  # WriteFullState during a periodic sync.
-  - name: full-state
-    probe: full-state
-    set: {mode: sync}
-    duration: 700ms
-    warmup: 50ms
-  # Server restart with encrypted streams and a cold page cache.
-  - name: recovery
-    probe: recovery
-    set: {state: clean, cache: cold, cipher: chacha}
-    duration: 100ms
-  # WriteFullState of one stream with no other load.
-  - name: full-state-alone
-    probe: full-state
-    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
-    duration: 300ms
-    rounds: 3
+  - name: recovery # inherited; sets the order
+  - name: full-state-alone # inherited; sets the order
   # WriteFullState with many blocks, subjects and interior deletes.
   - name: full-state-large
     probe: full-state
@@ -120,12 +29,7 @@ steps:
     set: {mode: sync, blocks: 1, subjects: 0, dirty: 1MiB, cipher: none}
     duration: 700ms
     rounds: 3
-  # lastChecksum of an encrypted block, which reads and decrypts the whole block.
-  - name: last-checksum
-    probe: last-checksum
-    set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
-    duration: 1s
-    rounds: 3
+  - name: last-checksum # inherited; sets the order
   # lastChecksum by block size and cipher. Without encryption it reads only 8 bytes.
   - name: last-checksum-variants
     probe: last-checksum
@@ -144,13 +48,9 @@ steps:
     set: {state: killed, cache: cold, stored: 10MiB, cipher: "none,chacha", compression: "none,s2"}
     duration: 100ms
     rounds: 3
-  # Consumer state writes while messages are stored. At most 48 consumers are active,
-  # because most consumers of a large deployment are idle.
   - name: consumer-state
-    probe: consumer-state
-    set: {busy: 48}
+    set: {parts: null, max-bytes: null}
     duration: 1s
-    warmup: 400ms
     rounds: 3
   # Consumer state writes with sync_interval: always.
   - name: consumer-state-always
@@ -234,13 +134,7 @@ steps:
     duration: 30s
     warmup: 2s
     rounds: 1
-  # Publish latency in a real three-server cluster. The leader stores on this volume, the
-  # followers in memory.
   - name: raft-propose
-    probe: raft-propose
-    set: {mode: open, place: leader}
-    duration: 3s
-    warmup: 300ms
     rounds: 2
   # Maximum publish rate of that cluster (closed loop).
   - name: raft-propose-max
@@ -256,13 +150,8 @@ steps:
     duration: 4s
     warmup: 300ms
     rounds: 2
-  # Publish pauses while the leader syncs, writes state files and takes snapshots.
   - name: raft-stall
-    probe: raft-stall
-    set: {place: leader}
     duration: 5s
-    warmup: 300ms
-    rounds: 2
   # Snapshots of the meta group.
   - name: meta-snapshot
     probe: meta-snapshot
@@ -275,97 +164,15 @@ steps:
     set: {place: leader}
     duration: 1s
     rounds: 2
-  # Sequential durable writes of Raft term and vote.
-  - name: term-vote
-    probe: term-vote
-    set: {mode: write}
-    duration: 300ms
-  # All Raft groups vote at once, as after a restart or a network partition.
-  - name: election-storm
-    probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s}
-    duration: 600ms
+  - name: election-storm # inherited; sets the order
   # The same for a candidate on 2.12.4 or older: one write per group instead of two.
   - name: election-storm-candidate
     probe: term-vote
     set: {mode: storm, role: candidate, bound: 4s}
     duration: 600ms
-  # The same with the I/O semaphore of servers before 2.12.14 and 2.14.4. It does not
-  # affect the verdict.
-  - name: election-storm-older
-    probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s, io-semaphore: "2.12.12"}
-    duration: 600ms
-    rounds: 2
-    informative: true
 limits:
-  # Exceeding these breaks nats-server.
-  - limit: term-vote.election max < 4s
+  - limit: recovery.restart max < 10s # inherited; sets the order
     level: fail
-    why: >-
-      After a restart, elections time out and streams have no leader. Every Raft group
-      must persist its term and vote before it can elect a leader. A group that takes over
-      4 s starts a new election and must persist the next term too. 4 s is nats-server's
-      shortest election timeout (minElectionTimeout in raft.go).
-  - limit: block-sync.stall max < 2s
-    level: fail
-    why: >-
-      Streams stall during each periodic sync, so publishers time out and leaders are
-      lost. Every two minutes nats-server syncs its dirty blocks. A write to such a block
-      waits, and so do the connections and Raft groups behind it. At 2 s nats-server
-      itself logs "Readloop processing time" and "Internal subscription took too long"
-      (readLoopReport in client.go).
-  - limit: block-write.store{mode=open} max < 2s
-    level: fail
-    why: >-
-      A stalled write blocks its stream, so publishers time out and leaders are lost. The
-      connections and Raft groups behind the stream wait too. At 2 s nats-server itself
-      logs "Readloop processing time" and "Internal subscription took too long"
-      (readLoopReport in client.go).
-  - limit: canary.write max < 2s
-    level: fail
-    why: >-
-      Every stream and Raft log on the volume stalls, so publishers time out and leaders
-      are lost. A small durable write is in flight whenever no other step is measuring.
-      nats-server itself logs a warning at 2 s (readLoopReport in client.go).
-  - limit: fsync.fdatasync{step=fsync} p50 < 150ms
-    level: fail
-    why: >-
-      Leader transfers time out, and streams reject messages until they have a new leader.
-      By default messages do not wait for fsync, but a new leader does, several times per
-      Raft group. With 200 ms per fsync, leaders failed to move to a real server within 15
-      s in five of eight runs; with 100 ms they always moved, in up to 10 s.
-  - limit: fsync.fdatasync{pattern=append} max < 2s
-    level: fail
-    why: >-
-      A stalled fsync blocks its stream or Raft log, and publishing stops until it
-      returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
-      and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
-      client.go).
-  - limit: block-write{step=block-write-max} rate > 1000/s
-    level: fail
-    why: >-
-      The volume cannot sustain the message rate, so queues fill and publishers get
-      errors. Publishers wait at first; then nats-server drops messages from its ingest
-      queue (at 100,000 messages or 128 MB). The threshold is the workload's message rate.
-  - limit: fsync.throughput value > 10MB/s
-    level: fail
-    why: >-
-      Writeback blocks fsync for seconds, so publishers time out and streams can lose
-      quorum. Each message is written twice, to the Raft log and to the stream: 1,000
-      msg/s of 1 KiB make the leader write 2.25 MB/s (raft-propose.written). The kernel
-      buffers up to 30 s of writes, and an fsync during writeback waits for all of them.
-      In ten-minute runs of a real cluster, publishers waited up to 7.3 s at 10 MB/s, and
-      a stream lost quorum at 4 MB/s. A one-minute run is too short to observe this
-      directly.
-  - limit: recovery.restart max < 10s
-    level: fail
-    why: >-
-      Restarts leave streams without a spare replica for so long that a second failure
-      stops them. A restarting server reads the state of every stream and consumer, and
-      the whole last block of each encrypted stream. It then starts the Raft groups in
-      sequence, each with several reads and a durable write. A Raft leader considers its
-      quorum lost after 10 s (lostQuorumInterval in raft.go).
   - limit: recovery.lost_messages value <= 0
     level: fail
     why: >-
@@ -378,43 +185,8 @@ limits:
     why: >-
       Under full server load a write stalls its stream, so publishers time out and leaders
       are lost. nats-server itself logs a warning at 2 s (readLoopReport in client.go).
-  - limit: raft-propose.cluster_formed max < 20s
+  - limit: raft-stall.leaders_lost value <= 0 # inherited; sets the order
     level: fail
-    why: >-
-      The meta group cannot elect a leader in time, so JetStream is unavailable after a
-      cluster start. Every vote is a durable write. Three servers on healthy disks take
-      0.1 to 8 s. After 20 s at least two elections have failed (maxElectionTimeout in
-      raft.go is 9 s).
-  - limit: raft-propose.leaders_moved max < 10s
-    level: fail
-    why: >-
-      During a rolling restart, streams reject messages while leadership moves to this
-      server. Each Raft group needs an election and its durable writes. A Raft leader
-      considers its quorum lost after 10 s (lostQuorumInterval in raft.go).
-  - limit: raft-propose.ack{mode=open} max < 2s
-    level: fail
-    why: >-
-      Publishes stall for seconds and risk client timeouts. Most clients time out after 5
-      s. A rejected or unanswered publish counts as over the threshold. nats-server itself
-      logs a warning at 2 s (readLoopReport in client.go).
-  - limit: raft-propose.leaders_lost value <= 0
-    level: fail
-    why: >-
-      Streams lose their leader under normal load and reject publishes until a new one is
-      elected. No server was killed, so the volume caused each election: its server missed
-      the one-second heartbeats for 4 s or more.
-  - limit: raft-stall.pause max < 2s
-    level: fail
-    why: >-
-      Publish acks stop for seconds whenever the leader syncs, writes a state file or
-      takes a snapshot. The Raft group's lock is held during that I/O, and followers start
-      an election after 4 s. nats-server itself logs a warning at 2 s (readLoopReport in
-      client.go).
-  - limit: raft-stall.leaders_lost value <= 0
-    level: fail
-    why: >-
-      Streams lose their leader during syncs or snapshots and reject publishes until a new
-      one is elected. This I/O recurs every two minutes.
   - limit: raft-propose{step=raft-propose-max} rate > 1000/s
     level: fail
     why: >-
@@ -438,43 +210,8 @@ limits:
       one server down, every election needs the vote of the server on this volume.
       Followers detect the failure in 4 to 9 s (maxElectionTimeout in raft.go); after
       three times 9 s, two elections have failed.
-  - limit: consumer-state.write{step=consumer-state} p50 < 200ms
-    level: fail
-    why: >-
-      Consumer state writes exceed the volume's IOPS, and publishers wait for seconds
-      behind them. An active consumer writes its state up to every 100 ms. On ext4 each is
-      a disk write, and a journal commit waits in that queue several times. In a real
-      cluster with 43 consumers, publishers waited up to 3.3 s at 100 IOPS, and 2.1 s at
-      200 IOPS, where a state write takes just over 200 ms (one run each).
-  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
-    when: sync=always
-    level: fail
-    why: >-
-      Every publish is slow, because with sync_interval: always each message waits for
-      fsync on a majority of servers. etcd, which works the same way, requires fdatasync
-      under 10 ms at p99.
-  - limit: block-write.store{mode=open} p99 < 20ms
-    when: sync=always
-    level: fail
-    why: >-
-      Publishers wait for acks and replicas lag, because every message waits for fsync.
-      With sync_interval: always, a message is committed after an fsync on the leader and
-      then on a follower. The threshold is twice etcd's for an fsync of its Raft log (10
-      ms at p99).
-  # A healthy volume meets these.
-  - limit: raft-propose.ack{mode=open} p99 < 10ms
+  - limit: raft-stall.readloop value < 100ms # inherited; sets the order
     level: warn
-    why: >-
-      Publishers wait for acks and replicas start to lag. A publish is acknowledged once a
-      majority has it in the Raft log, and the leader writes first. The threshold is
-      etcd's for a commit to its Raft log: 10 ms at p99. It only warns, because three
-      servers and their clients share the CPUs in this test.
-  - limit: raft-stall.readloop value < 100ms
-    level: warn
-    why: >-
-      A blocked readloop delays every client and Raft group on that connection. On a
-      healthy server nothing blocks a readloop for more than 100 ms. nats-server itself
-      logs a warning at 2 s (readLoopReport in client.go).
   - limit: raft-lag.lag value < 100
     level: warn
     why: >-
@@ -493,56 +230,9 @@ limits:
       A leader step-down falls back to a full election, leaving the stream without a
       leader for seconds. A transfer normally takes a few hundred milliseconds. 4 s is the
       shortest election timeout (minElectionTimeout in raft.go).
-  - limit: fsync.throughput value > 25MB/s
-    level: warn
-    why: >-
-      Publishers pause for a second or more when the kernel writes back dirty pages. In
-      ten-minute runs of a real cluster, publishers waited up to 0.8 s at 25 MB/s and up
-      to 7.3 s at 10 MB/s.
-  - limit: recovery.restart max < 5s
-    level: warn
-    why: >-
-      Slow restarts extend the time in which streams have no spare replica. The threshold
-      is half the 10 s that fails. It corresponds to several hundred reads of 10 ms each,
-      as on a hard disk. On such a disk, the Raft groups of a real server recovered in 11
-      to 12 s when this step took 9.5 s.
-  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
-    when: sync=default
-    level: warn
-    why: >-
-      Elections, snapshots and periodic syncs are slow, especially with a small
-      max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
-      only warns, because messages wait for fsync only with sync_interval: always.
-  - limit: block-sync.store_outside_sync p99 < 10ms
-    when: sync=default
-    level: warn
-    why: >-
-      Publishers wait and replicas lag all the time, not only during syncs. A stream
-      stores messages in sequence, so proposals queue behind a slow write. The threshold
-      is etcd's for a commit to its Raft log: 10 ms at p99.
-  - limit: block-sync.stall max < 100ms
-    level: warn
-    why: >-
-      Clients see a latency spike at each periodic sync, every two minutes. In a healthy
-      three-node cluster nothing blocks the readloop for more than 100 ms. Exceeding that
-      breaks nothing by itself, but leaves less margin to the 2 s at which nats-server
-      warns.
-  - limit: full-state.during max < 200ms
-    when: fail-on=fail
-    level: warn
-    why: >-
-      Stream writes stall while WriteFullState waits for the locks that a periodic sync
-      holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
-      healthy server the call takes under 100 ms; here it also waits for a sync of 8 MiB,
-      which takes 67 ms at 125 MB/s. In one outage it took 66 s for 73 bytes.
-  - limit: full-state.during max < 100ms
+  - limit: full-state.during max < 100ms # inherited; sets the order
     when: fail-on=warn
     level: warn
-    why: >-
-      Stream writes stall while WriteFullState waits for the locks that a periodic sync
-      holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
-      healthy server the call takes under 100 ms. With --fail-on warn there is no
-      allowance for the sync itself. In one outage it took 66 s for 73 bytes.
   - limit: last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90 < 100ms
     level: warn
     why: >-
@@ -561,52 +251,3 @@ limits:
     why: >-
       Under full server load, stream writes stall behind WriteFullState. On a healthy
       server the call takes under 100 ms.
-  - limit: consumer-state.write{step=consumer-state} p50 < 100ms
-    level: warn
-    why: >-
-      Consumer state writes saturate the volume and delay all other I/O, including
-      publishes. An active consumer writes its state up to every 100 ms. In a real cluster
-      with 43 consumers, publishers waited up to 1.1 s at 300 IOPS (one run).
-  - limit: block-write{step=block-write-alone} rate > 1000/s
-    when: sync=always
-    level: warn
-    why: >-
-      If a follower is slower than the leader, the stream cannot sustain the message rate.
-      Messages share an fsync only while they wait for the leader. Behind a slower
-      follower, each needs its own: a real cluster with 24 ms per fsync on the followers
-      and 20 ms on the leader stored a quarter as many messages. The threshold is the
-      workload's message rate.
-  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms
-    level: warn
-    why: >-
-      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
-      behind their reads. To get the 8-byte checksum of the last message, nats-server
-      reads and decrypts the whole block while it holds the I/O semaphore. On a healthy
-      server the whole WriteFullState call takes under 100 ms.
-  - limit: full-state.alone{step=full-state-alone} p50 < 100ms
-    level: warn
-    why: >-
-      Stream state files are slow to write even without load, which delays shutdown and
-      occupies the I/O semaphore. nats-server writes the state of each stream every 2 to
-      2.5 minutes. On a healthy server the call takes under 100 ms. In one outage it took
-      66 s for 73 bytes.
-# Values that the report shows without a threshold.
-figures:
-  - figure: term-vote.groups_elected{step=election-storm} value
-    title: Raft groups elected within {bound} (estimate)
-    asked: raft-groups
-  - figure: raft-propose.ack{step=raft-propose} p99
-    title: Publish ack p99
-  - figure: fsync.fdatasync{step=fsync} p99
-    title: fsync p99
-  - figure: recovery.restart{step=recovery} max
-    title: Max restart time
-  - figure: fsync.fdatasync{step=fsync} rate
-    title: fsync rate, one writer
-  - figure: fsync.fdatasync{step=fsync-parallel} rate
-    title: fsync rate, {concurrency} writers
-  - figure: fsync.throughput{step=fsync-sequential} value
-    title: Write throughput
-  - figure: block-write.store{step=block-write-max} rate
-    title: Max store rate, sync {sync}
-    asked: messages-per-second

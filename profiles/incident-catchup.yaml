@@ -5,19 +5,28 @@ description: >-
   Measures the time and memory that a new server needs to catch up. In one outage, a 9 GB
   stream with 41 consumers took 77 GB of memory. The stream is as large as the machine,
   the volume and the duration allow. About 6 minutes.
+extends: quick
 workload:
-  messages-per-second: 1000
-  message-size: 1KiB
   streams: 1
   consumers: 41
-  replicas: 3
-  sync: default
-  cipher: none
-  compression: none
-  io-semaphore: 0 # nats-server's current default, 4096
 planned: 345s
 budget: 375s
 rounds: 3
+remove:
+  steps:
+    - '*'
+  limits:
+    - term-vote.election max
+    - block-sync.*
+    - canary.write max
+    - fsync.fdatasync{step=fsync} p50
+    - fsync.throughput value
+    - consumer-state.*
+    - fsync.fdatasync{step=fsync} p99
+    - block-write.store{mode=open} p99
+    - block-write{step=block-write-alone} rate
+  figures:
+    - '*'
 steps:
   # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
   - name: fsync
@@ -48,7 +57,6 @@ steps:
     duration: 3s
     warmup: 500ms
 limits:
-  # Exceeding these breaks nats-server.
   - limit: catchup.missing value <= 0
     level: fail
     why: >-
@@ -67,21 +75,10 @@ limits:
       The stream has no spare replica during a long catch-up, so a second failure loses
       quorum. 2 minutes is the probe's timeout (give-up); a stream of this size should
       need far less.
-  - limit: block-write.store{mode=open} max < 2s
+  - limit: block-write.store{mode=open} max < 2s # inherited; sets the order
     level: fail
-    why: >-
-      A stalled write blocks its stream, so publishers time out and leaders are lost. The
-      connections and Raft groups behind the stream wait too. At 2 s nats-server itself
-      logs "Readloop processing time" and "Internal subscription took too long"
-      (readLoopReport in client.go).
-  - limit: fsync.fdatasync{pattern=append} max < 2s
+  - limit: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
     level: fail
-    why: >-
-      A stalled fsync blocks its stream or Raft log, and publishing stops until it
-      returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
-      and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
-      client.go).
-  # A healthy volume meets these.
   - limit: catchup.ack max < 2s
     level: warn
     why: >-
@@ -99,21 +96,10 @@ limits:
       Elections, snapshots and periodic syncs are slow, especially with a small
       max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
       only warns, because messages wait for fsync only with sync_interval: always.
-  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms
+  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms # inherited; sets the order
     level: warn
-    why: >-
-      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
-      behind their reads. To get the 8-byte checksum of the last message, nats-server
-      reads and decrypts the whole block while it holds the I/O semaphore. On a healthy
-      server the whole WriteFullState call takes under 100 ms.
-  - limit: full-state.alone{step=full-state-alone} p50 < 100ms
+  - limit: full-state.alone{step=full-state-alone} p50 < 100ms # inherited; sets the order
     level: warn
-    why: >-
-      Stream state files are slow to write even without load, which delays shutdown and
-      occupies the I/O semaphore. nats-server writes the state of each stream every 2 to
-      2.5 minutes. On a healthy server the call takes under 100 ms. In one outage it took
-      66 s for 73 bytes.
-# Values that the report shows without a threshold.
 figures:
   - figure: catchup.speed value
     title: Catch-up throughput

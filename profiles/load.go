@@ -115,6 +115,19 @@ type Source struct {
 // Parse is Parse of the text.
 func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
 
+// Standalone returns a text of the profile that depends on no other: the source with its
+// comments or, if it extends another profile, the merged result.
+func (s Source) Standalone() ([]byte, error) {
+	if f, _, err := decode(s.File, s.Text); err == nil && f.Extends == "" {
+		return s.Text, nil
+	}
+	p, err := s.Parse()
+	if err != nil {
+		return nil, err
+	}
+	return p.YAML()
+}
+
 // YAML returns the complete profile in the form that Parse reads.
 func (p *Profile) YAML() ([]byte, error) {
 	var out bytes.Buffer
@@ -165,13 +178,13 @@ func readFile(path string) (data []byte, err error) {
 	return data, nil
 }
 
-// Parse reads and validates the profile in data. It refuses unknown keys,
+// Parse reads the profile in data, merges it into the one it extends, and validates it. It refuses unknown keys,
 // keys that come twice and values of a wrong type, then what Validate refuses,
 // then steps that cannot be done within the budget: each fault with file and
 // line, and all of one kind joined, so that one does not hide among what
 // merely follows from another.
 func Parse(file string, data []byte) (*Profile, error) {
-	f, root, err := decode(file, data)
+	f, root, err := resolve(Source{file, data}, readEmbedded, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -196,7 +196,7 @@ limits:
 func TestParseRefuses(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
-		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are budget, description, figures, limits, name, planned, rounds, steady, steps, version, workload)`},
+		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are budget, description, extends, figures, limits, name, planned, remove, rounds, steady, steps, version, workload)`},
 		{"unknown key of the workload", "streams: 1", "stream: 1", `m.yaml:6: unknown key "stream" (did you mean "streams"?)`},
 		{"unknown key of a limit", "why: it breaks", "why: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
 		{"key twice", "rounds: 2", "rounds: 2\nbudget: 11s", `m.yaml:15: a key appears twice, first on line 13; keep one`},

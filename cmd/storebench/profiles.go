@@ -49,9 +49,10 @@ func newShowProfile() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
-		Long: `Print a profile. Workload and server flags replace its workload and scale the
-thresholds that depend on it; comments are then omitted. Save the output, edit it,
-and pass the file to --profile.`,
+		Long: `Print a complete profile, including what it inherits. Workload and server flags
+replace its workload and scale the thresholds that depend on it. Save the output,
+edit it, and pass the file to --profile. For a few changes, write a file with
+"extends: raft" and only the keys that differ.`,
 		Example: `  storebench profiles show raft > mine.yaml
   storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
   storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
@@ -102,7 +103,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 		}
 	}
 	if p.Workload == written.Workload {
-		return source.Text, nil
+		return source.Standalone()
 	}
 	if slices.Contains(profiles.Names(), p.Name) { // its version is known for another workload
 		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("What %s asks, for another workload.", written.ID())
