@@ -49,6 +49,7 @@ func from(slow time.Duration, begin, end float64) func(float64) time.Duration {
 }
 
 func TestCliff(t *testing.T) {
+	t.Parallel()
 	const never = 1e9
 	tests := []struct {
 		name    string
@@ -100,6 +101,7 @@ func TestCliff(t *testing.T) {
 
 // Noise of shared disks, without any change, is hardly ever taken for one.
 func TestCliffFalseAlarms(t *testing.T) {
+	t.Parallel()
 	alarms := 0
 	for seed := range uint64(60) {
 		if cliffOf(hours(t, 30, seed, from(0, 1e9, 1e9))) != nil {

@@ -250,6 +250,7 @@ func TestAdjust(t *testing.T) {
 // time: with Benjamini and Hochberg at 0.05 at most one comparison in twenty may
 // call anything changed on average.
 func TestCompareFalseAlarms(t *testing.T) {
+	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	draw := func(id string) *Run {
 		run := runOf(t, nil)

@@ -51,6 +51,7 @@ func steal(runs []*results.Run, share, during float64) {
 // TestInterference tells volumes that are slower at once from those that are not, by the time
 // in which their machines had their CPUs.
 func TestInterference(t *testing.T) {
+	t.Parallel()
 	slower := []string{"directory sync does nothing", "flush 15 ms"}
 	const shared = "these volumes share a bottleneck: at once each is slower than alone: a, b"
 	const whole = 60 // longer than any round

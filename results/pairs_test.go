@@ -1,7 +1,6 @@
 package results_test
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,8 +12,8 @@ import (
 // TestCompareRecordedPairs holds recorded runs of one volume against each other: at most one pair in twenty may show a
 // regression, which the rules were fitted to. Against a volume whose flushes take 15 or 300 ms each healthy one must.
 func TestCompareRecordedPairs(t *testing.T) {
-	dir := filepath.Join("testdata", "corpus")
-	entries, err := corpus.Read(dir)
+	t.Parallel()
+	entries, err := corpus.Read(corpusDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,10 +23,7 @@ func TestCompareRecordedPairs(t *testing.T) {
 		if !known || strings.HasPrefix(e.Profile, "cluster") { // of too few rounds: docs/accuracy.md has them
 			continue
 		}
-		run, err := e.Run(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		run := corpusRun(t, e)
 		runs[e.Volume+", "+e.Profile] = append(runs[e.Volume+", "+e.Profile], run)
 	}
 	same, slower := map[results.Status]int{}, map[results.Status]int{}

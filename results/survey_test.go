@@ -17,8 +17,7 @@ import (
 // labelled with its volume's name as its class, and with a node of its own.
 func recorded(t *testing.T, volumes ...string) []results.Source {
 	t.Helper()
-	const dir = "testdata/corpus"
-	entries, err := corpus.Read(dir)
+	entries, err := corpus.Read(corpusDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,10 +26,7 @@ func recorded(t *testing.T, volumes ...string) []results.Source {
 		if e.Profile != "raft" || !slices.Contains(volumes, e.Volume) {
 			continue
 		}
-		run, err := e.Run(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		run := corpusRun(t, e)
 		run.Labels = map[string]string{"class": e.Volume, "node": strings.TrimSuffix(e.File, ".json.zst")}
 		all = append(all, results.Source{File: e.File, Run: run})
 	}

@@ -22,6 +22,7 @@ func figured(t *testing.T, minutes int, latency func(minute float64) time.Durati
 }
 
 func TestTimeline(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		name    string
 		minutes int

@@ -30,7 +30,7 @@ func TestCompositions(t *testing.T) {
 	addStep(run, results.Step{Name: "load-a-cart", Probe: "carts"}, measured...)
 	over := map[string]string{"text": "▁▅█ in 1.50 s", "html": "Weight (cart) over time, by what it is for"}
 	for format := range over {
-		_, page := rendered(t, format, run)
+		page := rendered(t, format, run)
 		if format == "text" {
 			page = []byte(textOf(t, Report{Document: results.Conclude(run), Detail: Full}))
 		}

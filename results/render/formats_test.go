@@ -22,7 +22,7 @@ import (
 func TestPrometheusLints(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		_, got := rendered(t, "prometheus", run)
+		got := rendered(t, "prometheus", run)
 		problems, err := promlint.New(bytes.NewReader(got)).Lint()
 		if err != nil {
 			t.Errorf("%s: %v", fixture.name, err)
@@ -60,7 +60,7 @@ func TestPrometheusLabels(t *testing.T) {
 func TestJUnitCounts(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		_, got := rendered(t, "junit", run)
+		got := rendered(t, "junit", run)
 		var read junit.Testsuites
 		if err := xml.Unmarshal(got, &read); err != nil {
 			t.Fatalf("%s: %v", fixture.name, err)
@@ -101,7 +101,7 @@ func TestJUnitCounts(t *testing.T) {
 func TestBenchfmtReadsBack(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		_, got := rendered(t, "benchfmt", run)
+		got := rendered(t, "benchfmt", run)
 		reader, read := benchfmt.NewReader(bytes.NewReader(got), fixture.name), 0
 		for reader.Scan() {
 			switch record := reader.Result().(type) {
@@ -147,7 +147,7 @@ func TestMarkdownIsPlain(t *testing.T) {
 	run := healthy(t)
 	run.Volume.Path = "/data/<img src=x>|`a`*b*@team\n# x"
 	run.Labels["a|b"] = "</details><script>"
-	_, got := rendered(t, "markdown", run)
+	got := rendered(t, "markdown", run)
 	for _, bad := range []string{"<img", "<script", "@team", "\n# x", "a|b", "*b*"} {
 		if bytes.Contains(got, []byte(bad)) {
 			t.Errorf("%q is in it:\n%s", bad, got)
@@ -176,7 +176,7 @@ func TestFullText(t *testing.T) {
 // TestLogReadsBack takes the run out of a container's log again.
 func TestLogReadsBack(t *testing.T) {
 	run := healthy(t)
-	_, got := rendered(t, "log", run)
+	got := rendered(t, "log", run)
 	found, err := results.FromLog("log", bytes.NewReader(got))
 	if err != nil || len(found) != 1 || found[0].Err != nil {
 		t.Fatalf("found %+v, %v", found, err)
@@ -190,7 +190,7 @@ func TestLogReadsBack(t *testing.T) {
 func TestGitHubIsOneLineEach(t *testing.T) {
 	run := sick(t)
 	run.Labels = map[string]string{"class": "gp3,x:y%\r\n::stop-commands::x"}
-	_, got := rendered(t, "github", run)
+	got := rendered(t, "github", run)
 	for line := range strings.Lines(string(got)) {
 		if !strings.HasPrefix(line, "::error title=storebench FAIL") && !strings.HasPrefix(line, "::warning title=storebench FAIL") {
 			t.Errorf("a line of its own: %s", line)

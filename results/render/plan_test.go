@@ -68,7 +68,7 @@ func planned(t testing.TB) *results.Run {
 func TestPlanSyncAlways(t *testing.T) {
 	run := planned(t)
 	run.Profile.Workload.Sync = "always"
-	_, got := rendered(t, "text", run)
+	got := rendered(t, "text", run)
 	if want := "# nats-server 2.10 and later; from 2.10.23 on in the Raft logs too\n"; !strings.Contains(string(got), want) {
 		t.Errorf("%q is not in:\n%s", want, got)
 	}

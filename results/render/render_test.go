@@ -32,7 +32,7 @@ func TestGolden(t *testing.T) {
 			}
 			if file := fixture.name + extension(format); slices.Contains(goldenFiles, file) {
 				t.Run(file, func(t *testing.T) {
-					_, got := rendered(t, name, fixture.make(t))
+					got := rendered(t, name, fixture.make(t))
 					compareGolden(t, file, readable(got))
 				})
 			}
@@ -98,17 +98,22 @@ func extension(f Format) string {
 	return "." + f.Name
 }
 
-func rendered(t *testing.T, name string, run *results.Run) (Format, []byte) {
+func rendered(t *testing.T, name string, run *results.Run) []byte {
+	t.Helper()
+	return renderReport(t, name, NewReport(run))
+}
+
+func renderReport(t *testing.T, name string, r Report) []byte {
 	t.Helper()
 	format, err := Find(name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := format.Render(&out, NewReport(run)); err != nil {
+	if err := format.Render(&out, r); err != nil {
 		t.Fatal(err)
 	}
-	return format, out.Bytes()
+	return out.Bytes()
 }
 
 func write(t *testing.T, path string, data []byte) {
@@ -121,41 +126,32 @@ func write(t *testing.T, path string, data []byte) {
 	}
 }
 
-// TestConformance holds every format to what all must keep.
+// TestConformance checks that every format writes valid, repeatable text and leaves the run unchanged.
 func TestConformance(t *testing.T) {
-	for _, name := range Names() {
-		for _, fixture := range fixtures {
-			t.Run(name+"/"+fixture.name, func(t *testing.T) {
-				format, got := rendered(t, name, fixture.make(t))
-				if format.Name != name {
-					t.Errorf("format %s is found as %s", format.Name, name)
-				}
+	for _, fixture := range fixtures {
+		t.Run(fixture.name, func(t *testing.T) {
+			t.Parallel()
+			run := fixture.make(t)
+			first, second := NewReport(run), NewReport(run)
+			for _, name := range Names() {
+				got := renderReport(t, name, first)
 				if len(got) == 0 || !utf8.Valid(got) || !bytes.HasSuffix(got, []byte("\n")) {
-					t.Errorf("%d bytes that are not text with an end of line", len(got))
+					t.Errorf("%s: %d bytes that are not text with a final newline", name, len(got))
 				}
+				text := readable(got)
 				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
-					if at := bytes.Index(readable(got), []byte(bad)); at >= 0 {
-						t.Errorf("%q: …%s…", bad, readable(got)[max(0, at-40):at+len(bad)])
+					if at := bytes.Index(text, []byte(bad)); at >= 0 {
+						t.Errorf("%s: %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
 					}
 				}
-				if _, again := rendered(t, name, fixture.make(t)); !bytes.Equal(got, again) {
-					t.Error("the same run is told in another way the second time")
+				if !bytes.Equal(got, renderReport(t, name, second)) {
+					t.Errorf("%s: the output differs the second time", name)
 				}
-			})
-		}
-	}
-}
-
-// TestReportChangesNothing shows that a run is the same after it was told.
-func TestReportChangesNothing(t *testing.T) {
-	for _, fixture := range fixtures {
-		for _, name := range Names() {
-			run := fixture.make(t)
-			rendered(t, name, run)
-			if diff := cmp.Diff(fixture.make(t), run); diff != "" {
-				t.Errorf("%s changed the run %s (-before +after):\n%s", name, fixture.name, diff)
 			}
-		}
+			if diff := cmp.Diff(fixture.make(t), run); diff != "" {
+				t.Errorf("rendering changed the run (-before +after):\n%s", diff)
+			}
+		})
 	}
 }
 
@@ -167,7 +163,7 @@ func TestCutShort(t *testing.T) {
 			run.Steps[i].Measurements = nil
 		}
 		for _, name := range []string{"text", "markdown", "html"} {
-			if _, got := rendered(t, name, run); len(got) == 0 {
+			if got := rendered(t, name, run); len(got) == 0 {
 				t.Errorf("%s says nothing of %s", name, fixture.name)
 			}
 		}
@@ -188,7 +184,7 @@ func TestTextWidth(t *testing.T) {
 	for _, fixture := range fixtures {
 		t.Run(fixture.name, func(t *testing.T) {
 			run := fixture.make(t)
-			_, got := rendered(t, "text", run)
+			got := rendered(t, "text", run)
 			lines := strings.Split(strings.TrimSuffix(string(got), "\n"), "\n")
 			for i, line := range lines {
 				if n := utf8.RuneCountInString(line); n > 80 && !strings.HasPrefix(line, "        #") { // a comment for nats.conf
@@ -228,7 +224,7 @@ func TestJSONReadsBack(t *testing.T) {
 			continue // without a schema it is no document
 		}
 		want := fixture.make(t)
-		_, data := rendered(t, "json", want)
+		data := rendered(t, "json", want)
 		got, err := results.Read("run.json", bytes.NewReader(data))
 		if err != nil {
 			t.Errorf("%s: %v", fixture.name, err)

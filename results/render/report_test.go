@@ -96,7 +96,7 @@ func TestSummaryOfFixtures(t *testing.T) {
 }
 
 func TestSummaryJSON(t *testing.T) {
-	_, data := rendered(t, "summary", readRun(t, "../testdata/corpus/flush-15-ms-raft-1.json.zst"))
+	data := rendered(t, "summary", readRun(t, "../testdata/corpus/flush-15-ms-raft-1.json.zst"))
 	var got struct {
 		Verdict string
 		Metrics map[string]struct {
@@ -197,7 +197,7 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		if got := NewReport(run).Verdict.Status; got != want {
 			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, got, want)
 		}
-		if _, junit := rendered(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
+		if junit := rendered(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
 			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
 		}
 	}

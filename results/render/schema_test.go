@@ -26,7 +26,7 @@ var schemaFile = filepath.Join("..", "..", "docs", "run.schema.json")
 func TestSchemaHoldsDocuments(t *testing.T) {
 	schema := compileSchema(t)
 	for _, fixture := range fixtures {
-		_, data := rendered(t, "json", fixture.make(t))
+		data := rendered(t, "json", fixture.make(t))
 		err := schema.Validate(decoded(t, data))
 		if isDocument := fixture.name != "empty"; (err == nil) != isDocument {
 			t.Errorf("%s: %v", fixture.name, err)
@@ -37,7 +37,7 @@ func TestSchemaHoldsDocuments(t *testing.T) {
 // TestSchemaRefuses shows that the schema tells a broken document.
 func TestSchemaRefuses(t *testing.T) {
 	schema := compileSchema(t)
-	_, data := rendered(t, "json", healthy(t))
+	data := rendered(t, "json", healthy(t))
 	for name, change := range map[string][2]string{
 		"another schema":         {`"schema": 2`, `"schema": 1`},
 		"an unknown unit":        {`"unit": "seconds"`, `"unit": "milliseconds"`},

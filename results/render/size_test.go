@@ -51,7 +51,7 @@ func largestRun(t testing.TB) *results.Run {
 
 // TestPageSize keeps the largest page small enough to be sent around.
 func TestPageSize(t *testing.T) {
-	_, got := rendered(t, "html", largestRun(t))
+	got := rendered(t, "html", largestRun(t))
 	t.Logf("%d bytes", len(got))
 	if len(got) > maxPage {
 		t.Errorf("the page has %d bytes, at most %d are wanted", len(got), maxPage)
@@ -75,7 +75,7 @@ func TestTextFits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, got := rendered(t, "text", run)
+		got := rendered(t, "text", run)
 		lines := strings.Split(strings.TrimSuffix(string(got), "\n"), "\n")
 		if len(lines) > 60 {
 			t.Errorf("%s: %d lines", name, len(lines))
@@ -91,7 +91,7 @@ func TestTextFits(t *testing.T) {
 // TestPageHasLibrary shows that what draws the charts goes with the page as it
 // is, with its licence, and that nothing in the page asks for more.
 func TestPageHasLibrary(t *testing.T) {
-	_, got := rendered(t, "html", healthy(t))
+	got := rendered(t, "html", healthy(t))
 	for _, name := range []string{"uplot/uPlot.iife.min.js", "uplot/LICENSE", "charts.js"} {
 		text, err := html.Asset(name)
 		if err != nil {
