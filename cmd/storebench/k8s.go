@@ -16,6 +16,9 @@ import (
 	"storebench/results"
 )
 
+// finishedJobTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
+const finishedJobTTL = 24 * time.Hour
+
 func newK8s() *cobra.Command {
 	return parent("k8s", "Choose a storage class of a Kubernetes cluster, and watch its volumes", newK8sCheck(), newManifests(), newCollect())
 }
@@ -82,7 +85,7 @@ follows two dashes then goes to storebench monitor.`,
 				}
 				return writeWhole(cmd, func(w io.Writer) error { return manifest.WriteSidecar(w, s) })
 			}
-			o.Args = args
+			o.Args, o.Keep = args, finishedJobTTL
 			if together {
 				if err := takeTurns(&o, startAt); err != nil {
 					return err
@@ -96,7 +99,6 @@ follows two dashes then goes to storebench monitor.`,
 	flags.Lookup("cpu").Usage += "; the default for the sidecar is 100m"
 	flags.Lookup("memory").Usage += "; the default for the sidecar is 128Mi"
 	flags.StringVar(&o.Namespace, "namespace", "", "namespace (default: that of kubectl's context)")
-	flags.DurationVar(&o.Keep, "keep", 24*time.Hour, "how long a finished job stays before Kubernetes removes it")
 	flags.DurationVar(&o.Deadline, "deadline", 15*time.Minute, "how long a job may take, including the wait for its volume")
 	flags.BoolVar(&together, "together", false, "check each volume alone, one after the other, and then all at the same time")
 	flags.StringVar(&startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
@@ -199,7 +201,7 @@ func eitherManifest(flags *pflag.FlagSet, watch bool) error {
 	others := []string{"statefulset", "volume", "user", "ready"}
 	if watch {
 		relation = "with"
-		others = []string{"storage-class", "size", "node", "zone", "profile", "peer-memory", "keep", "deadline", "together", "start-at"}
+		others = []string{"storage-class", "size", "node", "zone", "profile", "peer-memory", "deadline", "together", "start-at"}
 	}
 	for _, name := range others {
 		if flags.Changed(name) {
