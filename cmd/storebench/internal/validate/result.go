@@ -1,0 +1,62 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"storebench/results"
+)
+
+// measure runs storebench with args and returns its result file. A wrapper is a command
+// that executes storebench, such as strace. The exit code is the verdict's, so it is an
+// error only if there is no result file.
+func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ...string) (*results.Run, error) {
+	storebench, err := r.storebenchPath(ctx)
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(t.dir, "result.json")
+	if err := os.RemoveAll(path); err != nil {
+		return nil, err
+	}
+	cmd := command(ctx, slices.Concat(wrapper, []string{storebench}, args, []string{"-o", "json=" + path})...)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.dir) // keeps the run out of the user's history
+	_, runErr := output(cmd)
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, errors.Join(runErr, err)
+	}
+	defer file.Close()
+	return results.Read(path, file)
+}
+
+// describe returns a verdict with the thresholds that led to it, such as "FAIL: fsync.p50 (device)".
+func describe(status results.Status, findings []results.Finding) string {
+	var reasons []string
+	for _, f := range findings {
+		if f.Status != status || status == results.Pass {
+			continue
+		}
+		reason := f.ID
+		if reason == "" {
+			reason = f.Name
+		}
+		if f.Cause != nil {
+			reason += fmt.Sprintf(" (%s)", f.Cause.Name)
+		}
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	if len(reasons) > 4 {
+		reasons = append(reasons[:3], fmt.Sprintf("%d more", len(reasons)-3))
+	}
+	return strings.TrimSuffix(strings.ToUpper(status.String())+": "+strings.Join(reasons, ", "), ": ")
+}
