@@ -21,7 +21,7 @@ type volumeModel struct {
 }
 
 // What the simulated disk keeps up with in each second, on 2 CPUs that others use as well. With a limit of 16,000
-// operations single runs of scripts/models.sh were 44 % short.
+// operations single runs of fio were 44 % short.
 const (
 	reachOperations = 10_000
 	reachBytes      = 500 << 20

@@ -56,7 +56,7 @@ func TestErrors(t *testing.T) {
 		maps.Copy(kinds, readErrors(t, dir))
 	}
 	if *update {
-		file := "# Written by scripts/log-lines.sh: the errors of nats-server's source that tell enough by themselves.\n"
+		file := "# Written by go test -update: the errors of nats-server's source that tell enough by themselves.\n"
 		parts := map[Kind][]string{}
 		for text, kind := range kinds {
 			parts[kind] = append(parts[kind], text+"\n")
@@ -72,7 +72,7 @@ func TestErrors(t *testing.T) {
 	}
 	for text := range kinds {
 		if !strings.Contains(errorTexts, "\n"+text+"\n") {
-			t.Errorf("errors.txt lacks %q: run scripts/log-lines.sh", text)
+			t.Errorf("errors.txt lacks %q: run go test -update", text)
 		}
 	}
 }

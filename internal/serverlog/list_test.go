@@ -91,7 +91,7 @@ func (line logLine) meaning() (e Event, text string) {
 }
 
 // TestList holds the list against the source of the nats-server that go.mod names; with -update it is written
-// anew from the module cache, see scripts/log-lines.sh.
+// anew from the module cache, which must have each listed version (go mod download).
 func TestList(t *testing.T) {
 	dir, err := natsDir()
 	if err != nil {
@@ -104,7 +104,7 @@ func TestList(t *testing.T) {
 		l = readList(t)
 	}
 	if !slices.Contains(l.versions, current) {
-		t.Fatalf("%s lacks %s, which this is built with: add that to its versions, then run scripts/log-lines.sh", listFile, current)
+		t.Fatalf("%s lacks %s, which this is built with: add that to its versions, then run go test -update", listFile, current)
 	}
 	lines, err := readSource(dir)
 	if err != nil {
@@ -145,7 +145,7 @@ func writeList(t *testing.T, module string, versions []string) {
 		rows = append(rows, fmt.Sprintf("%s %s %s %q %s\n", line.level, marks, speakers[line.by], line.format, e.Kind))
 	}
 	slices.Sort(rows)
-	head := "# Written by scripts/log-lines.sh from the source of these versions of nats-server.\n# versions: " + strings.Join(versions, " ") + "\n"
+	head := "# Written by go test -update from the source of these versions of nats-server.\n# versions: " + strings.Join(versions, " ") + "\n"
 	if err := os.WriteFile(listFile, []byte(head+strings.Join(rows, "")), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // Package corpus is recorded runs on volumes whose faults are known, each with the answer
 // that is right. Judging them anew shows what a change of rules does: in seconds, and
-// on runs of quiet and of loud machines. scripts/accuracy.sh records them.
+// on runs of quiet and of loud machines. The validation program records them (verdicts --save).
 package corpus
 
 import (

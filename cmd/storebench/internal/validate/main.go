@@ -54,8 +54,8 @@ func newRoot() *cobra.Command {
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFio(r), newVerdicts(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
-	root.AddCommand(&cobra.Command{
+	root.AddCommand(newFio(r), newVerdicts(r), newVirtual(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
+	root.AddCommand(newVirtualWorker(), &cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,
 		RunE: func(*cobra.Command, []string) error {

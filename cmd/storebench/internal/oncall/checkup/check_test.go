@@ -23,8 +23,7 @@ import (
 	"storebench/results"
 )
 
-// checkups is where scripts/doctor.sh puts what real clusters answered; how each came about
-// stands in its README.md.
+// checkups has bundles of real clusters with known faults, which its README.md describes.
 const checkups = "testdata/checkups"
 
 // recordedCluster is what is known of a recording: what was wrong, and where.

@@ -16,8 +16,7 @@ import (
 	"storebench/results"
 )
 
-// recordings is where scripts/record-logs.sh puts what real servers logged; how each
-// came about stands in its README.md.
+// recordings has logs of real servers with known faults, which its README.md describes.
 const recordings = "testdata/recorded"
 
 type recordedCase struct {

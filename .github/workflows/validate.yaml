@@ -1,0 +1,57 @@
+# Runs each validation experiment on its own machine. The tables are in the job summaries.
+name: validate
+on:
+  schedule:
+    - cron: "23 2 * * 0"
+  workflow_dispatch:
+    inputs:
+      runs:
+        description: Runs of each case
+        default: "1"
+permissions:
+  contents: read
+jobs:
+  validate:
+    name: ${{ matrix.experiment }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { experiment: fio, packages: fio strace }
+          - { experiment: verdicts, packages: fuse3 xfsprogs btrfs-progs, flags: --save output }
+          - { experiment: virtual, flags: --seeds 2000 }
+          - { experiment: cluster, packages: fuse3 }
+          - { experiment: doctor, packages: fuse3, flags: --record output }
+          - { experiment: powercut, packages: fuse3 qemu-system-x86, flags: --kernel vmlinuz }
+          - { experiment: fuzz, flags: --time 2m }
+          - { experiment: image, packages: fuse3 buildah }
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - name: install packages
+        if: matrix.packages
+        run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends ${{ matrix.packages }}
+      - name: get Debian's cloud kernel, which needs no modules
+        if: matrix.experiment == 'powercut'
+        run: |
+          docker run --rm --volume "$PWD:/out" debian:12 sh -ec \
+            'apt-get update -q && apt-get install -q -y --no-install-recommends linux-image-cloud-amd64 && cp /boot/vmlinuz-* /out/vmlinuz'
+      - name: run the experiment
+        shell: bash # with pipefail
+        env:
+          RUNS: ${{ inputs.runs || 1 }}
+        run: |
+          sudo env "PATH=$PATH" go run ./cmd/storebench/internal/validate ${{ matrix.experiment }} --runs "$RUNS" ${{ matrix.flags }} |
+            tee -a "$GITHUB_STEP_SUMMARY"
+      - name: keep result files, logs and failing fuzz inputs
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.experiment }}
+          path: |
+            output
+            **/testdata/fuzz
