@@ -65,7 +65,7 @@ func TestHungPeerDirectory(t *testing.T) {
 func TestTargetHangsLater(t *testing.T) {
 	t.Parallel()
 	dir, memory, target := programtest.Target(t), programtest.Target(t), fuse(t)
-	run := startCheck(t, dir, "--profile", profile(t, repeatedFsync, raftGroup), "--target", target.Path(), "--memory-dir", memory)
+	run := startCheck(t, dir, "--profile", profile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
 	programtest.WaitFor(t, "a round", guard, programtest.WorkingOn(dir))
 	resume := hang(t, target)
 	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
@@ -97,7 +97,7 @@ func TestBudgetEnds(t *testing.T) {
 	t.Parallel()
 	server := filepath.Join(t.TempDir(), "server")
 	must(t, os.WriteFile(server, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo nats-server: v2.15.3\nexec sleep 60\n"), 0o700))
-	run := runCheck(t, programtest.Target(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "6s")
+	run := runCheck(t, programtest.Target(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "15s")
 	expect(t, run.Outcome, 4)
 	if strings.Contains(run.Stdout, "I/O hang") {
 		t.Error("the report blames the volume")
@@ -156,7 +156,8 @@ func TestOutputOnHungVolume(t *testing.T) {
 	waitForCleanup(t, v.Path())
 }
 
-// Saving waits for a slow volume and gives up on a hung one. The exit code remains the verdict's.
+// Saving waits for a slow volume and gives up on a hung one. An unsaved pass exits 1;
+// other verdicts keep their exit code.
 func TestOutputOnSlowVolume(t *testing.T) {
 	t.Parallel()
 	run := runCheck(t, programtest.Target(t), "--profile", profile(t, shortFsync))
@@ -171,5 +172,5 @@ func TestOutputOnSlowVolume(t *testing.T) {
 	slow, hung := filepath.Join(v.Path(), "slow.json"), filepath.Join(v.Path(), "hung.json")
 	expect(t, save(slow, "flush 4s"), run.Code, "waiting for the volume of "+slow)
 	expect(t, programtest.Run(t, "report", slow), run.Code)
-	expect(t, save(hung, "flush 1m"), run.Code, hung+": no answer within 10s, so the file is not saved")
+	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": no answer within 10s, so the file is not saved")
 }

@@ -56,7 +56,7 @@ func serveNATS(args []string) error {
 // guard bounds waits that only a hang would exceed, even on a busy machine.
 const guard = time.Minute
 
-// Steps for profile. The repeated ones last until the test ends the run.
+// Steps for profile. The repeated one lasts until the test ends the run.
 const (
 	shortFsync    = "probe: fsync, duration: 300ms, set: {max-bytes: 1MiB}"
 	repeatedFsync = shortFsync + ", rounds: 200"

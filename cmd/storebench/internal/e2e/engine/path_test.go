@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,15 +18,22 @@ import (
 	"storebench/probes"
 )
 
-// everyProbe returns a profile with a short round of each probe.
-func everyProbe(t *testing.T) string {
+// parts is the number of profiles over which the probes are spread. Each needs a Raft probe,
+// which writes to all volumes.
+const parts = 3
+
+// everyProbe returns a profile with a short round of each probe in a part.
+func everyProbe(t *testing.T, part int) string {
 	t.Helper()
 	small := map[string]string{
 		"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
 		"stored": "256KiB", "consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
 	}
 	var steps []string
-	for _, name := range probes.Names() {
+	for i, name := range probes.Names() {
+		if i%parts != part {
+			continue
+		}
 		probe, err := probes.New(name)
 		must(t, err)
 		var set []string
@@ -65,14 +73,19 @@ func requireNoPaths(t *testing.T, lines []string, dirs ...string) {
 
 // Every probe and cluster node writes relative to an open scratch directory, on all volumes.
 func TestProbesUseNoPaths(t *testing.T) {
-	dir, target, memory := programtest.Target(t), programtest.Target(t), programtest.Target(t)
-	lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t), "--precondition", "--target", target, "--memory-dir", memory)
-	for _, d := range []string{dir, target, memory} {
-		if count(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
-			t.Errorf("nothing was written to %s", d)
-		}
+	for part := range parts {
+		t.Run(strconv.Itoa(part), func(t *testing.T) {
+			t.Parallel()
+			dir, target, memory := programtest.Target(t), programtest.Target(t), programtest.Target(t)
+			lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t, part), "--precondition", "--target", target, "--memory-dir", memory)
+			for _, d := range []string{dir, target, memory} {
+				if count(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
+					t.Errorf("nothing was written to %s", d)
+				}
+			}
+			requireNoPaths(t, lines, dir, target, memory)
+		})
 	}
-	requireNoPaths(t, lines, dir, target, memory)
 }
 
 // So do the other commands that write to a volume.
