@@ -1,5 +1,4 @@
-// Package programtest builds the program and runs it as a user does, for the
-// tests of whole runs.
+// Package programtest builds storebench and runs it as a user does, for end-to-end tests.
 package programtest
 
 import (
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/internal/natscluster"
 	"storebench/internal/natsfs"
 	"storebench/internal/slowvolume"
@@ -121,28 +119,25 @@ func Document(t *testing.T, path string) Judged {
 	return doc
 }
 
-// Finding is the first finding of a limit that begins with name, at a step.
+// Finding returns the first finding of a step whose name begins with name.
 func (d Judged) Finding(t *testing.T, name, step string) results.Finding {
 	t.Helper()
-	f, ok := d.finding(name, step)
-	if !ok {
-		t.Fatalf("no finding %q of step %q", name, step)
-	}
-	return f
-}
-
-func (d Judged) finding(name, step string) (results.Finding, bool) {
 	for _, f := range d.Verdict.Findings {
 		if strings.HasPrefix(f.Name, name) && f.Step == step {
-			return f, true
+			return f
 		}
 	}
-	return results.Finding{}, false
+	t.Fatalf("no finding %q of step %q", name, step)
+	return results.Finding{}
 }
 
-// Lost is the mean share of the CPUs that the machine kept from the run; 0 when
-// it measured nothing, which is not the machine's doing.
-func (d Judged) Lost() float64 { return measure.MeanLost(d.Rounds()) }
+// RequireCode fails the test, printing the whole output, unless the exit code is want.
+func RequireCode(t *testing.T, o Outcome, want int) {
+	t.Helper()
+	if o.Code != want {
+		t.Errorf("exit code %d, want %d\n%s\n%s", o.Code, want, o.Stdout, o.Stderr)
+	}
+}
 
 // Target returns an empty directory on a healthy volume of its own.
 func Target(t *testing.T) string {
