@@ -480,6 +480,9 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	dir := roundDir(t)
 	info := p.Info()
 	around := env(t, p, dir, 100*time.Millisecond)
+	if mode, _ := probes.Value(p, "mode"); mode == "storm" {
+		set(t, p, "bound", "1m") // only a storm that finishes reports its drain time
+	}
 	used, beside := watchRoom(t, dir), watchRoom(t, around.Raft.Memory)
 	measured, err := p.Run(t.Context(), around)
 	if err != nil && !errors.Is(err, probes.ErrCut) {
