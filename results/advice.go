@@ -5,7 +5,9 @@ import (
 	"storebench/internal/measure"
 )
 
-// advice is the fix for each cause.
+// FixFor returns the usual fix for a cause.
+func FixFor(name cause.Name) string { return advice[name] }
+
 var advice = map[cause.Name]string{
 	cause.Slots:      "raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume",
 	cause.Device:     "use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it",
@@ -21,18 +23,18 @@ var advice = map[cause.Name]string{
 
 // ruleAdvice is the fix for each rule about the run, whatever the cause.
 var ruleAdvice = map[string]string{
-	persistenceRule:                 "use a persistent volume, or remove the mount option that disables durability",
-	doubtRule:                       "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
-	paceRule:                        "plan with the results after the slowdown, and run again with a --duration longer than the burst credits last",
-	cliffRule:                       "use a volume whose baseline performance is sufficient without burst credits",
-	incidentRules[Stalled].name:     "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
-	incidentRules[VolumeError].name: "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
-	incidentRules[ToolError].name:   "fix the error and run it again",
-	incidentRules[Full].name:        "free space on the volume, or use a larger one, and run it again",
-	incidentRules[Hurting].name:     "run it on a volume of the same type without live data, or at off-peak hours",
-	incidentRules[Waited].name:      "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
-	incidentRules[Regressed].name:   "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline",
-	incidentRules[Interrupted].name: "run it again and let it finish",
+	RulePersistence: "use a persistent volume, or remove the mount option that disables durability",
+	RuleFakeSync:    "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
+	RulePace:        "plan with the results after the slowdown, and run again with a --duration longer than the burst credits last",
+	RuleCliff:       "use a volume whose baseline performance is sufficient without burst credits",
+	RuleHang:        "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
+	RuleIOError:     "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+	RuleToolError:   "fix the error and run it again",
+	RuleFreeSpace:   "free space on the volume, or use a larger one, and run it again",
+	RuleLiveImpact:  "run it on a volume of the same type without live data, or at off-peak hours",
+	RuleStall:       "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
+	RuleBaseline:    "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline",
+	RuleInterrupted: "run it again and let it finish",
 }
 
 // Advice is what an operator can do about the finding. It is empty where the limit is met.
@@ -41,7 +43,7 @@ func (f Finding) Advice() string {
 	switch {
 	case f.Status == Pass:
 		return ""
-	case f.Name == incidentRules[Stalled].name && f.Cause != nil && (f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked): // no log tells of these
+	case f.Name == RuleHang && f.Cause != nil && (f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked): // no log tells of these
 		return advice[f.Cause.Name]
 	case f.Change != "":
 		return f.Change
@@ -59,10 +61,3 @@ func (f Finding) Advice() string {
 
 // OwnAdvice says whether what to do follows from the finding's rule, whatever else is wrong with its step.
 func (f Finding) OwnAdvice() bool { return ruleAdvice[f.Name] != "" }
-
-// Explains says whether this finding is the reason for another one. A volume that stopped
-// answering, or gave errors, is slow as well, and then a faster volume is not the advice.
-func (f Finding) Explains(other Finding) bool {
-	gone := f.Name == incidentRules[Stalled].name || f.Name == incidentRules[VolumeError].name
-	return gone && other.Limit != nil && f.Cause != nil && other.Cause != nil && f.Cause.Name == other.Cause.Name
-}

@@ -2,6 +2,7 @@ package results
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -18,7 +19,7 @@ const (
 )
 
 // Bench describes a benchmark. Its cells are the run's steps: one for each operation and
-// combination of that operation's axis values. Evaluate derives the results from them.
+// combination of that operation's axis values. capacity.Matrices derives the results from them.
 type Bench struct {
 	Operations []BenchOp `json:"operations"`
 	// Wanted is the value to extrapolate to, or nil.
@@ -54,7 +55,7 @@ func NewAxis(parameter string, values []string) Axis {
 	axis := Axis{Parameter: parameter}
 	quantities := true
 	for _, value := range values {
-		_, ok := quantity(value)
+		_, ok := Quantity(value)
 		quantities = quantities && ok
 		if !slices.Contains(axis.Values, value) {
 			axis.Values = append(axis.Values, value)
@@ -76,8 +77,8 @@ func (o BenchOp) Values(parameter string) []string {
 	return nil
 }
 
-// quantity parses a positive number, size or duration.
-func quantity(value string) (float64, bool) {
+// Quantity parses a positive number, size or duration.
+func Quantity(value string) (float64, bool) {
 	x, err := strconv.ParseFloat(value, 64)
 	if err != nil {
 		var size measure.Size
@@ -94,28 +95,88 @@ func quantity(value string) (float64, bool) {
 }
 
 func byQuantity(a, b string) int {
-	x, _ := quantity(a)
-	y, _ := quantity(b)
+	x, _ := Quantity(a)
+	y, _ := Quantity(b)
 	return cmp.Compare(x, y)
 }
 
-// measuredRule names the only finding of a benchmark, which has no thresholds.
-const measuredRule = "every cell was measured"
+// Matrix holds the results of one operation of a benchmark.
+type Matrix struct {
+	BenchOp `json:"operation"`
+	// Unit is the unit of the cells' throughput.
+	Unit measure.Unit `json:"throughput_unit"`
+	// Cells are in the order of the axes' values, the last axis varying fastest.
+	Cells []Cell `json:"cells"`
+	Knees []Knee `json:"knees,omitempty"`
+	// Semaphore is nil if no operation waited for the I/O semaphore.
+	Semaphore   *SemaphoreEffect `json:"semaphore,omitempty"`
+	Predictions []Prediction     `json:"predictions,omitempty"`
+}
 
-// measuredCells reports whether a benchmark has data for all its cells.
-func measuredCells(run *Run) []Finding {
-	var with, cells float64
-	for _, m := range Evaluate(run) {
-		for _, c := range m.Cells {
-			if cells++; c.Latency.Count > 0 {
-				with++
-			}
-		}
-	}
-	f := Finding{Name: measuredRule, Unit: measure.Count, Observed: &with, Status: Pass, Reasons: []string{"met"}}
-	if with == 0 || with < cells {
-		f.Status = Inconclusive
-		f.because("%.0f of %.0f cells have no data", cells-with, cells)
-	}
-	return []Finding{f}
+// Cell is the result for one combination of axis values. Times are in seconds, and a
+// value that was not measured is nil.
+type Cell struct {
+	Step    string            `json:"step"` // the step's title
+	At      map[string]string `json:"at"`   // the value on each axis
+	Latency Percentiles       `json:"latency"`
+	Mean    *float64          `json:"mean,omitempty"`
+	// Throughput is the mean of the rounds.
+	Throughput *float64 `json:"throughput,omitempty"`
+	// SemaphoreWait is the mean time that an operation waited for the I/O semaphore,
+	// from nats-server's own counters. It is part of Mean.
+	SemaphoreWait *float64 `json:"semaphore_wait,omitempty"`
+}
+
+// Without returns the cell's values on all axes but one.
+func (c Cell) Without(parameter string) map[string]string {
+	rest := maps.Clone(c.At)
+	delete(rest, parameter)
+	return rest
+}
+
+// Estimate is a value with its 95% confidence interval. Unknown parts are nil.
+type Estimate struct {
+	Value *float64 `json:"value,omitempty"`
+	Low   *float64 `json:"low,omitempty"`
+	High  *float64 `json:"high,omitempty"`
+}
+
+// Knee is the saturation point along an axis: the value above which more load brings
+// little more throughput.
+type Knee struct {
+	Parameter string `json:"parameter"`
+	Cell      Cell   `json:"cell"`
+	// Saturated is false if throughput still scales at the largest value, which Cell then has.
+	Saturated bool `json:"saturated"`
+	// Significant reports whether the confidence intervals agree with Saturated.
+	Significant bool `json:"significant"`
+}
+
+// SemaphoreEffect compares a cell in which operations waited for the I/O semaphore with
+// the same load at the largest semaphore size.
+type SemaphoreEffect struct {
+	Queued Cell `json:"queued"`
+	// Larger is nil if Queued has the largest size that was measured.
+	Larger *Cell `json:"larger,omitempty"`
+	// Limited reports whether Larger was significantly faster. Only then does the
+	// benchmark support a recommendation, which is Larger's size.
+	Limited bool `json:"limited"`
+}
+
+// Wanted is a value of a varied parameter, beyond all that were measured, at which figures
+// are to be extrapolated.
+type Wanted struct {
+	Parameter string `json:"parameter"`
+	Value     string `json:"value"`
+}
+
+// Prediction is what a figure would be at a value that was not measured.
+type Prediction struct {
+	Metric string            `json:"metric"`
+	Labels map[string]string `json:"labels,omitempty"` // of its measurement
+	Unit   measure.Unit      `json:"unit"`
+	At     map[string]string `json:"at"` // the values on the axes
+	// Extrapolated has no value where the cells do not carry one.
+	Extrapolated Estimate `json:"extrapolated"`
+	Reason       string   `json:"reason"` // by what rule, and how far that was off where it could be held against a measurement
 }

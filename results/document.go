@@ -19,24 +19,21 @@ import (
 	"storebench/internal/bounded"
 )
 
-// toolName stands in every run document, so that a reader knows its own.
-const toolName = "storebench"
+// ToolName stands in every run document, so that a reader knows its own.
+const ToolName = "storebench"
 
 // MaxDocument bounds what a reader takes, in bytes after decompression: the largest run is a
 // small part of it. It is a little less than a power of two, since the buffer doubles.
 const MaxDocument = 240 << 20
 
 // Document is a run with what it says of the volume: what is written and what reports tell.
-// Read takes the run alone from a file, and Conclude finds the rest anew.
+// Read takes the run alone from a file, and evaluate.Document finds the rest anew.
 type Document struct {
 	*Run
 	Rules    int      `json:"judging_rules"`      // those of this verdict, in the place of the run's
 	Matrices []Matrix `json:"matrices,omitempty"` // of a benchmark, one per operation
 	Verdict  Verdict  `json:"verdict"`
 }
-
-// Conclude judges a run and evaluates the matrices of a benchmark.
-func Conclude(run *Run) Document { return Document{run, Rules, Evaluate(run), Judge(run)} }
 
 // Encode returns the document as indented JSON.
 func (d Document) Encode() ([]byte, error) {
@@ -102,8 +99,8 @@ func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
 	}
 	run := &Run{}
 	err = bounded.Unmarshal(data, run, jsonv1.FormatDurationAsNano(true))
-	if err == nil && run.Tool.Name == toolName && run.Schema == Schema {
-		return run, run.crowded()
+	if err == nil && run.Tool.Name == ToolName && run.Schema == Schema {
+		return run, run.checkSize()
 	}
 	if tooMany := new(bounded.TooMany); errors.As(err, &tooMany) {
 		return nil, tooMany
@@ -177,7 +174,7 @@ func recognise(data []byte) error {
 		return errForeign
 	case err != nil:
 		return explain(err, len(data))
-	case head.Tool.Name != toolName || head.Schema == nil:
+	case head.Tool.Name != ToolName || head.Schema == nil:
 		return errForeign
 	case *head.Schema > Schema:
 		return fmt.Errorf("its schema is %d (written by storebench %s), this program reads %d: use a newer storebench", *head.Schema, head.Tool.Version, Schema)

@@ -1,4 +1,4 @@
-package results
+package results_test
 
 import (
 	"bytes"
@@ -7,44 +7,22 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/zstd"
 
-	"storebench/internal/measure"
-	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
 )
 
-// fullRun is a run with every part of the document in it.
-func fullRun(t testing.TB) *Run {
-	slow := lost(latencies(ops{1000, ms}, ops{40, 700 * ms}), func(d *measure.Distribution) {
-		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
-	})
-	rotational := true
-	run := runOf(t, []measure.Round{latencies(ops{1000, ms}), around(slow, measure.Context{
-		Slots:    &measure.SlotWaits{Slots: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
-		Device:   &measure.Device{Name: "vdb", Busy: .9, Writes: 7, WriteSeconds: .01},
-		Pressure: &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
-	})}, "disk.write p99 < 10ms", "disk.write max < 2s", "disk.write{size=4KiB} rate > 10/s")
-	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", &rotational
-	run.Profile.Budget = profiles.Duration(time.Minute)
-	run.Labels, run.Skipped, run.Notes = map[string]string{"class": "gp3"}, []string{"tape"}, []string{"a caveat"}
-	run.Slots = Slots{Judged: []int{4096}, Source: "the default"}
-	run.Incidents = []Incident{{Kind: VolumeError, Step: "disk", Round: 2, At: started.Add(time.Second), Detail: "EIO"}}
-	run.Steps[0].Measurements = append(run.Steps[0].Measurements,
-		measure.Measurement{Metric: "drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: values(1, 2), Warnings: []string{"w"}},
-		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Start: started, Elapsed: 1, Value: new(2.)}}})
-	return run
-}
-
-func encode(t testing.TB, name string, run *Run) []byte {
+func encode(t testing.TB, name string, run *results.Run) []byte {
 	t.Helper()
-	data, err := Conclude(run).Encode()
+	data, err := evaluate.Document(run).Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
-	packed, err := Compress(name, data)
+	packed, err := results.Compress(name, data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,14 +37,14 @@ func TestRoundTrip(t *testing.T) {
 			if zipped := bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}); zipped != strings.HasSuffix(name, ".zst") {
 				t.Errorf("compressed: %v", zipped)
 			}
-			got, err := Read(name, bytes.NewReader(data))
+			got, err := results.Read(name, bytes.NewReader(data))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(want, got, cmp.AllowUnexported(Finding{})); diff != "" {
+			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("run (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(Judge(want), Judge(got), cmp.AllowUnexported(Finding{})); diff != "" {
+			if diff := cmp.Diff(evaluate.Run(want), evaluate.Run(got)); diff != "" {
 				t.Errorf("verdict (-want +got):\n%s", diff)
 			}
 			if !bytes.Equal(data, encode(t, name, got)) {
@@ -87,11 +65,11 @@ func TestDocumentVerdict(t *testing.T) {
 		t.Fatalf("verdict %q, %v", shown.Verdict.Status, err)
 	}
 	for _, other := range []string{`"status": "pass"`, `"status": "better than ever"`, `"status": 7`} {
-		run, err := Read("run.json", bytes.NewReader(bytes.ReplaceAll(data, []byte(`"status": "fail"`), []byte(other))))
+		run, err := results.Read("run.json", bytes.NewReader(bytes.ReplaceAll(data, []byte(`"status": "fail"`), []byte(other))))
 		if err != nil {
 			t.Fatalf("with %s: %v", other, err)
 		}
-		if got := Judge(run).Status; got != Fail {
+		if got := evaluate.Run(run).Status; got != results.Fail {
 			t.Errorf("with %s the run is judged as %s", other, got)
 		}
 	}
@@ -105,8 +83,8 @@ func TestReadCutShort(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data := bytes.TrimSpace(encode(t, name, fullRun(t)))
 			for n := len(data) - 1; n >= 4; n -= step {
-				_, err := Read(name, bytes.NewReader(data[:n]))
-				if !errors.Is(err, ErrDocument) || !strings.Contains(err.Error(), "cut short") {
+				_, err := results.Read(name, bytes.NewReader(data[:n]))
+				if !errors.Is(err, results.ErrDocument) || !strings.Contains(err.Error(), "cut short") {
 					t.Fatalf("the first %d of %d bytes: %v", n, len(data), err)
 				}
 			}
@@ -148,8 +126,8 @@ func TestReadRefuses(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			run, err := Read("that.json", strings.NewReader(tt.text))
-			if !errors.Is(err, ErrDocument) || run != nil {
+			run, err := results.Read("that.json", strings.NewReader(tt.text))
+			if !errors.Is(err, results.ErrDocument) || run != nil {
 				t.Fatalf("run %v, error %v", run, err)
 			}
 			if !strings.HasPrefix(err.Error(), "that.json: ") || !strings.Contains(err.Error(), tt.want) {
@@ -163,7 +141,7 @@ func TestReadRefuses(t *testing.T) {
 // can stand for any number of them.
 func TestReadHuge(t *testing.T) {
 	const limit = 1 << 20
-	packed, err := Compress("a.zst", make([]byte, 8*limit))
+	packed, err := results.Compress("a.zst", make([]byte, 8*limit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,11 +149,11 @@ func TestReadHuge(t *testing.T) {
 		"plain":  bytes.NewReader(bytes.Repeat([]byte("x"), limit+1)),
 		"packed": bytes.NewReader(packed),
 	} {
-		if _, err := plain(in, limit, new(bytes.Buffer)); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
+		if _, err := results.Decompress(in, limit, new(bytes.Buffer)); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if data, err := plain(bytes.NewReader(bytes.Repeat([]byte("x"), limit)), limit, new(bytes.Buffer)); err != nil || len(data) != limit {
+	if data, err := results.Decompress(bytes.NewReader(bytes.Repeat([]byte("x"), limit)), limit, new(bytes.Buffer)); err != nil || len(data) != limit {
 		t.Errorf("%d bytes at the bound: %v", len(data), err)
 	}
 }
@@ -183,7 +161,7 @@ func TestReadHuge(t *testing.T) {
 // TestReadError passes an error of the file on.
 func TestReadError(t *testing.T) {
 	broken := errors.New("the disk is gone")
-	_, err := Read("that.json", io.MultiReader(strings.NewReader("{"), errorReader{broken}))
+	_, err := results.Read("that.json", io.MultiReader(strings.NewReader("{"), errorReader{broken}))
 	if !errors.Is(err, broken) {
 		t.Errorf("error %v", err)
 	}
@@ -200,7 +178,7 @@ func FuzzRead(f *testing.F) {
 	full := encode(f, "run.json", fullRun(f))
 	f.Add(full)
 	f.Add(encode(f, "run.json.zst", fullRun(f)))
-	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops{100, ms})), "disk.write p99 < 10ms")))
+	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk.write p99 < 10ms")))
 	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
@@ -209,26 +187,26 @@ func FuzzRead(f *testing.F) {
 		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && declaresMuch(data) {
 			t.Skip("a fuzzer soon finds out how to make half a gigabyte of a few bytes")
 		}
-		run, err := Read("fuzzed", bytes.NewReader(data))
+		run, err := results.Read("fuzzed", bytes.NewReader(data))
 		if err != nil {
-			if !errors.Is(err, ErrDocument) {
+			if !errors.Is(err, results.ErrDocument) {
 				t.Fatalf("error of an unknown kind: %v", err)
 			}
 			return
 		}
-		v := Judge(run)
-		if v.Status == Pass || v.Status == Warn {
+		v := evaluate.Run(run)
+		if v.Status == results.Pass || v.Status == results.Warn {
 			mustBeEarned(t, run, v)
 		}
-		again, err := Conclude(run).Encode()
+		again, err := evaluate.Document(run).Encode()
 		if err != nil {
 			t.Fatalf("what was read cannot be written: %v", err)
 		}
-		back, err := Read("again", bytes.NewReader(again))
+		back, err := results.Read("again", bytes.NewReader(again))
 		if err != nil {
 			t.Fatalf("what was written cannot be read: %v", err)
 		}
-		if got := Judge(back).Status; got != v.Status {
+		if got := evaluate.Run(back).Status; got != v.Status {
 			t.Fatalf("judged as %s, and after writing as %s", v.Status, got)
 		}
 	})
@@ -246,18 +224,50 @@ func declaresMuch(data []byte) bool {
 
 // mustBeEarned fails unless a run was measured, nothing went wrong in it, and
 // every finding rests on a figure.
-func mustBeEarned(t *testing.T, run *Run, v Verdict) {
+func mustBeEarned(t *testing.T, run *results.Run, v results.Verdict) {
 	if len(v.Findings) == 0 || len(run.Measured()) == 0 || run.Interrupted {
 		t.Fatalf("%s of %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
 	}
 	for _, in := range run.Incidents {
-		if in.Kind != OutOfTime && !(in.Kind == Cut && run.Bench != nil) {
+		if in.Kind != results.OutOfTime && !(in.Kind == results.Cut && run.Bench != nil) {
 			t.Fatalf("%s after an incident: %+v", v.Status, in)
 		}
 	}
 	for _, found := range v.Findings {
-		if found.Limit == nil && found.Name != measuredRule || found.Observed == nil {
+		if found.Limit == nil && found.Name != results.RuleAllCells || found.Observed == nil {
 			t.Fatalf("%s with a finding that shows no figure: %+v", v.Status, found)
 		}
+	}
+}
+
+// benchRun is a small benchmark with a knee.
+func benchRun() *results.Run {
+	return benchOf([]results.Axis{{Parameter: "concurrency", Values: []string{"1", "4", "16"}}}, func(at map[string]string) []float64 {
+		c, _ := results.Quantity(at["concurrency"])
+		rate := min(25*c, 100)
+		return []float64{rate, rate * 1.004, rate * .997}
+	})
+}
+
+func TestBenchDocument(t *testing.T) {
+	want := benchRun()
+	data := encode(t, "run.json", want)
+	got, err := results.Read("run.json", bytes.NewReader(data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("run (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff(capacity.Matrices(want), capacity.Matrices(got)); diff != "" {
+		t.Errorf("matrix (-want +got):\n%s", diff)
+	}
+	for _, part := range []string{`"bench": {`, `"matrices": [`, `"knees": [`} {
+		if !bytes.Contains(data, []byte(part)) {
+			t.Errorf("%s is not in the document", part)
+		}
+	}
+	if bytes.Contains(encode(t, "run.json", fullRun(t)), []byte(`"matrices"`)) {
+		t.Error("a check has a matrix")
 	}
 }

@@ -31,11 +31,11 @@ func PercentilesOf(rounds []measure.Round) Percentiles {
 			return nil
 		}
 		value, _ := d.QuantileOfAll(q)
-		return finite(value)
+		return Finite(value)
 	}
 	p.P50, p.P99, p.P999 = at(.5), at(.99), at(.999)
 	if p.Count > 0 {
-		p.Max = finite(d.AtLeast().Max())
+		p.Max = Finite(d.AtLeast().Max())
 	}
 	return p
 }

@@ -1,12 +1,13 @@
-// Package results is what was found: the run document, the judging of a run
-// against its limits, and comparing. Everything here works on a saved run, on
-// any machine.
+// Package results defines the result file: the measurements of a run, the types of its
+// verdict, and how it is read and written. The packages below it evaluate, compare and
+// render results; they need only the file, so they work on any machine.
 package results
 
 import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/host"
@@ -24,8 +25,7 @@ const Schema = 2
 const Rules = 9
 
 // Run is the document that a check, a benchmark or a plan writes: all that was measured, and
-// what must be known to read it. The verdict is derived from it by Judge, a
-// benchmark's matrices by Evaluate.
+// what must be known to read it. The verdict is derived from it by evaluate.Run.
 type Run struct {
 	Schema int `json:"schema"`
 	// Rules is the version of the judging rules by which the verdict in the document was found; 0
@@ -171,18 +171,6 @@ func (s Step) Title() string {
 	return s.Name + " " + s.Variant
 }
 
-// several says whether a step has more than one measurement of a metric, which their own
-// labels tell apart.
-func (s Step) several(metric string) bool {
-	n := 0
-	for _, m := range s.Measurements {
-		if m.Metric == metric {
-			n++
-		}
-	}
-	return n > 1
-}
-
 // LabelsOf are all labels of one of the step's measurements: the step's own, and what the
 // probe tells apart. Two runs are compared by them.
 func (s Step) LabelsOf(m measure.Measurement) map[string]string {
@@ -192,17 +180,17 @@ func (s Step) LabelsOf(m measure.Measurement) map[string]string {
 	return labels
 }
 
-// subject is one of the step's measurements as a limit sees it: it may name any parameter.
-func (s Step) subject(m measure.Measurement) profiles.Subject {
+// Subject is one of the step's measurements as a limit sees it: it may name any parameter.
+func (s Step) Subject(m measure.Measurement) profiles.Subject {
 	labels := map[string]string{}
 	maps.Copy(labels, s.Parameters)
 	maps.Copy(labels, s.LabelsOf(m))
 	return profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: labels}
 }
 
-// turns is how many rounds the step had. A metric may be absent from some: the drain of
+// RoundsMeasured is how many rounds the step had. A metric may be absent from some: the drain of
 // a storm that was cut, for one.
-func (s Step) turns() (most int) {
+func (s Step) RoundsMeasured() (most int) {
 	for _, m := range s.Measurements {
 		most = max(most, len(m.Rounds))
 	}
@@ -259,7 +247,7 @@ func (run *Run) Rounds() (all []measure.Round) {
 func (run *Run) Volumes(step Step) []volume.Facts {
 	all := []volume.Facts{run.Volume}
 	if step.Raft {
-		all = append(all, run.raft().Targets...)
+		all = append(all, run.RaftInfo().Targets...)
 	}
 	return all
 }
@@ -275,7 +263,7 @@ func Devices(volumes []volume.Facts) []string {
 	return names
 }
 
-func fileSystems(volumes []volume.Facts) []string {
+func FileSystems(volumes []volume.Facts) []string {
 	var names []string
 	for _, v := range volumes {
 		names = append(names, v.FileSystem)
@@ -292,7 +280,7 @@ const (
 	VolumeError IncidentKind = "error"       // the volume answered with an I/O error, or crashed a server
 	ToolError   IncidentKind = "tool-error"  // something else failed; says nothing of the volume
 	Full        IncidentKind = "reserve"     // the reserve of free space was reached, or a write found none
-	Hurting     IncidentKind = "live-data"   // the canary's fsyncs slowed down beside live data
+	LiveImpact  IncidentKind = "live-data"   // the canary's fsyncs slowed down beside live data
 	Interrupted IncidentKind = "interrupted" // the user ended the run
 	OutOfTime   IncidentKind = "out-of-time" // the budget ended before all rounds were run
 	Cut         IncidentKind = "cut"         // a round was ended with writes in flight
@@ -310,4 +298,121 @@ type Incident struct {
 	Detail string       `json:"detail"`
 	Target string       `json:"target,omitempty"` // the further volume that it is of
 	Frozen bool         `json:"frozen,omitempty"` // the kernel told that the file system was
+}
+
+// SkippedSteps returns the names of the steps that count toward the verdict and did not run.
+func (run *Run) SkippedSteps() []string {
+	return slices.DeleteFunc(slices.Clone(run.Skipped), func(name string) bool {
+		return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool { return s.Name == name && s.Informative })
+	})
+}
+
+// MayMeasure says whether a step could measure what a limit is judged by. Informative ones
+// cannot: no limit is judged by them.
+func (s Step) MayMeasure(limit *profiles.Limit) bool {
+	return !s.Informative && limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+}
+
+// RaftInfo is what is known of the run's Raft groups; empty where it has none.
+func (run *Run) RaftInfo() Raft {
+	if run.Raft == nil {
+		return Raft{}
+	}
+	return *run.Raft
+}
+
+// Metric returns a step's measurement of a metric, or nil.
+func (s Step) Metric(name string) *measure.Measurement {
+	i := slices.IndexFunc(s.Measurements, func(m measure.Measurement) bool { return m.Metric == name })
+	if i < 0 || name == "" {
+		return nil
+	}
+	return &s.Measurements[i]
+}
+
+// RoundsOf returns the rounds in which the step measured a metric.
+func (s Step) RoundsOf(metric string) []measure.Round {
+	if m := s.Metric(metric); m != nil {
+		return m.Rounds
+	}
+	return nil
+}
+
+// Same says whether two steps measured the same thing.
+func (s Step) Same(other Step) bool {
+	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
+}
+
+// Fill puts the step's parameters into a title.
+func (s Step) Fill(title string) string {
+	return profiles.Fill(title, func(name string) (string, bool) {
+		value, has := s.Parameters[name]
+		return measure.Readable(value), has
+	})
+}
+
+// Window is the run with those rounds alone that began within some of its seconds.
+func (run *Run) Window(from, to float64) *Run {
+	part := *run
+	part.Steps = nil
+	for _, s := range run.Steps {
+		all := s.Measurements
+		s.Measurements = nil
+		for _, m := range all {
+			rounds := m.Rounds
+			m.Rounds = nil
+			for _, r := range rounds {
+				if at := r.Start.Sub(run.Started).Seconds(); from <= at && at < to {
+					m.Rounds = append(m.Rounds, r)
+				}
+			}
+			if len(m.Rounds) > 0 {
+				s.Measurements = append(s.Measurements, m)
+			}
+		}
+		part.Steps = append(part.Steps, s)
+	}
+	return &part
+}
+
+// HasPressure says whether the kernel told how long tasks waited for CPUs, memory and I/O (PSI).
+func (run *Run) HasPressure() bool {
+	return run.Observed(func(c measure.Context) bool { return c.Pressure != nil })
+}
+
+// Observed says whether something is known of the machine in every round with latencies.
+func (run *Run) Observed(is func(measure.Context) bool) bool {
+	for _, m := range run.Measurements() {
+		for _, r := range m.Rounds {
+			if r.Distribution != nil && !is(r.Context) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// LabelPairs are labels as name=value, in the order of the names.
+func LabelPairs(labels map[string]string) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, name+"="+labels[name])
+	}
+	return all
+}
+
+// FormatIOLimit is what a cgroup may do on a device, in words.
+func FormatIOLimit(l host.IOLimit) string {
+	var words []string
+	for _, one := range []struct {
+		n    int64
+		text string
+	}{
+		{l.Reads, measure.Grouped(l.Reads) + " reads"}, {l.Writes, measure.Grouped(l.Writes) + " writes"},
+		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + " read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + " written"},
+	} {
+		if one.n > 0 {
+			words = append(words, one.text)
+		}
+	}
+	return strings.Join(words, ", ") + " a second"
 }

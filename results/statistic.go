@@ -7,12 +7,12 @@ import (
 	"storebench/profiles"
 )
 
-// statOf takes a statistic of one round; ok is false where the round has none. An operation
+// StatOf takes a statistic of one round; ok is false where the round has none. An operation
 // that was given up counts as if it had ended then, so where there is one the statistic is at
 // least that long; it is NaN where no time is known at all.
-func statOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
+func StatOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
 	if stat.Name == profiles.StatValue {
-		if r.Value == nil || finite(*r.Value) == nil {
+		if r.Value == nil || Finite(*r.Value) == nil {
 			return 0, false
 		}
 		return *r.Value, true
@@ -37,20 +37,36 @@ func statOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
 	return 0, false
 }
 
-// finiteStats are a statistic of each round that has a finite one.
-func finiteStats(stat profiles.Stat, rounds []measure.Round) (values []float64) {
+// FiniteStats are a statistic of each round that has a finite one.
+func FiniteStats(stat profiles.Stat, rounds []measure.Round) (values []float64) {
 	for _, r := range rounds {
-		if x, ok := statOf(stat, r); ok && finite(x) != nil {
+		if x, ok := StatOf(stat, r); ok && Finite(x) != nil {
 			values = append(values, x)
 		}
 	}
 	return values
 }
 
-// finite keeps what JSON can carry and a reader can use.
-func finite(x float64) *float64 {
+// Finite keeps what JSON can carry and a reader can use.
+func Finite(x float64) *float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return nil
 	}
 	return &x
+}
+
+// Headroom returns the factor between an observed value and its threshold; below 1 the
+// threshold is violated. For a lower bound (atLeast) it is known only in that case.
+func Headroom(limit *profiles.Limit, observed *float64, atLeast bool) *float64 {
+	if observed == nil || *observed <= 0 || limit.Bound <= 0 {
+		return nil
+	}
+	ratio := limit.Bound / *observed
+	if limit.Op.Upward() {
+		ratio = 1 / ratio
+	}
+	if atLeast && ratio >= 1 {
+		return nil
+	}
+	return Finite(ratio)
 }

@@ -106,7 +106,7 @@ func (d Document) operation(metric profiles.Metric) Operation {
 		op.Finding = new(slices.MinFunc(findings, BySeverity))
 	}
 	for step, m := range d.Measurements() {
-		if step.Informative || profiles.MetricOf(step.subject(m)).ID != metric.ID {
+		if step.Informative || profiles.MetricOf(step.Subject(m)).ID != metric.ID {
 			continue
 		}
 		if op.Variants++; op.Variants == 1 || op.Finding != nil && op.Finding.Step == step.Title() {

@@ -92,22 +92,14 @@ type Finding struct {
 	// Meaning is what it means for NATS.
 	Meaning string `json:"meaning,omitempty"`
 
-	byWatch bool   // the status is that of the canary's writes, of which further rounds of Step change nothing
-	watcher string // the title of the canary, where it is to look for longer
+	// ByCanary reports that the status comes from the canary, so more rounds of Step cannot change it.
+	ByCanary bool `json:"-"`
+	// Canary is the title of the canary step if it should run longer.
+	Canary string `json:"-"`
 }
 
 // Reason is all reasons in one line.
 func (f Finding) Reason() string { return strings.Join(f.Reasons, "; ") }
-
-// because gives the reason that decided, in the place of all before it.
-func (f *Finding) because(format string, args ...any) {
-	f.Reasons = []string{fmt.Sprintf(format, args...)}
-}
-
-// also adds a reason.
-func (f *Finding) also(format string, args ...any) {
-	f.Reasons = append(f.Reasons, fmt.Sprintf(format, args...))
-}
 
 // Word is the finding's status, and whether it is undecided where the status does not say
 // so.
@@ -125,7 +117,7 @@ func (f Finding) Warned() bool { return f.Status == Warn && !f.Undecided }
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
 	Status Status `json:"status"`
-	// Headroom is that of the Edge; nil where there is none.
+	// Headroom is that of the Tightest finding; nil where there is none.
 	Headroom *float64  `json:"headroom,omitempty"`
 	Findings []Finding `json:"findings"`
 	// Informative findings change neither the status nor the exit code: the
@@ -133,12 +125,12 @@ type Verdict struct {
 	Informative []Finding `json:"informative,omitempty"`
 	// Skipped are the limits that were not judged.
 	Skipped []string `json:"skipped,omitempty"`
-	// Carries are the profile's figures: what the volume carries, in plain numbers.
-	Carries []Carried `json:"carries,omitempty"`
+	// KeyMetrics are the profile's figures: what the volume carries, in plain numbers.
+	KeyMetrics []KeyMetric `json:"carries,omitempty"`
 	// Saturation is what the volume gives at most, where a plan searched for a rate.
 	Saturation *Saturation `json:"saturation,omitempty"`
 	// Needs are what the run's workload asks of a disk, as far as it was counted.
-	Needs *Need `json:"needs,omitempty"`
+	Needs *Requirements `json:"needs,omitempty"`
 	// FirstTouch is what was slower in the first round than later. It changes no
 	// status.
 	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
@@ -146,11 +138,11 @@ type Verdict struct {
 	Cliff *Cliff `json:"cliff,omitempty"`
 }
 
-// Edge is the limit that says in one number how far the volume is from the verdict fail, or
+// Tightest is the limit that says in one number how far the volume is from the verdict fail, or
 // beyond it: of those at level fail the one with the least headroom. It is nil where no number
 // says that: nothing was measured, the verdict is undecided, a limit that was not judged may be
 // tighter, or more than a limit is broken.
-func (v Verdict) Edge() *Finding {
+func (v Verdict) Tightest() *Finding {
 	if v.Status == Inconclusive || v.Status == Incomplete {
 		return nil
 	}
@@ -177,10 +169,74 @@ func worst(findings []Finding) Status {
 	worst, judged := Pass, false
 	for _, f := range findings {
 		worst = max(worst, f.Status)
-		judged = judged || f.Limit != nil || f.Name == measuredRule || f.Name == countedRule
+		judged = judged || f.Limit != nil || f.Name == RuleAllCells || f.Name == RuleCounted
 	}
 	if !judged {
 		return max(worst, Inconclusive)
 	}
 	return worst
+}
+
+// KeyMetric is what a volume carries, in one number.
+type KeyMetric struct {
+	Title string       `json:"title"`
+	Value float64      `json:"value"` // base unit
+	Unit  measure.Unit `json:"unit"`
+	// AtLeast says that the value is a lower bound: operations were given up.
+	AtLeast bool     `json:"at_least,omitempty"`
+	Asked   *float64 `json:"asked,omitempty"` // by the workload, or the bound of a limit; absent where there is neither
+}
+
+// Cliff is the moment from which on a volume was slower until the end of a steady run.
+type Cliff struct {
+	At     float64 `json:"at_seconds"` // of the run
+	Step   string  `json:"step"`       // its title, of the metric that changed most
+	Metric string  `json:"metric"`
+	Before float64 `json:"before_seconds"` // median of the rounds' medians
+	After  float64 `json:"after_seconds"`
+	// Spent is what the device had done until then, the size of a credit that nothing
+	// refills; nil where the device is not seen.
+	Spent *Traffic `json:"spent,omitempty"`
+}
+
+// FirstTouch is a measurement whose first round was slower than the later ones by
+// more than their noise, as on a new cloud volume or a thin one, whose blocks are
+// slow when they are touched for the first time. Later rounds lie mostly on
+// blocks that the file system has given out before.
+type FirstTouch struct {
+	Step   string `json:"step"` // its title
+	Metric string `json:"metric"`
+	// First and Later are medians in seconds: of the first round, and the
+	// geometric mean of the later ones.
+	First float64 `json:"first_seconds"`
+	Later float64 `json:"later_seconds"`
+	// Most is up to where another later round would lie, in seconds.
+	Most float64 `json:"later_most_seconds"`
+}
+
+// Names of the findings that are about the run as a whole.
+const (
+	RuleAllCells    = "every cell was measured"
+	RuleCounted     = "the workload was counted"
+	RulePersistence = "the volume persists"
+	RuleFakeSync    = "the volume may not persist"
+	RulePace        = "the volume keeps its pace"
+	RuleCliff       = "the volume keeps its pace for hours"
+	RuleHang        = "the volume answers"
+	RuleIOError     = "the volume gives no error"
+	RuleToolError   = "the step ran"
+	RuleFreeSpace   = "free space stays above the reserve"
+	RuleLiveImpact  = "live data is not slowed down"
+	RuleStall       = "the volume answers at once"
+	RuleBaseline    = "no worse than the baseline"
+	RuleInterrupted = "the run was not interrupted"
+)
+
+// DoubtsDurability says whether the finding is that the volume may not persist data, which says nothing of its speed.
+func (f Finding) DoubtsDurability() bool { return f.Name == RuleFakeSync }
+
+// SlowerThanBaseline says whether nothing fails but the comparison with the baseline.
+func (v Verdict) SlowerThanBaseline() bool {
+	other := func(f Finding) bool { return f.Status == Fail && f.Name != RuleBaseline }
+	return v.Status == Fail && !slices.ContainsFunc(v.Findings, other)
 }

@@ -1,408 +1,88 @@
-package results
+package results_test
 
 import (
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/google/go-cmp/cmp"
 
 	"storebench/internal/cause"
 	"storebench/internal/measure"
-	"storebench/internal/volume"
 	"storebench/profiles"
+	"storebench/results"
 )
 
-// TestJudgeRun changes a run that passes and holds what the verdict becomes.
-func TestJudgeRun(t *testing.T) {
-	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, Withheld: &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}}
-	for index := range 10 {
-		noCPU.Withheld.Slices = append(noCPU.Withheld.Slices, measure.WithheldSlice{Index: index, Steal: .07})
-	}
-	slow := times(3, latencies(ops{1000, 50 * ms}))
-	incident := func(kind IncidentKind) func(*testing.T, *Run) {
-		return func(_ *testing.T, run *Run) {
-			run.Incidents = []Incident{{Kind: kind, Step: "disk", Round: 2, At: started.Add(time.Second), Detail: "it happened"}}
-		}
-	}
-	warn := func(run *Run) { run.Profile.Limits[0].Level = profiles.LevelWarn }
-	tests := []struct {
-		name    string
-		change  func(*testing.T, *Run)
-		want    Status
-		partial bool
-		names   []string // of findings beside the limit's
-		reason  string   // a part of the first finding's
-	}{
-		{"nothing", func(*testing.T, *Run) {}, Pass, false, nil, "met"},
-		{"stalled", incident(Stalled), Fail, false, []string{"the volume answers"}, "stalled after 1s: it happened"},
-		{"an I/O error", incident(VolumeError), Fail, false, []string{"the volume gives no error"}, "it happened"},
-		{"an error of the tool", incident(ToolError), Inconclusive, false, []string{"the step ran"}, "it happened"},
-		{"the reserve was reached", incident(Full), Inconclusive, false, []string{"free space stays above the reserve"}, "it happened"},
-		{"live data was slowed down", incident(Hurting), Inconclusive, false, []string{"live data is not slowed down"}, "it happened"},
-		{"interrupted", incident(Interrupted), Inconclusive, false, []string{"the run was not interrupted"}, "it happened"},
-		{"interrupted before a step", func(_ *testing.T, run *Run) { run.Interrupted = true }, Inconclusive, false, []string{"the run was not interrupted"}, ""},
-		{"an incident of a kind that is not known", incident("flood"), Inconclusive, false, []string{"nothing unknown went wrong"}, "it happened"},
-		{"out of time with enough data", incident(OutOfTime), Pass, false, nil, "met"},
-		{"out of time without data", func(t *testing.T, run *Run) {
-			incident(OutOfTime)(t, run)
-			run.Steps[0].Measurements = nil
-		}, Inconclusive, false, nil, "no data"},
-		{"out of time with too little data", func(t *testing.T, run *Run) {
-			incident(OutOfTime)(t, run)
-			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops{100, ms}))
-		}, Inconclusive, false, nil, "not enough data"},
-		{"the volume does not persist", func(_ *testing.T, run *Run) {
-			run.Volume.Persistence = volume.Persistence{State: volume.NotPersistent, How: "tmpfs is memory"}
-		}, Fail, false, []string{"the volume persists"}, "tmpfs is memory"},
-		{"a further target does not persist", func(_ *testing.T, run *Run) {
-			memory := volume.Facts{Path: "/b", Persistence: volume.Persistence{State: volume.NotPersistent, How: "tmpfs is memory"}}
-			run.Raft = &Raft{Targets: []volume.Facts{{Path: "/a"}, memory}}
-		}, Fail, false, []string{"the volume persists"}, "/b: tmpfs is memory"},
-		{"servers without a volume stand in memory", func(_ *testing.T, run *Run) {
-			run.Raft = &Raft{Peers: &volume.Facts{Persistence: volume.Persistence{State: volume.NotPersistent}}}
-		}, Pass, false, nil, "met"},
-		{"no limits", func(_ *testing.T, run *Run) { run.Profile.Limits = nil }, Inconclusive, false, nil, ""},
-		{"no limits, and the volume does not persist", func(_ *testing.T, run *Run) {
-			run.Profile.Limits = nil
-			run.Volume.Persistence.State = volume.NotPersistent
-		}, Fail, false, []string{"the volume persists"}, ""},
-		{"an empty run", func(_ *testing.T, run *Run) { *run = Run{} }, Inconclusive, false, nil, ""},
-
-		{"a warning", func(_ *testing.T, run *Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, Warn, false, nil, "above the threshold"},
-		{"a warning that stays undecided", func(_ *testing.T, run *Run) {
-			warn(run)
-			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops{100, ms}))
-		}, Warn, false, nil, "not enough data"},
-		{"a warning without data", func(_ *testing.T, run *Run) { warn(run); run.Steps[0].Measurements = nil }, Inconclusive, false, nil, "no data"},
-		{"a warning whose cause is the CPU", func(_ *testing.T, run *Run) {
-			warn(run)
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, Warn, false, nil, "cannot say whether the volume or the CPU"},
-		{"a failure whose cause is the CPU", func(_ *testing.T, run *Run) {
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
-		{"a failure of one round in which the CPU was free", func(_ *testing.T, run *Run) {
-			run.Profile.Limits[0] = limit(t, "disk.write max < 10ms", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = append(times(3, around(latencies(ops{1000, ms}), noCPU)), slow[0])
-		}, Fail, false, nil, "above the threshold"},
-
-		{"the worst finding wins: fail over inconclusive", func(t *testing.T, run *Run) {
-			run.Steps[0].Measurements[0].Rounds = slow
-			incident(ToolError)(t, run)
-		}, Fail, false, []string{"the step ran"}, ""},
-		{"the worst finding wins: inconclusive over warn", func(t *testing.T, run *Run) {
-			warn(run)
-			run.Steps[0].Measurements[0].Rounds = slow
-			incident(ToolError)(t, run)
-		}, Inconclusive, false, []string{"the step ran"}, ""},
-
-		{"the step was skipped", func(_ *testing.T, run *Run) {
-			run.Skipped = []string{"disk"}
-			run.Profile.Limits = append(run.Profile.Limits, limit(t, "tape.write p99 < 10ms", profiles.LevelFail))
-			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-			run.Skipped = []string{"tape"}
-		}, Incomplete, true, nil, "met"},
-		{"all steps were skipped", func(_ *testing.T, run *Run) {
-			run.Skipped, run.Steps = []string{"disk"}, nil
-		}, Inconclusive, true, nil, ""},
-		{"skipped, and its informative sister ran", func(_ *testing.T, run *Run) {
-			run.Skipped = []string{"disk"}
-			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "older", Probe: "disk", Informative: true})
-			run.Steps[0].Name, run.Steps[0].Informative = "older", true
-		}, Inconclusive, true, nil, ""},
-		{"another variant was skipped, and this one brought no data", func(_ *testing.T, run *Run) {
-			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 16KiB"}
-			run.Profile.Limits[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
-			run.Skipped, run.Steps = []string{"disk"}, nil
-		}, Inconclusive, false, nil, "no data"},
-		{"one of the skipped step's variants is asked for", func(_ *testing.T, run *Run) {
-			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 4KiB"}
-			run.Profile.Limits[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
-			run.Skipped, run.Steps = []string{"disk"}, nil
-		}, Inconclusive, true, nil, ""},
-		{"a step that ran without data is not covered by one that was skipped", func(_ *testing.T, run *Run) {
-			run.Profile.Limits[0] = limit(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
-			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
-			run.Skipped, run.Steps[0].Measurements = []string{"other"}, nil
-		}, Inconclusive, false, nil, "no data"},
-
-		{"one that another step with the same probe does not measure was left out", func(_ *testing.T, run *Run) {
-			run.Profile.Limits = append(run.Profile.Limits, limit(t, "disk.drain value < 4s", profiles.LevelFail))
-			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
-			run.Skipped = []string{"other"}
-		}, Incomplete, true, nil, ""},
-		{"a value that some rounds do not have", func(_ *testing.T, run *Run) {
-			run.Profile.Limits[0] = limit(t, "disk.drain value < 4s", profiles.LevelFail)
-			drain := run.Steps[0].Measurements[0]
-			drain.Metric, drain.Rounds = "drain", values(1, 2)
-			run.Steps[0].Measurements = append(run.Steps[0].Measurements, drain)
-		}, Inconclusive, false, nil, "in only 2 of 3 rounds"},
-		{"a warning beside the figures is told", func(_ *testing.T, run *Run) {
-			run.Steps[0].Measurements[0].Warnings = []string{"the cache was warm"}
-		}, Pass, false, nil, "the cache was warm"},
-		{"a statistic that is not known", func(_ *testing.T, run *Run) { run.Profile.Limits[0].Stat.Name = "mode" }, Inconclusive, false, nil, "no data"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
-			tt.change(t, run)
-			v := Judge(run)
-			if v.Status != tt.want || tt.partial != (len(v.Skipped) > 0) {
-				t.Errorf("%s, skipped %q; want %s, skipped: %v", v.Status, v.Skipped, tt.want, tt.partial)
-			}
-			var names []string
-			for _, f := range v.Findings {
-				if f.Limit == nil {
-					names = append(names, f.Name)
-				}
-			}
-			if diff := cmp.Diff(tt.names, names); diff != "" {
-				t.Errorf("findings that are no limits (-want +got):\n%s", diff)
-			}
-			if len(v.Findings) > 0 && !strings.Contains(v.Findings[0].Reason(), tt.reason) {
-				t.Errorf("reason %q, want %q in it", v.Findings[0].Reason(), tt.reason)
-			}
-		})
-	}
-}
-
-// TestJudgeInformative shows that an informative step is held against the same
-// limits and changes nothing.
-func TestJudgeInformative(t *testing.T) {
-	for _, took := range []time.Duration{ms, 50 * ms} {
-		run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
-		older := run.Steps[0]
-		older.Name, older.Informative = "older", true
-		older.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops{1000, took}))}}
-		run.Steps = append(run.Steps, older)
-		v := Judge(run)
-		if v.Status != Pass || len(v.Findings) != 1 || len(v.Informative) != 1 || len(Undecided(run, measure.Final)) != 0 {
-			t.Fatalf("%s with %d findings, %d informative", v.Status, len(v.Findings), len(v.Informative))
-		}
-		if broken := v.Informative[0].Status == Fail; broken != (took > 10*ms) {
-			t.Errorf("informative at %v is %s", took, v.Informative[0].Status)
-		}
-	}
-	t.Run("alone it decides nothing", func(t *testing.T) {
-		run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
-		run.Steps[0].Informative = true
-		if v := Judge(run); v.Status != Inconclusive {
-			t.Error(v.Status)
-		}
-	})
-}
-
-// TestJudgeEveryMeasurement shows that a limit must hold for all that it
-// matches.
-func TestJudgeEveryMeasurement(t *testing.T) {
-	run := runOf(t, times(3, latencies(ops{1000, ms})), "disk.write p99 < 10ms")
-	other := run.Steps[0]
-	other.Variant, other.Labels = "size=8KiB", map[string]string{"size": "8KiB"}
-	other.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops{100, 1 * ms}))}}
-	run.Steps = append(run.Steps, other)
-	v := Judge(run)
-	if v.Status != Inconclusive || len(v.Findings) != 2 {
-		t.Fatalf("%s of %d findings", v.Status, len(v.Findings))
-	}
-	if diff := cmp.Diff(map[string]bool{"disk size=8KiB": true}, Undecided(run, measure.Final)); diff != "" {
-		t.Errorf("undecided steps (-want +got):\n%s", diff)
-	}
-}
-
-// TestJudgeStalledCause blames the layer that gave no answer or an error.
-func TestJudgeStalledCause(t *testing.T) {
-	held := latencies(ops{100, ms})
-	held.Context.Pressure = &measure.Pressure{IO: .6}
-	held.Context.Device = &measure.Device{Name: "vdb", WriteSeconds: 60e-6}
-	for _, tt := range []struct {
-		kind               IncidentKind
-		fileSystem, device string
-		rounds             []measure.Round
-		want               cause.Name
-	}{
-		{Stalled, "ext4", "vdb", nil, cause.Device},
-		{Stalled, "fuse.s", "", nil, cause.FileSystem},
-		{Stalled, "nfs4", "", nil, cause.Network},
-		{VolumeError, "nfs4", "", nil, cause.Network},
-		{Stalled, "ext4", "vdb", []measure.Round{held}, cause.Throttle},
-		{VolumeError, "ext4", "vdb", []measure.Round{held}, cause.Device},
-	} {
-		run := runOf(t, tt.rounds)
-		run.Volume.FileSystem, run.Volume.Device.Name = tt.fileSystem, tt.device
-		run.Incidents = []Incident{{Kind: tt.kind, At: started, Detail: "no answer"}}
-		if got := Judge(run).Findings[0].Cause; got == nil || got.Name != tt.want {
-			t.Errorf("%s of %s on device %q: the cause is %v, want %s", tt.kind, tt.fileSystem, tt.device, got, tt.want)
-		}
-	}
-}
-
-// TestVolumesOfAStep: what a further target did can explain a Raft group, and nothing
-// else.
-func TestVolumesOfAStep(t *testing.T) {
-	facts := func(path, fileSystem, device string) volume.Facts {
-		return volume.Facts{Path: path, FileSystem: fileSystem, Device: volume.Device{Name: device}}
-	}
-	run := &Run{
-		Volume: facts("/a", "ext4", "sda"),
-		Raft:   &Raft{Targets: []volume.Facts{facts("/b", "xfs", "sdb"), facts("/c", "nfs4", "")}},
-	}
-	alone, group := Step{Name: "fsync"}, Step{Name: "raft-stall", Raft: true}
-	for _, tt := range []struct {
-		step                 Step
-		devices, fileSystems string
-	}{{alone, "sda", "ext4"}, {group, "sda sdb ", "ext4 xfs nfs4"}} {
-		volumes := run.Volumes(tt.step)
-		if got := strings.Join(Devices(volumes), " "); got != tt.devices {
-			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.devices)
-		}
-		if got := strings.Join(fileSystems(volumes), " "); got != tt.fileSystems {
-			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.fileSystems)
-		}
-	}
-	run.Steps = []Step{alone, group}
-	for _, tt := range []struct {
-		step, target string
-		want         cause.Name
-	}{{"fsync", "", cause.Device}, {"raft-stall", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
-		if got := incidentCause(run, Incident{Kind: Stalled, Step: tt.step, Target: tt.target, Detail: "no answer"}); got.Name != tt.want {
-			t.Errorf("no answer in %q of %q is blamed on %s, want %s", tt.step, tt.target, got.Name, tt.want)
-		}
-	}
-}
-
-// TestStandstills joins the stalls of operations that waited for the same.
-func TestStandstills(t *testing.T) {
-	r := latencies(ops{1000, ms})
-	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
-		r.Distribution.GiveUp(s.at, s.took, 1)
-	}
-	r.Elapsed = 20
-	f := Judge(runOf(t, []measure.Round{r}, "disk.write max < 2s")).Findings[0]
-	const want = "stalled 20 % of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC"
-	if !strings.Contains(f.Reason(), want) {
-		t.Errorf("reason %q, want %q in it", f.Reason(), want)
-	}
-}
-
 func TestStatusText(t *testing.T) {
-	var zero Status
-	if zero != Inconclusive || zero.String() != "inconclusive" {
+	var zero results.Status
+	if zero != results.Inconclusive || zero.String() != "inconclusive" {
 		t.Errorf("the zero status is %s", zero)
 	}
-	for _, status := range []Status{Pass, Warn, Inconclusive, Fail} {
+	for _, status := range []results.Status{results.Pass, results.Warn, results.Inconclusive, results.Fail} {
 		text, _ := status.MarshalText()
-		var back Status
+		var back results.Status
 		if err := back.UnmarshalText(text); err != nil || back != status {
 			t.Errorf("%s reads back as %s, %v", status, back, err)
 		}
 	}
-	if err := new(Status).UnmarshalText([]byte("fine")); err == nil {
+	if err := new(results.Status).UnmarshalText([]byte("fine")); err == nil {
 		t.Error("a status that there is not was read")
 	}
 }
 
-// TestCertain: more rounds can take back what one round says of a quantile, and no maximum.
-func TestCertain(t *testing.T) {
-	slow, fast := latencies(ops{1000, 50 * ms}), latencies(ops{1000, ms})
-	for _, tt := range []struct {
-		name, limit      string
-		rounds           []measure.Round
-		certain, suspect bool
-	}{
-		{"a maximum", "disk.write max < 10ms", times(1, slow), true, false},
-		{"a maximum that holds", "disk.write max < 10ms", times(2, fast), false, false},
-		{"a quantile of one round", "disk.write p99 < 10ms", times(1, slow), false, true},
-		{"one that holds", "disk.write p99 < 10ms", times(1, fast), false, false},
-		{"a quantile", "disk.write p99 < 10ms", times(2, slow), true, false},
-		{"a quantile that some more may decide", "disk.write p99 < 10ms", times(2, latencies(ops{987, ms}, ops{13, 50 * ms})), false, true},
-		{"a rate of two rounds", "disk.write rate > 2000/s", times(2, slow), true, false},
-	} {
-		run := runOf(t, tt.rounds, tt.limit)
-		if got, suspect := Certain(run, run.Steps[0]); (got != nil) != tt.certain || suspect != tt.suspect {
-			t.Errorf("%s: %v, suspect: %v; want that it is certain: %v, suspect: %v", tt.name, got, suspect, tt.certain, tt.suspect)
-		}
-	}
-	run := runOf(t, nil)
-	run.Volume.Persistence.State = volume.NotPersistent
-	if f, _ := Certain(run, run.Steps[0]); f == nil {
-		t.Error("a volume that does not persist data may become one that does")
-	}
-}
-
-// TestCertainByTheWholeRun: no failure is certain that the verdict may excuse by what was seen elsewhere in the
-// run, or by what later rounds show.
-func TestCertainByTheWholeRun(t *testing.T) {
-	restart := func(all ...time.Duration) (rounds []measure.Round) {
-		for _, took := range all {
-			rounds = append(rounds, latencies(ops{1, took}))
-		}
-		return rounds
-	}
-	const slow, fast = 12 * time.Second, 2 * time.Second
-	for _, tt := range []struct {
-		name    string
-		rounds  []measure.Round
-		planned int
-		canary  time.Duration // its longest write; 0 is none
-		certain bool
-	}{
-		{"the first use of blocks may have done it", restart(slow), 5, 110 * ms, false},
-		{"and still may", restart(slow, fast), 5, 110 * ms, false},
-		{"a later round was slow, too", restart(slow, slow), 5, 110 * ms, true},
-		{"too few rounds are planned to show it", restart(slow), 3, 110 * ms, true},
-		{"the volume stood still", restart(slow), 5, 9 * time.Second, true},
-		{"nobody watched", restart(slow), 5, 0, true},
-		{"it was given up, so there is no later round", []measure.Round{lost(latencies(ops{1, fast}), func(d *measure.Distribution) { d.GiveUp(1, 12, 1) })}, 5, 110 * ms, true},
-	} {
-		run := runOf(t, tt.rounds, "disk.write max < 10s")
-		run.Steps[0].Rounds = tt.planned
-		if tt.canary > 0 {
-			run.Steps = append(run.Steps, Step{Name: "canary", Probe: "canary", Beside: true, Measurements: []measure.Measurement{
-				{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: []measure.Round{
-					around(latencies(ops{20, 5 * ms}, ops{1, tt.canary}), measure.Context{Device: &measure.Device{Name: "vdb", Flushes: 21}}),
-				}},
-			}})
-		}
-		if got, _ := Certain(run, run.Steps[0]); (got != nil) != tt.certain {
-			t.Errorf("%s: %v, want that it is certain: %v", tt.name, got, tt.certain)
-		}
-	}
-}
-
-// TestEdge says which number stands for a verdict, and where none does.
-func TestEdge(t *testing.T) {
-	finding := func(status Status, level profiles.Level, headroom float64) Finding {
-		f := Finding{Status: status, Limit: &profiles.Limit{Level: level}}
+// TestTightest says which number stands for a verdict, and where none does.
+func TestTightest(t *testing.T) {
+	finding := func(status results.Status, level profiles.Level, headroom float64) results.Finding {
+		f := results.Finding{Status: status, Limit: &profiles.Limit{Level: level}}
 		if headroom > 0 {
 			f.Headroom = &headroom
 		}
 		return f
 	}
 	const fail, warn = profiles.LevelFail, profiles.LevelWarn
-	met, tight := finding(Pass, fail, 8), finding(Pass, fail, 2.9)
+	met, tight := finding(results.Pass, fail, 8), finding(results.Pass, fail, 2.9)
 	for _, tc := range []struct {
 		name    string
-		verdict Verdict
+		verdict results.Verdict
 		want    float64 // 0 for none
 	}{
-		{"nothing judged", Verdict{Status: Inconclusive}, 0},
-		{"pass", Verdict{Status: Pass, Findings: []Finding{met, tight, finding(Pass, warn, 1.1), finding(Pass, fail, 0)}}, 2.9},
-		{"a warning is tighter", Verdict{Status: Warn, Findings: []Finding{tight, finding(Warn, warn, .5)}}, 2.9},
-		{"only warnings were asked", Verdict{Status: Warn, Findings: []Finding{finding(Warn, warn, .5)}}, 0},
-		{"undecided", Verdict{Status: Inconclusive, Findings: []Finding{tight, finding(Inconclusive, fail, .5)}}, 0},
-		{"fail", Verdict{Status: Fail, Findings: []Finding{tight, finding(Fail, fail, .5), finding(Fail, fail, .25), finding(Inconclusive, fail, .1)}}, .25},
-		{"the volume stopped answering", Verdict{Status: Fail, Findings: []Finding{tight, finding(Fail, fail, .5), {Status: Fail}}}, 0},
-		{"a warning that no limit asks", Verdict{Status: Warn, Findings: []Finding{tight, {Status: Warn}}}, 2.9},
-		{"a step was left out", Verdict{Status: Incomplete, Findings: []Finding{tight}}, 0},
-		{"a step was left out, and it fails", Verdict{Status: Fail, Skipped: []string{"other"}, Findings: []Finding{finding(Fail, fail, .5)}}, .5},
+		{"nothing judged", results.Verdict{Status: results.Inconclusive}, 0},
+		{"pass", results.Verdict{Status: results.Pass, Findings: []results.Finding{met, tight, finding(results.Pass, warn, 1.1), finding(results.Pass, fail, 0)}}, 2.9},
+		{"a warning is tighter", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, finding(results.Warn, warn, .5)}}, 2.9},
+		{"only warnings were asked", results.Verdict{Status: results.Warn, Findings: []results.Finding{finding(results.Warn, warn, .5)}}, 0},
+		{"undecided", results.Verdict{Status: results.Inconclusive, Findings: []results.Finding{tight, finding(results.Inconclusive, fail, .5)}}, 0},
+		{"fail", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), finding(results.Fail, fail, .25), finding(results.Inconclusive, fail, .1)}}, .25},
+		{"the volume stopped answering", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), {Status: results.Fail}}}, 0},
+		{"a warning that no limit asks", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, {Status: results.Warn}}}, 2.9},
+		{"a step was left out", results.Verdict{Status: results.Incomplete, Findings: []results.Finding{tight}}, 0},
+		{"a step was left out, and it fails", results.Verdict{Status: results.Fail, Skipped: []string{"other"}, Findings: []results.Finding{finding(results.Fail, fail, .5)}}, .5},
 	} {
 		got := 0.0
-		if edge := tc.verdict.Edge(); edge != nil {
+		if edge := tc.verdict.Tightest(); edge != nil {
 			got = *edge.Headroom
 		}
 		if got != tc.want {
 			t.Errorf("%s: %g, want %g", tc.name, got, tc.want)
 		}
+	}
+}
+
+// TestAdvice: the advice follows what happened, and not the cause alone.
+func TestAdvice(t *testing.T) {
+	device := &cause.Cause{Name: cause.Device}
+	for _, tt := range []struct {
+		name    string
+		finding results.Finding
+		want    string // a part of it
+	}{
+		{"a slow flush", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
+		{"few bytes a second", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
+		{"no answer", results.Finding{Status: results.Fail, Name: results.RuleHang, Cause: device}, "I/O hung"},
+		{"too few slots", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
+		{"undecided", results.Finding{Undecided: true}, "longer --duration"},
+	} {
+		if got := tt.finding.Advice(); !strings.Contains(got, tt.want) {
+			t.Errorf("%s: %q, want %q in it", tt.name, got, tt.want)
+		}
+	}
+	if got := (results.Finding{Status: results.Pass, Cause: device}).Advice(); got != "" {
+		t.Errorf("what holds is told: %q", got)
 	}
 }

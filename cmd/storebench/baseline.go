@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/results"
+	"storebench/results/compare"
 )
 
 // baselineFlags hold a check against an earlier run.
@@ -21,7 +21,7 @@ func (f *baselineFlags) addTo(cmd *cobra.Command) {
 }
 
 // read returns nil where there is no baseline.
-func (f *baselineFlags) read(ctx context.Context) (*results.Baseline, error) {
+func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
 	if f.file == "" {
 		if f.failOn != "" {
 			return nil, usagef("--fail-on-regression takes something to compare with: give --baseline, too")
@@ -36,5 +36,5 @@ func (f *baselineFlags) read(ctx context.Context) (*results.Baseline, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &results.Baseline{Run: run, Threshold: *threshold}, nil
+	return &compare.Baseline{Run: run, Threshold: *threshold}, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"storebench/cmd/storebench/internal/worker"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/render/html"
 )
 
@@ -87,7 +88,7 @@ func saveCollected(cmd *cobra.Command, dir string, found []results.Collected) er
 			failed = errors.Join(failed, c.Err)
 			continue
 		}
-		d := results.Conclude(c.Run)
+		d := evaluate.Document(c.Run)
 		path, err := saveNamed(cmd.Context(), dir, d)
 		if err != nil {
 			failed = errors.Join(failed, err)

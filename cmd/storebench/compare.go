@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/render"
 )
 
@@ -107,7 +108,7 @@ func (c *comparing) tellChanges(cmd *cobra.Command, args []string, dash int) err
 	if err != nil {
 		return err
 	}
-	compared, err := results.Compare(tool(), base, changed, threshold)
+	compared, err := compare.Runs(tool(), base, changed, threshold)
 	if err != nil {
 		return asUsage(err)
 	}
@@ -136,7 +137,7 @@ func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int
 			return err
 		}
 	}
-	compared, err := results.Interference(tool(), sides[0], sides[1], c.by)
+	compared, err := compare.Interference(tool(), sides[0], sides[1], c.by)
 	if err != nil {
 		return asUsage(err)
 	}
@@ -146,7 +147,7 @@ func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int
 	return c.write(cmd.Context(), cmd.OutOrStdout(), tellComparison(compared))
 }
 
-func tellComparison(c *results.Comparison) teller {
+func tellComparison(c *compare.Comparison) teller {
 	return func(f render.Format, w io.Writer) error { return f.Compare(w, render.Comparison{Comparison: c}) }
 }
 
@@ -180,7 +181,7 @@ func readSides(ctx context.Context, args []string, dash int) (base, changed []*r
 }
 
 // gateCode is the exit code of a comparison.
-func gateCode(c *results.Comparison) error {
+func gateCode(c *compare.Comparison) error {
 	if c.Threshold == nil {
 		return nil
 	}

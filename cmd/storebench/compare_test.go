@@ -4,28 +4,28 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/results"
+	"storebench/results/compare"
 )
 
 // TestGateCode shows the exit code of each outcome, asked for and not.
 func TestGateCode(t *testing.T) {
-	worse := results.Change{Outcome: results.Worse, Regression: true}
-	few := results.Change{Outcome: results.Unclear, Open: true}
-	fine := results.Change{Outcome: results.Unchanged}
+	worse := compare.Change{Outcome: compare.Worse, Regression: true}
+	few := compare.Change{Outcome: compare.Unclear, Open: true}
+	fine := compare.Change{Outcome: compare.Unchanged}
 	tests := []struct {
 		name    string
 		gated   bool
-		changes []results.Change
+		changes []compare.Change
 		want    int
 	}{
-		{"nothing changed", true, []results.Change{fine}, exitPass},
-		{"a regression", true, []results.Change{fine, worse}, exitFail},
-		{"too few rounds", true, []results.Change{fine, few}, exitInconclusive},
-		{"a regression and too few rounds elsewhere", true, []results.Change{few, worse}, exitFail},
-		{"nobody asked", false, []results.Change{few, worse}, exitPass},
+		{"nothing changed", true, []compare.Change{fine}, exitPass},
+		{"a regression", true, []compare.Change{fine, worse}, exitFail},
+		{"too few rounds", true, []compare.Change{fine, few}, exitInconclusive},
+		{"a regression and too few rounds elsewhere", true, []compare.Change{few, worse}, exitFail},
+		{"nobody asked", false, []compare.Change{few, worse}, exitPass},
 	}
 	for _, test := range tests {
-		c := &results.Comparison{Changes: test.changes}
+		c := &compare.Comparison{Changes: test.changes}
 		if test.gated {
 			c.Threshold = new(.2)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"storebench/cmd/storebench/internal/manifest"
 	"storebench/profiles"
-	"storebench/results"
+	"storebench/results/compare"
 )
 
 // finishedJobTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
@@ -144,8 +144,8 @@ func takeTurns(o *manifest.Options, startAt string) error {
 	if err != nil {
 		return err
 	}
-	if profile.Rounds < results.MinRounds {
-		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --probe fsync,block-write --duration 30s for a short check", o.Profile, profile.Rounds, results.MinRounds)
+	if profile.Rounds < compare.MinRounds {
+		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --probe fsync,block-write --duration 30s for a short check", o.Profile, profile.Rounds, compare.MinRounds)
 	}
 	if o.Turn, err = turnOf(*o); err != nil {
 		return err

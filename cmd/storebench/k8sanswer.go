@@ -7,6 +7,7 @@ import (
 	"storebench/cmd/storebench/internal/cluster"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/page"
 	"storebench/results/render"
 	"storebench/results/render/html"
@@ -123,7 +124,7 @@ func (c *classCheck) interference() string {
 			alone, together = append(alone, v.runs[aloneCheck]), append(together, v.runs[togetherCheck])
 		}
 	}
-	compared, err := results.Interference(tool(), alone, together, volumeLabels)
+	compared, err := compare.Interference(tool(), alone, together, volumeLabels)
 	if err != nil {
 		return "not known: " + errorText(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"storebench/cmd/storebench/internal/engine"
 	"storebench/cmd/storebench/internal/manifest"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/page"
 	"storebench/results/render"
 	"storebench/results/render/html"
@@ -264,7 +265,7 @@ func (c *classCheck) fetch(ctx context.Context, v *classVolume) (done bool) {
 			return !errors.Is(err, errUnread)
 		}
 		v.runs[container] = run
-		path, err := saveNamed(ctx, filepath.Join(c.dir, strings.TrimPrefix(container, onlyCheck)), results.Conclude(run))
+		path, err := saveNamed(ctx, filepath.Join(c.dir, strings.TrimPrefix(container, onlyCheck)), evaluate.Document(run))
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "storebench: the run of %s is not saved: %s\n", v.name, errorText(err))
 			continue
@@ -312,7 +313,7 @@ func whyNoRun(job cluster.Job, err error) cluster.Why {
 	switch {
 	case job.Why.What != "":
 		return job.Why
-	case judged && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrCut)):
+	case judged && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrTruncated)):
 		return cluster.Why{What: "the cluster cut its log, and the run with it (the pod said: " + said + ")",
 			Do: "check this class again; where it happens each time, the kubelet needs a larger containerLogMaxSize"}
 	case errors.Is(err, errNoRun) && job.Code == exitUsage:

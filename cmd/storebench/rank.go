@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/render"
 )
 
@@ -34,13 +34,13 @@ func (r *ranking) rank(cmd *cobra.Command, paths []string, out *outputs) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	runs, errs := readRuns(cmd.Context(), paths)
 	failed := errors.Join(errs...)
-	var sources []results.Source
+	var sources []compare.Source
 	for i, run := range runs {
 		if run != nil { // what is no run, such as an earlier ranking, may be replaced
-			sources, out.found = append(sources, results.Source{File: paths[i], Run: run}), append(out.found, paths[i])
+			sources, out.found = append(sources, compare.Source{File: paths[i], Run: run}), append(out.found, paths[i])
 		}
 	}
-	survey, err := results.NewSurvey(tool(), sources, r.by)
+	survey, err := compare.NewSurvey(tool(), sources, r.by)
 	if err != nil {
 		return errors.Join(asUsage(err), failed)
 	}
@@ -55,10 +55,10 @@ func (r *ranking) rank(cmd *cobra.Command, paths []string, out *outputs) error {
 	return ending(unwritten, failed)
 }
 
-func tellSurvey(survey *results.Survey, link string) teller {
+func tellSurvey(survey *compare.Survey, link string) teller {
 	s := render.Survey{Survey: survey}
 	if link != "" {
-		s.Link = func(run results.SurveyedRun) string {
+		s.Link = func(run compare.RankedRun) string {
 			return strings.NewReplacer("{run}", run.ID, "{file}", withoutEnding(run.File)).Replace(link)
 		}
 	}

@@ -235,3 +235,8 @@ func (s seen) inSpells(c Case) float64 {
 func all(fileSystems []string, is func(string) bool) bool {
 	return len(fileSystems) > 0 && !slices.ContainsFunc(fileSystems, func(name string) bool { return !is(name) })
 }
+
+// Caveat describes what a shortage on the host leaves open.
+func (c Cause) Caveat() string {
+	return "this machine was short of " + string(c.Name) + ", so this run cannot say whether the volume or the " + string(c.Name) + " is the cause"
+}

@@ -28,10 +28,10 @@ func (c Candidate) fails() bool {
 
 // Headroom is the number of the verdict as every report writes it; empty where there is none.
 func (c Candidate) Headroom() string {
-	if c.Report == nil || c.Report.Verdict.Edge() == nil {
+	if c.Report == nil || c.Report.Verdict.Tightest() == nil {
 		return ""
 	}
-	return margin(*c.Report.Verdict.Edge())
+	return margin(*c.Report.Verdict.Tightest())
 }
 
 // Verdict is the verdict as a person reads it.
@@ -49,10 +49,10 @@ func (c Candidate) Closest() string {
 		return ""
 	case !c.carries():
 		return c.trouble()
-	case c.Report.Verdict.Edge() == nil:
+	case c.Report.Verdict.Tightest() == nil:
 		return ""
 	}
-	return result(*c.Report.Verdict.Edge())
+	return result(*c.Report.Verdict.Tightest())
 }
 
 // trouble is what speaks most against a volume.
@@ -100,10 +100,10 @@ func Choose(all []Candidate) Choice {
 
 // room is the headroom to sort by.
 func (c Candidate) room() float64 {
-	if c.Report == nil || c.Report.Verdict.Edge() == nil {
+	if c.Report == nil || c.Report.Verdict.Tightest() == nil {
 		return math.Inf(-1)
 	}
-	return *c.Report.Verdict.Edge().Headroom
+	return *c.Report.Verdict.Tightest().Headroom
 }
 
 // Answer is the choice in one line, and what is to say of each volume: "TAKE gp3: 2.10× on raft/1.

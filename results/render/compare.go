@@ -8,19 +8,20 @@ import (
 	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/page"
 )
 
 // What every format says of a comparison in the same words.
 
 // because is what the outcome rests on, or lacks.
-func because(x results.Change) string {
+func because(x compare.Change) string {
 	switch {
 	case x.Why != "":
 		return x.Why
 	case x.Adjusted != nil:
 		return fmt.Sprintf("p %.3f", *x.Adjusted)
-	case x.Outcome == results.Unchanged:
+	case x.Outcome == compare.Unchanged:
 		return "rounds overlap"
 	}
 	return "operations far apart"
@@ -35,12 +36,12 @@ func (c Comparison) sides() (base, changed string) {
 }
 
 // sampleWords are the median of a side with its interval.
-func sampleWords(x results.Change, s results.Sample) string {
+func sampleWords(x compare.Change, s compare.Sample) string {
 	return strings.TrimSpace(figure(&s.Median, x.Unit) + " " + bracketed(span(s.Low, s.High, x.Unit)))
 }
 
 // changeWords are a change, with its interval where there is one.
-func changeWords(x results.Change) string {
+func changeWords(x compare.Change) string {
 	if x.Low == nil || x.High == nil {
 		return percent(x.Change)
 	}
@@ -58,7 +59,7 @@ func percent(change *float64) string {
 	return fmt.Sprintf("%+.0f %%", 100**change)
 }
 
-func outcomeWord(x results.Change) string {
+func outcomeWord(x compare.Change) string {
 	if x.Regression {
 		return "REGRESSION"
 	}
@@ -66,7 +67,7 @@ func outcomeWord(x results.Change) string {
 }
 
 // sideWords name the runs of a side with their verdicts.
-func sideWords(s results.Side) string {
+func sideWords(s compare.Side) string {
 	var words []string
 	for _, run := range s.Runs {
 		words = append(words, fmt.Sprintf("%s of %s (%s)", run.ID, run.Path, run.Status))
@@ -76,17 +77,17 @@ func sideWords(s results.Side) string {
 
 // outcomeSentence says what the comparison found, in one sentence.
 func outcomeSentence(c Comparison) string {
-	count := func(outcome results.Outcome) int {
-		return c.Count(func(x results.Change) bool { return x.Outcome == outcome })
+	count := func(outcome compare.Outcome) int {
+		return c.Count(func(x compare.Change) bool { return x.Outcome == outcome })
 	}
 	parts := []string{
 		fmt.Sprintf("%s: %d worse, %d better, %d unchanged", measure.Counted(len(c.Changes), "figure"),
-			count(results.Worse), count(results.Better), count(results.Unchanged)),
+			count(compare.Worse), count(compare.Better), count(compare.Unchanged)),
 	}
-	if n := count(results.Changed); n > 0 {
+	if n := count(compare.Changed); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d changed without being better or worse", n))
 	}
-	if n := count(results.Unclear); n > 0 {
+	if n := count(compare.Unclear); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d undecided", n))
 	}
 	sentence := strings.Join(parts, ", ")
@@ -101,7 +102,7 @@ func outcomeSentence(c Comparison) string {
 
 // regressionWords say how much is worse by more than the threshold, and what most.
 func regressionWords(c Comparison) string {
-	regressions, open := c.Count(func(x results.Change) bool { return x.Regression }), c.Count(func(x results.Change) bool { return x.Open })
+	regressions, open := c.Count(func(x compare.Change) bool { return x.Regression }), c.Count(func(x compare.Change) bool { return x.Open })
 	words := fmt.Sprintf("%s (worse by over %g %%)", measure.Counted(regressions, "regression"), 100**c.Threshold)
 	if regressions > 0 {
 		words += fmt.Sprintf(", the largest in %s: %s", comparedName(c.Changes[0]), changeWords(c.Changes[0]))
@@ -126,7 +127,7 @@ const comparisonNote = "Each round is one sample. A figure is the median of the 
 	"or when too few rounds for the test lie far apart; and when it is more than two runs of one volume may differ by."
 
 // figureName is the metric with the statistic; a value has only the one.
-func figureName(x results.Change) string {
+func figureName(x compare.Change) string {
 	if x.Stat.Name == profiles.StatValue {
 		return x.Metric
 	}
@@ -134,7 +135,7 @@ func figureName(x results.Change) string {
 }
 
 // comparedName names a figure among those of all steps.
-func comparedName(x results.Change) string { return x.Step + " " + figureName(x) }
+func comparedName(x compare.Change) string { return x.Step + " " + figureName(x) }
 
 // comparePage has the outcome first, then what may explain it: an environment that differs; then the figures by
 // their outcome. The intervals of both sides need more room than a terminal has.
@@ -164,7 +165,7 @@ func (c Comparison) outcomes(intervals bool) (parts []page.Part) {
 		i := slices.IndexFunc(parts, func(p page.Part) bool { return p.Title == outcomeWord(x) })
 		if i < 0 {
 			i, parts = len(parts), append(parts, page.Part{
-				Status: outcomeStatus(x), Title: outcomeWord(x), Folded: x.Outcome == results.Unchanged,
+				Status: outcomeStatus(x), Title: outcomeWord(x), Folded: x.Outcome == compare.Unchanged,
 				Columns: []string{"figure", "#change", "#" + base, "#" + changed, "because"}, Whole: true,
 			})
 		}
@@ -178,15 +179,15 @@ func (c Comparison) outcomes(intervals bool) (parts []page.Part) {
 }
 
 // outcomeStatus is the status in whose colour an outcome is shown.
-func outcomeStatus(x results.Change) string {
+func outcomeStatus(x compare.Change) string {
 	switch {
 	case x.Regression:
 		return results.Fail.String()
-	case x.Outcome == results.Worse:
+	case x.Outcome == compare.Worse:
 		return results.Warn.String()
-	case x.Outcome == results.Better:
+	case x.Outcome == compare.Better:
 		return results.Pass.String()
-	case x.Outcome == results.Unclear:
+	case x.Outcome == compare.Unclear:
 		return results.Inconclusive.String()
 	}
 	return ""

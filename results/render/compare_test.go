@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/page"
 )
 
@@ -80,7 +81,7 @@ func compared(t *testing.T, i int) Comparison {
 	if comparisons[i].gate {
 		threshold = new(.2)
 	}
-	c, err := results.Compare(results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2"}, base, changed, threshold)
+	c, err := compare.Runs(results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2"}, base, changed, threshold)
 	if err != nil {
 		t.Fatal(err)
 	}

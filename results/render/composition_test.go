@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // TestCompositions: whatever a metric and its parts are called, the formats for a person
@@ -32,7 +33,7 @@ func TestCompositions(t *testing.T) {
 	for format := range over {
 		page := rendered(t, format, run)
 		if format == "text" {
-			page = []byte(textOf(t, Report{Document: results.Conclude(run), Detail: Full}))
+			page = []byte(textOf(t, Report{Document: evaluate.Document(run), Detail: Full}))
 		}
 		for _, want := range []string{"weight", "cart", "stones", "70.0 MiB", "What feathers are", "smaller ones", over[format]} {
 			if !strings.Contains(string(page), want) {

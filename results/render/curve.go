@@ -3,6 +3,8 @@ package render
 import (
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
 	"storebench/results/render/html"
 )
 
@@ -17,7 +19,7 @@ type loadMarks struct {
 // curves draw what each dimension of a plan does to the latency that its limit is about.
 func curves(run *results.Run, d *drawing) html.Figure {
 	var all []chart
-	for _, c := range run.Curves() {
+	for _, c := range capacity.Curves(run, evaluate.Step) {
 		all = append(all, curveChart(c))
 	}
 	return d.draw(all...)
@@ -25,13 +27,13 @@ func curves(run *results.Run, d *drawing) html.Figure {
 
 // curveChart draws a latency over the values of a dimension of a plan: its p99, and what the
 // limit is about where that is something else.
-func curveChart(c results.Curve) chart {
+func curveChart(c capacity.Curve) chart {
 	d := c.Dimension
 	over := chart{
 		Kind: "load", Unit: measure.Seconds, caption: d.Words() + ", and how long " + c.Step + " took", x: d.Name,
 		words:  func(x float64) string { return measure.Amount(x, d.Unit) },
 		Series: []string{c.Metric + " p99"}, Data: make([][]*float64, 2),
-		Load: &loadMarks{Unit: d.Unit, Limit: c.Limit.Bound, Carried: c.Carried, Knee: c.Knee}, marks: curveMarks(c),
+		Load: &loadMarks{Unit: d.Unit, Limit: c.Limit.Bound, Carried: c.Sustained, Knee: c.Knee}, marks: curveMarks(c),
 	}
 	other := c.Limit.Stat.String() != "p99"
 	if other {
@@ -47,10 +49,10 @@ func curveChart(c results.Curve) chart {
 }
 
 // curveMarks say what the lines in that chart stand for.
-func curveMarks(c results.Curve) []htmlMark {
+func curveMarks(c capacity.Curve) []htmlMark {
 	marks := []htmlMark{{"limit", "limit: " + c.Limit.Stat.String() + " " + string(c.Limit.Op) + " " + measure.Amount(c.Limit.Bound, measure.Seconds)}}
-	if c.Carried > 0 {
-		marks = append(marks, htmlMark{"carried", "carried: " + figure(&c.Carried, c.Dimension.Unit)})
+	if c.Sustained > 0 {
+		marks = append(marks, htmlMark{"carried", "carried: " + figure(&c.Sustained, c.Dimension.Unit)})
 	}
 	if c.Knee > 0 {
 		marks = append(marks, htmlMark{"sync", "knee: " + figure(&c.Knee, c.Dimension.Unit) + ", above which the latency grows faster than the load"})

@@ -15,6 +15,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // TestPrometheusLints holds the metrics against Prometheus's own conventions,
@@ -83,7 +84,7 @@ func TestJUnitCounts(t *testing.T) {
 				}
 			}
 		}
-		verdict, want := results.Judge(run), map[results.Status]int{}
+		verdict, want := evaluate.Run(run), map[results.Status]int{}
 		for _, f := range verdict.Findings {
 			want[f.Status]++
 		}

@@ -10,7 +10,7 @@ func renderLog(w io.Writer, r Report) error {
 	if err := renderText(w, r); err != nil {
 		return err
 	}
-	data, err := r.Logged()
+	data, err := r.EncodeLog()
 	if err != nil {
 		return err
 	}

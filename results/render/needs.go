@@ -22,13 +22,13 @@ func needsSentence(r Report) string {
 	}
 	said := fmt.Sprintf("This workload requires %s%s sustained", atMost, workWords(*n.Always))
 	if most := busiest(n); most.Reads+most.Writes > n.Always.Reads+n.Always.Writes {
-		said += ", and " + workWords(most.Work) + " at peak: " + most.Title
+		said += ", and " + workWords(most.IORate) + " at peak: " + most.Title
 	}
 	return said + "."
 }
 
 // busiest is the moment with the most reads and writes a second; the zero one where none has any.
-func busiest(n *results.Need) (most results.Moment) {
+func busiest(n *results.Requirements) (most results.Burst) {
 	for _, m := range n.Moments {
 		if m.Reads+m.Writes > most.Reads+most.Writes {
 			most = m
@@ -38,13 +38,13 @@ func busiest(n *results.Need) (most results.Moment) {
 }
 
 // workWords are such as "446 write IOPS and 4.1 MiB/s".
-func workWords(w results.Work) string {
+func workWords(w results.IORate) string {
 	reads := page.If(w.Reads >= 1, "%s read IOPS, ", measure.Amount(w.Reads, measure.Count))
 	return fmt.Sprintf("%s%s write IOPS and %s", reads, measure.Amount(w.Writes, measure.Count), measure.Amount(w.Bytes, measure.BytesPerSecond))
 }
 
 // needParts are what the workload asks of a disk, beside what this volume gave, and the types of volume that are sold.
-func needParts(n *results.Need) []page.Part {
+func needParts(n *results.Requirements) []page.Part {
 	if n == nil {
 		return nil
 	}
@@ -54,17 +54,17 @@ func needParts(n *results.Need) []page.Part {
 	}
 	for _, m := range n.Moments {
 		if m.Within == 0 {
-			asks.Rows = append(asks.Rows, workRow(m.Title, m.Work, measure.Figure(m.Gave, measure.BytesPerSecond)))
+			asks.Rows = append(asks.Rows, workRow(m.Title, m.IORate, measure.Figure(m.Gave, measure.BytesPerSecond)))
 			continue
 		}
-		asks.Rows = append(asks.Rows, workRow(m.Title+", within "+measure.Amount(m.Within, measure.Seconds), m.Work, page.If(m.AtLeast, "over ")+measure.Figure(m.Took, measure.Seconds)))
+		asks.Rows = append(asks.Rows, workRow(m.Title+", within "+measure.Amount(m.Within, measure.Seconds), m.IORate, page.If(m.AtLeast, "over ")+measure.Figure(m.Took, measure.Seconds)))
 	}
 	for _, f := range n.Flushes {
 		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.Amount(f.Bound, measure.Seconds))
 		if f.Level == profiles.LevelWarn {
 			name += " (else a warning)"
 		}
-		asks.Rows = append(asks.Rows, workRow(name, results.Work{}, measure.Figure(f.Took, measure.Seconds)))
+		asks.Rows = append(asks.Rows, workRow(name, results.IORate{}, measure.Figure(f.Took, measure.Seconds)))
 	}
 	asks.Rest = roomWords(n)
 	if n.Always == nil {
@@ -89,7 +89,7 @@ func needParts(n *results.Need) []page.Part {
 }
 
 // roomWords say what it takes of a file system.
-func roomWords(n *results.Need) string {
+func roomWords(n *results.Requirements) string {
 	switch {
 	case n.Files == 0:
 		return ""
@@ -100,7 +100,7 @@ func roomWords(n *results.Need) string {
 }
 
 // workRow has a figure for each thing that is asked at all.
-func workRow(name string, w results.Work, volume string) []string {
+func workRow(name string, w results.IORate, volume string) []string {
 	cell := func(x float64, unit measure.Unit) string { return page.If(x > 0, "%s", measure.Amount(x, unit)) }
 	return []string{name, cell(w.Reads, measure.PerSecond), cell(w.Writes, measure.PerSecond), cell(w.Flushes, measure.PerSecond), cell(w.Bytes, measure.BytesPerSecond), volume}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // TestNeedsInCheck: the verbose report of a check has the disk requirements of the workload, and no report says
@@ -26,7 +27,7 @@ func TestNeedsInCheck(t *testing.T) {
 	if text, want := textOf(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
 		t.Errorf("the report lacks %q:\n%s", want, text)
 	}
-	storm := needParts(results.Judge(run).Needs)[0].Rows[0]
+	storm := needParts(evaluate.Run(run).Needs)[0].Rows[0]
 	if took := storm[len(storm)-1]; took != "over 4.00 s" {
 		t.Errorf("%s took %s", storm[0], took)
 	}

@@ -9,6 +9,7 @@ import (
 	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // planned is a volume that carries 5,660 messages a second, as many streams as could be tried,
@@ -86,7 +87,7 @@ func TestUntestedConsumers(t *testing.T) {
 // TestPlanSpeaksOnlyOfWhatHeld: a setting whose figure is not what was asked is no advice.
 func TestPlanSpeaksOnlyOfWhatHeld(t *testing.T) {
 	var names []string
-	for _, s := range supported(results.Conclude(planned(t))) {
+	for _, s := range supported(evaluate.Document(planned(t))) {
 		names = append(names, s.line)
 	}
 	if got, want := fmt.Sprint(names), `[sync_interval: "2m" max_file_store: 445440MiB]`; got != want {

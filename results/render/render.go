@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/evaluate"
 )
 
 // Report is a run with what it says of the volume, and how a person wants to read it.
@@ -23,7 +25,7 @@ type Report struct {
 }
 
 // NewReport judges a run.
-func NewReport(run *results.Run) Report { return Report{Document: results.Conclude(run)} }
+func NewReport(run *results.Run) Report { return Report{Document: evaluate.Document(run)} }
 
 // Detail is how much a text report shows.
 type Detail int
@@ -45,7 +47,7 @@ func (r Report) whole() Report {
 }
 
 // Comparison is how two sides of runs differ.
-type Comparison struct{ *results.Comparison }
+type Comparison struct{ *compare.Comparison }
 
 // Format writes reports, and some formats also comparisons and surveys; nil for what one has not.
 type Format struct {

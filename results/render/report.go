@@ -8,6 +8,7 @@ import (
 	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/page"
 )
 
@@ -106,7 +107,7 @@ func resultsPart(r Report) page.Part {
 // the run: a soak test's timeline, what a server's memory was used for, and notes.
 func details(r Report, d *drawing) (parts []page.Part) {
 	run := r.Run
-	if timeline := results.TimelineOf(run, tableStretches); timeline != nil {
+	if timeline := evaluate.NewTimeline(run, tableStretches); timeline != nil {
 		parts = append(parts, overTimePart(r, timeline, d))
 	}
 	if run.Kind() == results.Check {
@@ -119,7 +120,7 @@ func details(r Report, d *drawing) (parts []page.Part) {
 		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Needs))
 	}
 	parts = append(parts,
-		page.Items("Other servers and workloads", informational(r, true)...), page.Items("Not tested", results.Unseen(run)...),
+		page.Items("Other servers and workloads", informational(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
 		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: factLines(run)},
 		measured(run, d), memory(run))
 	if r.Detail == Full {
@@ -169,13 +170,13 @@ func carriedPart(r Report) page.Part {
 	if w := r.Run.Profile.Workload; w.Consumers > 0 {
 		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.Amount(float64(w.Consumers)*w.StateWrites(), measure.Count))
 	}
-	for _, c := range r.Verdict.Carries {
+	for _, c := range r.Verdict.KeyMetrics {
 		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Asked != nil, "%s", figure(c.Asked, c.Unit))})
 	}
 	return p
 }
 
-func carried(c results.Carried) string { return page.If(c.AtLeast, "> ") + figure(&c.Value, c.Unit) }
+func carried(c results.KeyMetric) string { return page.If(c.AtLeast, "> ") + figure(&c.Value, c.Unit) }
 
 // informational describes the thresholds of informative steps, such as an election with the I/O
 // semaphore of an older server: all that did not pass, or with all set, every one.

@@ -15,6 +15,7 @@ import (
 	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 func readRun(t *testing.T, file string) *results.Run {
@@ -164,7 +165,7 @@ func TestExplanation(t *testing.T) {
 	noisy := results.Finding{Title: "noisy", Limit: limit, Status: results.Warn, Undecided: true, Headroom: new(.1)}
 	unmeasured := results.Finding{Title: "unmeasured", Limit: limit, Status: results.Inconclusive, NoData: true}
 	incident := func(kind results.IncidentKind) results.Finding {
-		return results.Judge(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
+		return evaluate.Run(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
 	}
 	for _, tt := range []struct {
 		findings   []results.Finding

@@ -10,15 +10,16 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/page"
 	"storebench/results/render/html"
 )
 
 // Survey is volumes side by side, and how a person wants to read it.
 type Survey struct {
-	*results.Survey
+	*compare.Survey
 	// Link is where the report of a run is, "" where there is none; nil without any.
-	Link func(run results.SurveyedRun) string
+	Link func(run compare.RankedRun) string
 }
 
 func surveyText(w io.Writer, s Survey) error     { return surveyPage(s).Open().Text(w) }
@@ -29,7 +30,7 @@ func surveyHTML(w io.Writer, s Survey) error     { return surveyPage(s).HTML(w) 
 func surveyPage(s Survey) page.Page {
 	best := s.Workloads[0].Volumes[0]
 	status := best.Verdict.Status
-	if !best.Carries() {
+	if !best.Sustains() {
 		status = max(results.Inconclusive, status)
 	}
 	p := page.Page{Command: "compare", Status: status.String(), Lines: s.answer()}
@@ -67,11 +68,11 @@ func (s Survey) answer() (lines page.Lines) {
 			switch {
 			case v.Verdict.Status == results.Fail:
 				word = "not"
-			case !v.Carries():
+			case !v.Sustains():
 				word = "open"
 			}
 			switch {
-			case i == 0 && v.Carries():
+			case i == 0 && v.Sustains():
 				lines.Add(takeWord, s.told(v, " on "+w.Profile))
 				continue
 			case i == 0:
@@ -88,7 +89,7 @@ func (s Survey) answer() (lines page.Lines) {
 }
 
 // told is a volume with its headroom on a profile, or what it does not hold.
-func (s Survey) told(v results.Volume, on string) string {
+func (s Survey) told(v compare.Volume, on string) string {
 	words := volumeName(s.By, v.Labels) + ": "
 	if fails := failsWords(v); fails != "" {
 		return words + fails
@@ -97,7 +98,7 @@ func (s Survey) told(v results.Volume, on string) string {
 }
 
 // ranking is a row a volume, the best first.
-func (s Survey) ranking(w results.Surveyed) page.Part {
+func (s Survey) ranking(w compare.Ranking) page.Part {
 	p := page.Part{
 		Title:   w.Profile,
 		Text:    workload(w.Workload) + ", sync " + w.Workload.Sync + page.If(w.Workload.Cipher != "none", ", cipher %s", w.Workload.Cipher) + page.If(len(w.Slots) > 0, ", max_concurrent_io %s", joinInts(w.Slots)),
@@ -125,7 +126,7 @@ type htmlReports struct {
 type htmlRun struct{ Title, Link string }
 
 // links are where the reports of runs are.
-func (s Survey) links(w results.Surveyed) page.Part {
+func (s Survey) links(w compare.Ranking) page.Part {
 	if s.Link == nil {
 		return page.Part{}
 	}
@@ -152,9 +153,9 @@ func volumeName(by []string, labels map[string]string) string {
 }
 
 // failsWords say why a volume does not hold; empty where it does.
-func failsWords(v results.Volume) string {
+func failsWords(v compare.Volume) string {
 	switch {
-	case v.Carries():
+	case v.Sustains():
 		return ""
 	case v.Verdict.Status == results.Incomplete || len(v.Verdict.Problems()) == 0:
 		return "not all thresholds were evaluated"
@@ -171,7 +172,7 @@ func failsWords(v results.Volume) string {
 func times(x *float64) string { return margin(results.Finding{Headroom: x}) }
 
 // headroomSpread is the headroom of the worst and of the best run, where there are several.
-func headroomSpread(v results.Volume) string {
+func headroomSpread(v compare.Volume) string {
 	var all []float64
 	for _, run := range v.Runs {
 		if run.Headroom != nil {
@@ -190,7 +191,7 @@ func headroomSpread(v results.Volume) string {
 
 // surveyTable is a table of what each volume has to say under names: a row a name, a column a volume, in the order of
 // the ranking. A volume that has nothing under a name gets a dash.
-func surveyTable(title string, by []string, volumes []results.Volume, of func(results.Volume) (names, cells []string)) page.Part {
+func surveyTable(title string, by []string, volumes []compare.Volume, of func(compare.Volume) (names, cells []string)) page.Part {
 	p := page.Part{Title: title, Columns: []string{""}}
 	rows := map[string]int{}
 	for i, v := range volumes {
@@ -209,8 +210,8 @@ func surveyTable(title string, by []string, volumes []results.Volume, of func(re
 }
 
 // topicTable is the worst status of each part of a server, and its headroom.
-func topicTable(by []string, volumes []results.Volume) page.Part {
-	return surveyTable("limits, with the least headroom", by, volumes, func(v results.Volume) (names, cells []string) {
+func topicTable(by []string, volumes []compare.Volume) page.Part {
+	return surveyTable("limits, with the least headroom", by, volumes, func(v compare.Volume) (names, cells []string) {
 		names, cells = append(names, "runs, and the headroom of each"), append(cells, strings.TrimSuffix(fmt.Sprint(len(v.Runs), ": ", headroomSpread(v)), ": "))
 		limits := slices.DeleteFunc(slices.Clone(v.Verdict.Findings), func(f results.Finding) bool { return f.Limit == nil })
 		for _, topic := range results.GroupBy(limits, func(f results.Finding) string { return f.Topic }) {
@@ -222,8 +223,8 @@ func topicTable(by []string, volumes []results.Volume) page.Part {
 }
 
 // latencyTable is the p99 of each latency that a limit is about, with those of single runs.
-func latencyTable(by []string, volumes []results.Volume) page.Part {
-	return surveyTable("p99 [of single runs]", by, volumes, func(v results.Volume) (names, cells []string) {
+func latencyTable(by []string, volumes []compare.Volume) page.Part {
+	return surveyTable("p99 [of single runs]", by, volumes, func(v compare.Volume) (names, cells []string) {
 		for _, l := range v.Latencies {
 			cell := figure(l.P99, measure.Seconds)
 			if len(v.Runs) > 1 {
@@ -235,9 +236,9 @@ func latencyTable(by []string, volumes []results.Volume) page.Part {
 	})
 }
 
-func gaveTable(by []string, volumes []results.Volume) page.Part {
-	return surveyTable("what the volumes gave", by, volumes, func(v results.Volume) (names, cells []string) {
-		for _, c := range v.Verdict.Carries {
+func gaveTable(by []string, volumes []compare.Volume) page.Part {
+	return surveyTable("what the volumes gave", by, volumes, func(v compare.Volume) (names, cells []string) {
+		for _, c := range v.Verdict.KeyMetrics {
 			names, cells = append(names, c.Title), append(cells, carried(c))
 		}
 		return names, cells
@@ -250,7 +251,7 @@ func surveySentence(s Survey) string {
 	for _, w := range s.Workloads {
 		for _, v := range w.Volumes {
 			volumes, runs = volumes+1, runs+len(v.Runs)
-			if v.Carries() {
+			if v.Sustains() {
 				carry++
 			}
 		}

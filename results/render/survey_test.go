@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"storebench/results"
+	"storebench/results/compare"
 )
 
 // surveyed is a survey with all that one can tell: volumes with one run and with several, one
@@ -18,11 +19,11 @@ import (
 // file that could not be read.
 func surveyed(t testing.TB) Survey {
 	t.Helper()
-	var sources []results.Source
+	var sources []compare.Source
 	add := func(run *results.Run, class, node string) {
 		run.ID = fmt.Sprintf("20260401T120000Z-%04d", len(sources))
 		run.Labels = map[string]string{"class": class, "node": node}
-		sources = append(sources, results.Source{File: "runs/" + run.ID + ".json", Run: run})
+		sources = append(sources, compare.Source{File: "runs/" + run.ID + ".json", Run: run})
 	}
 	like := func(times, number int) *results.Run {
 		run := healthy(t)
@@ -38,12 +39,12 @@ func surveyed(t testing.TB) Survey {
 	}
 	add(like(1, 20), "gp3", "worker-1")
 	add(sick(t), "=cmd|' /C calc'!A0", "<b>*worker*</b>\x1b[31m")
-	s, err := results.NewSurvey(results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2"}, sources, []string{"class", "node", "zone"})
+	s, err := compare.NewSurvey(results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2"}, sources, []string{"class", "node", "zone"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Unread = []string{"runs/old.json: not a readable run document: its schema is 1"}
-	return Survey{Survey: s, Link: func(run results.SurveyedRun) string { return "reports/" + run.ID + ".html" }}
+	return Survey{Survey: s, Link: func(run compare.RankedRun) string { return "reports/" + run.ID + ".html" }}
 }
 
 // TestSurveyGolden compares the survey in every format that tells one with the file that a
@@ -98,12 +99,12 @@ func TestSurveyAnswer(t *testing.T) {
 		{healthy, "pass: TAKE not found"},
 		{sick, "fail: NONE not not found"},
 	} {
-		var sources []results.Source
+		var sources []compare.Source
 		for i, run := range []*results.Run{tt.first(t), sick(t)} {
 			run.ID, run.Labels = fmt.Sprint(i), map[string]string{"class": string(rune('a' + i))}
-			sources = append(sources, results.Source{File: run.ID, Run: run})
+			sources = append(sources, compare.Source{File: run.ID, Run: run})
 		}
-		s, err := results.NewSurvey(results.Tool{}, sources, []string{"class"})
+		s, err := compare.NewSurvey(results.Tool{}, sources, []string{"class"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/page"
 )
 
@@ -23,13 +24,13 @@ func stood(share float64) string {
 }
 
 // overTimePart is a long run stretch by stretch, and last as a whole.
-func overTimePart(r Report, timeline *results.Timeline, d *drawing) page.Part {
+func overTimePart(r Report, timeline *evaluate.Timeline, d *drawing) page.Part {
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(after(seconds)).UTC()) }
 	p, whole := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
 	for _, f := range timeline.Figures {
 		p.Columns, whole = append(p.Columns, "#"+f.Title), append(whole, carried(f))
 	}
-	for _, stretch := range timeline.Stretches {
+	for _, stretch := range timeline.Intervals {
 		row := []string{clock(stretch.At)}
 		for _, f := range stretch.Figures {
 			if f == nil {
@@ -53,12 +54,12 @@ func overTimePart(r Report, timeline *results.Timeline, d *drawing) page.Part {
 
 // timelineChart draws the latencies among a run's figures over its time.
 func timelineChart(run *results.Run) chart {
-	line := results.TimelineOf(run, chartStretches)
+	line := evaluate.NewTimeline(run, chartStretches)
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", x: "time of the run",
 		words: func(x float64) string { return after(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
 	}
-	for _, s := range line.Stretches {
+	for _, s := range line.Intervals {
 		c.Data[0] = append(c.Data[0], short(s.At))
 		c.Rounds = append(c.Rounds, [2]float64{s.At, s.At})
 	}
@@ -67,7 +68,7 @@ func timelineChart(run *results.Run) chart {
 			continue
 		}
 		var column []*float64
-		for _, s := range line.Stretches {
+		for _, s := range line.Intervals {
 			var at *float64
 			if s.Figures[i] != nil {
 				at = positive(s.Figures[i].Value)

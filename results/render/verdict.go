@@ -35,7 +35,7 @@ func sentence(r Report) string {
 		return "This volume cannot sustain the workload."
 	case v.Status == results.Inconclusive:
 		return "This run cannot tell whether the volume sustains the workload."
-	case slices.ContainsFunc(v.Findings, results.Finding.Doubt):
+	case slices.ContainsFunc(v.Findings, results.Finding.DoubtsDurability):
 		return "This volume is fast enough, but may not persist data."
 	case v.Status == results.Warn:
 		return "This volume can sustain the workload, with warnings."

@@ -12,6 +12,7 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/capacity"
 )
 
 // Bench is a request to run probes over a matrix of parameter values. Each combination
@@ -341,7 +342,7 @@ func (b *Bench) addWanted(p *plan) error {
 	name := b.Predict.Parameter
 	value, err := probes.Canonical(p.steps[0].probe, name, b.Predict.Value)
 	if err == nil {
-		p.bench.Wanted, err = p.bench.Operations[0].Beyond(name, value)
+		p.bench.Wanted, err = capacity.PredictionTarget(p.bench.Operations[0], name, value)
 	}
 	if err != nil {
 		return fmt.Errorf("--predict %s=%s: %w", name, b.Predict.Value, err)

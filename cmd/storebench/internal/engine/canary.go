@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// canaryAlone is how long a round of the canary alone lasts. None is planned: results.Undecided asks for them.
+// canaryAlone is how long a round of the canary alone lasts. None is planned: evaluate.UndecidedSteps asks for them.
 const canaryAlone = time.Second
 
 // watching is the step whose canary runs beside the rounds of all others; nil where none does.

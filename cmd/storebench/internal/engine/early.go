@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/measure"
-	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // errCertain is why a run ends before its last round.
@@ -65,7 +65,7 @@ func (e *engine) judgeEarly(s *plannedStep) {
 	if e.stop == nil || e.certain != nil {
 		return
 	}
-	if e.certain, s.suspect = results.Certain(e.end(), s.Step); e.certain != nil {
+	if e.certain, s.suspect = evaluate.EarlyFailure(e.end(), s.Step); e.certain != nil {
 		stop := e.stop
 		time.AfterFunc(time.Until(e.toldBy())-closing, func() { stop(errCertain) })
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"storebench/profiles"
-	"storebench/results"
+	"storebench/results/compare"
 )
 
 // Options are how a person asks for a run.
@@ -41,7 +41,7 @@ type Options struct {
 	// Needs makes a run that counts what the workload asks of a disk, and judges no volume.
 	Needs bool
 	// Baseline is an earlier run that a check is held against; nil for none.
-	Baseline *results.Baseline
+	Baseline *compare.Baseline
 	// CPUs is how many processors nats-server would see here.
 	CPUs int
 	// Targets are directories on further volumes, for the second and the third

@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // measure runs all rounds while watchers look at the keepers' events.
@@ -36,7 +37,7 @@ func (e *engine) measure(ctx context.Context) {
 // compare holds what was measured against the baseline, if there is one.
 func (e *engine) compare() {
 	if e.req.Baseline != nil && !e.run.Interrupted {
-		e.req.Baseline.Judge(e.end())
+		e.req.Baseline.Apply(e.end())
 	}
 }
 
@@ -159,7 +160,7 @@ func (e *engine) focus() {
 // undecided are the steps that further rounds could decide, by a limit or against the baseline.
 func (e *engine) undecided(sure measure.Confidence) map[string]bool {
 	run := e.end()
-	undecided := results.Undecided(run, sure)
+	undecided := evaluate.UndecidedSteps(run, sure)
 	if e.req.Baseline != nil {
 		maps.Copy(undecided, e.req.Baseline.Undecided(run, sure))
 	}
@@ -377,7 +378,7 @@ func (e *engine) haltAt(title string, round int, why error) {
 	case errors.Is(why, errReserve), errors.Is(why, errFull):
 		kind = results.Full
 	case errors.Is(why, errHurting):
-		kind = results.Hurting
+		kind = results.LiveImpact
 	case errors.As(why, &we):
 		kind = results.ToolError
 		switch we.Kind {

@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/volume"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // A round that ends in an error is recorded with its cause, and no run without data passes.
@@ -43,7 +44,7 @@ func TestRoundErrors(t *testing.T) {
 				if len(run.Incidents) == 0 || run.Incidents[0].Kind != test.incident {
 					t.Errorf("incidents %+v, want %s", run.Incidents, test.incident)
 				}
-				if got := results.Judge(run).Status; got != test.verdict {
+				if got := evaluate.Run(run).Status; got != test.verdict {
 					t.Errorf("verdict %v, want %v", got, test.verdict)
 				}
 				if (rounds == 1) != test.halts || rounds > len(run.Steps) {

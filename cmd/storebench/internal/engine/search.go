@@ -12,6 +12,7 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // planSearch plans the steps that a plan begins with: those that the dimensions matter to, with
@@ -114,7 +115,7 @@ func (e *engine) search(ctx context.Context) {
 // them; then each step is taken as far as the ones before it came.
 func (e *engine) searchAlong(ctx context.Context, d *results.Dimension, until time.Time) {
 	asked := slices.DeleteFunc(slices.Clone(d.Points), func(p results.Point) bool { return p.Step != p.Of })
-	carried := func(p results.Point) float64 { return d.Edge(e.end(), p.Of).Carried }
+	carried := func(p results.Point) float64 { return evaluate.Search(e.end(), *d).Edge(p.Of).Sustained }
 	for _, p := range asked {
 		if e.tryPoint(ctx, d, p); carried(p) == 0 {
 			break
@@ -128,7 +129,7 @@ func (e *engine) searchAlong(ctx context.Context, d *results.Dimension, until ti
 	for _, p := range asked {
 		s := e.plan.titled(p.Of)
 		for spent := time.Duration(0); e.halted == nil && time.Until(until) > longer*spent && e.timeFor(s.again()); {
-			load, more := d.Next(e.end(), p.Of, most)
+			load, more := evaluate.Search(e.end(), *d).Next(p.Of, most)
 			if !more {
 				break
 			}
@@ -161,7 +162,7 @@ func (e *engine) tryPoint(ctx context.Context, d *results.Dimension, p results.P
 	if !e.timeFor(s.again()) {
 		return
 	}
-	held := results.Held(e.end(), p.Step, measure.Final)
+	held := evaluate.Step(e.end(), p.Step, measure.Final)
 	if held.Status != results.Inconclusive || held.Undecided || held.Cause == nil || !held.Cause.OfHost() {
 		return
 	}
@@ -227,7 +228,7 @@ func (e *engine) try(ctx context.Context, s *plannedStep) {
 		if s.done == s.Rounds || s.done == 2*s.Rounds {
 			sure = measure.Final
 		}
-		held = results.Held(e.end(), s.Title(), sure)
+		held = evaluate.Step(e.end(), s.Title(), sure)
 		if held.Status == results.Fail || s.done >= s.Rounds && !held.Undecided {
 			break
 		}

@@ -8,6 +8,7 @@ import (
 	"storebench/internal/virtual"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // Outcome is how a verdict compares with the ground truth.
@@ -44,9 +45,9 @@ type Score struct {
 
 // Score evaluates a run of the scenario and compares the verdict with the truth.
 func (s Scenario) Score(run *results.Run) Score {
-	score := Score{Scenario: s, Verdict: results.Judge(run), thresholds: thresholdTruths(s.Volume, run)}
+	score := Score{Scenario: s, Verdict: evaluate.Run(run), thresholds: thresholdTruths(s.Volume, run)}
 	score.Truth, score.Margin = trueStatus(score.thresholds)
-	score.Outcome = compare(score.Verdict, score.Truth)
+	score.Outcome = classify(score.Verdict, score.Truth)
 	return score
 }
 
@@ -76,8 +77,8 @@ func trueStatus(all []thresholdTruth) (status results.Status, margin float64) {
 	return results.Pass, margin
 }
 
-// compare classifies a verdict. It ignores warnings that belong to no threshold, such as a change point.
-func compare(v results.Verdict, truth results.Status) Outcome {
+// classify classifies a verdict. It ignores warnings that belong to no threshold, such as a change point.
+func classify(v results.Verdict, truth results.Status) Outcome {
 	got, openWarning := results.Pass, false
 	for _, f := range v.Findings {
 		switch {

@@ -11,6 +11,8 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/evaluate"
 )
 
 // A healthy volume passes every threshold, and the models produce only metrics that the real probes have.
@@ -159,7 +161,7 @@ func TestCanaryIsExtended(t *testing.T) {
 		// Only the canary writes during the setup of a periodic sync.
 		s.Volume.Stalls = virtual.Spells{First: secondRound(healthy, healthy.Step("block-sync")) - 0.16, Every: every, Lasts: 0.06}
 		run := s.Run(t)
-		if got, extended := results.Judge(run).Status, run.Step("canary").Extended; got != want || !extended {
+		if got, extended := evaluate.Run(run).Status, run.Step("canary").Extended; got != want || !extended {
 			t.Errorf("a stall every %vs: %v, canary extended: %v; want %v, true", every, got, extended, want)
 		}
 		if want == results.Pass && run.Step("fsync").Extended {
@@ -208,7 +210,7 @@ func TestFailsFast(t *testing.T) {
 		s := Healthy(test.profile)
 		test.fault(s.Volume)
 		run := s.Run(t)
-		if took, got := run.Ended.Sub(run.Started), results.Judge(run).Status; got != results.Fail || took > test.within {
+		if took, got := run.Ended.Sub(run.Started), evaluate.Run(run).Status; got != results.Fail || took > test.within {
 			t.Errorf("%s, %s: %v after %v, want fail within %v", test.name, test.profile, got, took, test.within)
 		}
 	}
@@ -216,17 +218,17 @@ func TestFailsFast(t *testing.T) {
 
 // Twice the fsync latency is a regression against a baseline; the same volume is not.
 func TestBaseline(t *testing.T) {
-	run := func(seed uint64, commit float64, baseline *results.Baseline) *results.Run {
+	run := func(seed uint64, commit float64, baseline *compare.Baseline) *results.Run {
 		s := Healthy("quick")
 		s.Seed, s.Volume.Commit.Median, s.Volume.Commit.Spread = seed, commit, 0.3
 		s.Configure = func(req *engine.Request) { req.Baseline = baseline }
 		return s.Run(t)
 	}
-	baseline := &results.Baseline{Run: run(0, 1e-3, nil), Threshold: .2}
+	baseline := &compare.Baseline{Run: run(0, 1e-3, nil), Threshold: .2}
 	for commit, want := range map[float64]bool{1e-3: false, 2e-3: true} {
 		compared := run(1, commit, baseline)
 		regressed := slices.ContainsFunc(compared.Incidents, func(in results.Incident) bool { return in.Kind == results.Regressed })
-		if status := results.Judge(compared).Status; regressed != want || (status == results.Fail) != want {
+		if status := evaluate.Run(compared).Status; regressed != want || (status == results.Fail) != want {
 			t.Errorf("commits of %vs: regression %v, verdict %v", commit, regressed, status)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/natscluster"
-	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // clusterCase compares the verdict of check with a real cluster on the same kind of volume.
@@ -83,7 +83,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.
 	if err != nil {
 		return answer{}, err
 	}
-	verdict, want := results.Judge(run), fail
+	verdict, want := evaluate.Run(run), fail
 	if c.sustains {
 		want = qualifies
 	}

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 func newImage(r *runner) *cobra.Command {
@@ -64,7 +65,7 @@ func (r *runner) runImage(ctx context.Context, t trial) (_ answer, err error) {
 	if err != nil || len(found) != 1 || found[0].Err != nil {
 		return answer{}, fmt.Errorf("no result in the pod's log: %v, %v\n%s%s", found, err, p.stdout, p.stderr)
 	}
-	status := results.Judge(found[0].Run).Status
+	status := evaluate.Run(found[0].Run).Status
 	verdict := strings.ToUpper(status.String())
 	leftovers, err := filepath.Glob(filepath.Join(v.dir, "storebench-*"))
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"storebench/internal/cause"
 	"storebench/internal/slowvolume"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // verdictCase is a volume with a known fault, and the right verdict for it.
@@ -153,7 +154,7 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	if err != nil {
 		return answer{}, err
 	}
-	verdict := results.Judge(run)
+	verdict := evaluate.Run(run)
 	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
 	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f results.Finding) bool {
 		return f.Metric == c.metric && f.Status == status && !f.Undecided && f.Cause != nil && f.Cause.Name == c.cause

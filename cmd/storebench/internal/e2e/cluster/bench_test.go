@@ -7,6 +7,7 @@ import (
 
 	"storebench/cmd/storebench/internal/programtest"
 	"storebench/results"
+	"storebench/results/capacity"
 )
 
 // This is the mechanism of the outage: on a slow volume, 32 elections at once queue behind
@@ -16,7 +17,7 @@ func TestBenchShowsSemaphoreQueue(t *testing.T) {
 	g := newTarget(t, "flush 20ms")
 	o, doc := run(t, "bench", g.dir, "--probe", "term-vote", "--set", "mode=storm", "--raft-groups", "32", "--io-semaphore", "4,4096", "--rounds", "1")
 	programtest.RequireCode(t, o, 0)
-	effect := results.Evaluate(&doc.Run)[0].Semaphore
+	effect := capacity.Matrices(&doc.Run)[0].Semaphore
 	if effect == nil || effect.Queued.At[results.SemaphoreAxis] != "4" || effect.Larger == nil {
 		t.Fatalf("semaphore effect is %+v, want a queue at size 4", effect)
 	}

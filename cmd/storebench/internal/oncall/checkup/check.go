@@ -15,6 +15,7 @@ import (
 	"storebench/internal/defect"
 	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/page"
 )
 
@@ -228,7 +229,7 @@ func (c *Checkup) addFlushes() {
 	if run == nil {
 		return
 	}
-	verdict := results.Judge(run)
+	verdict := evaluate.Run(run)
 	status := verdict.Measured() // doctor runs only the fsync step
 	slow := status == results.Fail || status == results.Warn
 	said := flushWords(run)

@@ -163,7 +163,7 @@ func ioLimits(e *examining) {
 				continue
 			}
 			free = false
-			what := fmt.Sprintf("%s is limited on %s to %s", l.who, limit.Name, results.Allowed(limit))
+			what := fmt.Sprintf("%s is limited on %s to %s", l.who, limit.Name, results.FormatIOLimit(limit))
 			if p := l.IOPressure; p != nil {
 				what += fmt.Sprintf("; its tasks waited for I/O %.0f %% of the last 5 minutes", 100*p.Some300)
 			}

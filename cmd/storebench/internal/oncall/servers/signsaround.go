@@ -70,7 +70,7 @@ func heldBack(s *server) string {
 	if limit == nil || busyDevice(s) != "" || atDisk(s) == "" && locksHeld(s) == "" {
 		return ""
 	}
-	return fmt.Sprintf("cgroup I/O limit on %s: %s, and %s", limit.Name, results.Allowed(*limit), idleDevice(s))
+	return fmt.Sprintf("cgroup I/O limit on %s: %s, and %s", limit.Name, results.FormatIOLimit(*limit), idleDevice(s))
 }
 
 // quota tells how often its CPU quota ran out, and of how many periods that is.

@@ -1,0 +1,187 @@
+// Package runtest builds synthetic runs for tests.
+package runtest
+
+import (
+	"testing"
+	"time"
+
+	"storebench/internal/measure"
+	"storebench/internal/volume"
+	"storebench/profiles"
+	"storebench/results"
+)
+
+const ms = time.Millisecond
+
+// Started is the start time of every run.
+var Started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// Limit is a limit as the engine puts it into a run.
+func Limit(t testing.TB, text string, level profiles.Level) profiles.Limit {
+	t.Helper()
+	l, err := profiles.ParseLimit(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Level, l.Why = level, "it breaks"
+	return l
+}
+
+// New is a run of one step, named disk, of a probe of that name whose metric
+// is write, held against limits at level fail.
+func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
+	t.Helper()
+	run := &results.Run{
+		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1",
+		Started: Started, Ended: Started.Add(time.Minute), Budget: 60,
+		Volume: volume.Facts{Path: "/data", FileSystem: "ext4", Persistence: volume.Persistence{State: volume.PersistenceAssumed}},
+		Profile: profiles.Profile{Name: "test", Steps: []profiles.Step{
+			{Name: "disk", Probe: "disk"},
+		}},
+		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Asked: "writes of 4 KiB", Loop: measure.Closed, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
+	}
+	if len(rounds) > 0 {
+		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
+	}
+	for _, text := range limits {
+		run.Profile.Limits = append(run.Profile.Limits, Limit(t, text, profiles.LevelFail))
+	}
+	return run
+}
+
+// Batch is a number of operations that all took the same time.
+type Batch struct {
+	n    int
+	took time.Duration
+}
+
+// Ops returns a batch of n operations.
+func Ops(n int, took time.Duration) Batch { return Batch{n, took} }
+
+// Latencies is a round of a second over which operations of each kind are
+// spread evenly.
+func Latencies(kinds ...Batch) measure.Round {
+	recorder := measure.NewRecorder(1, time.Second)
+	for _, k := range kinds {
+		for i := range k.n {
+			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(k.n), k.took)
+		}
+	}
+	return measure.Round{Start: Started, Elapsed: 1, Distribution: recorder.Distribution()}
+}
+
+// Lost is the round with operations that have no latency.
+func Lost(r measure.Round, change func(*measure.Distribution)) measure.Round {
+	change(r.Distribution)
+	return r
+}
+
+// WithContext is the round with what was seen beside it.
+func WithContext(r measure.Round, c measure.Context) measure.Round {
+	r.Context = c
+	return r
+}
+
+// Values are rounds of one value each.
+func Values(all ...float64) []measure.Round {
+	var rounds []measure.Round
+	for _, x := range all {
+		rounds = append(rounds, measure.Round{Start: Started, Elapsed: 1, Value: &x})
+	}
+	return rounds
+}
+
+// Repeat repeats a round.
+func Repeat(n int, r measure.Round) []measure.Round {
+	var rounds []measure.Round
+	for range n {
+		rounds = append(rounds, r)
+	}
+	return rounds
+}
+
+// Full is a run with every part of the document in it.
+func Full(t testing.TB) *results.Run {
+	slow := Lost(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
+		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
+	})
+	rotational := true
+	run := New(t, []measure.Round{Latencies(Ops(1000, ms)), WithContext(slow, measure.Context{
+		Slots:    &measure.SlotWaits{Slots: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
+		Device:   &measure.Device{Name: "vdb", Busy: .9, Writes: 7, WriteSeconds: .01},
+		Pressure: &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
+	})}, "disk.write p99 < 10ms", "disk.write max < 2s", "disk.write{size=4KiB} rate > 10/s")
+	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", &rotational
+	run.Profile.Budget = profiles.Duration(time.Minute)
+	run.Labels, run.Skipped, run.Notes = map[string]string{"class": "gp3"}, []string{"tape"}, []string{"a caveat"}
+	run.Slots = results.Slots{Judged: []int{4096}, Source: "the default"}
+	run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "disk", Round: 2, At: Started.Add(time.Second), Detail: "EIO"}}
+	run.Steps[0].Measurements = append(run.Steps[0].Measurements,
+		measure.Measurement{Metric: "drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: Values(1, 2), Warnings: []string{"w"}},
+		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Start: Started, Elapsed: 1, Value: new(2.)}}})
+	return run
+}
+
+// Plan is a plan of one dimension with two steps; each value has the longest latency
+// of a round in milliseconds, 0 where it was not measured.
+func Plan(t *testing.T, a, b map[float64]int) *results.Run {
+	t.Helper()
+	l := Limit(t, "writes.write max < 10ms", profiles.LevelFail)
+	l.Title, l.Why = "Longest write", ""
+	run := &results.Run{Profile: profiles.Profile{Limits: []profiles.Limit{l}}}
+	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Asked: 1000}
+	for name, tried := range map[string]map[float64]int{"a": a, "b": b} {
+		for value, took := range tried {
+			step := results.Step{Name: name, Probe: "writes", Variant: d.Text(value), Rounds: 1}
+			if took > 0 {
+				recorder := measure.NewRecorder(1, time.Second)
+				recorder.Shard(0).Record(time.Second, time.Duration(took)*time.Millisecond)
+				step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{{Elapsed: 1, Distribution: recorder.Distribution()}}}}
+			}
+			run.Steps = append(run.Steps, step)
+			d.Points = append(d.Points, results.Point{Value: value, Of: name, Step: step.Title()})
+		}
+	}
+	run.Plan = &results.Plan{Dimensions: []results.Dimension{d}}
+	return run
+}
+
+// Bench is a benchmark of a probe named disk. rates returns the throughput of each
+// round of a cell; one of 0 is a round in which nothing ended.
+func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *results.Run {
+	run := &results.Run{
+		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1", Started: Started, Ended: Started, Budget: 60,
+		Bench: &results.Bench{Operations: []results.BenchOp{{Probe: "disk", Axes: axes, Metric: "write"}}},
+	}
+	places := []map[string]string{{}}
+	for _, a := range axes {
+		var next []map[string]string
+		for _, at := range places {
+			for _, value := range a.Values {
+				place := map[string]string{a.Parameter: value}
+				for k, v := range at {
+					place[k] = v
+				}
+				next = append(next, place)
+			}
+		}
+		places = next
+	}
+	for _, at := range places {
+		step := results.Step{Name: "disk", Probe: "disk", Variant: results.FormatParameters(at), Labels: at, Parameters: at, Loop: measure.Closed}
+		var rounds []measure.Round
+		for _, rate := range rates(at) {
+			r := Latencies(Ops(20, ms))
+			r.Elapsed = 20 / rate
+			if rate == 0 {
+				r.Distribution, r.Elapsed = &measure.Distribution{Unfinished: 20}, 4
+			}
+			rounds = append(rounds, r)
+		}
+		if rounds != nil {
+			step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
+		}
+		run.Steps = append(run.Steps, step)
+	}
+	return run
+}

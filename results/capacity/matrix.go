@@ -1,0 +1,174 @@
+package capacity
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"storebench/internal/measure"
+	"storebench/results"
+)
+
+// Matrices returns the results of each operation of a benchmark, and nil for other runs.
+func Matrices(run *results.Run) (all []results.Matrix) {
+	if run.Bench == nil {
+		return nil
+	}
+	for _, op := range run.Bench.Operations {
+		g := newGrid(run, op)
+		m := results.Matrix{BenchOp: op, Unit: g.unit, Knees: g.knees(), Semaphore: g.semaphoreEffect(), Predictions: g.predictions(run)}
+		for _, c := range g.cells {
+			m.Cells = append(m.Cells, c.Cell)
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// grid holds the cells of one operation with their per-round values.
+type grid struct {
+	results.BenchOp
+	cells []gridCell
+	unit  measure.Unit
+}
+
+// gridCell is a cell with its per-round values. Round i of all cells ran close together
+// in time, so comparisons pair them.
+type gridCell struct {
+	results.Cell
+	rates, means []float64 // throughput and mean latency; NaN where unknown
+	queued       bool      // an operation waited for the I/O semaphore
+	paced        bool      // open loop: the load determines the throughput
+	order        []int     // index on each axis
+}
+
+func newGrid(run *results.Run, op results.BenchOp) *grid {
+	g := &grid{BenchOp: op, unit: measure.PerSecond}
+	for _, step := range run.Steps {
+		if step.Probe != op.Probe {
+			continue
+		}
+		c := gridCell{Cell: results.Cell{Step: step.Title(), At: map[string]string{}}}
+		c.paced = op.OpenLoop && step.Loop == measure.AtRate
+		for _, axis := range op.Axes {
+			c.At[axis.Parameter] = step.Parameters[axis.Parameter]
+			c.order = append(c.order, slices.Index(axis.Values, c.At[axis.Parameter]))
+		}
+		c.summarize(step.RoundsOf(op.Metric))
+		if m := step.Metric(op.ThroughputMetric); m != nil {
+			g.unit, c.rates = m.Unit, roundValues(m.Rounds)
+		} else if op.BatchMetric != "" {
+			reads, _ := strconv.ParseFloat(step.Parameters[results.ConcurrencyAxis], 64)
+			c.rates = roundValues(step.RoundsOf(op.BatchMetric))
+			for i := range c.rates {
+				c.rates[i] = reads / c.rates[i]
+			}
+		}
+		c.Throughput = meanOfKnown(c.rates)
+		g.cells = append(g.cells, c)
+	}
+	slices.SortStableFunc(g.cells, func(a, b gridCell) int { return slices.Compare(a.order, b.order) })
+	return g
+}
+
+// summarize sets the cell's latencies, throughput and semaphore wait from its rounds.
+func (c *gridCell) summarize(rounds []measure.Round) {
+	waited, counted := 0.0, false
+	for _, r := range rounds {
+		rate, mean := math.NaN(), math.NaN()
+		switch d := r.Distribution; {
+		case d != nil && d.Count()+d.Lost() > 0:
+			rate, mean = d.Rate(r.Elapsed), d.Mean()
+		case r.Value != nil && *r.Value > 0:
+			rate, mean = 1 / *r.Value, *r.Value
+		}
+		c.rates, c.means = append(c.rates, rate), append(c.means, mean)
+		if w := r.Context.Slots; w != nil {
+			waited, counted, c.queued = waited+w.Seconds, true, c.queued || w.Waits > 0 || w.Waiters > 0
+		}
+	}
+	c.Latency, c.Mean = results.PercentilesOf(rounds), results.Finite(measure.MergedRounds(rounds).Mean())
+	if values := known(c.means); c.Latency.Count == 0 && len(values) > 0 { // one value per round
+		slices.Sort(values)
+		c.Latency, c.Mean = results.Percentiles{Count: int64(len(values)), Max: &values[len(values)-1]}, meanOfKnown(values)
+		if len(values) > 1 {
+			c.Latency.P50 = &values[(len(values)-1)/2]
+		}
+	} else if counted && c.Latency.Count > 0 {
+		c.SemaphoreWait = results.Finite(waited / float64(c.Latency.Count))
+	}
+}
+
+// roundValues returns the value of each round, NaN where it has none.
+func roundValues(rounds []measure.Round) []float64 {
+	values := make([]float64, len(rounds))
+	for i, r := range rounds {
+		if values[i] = math.NaN(); r.Value != nil {
+			values[i] = *r.Value
+		}
+	}
+	return values
+}
+
+func known(values []float64) []float64 {
+	return slices.DeleteFunc(slices.Clone(values), func(x float64) bool { return results.Finite(x) == nil })
+}
+
+func meanOfKnown(values []float64) *float64 {
+	if values = known(values); len(values) == 0 {
+		return nil
+	}
+	return results.Finite(measure.Mean(values))
+}
+
+// logRatio returns the mean of log(a/b) over paired rounds and its 95% confidence
+// interval, which is unbounded with fewer than two pairs.
+func logRatio(a, b []float64) (float64, measure.Interval) {
+	var logs []float64
+	for i := range min(len(a), len(b)) {
+		logs = append(logs, math.Log(a[i]/b[i]))
+	}
+	if logs = known(logs); len(logs) < 2 {
+		return measure.Mean(logs), measure.Interval{Low: math.Inf(-1), High: math.Inf(1)}
+	}
+	return measure.Mean(logs), measure.MeanInterval(logs, measure.Final)
+}
+
+// lines groups the measured cells that differ only in one parameter, in ascending order
+// of it. It returns nil if a value of the parameter is not a quantity.
+func (g *grid) lines(parameter string) [][]gridCell {
+	var lines [][]gridCell
+	for _, c := range g.cells {
+		if _, ok := results.Quantity(c.At[parameter]); !ok {
+			return nil
+		}
+		if c.Latency.Count == 0 {
+			continue
+		}
+		i := slices.IndexFunc(lines, func(line []gridCell) bool { return maps.Equal(line[0].Without(parameter), c.Without(parameter)) })
+		if i < 0 {
+			i, lines = len(lines), append(lines, nil)
+		}
+		lines[i] = append(lines[i], c)
+	}
+	return lines
+}
+
+// BenchFindings reports whether a benchmark has data for all its cells.
+func BenchFindings(run *results.Run) []results.Finding {
+	var with, cells float64
+	for _, m := range Matrices(run) {
+		for _, c := range m.Cells {
+			if cells++; c.Latency.Count > 0 {
+				with++
+			}
+		}
+	}
+	f := results.Finding{Name: results.RuleAllCells, Unit: measure.Count, Observed: &with, Status: results.Pass, Reasons: []string{"met"}}
+	if with == 0 || with < cells {
+		f.Status = results.Inconclusive
+		setReason(&f, "%.0f of %.0f cells have no data", cells-with, cells)
+	}
+	return []results.Finding{f}
+}

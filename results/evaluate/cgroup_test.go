@@ -1,0 +1,109 @@
+package evaluate
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/cause"
+	"storebench/internal/host"
+	"storebench/internal/measure"
+	"storebench/internal/volume"
+	"storebench/results"
+)
+
+// TestRationed: a Raft group that ran into a CPU quota leaves its limits open, with how many
+// CPUs they need.
+func TestRationed(t *testing.T) {
+	slow := latencies(ops(1000, 20*ms))
+	slow.Context.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
+	run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+	run.Host.CPUs, run.Host.Limits = 2, &host.Limits{CPUs: .5}
+	run.Steps[0].Raft = true
+	v := Run(run)
+	f := v.Findings[0]
+	if f.Status != results.Inconclusive || !strings.Contains(f.Reason(), "needs at least 1.2 CPUs") || f.Advice() != "give this run at least 1.2 CPUs; its quota grants 0.5" {
+		t.Errorf("%s: %s; to do: %s", f.Status, f.Reason(), f.Advice())
+	}
+	run.Steps[0].Measurements[0].Rounds[0].Context.CPU.Throttled = .01 // all three share it
+	if f := Run(run).Findings[0]; strings.Contains(f.Reason(), "needs at least") {
+		t.Errorf("without a quota: %s", f.Reason())
+	}
+}
+
+// TestShareOfCPUs: how much of the CPUs was lost on average explains a quantile, and says nothing of
+// a single time.
+func TestShareOfCPUs(t *testing.T) {
+	around := measure.Context{CPU: &measure.CPU{Steal: .3}, Device: &measure.Device{Name: "vdb", Busy: .6, Flushes: 9, FlushSeconds: .05}}
+	many, longest := latencies(ops(1000, 15*ms)), .15
+	many.Context = around
+	one := measure.Round{Elapsed: 1, Value: &longest, Context: around}
+	for _, tt := range []struct {
+		round measure.Round
+		limit string
+		want  results.Status
+		cause cause.Name
+	}{
+		{many, "disk.write p99 < 10ms", results.Inconclusive, cause.CPU},
+		{one, "disk.write value < 100ms", results.Fail, cause.Device},
+	} {
+		f := Run(runOf(t, []measure.Round{tt.round, tt.round, tt.round}, tt.limit)).Findings[0]
+		if f.Status != tt.want || f.Cause == nil || f.Cause.Name != tt.cause {
+			t.Errorf("%s: %s because of %v, want %s because of %s", tt.limit, f.Status, f.Cause, tt.want, tt.cause)
+		}
+	}
+}
+
+// A logical volume is busy while the disk below it holds requests back.
+func TestHeldBackBelow(t *testing.T) {
+	slow := latencies(ops(100, 100*ms))
+	slow.Elapsed = 1
+	slow.Context.Device = &measure.Device{Name: "dm-0", Busy: .85, Writes: 30, WriteSeconds: .1}
+	slow.Context.Pressure = &measure.Pressure{IO: .5}
+	for limit, want := range map[host.IOLimit]cause.Name{
+		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 50}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
+	} {
+		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+		run.Volume.Device.Name, run.Volume.Below = "dm-0", []volume.Layer{{Details: &volume.Device{Name: "vda2", Disk: "vda"}}}
+		run.Host.Limits = &host.Limits{IO: []host.IOLimit{limit}}
+		if f := Run(run).Findings[0]; f.Cause.Name != want {
+			t.Errorf("%+v: because of %v, want %s", limit, f.Cause, want)
+		}
+	}
+}
+
+// TestHeldBack: a cgroup's limit on the volume's device is named as the cause, with its value, where the
+// requests came near to it.
+func TestHeldBack(t *testing.T) {
+	slow := latencies(ops(100, 100*ms))
+	slow.Elapsed = 1
+	slow.Context.Device = &measure.Device{Name: "vda1", Busy: .12, Writes: 50, WrittenBytes: 1 << 20, WriteSeconds: .02}
+	slow.Context.Pressure = &measure.Pressure{IO: .5}
+	slow.Context.CPU = &measure.CPU{Steal: .3} // which explains no wait for a limit
+	for _, tt := range []struct {
+		name  string
+		limit host.IOLimit
+		want  cause.Name
+		says  string
+	}{
+		{"by bytes", host.IOLimit{Name: "vda", WriteBytes: 1 << 20}, cause.Throttle, "1.0 MiB written a second"},
+		{"by writes", host.IOLimit{Name: "vda", Writes: 50}, cause.Throttle, "50 writes a second"},
+		{"one that is far", host.IOLimit{Name: "vda", Writes: 5000}, cause.CPU, ""},
+		{"another device's", host.IOLimit{Name: "vdb", Writes: 50}, cause.CPU, ""},
+	} {
+		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+		run.Volume.FileSystem, run.Volume.Device.Name = "ext4", "vda1"
+		run.Host.Limits = &host.Limits{IO: []host.IOLimit{tt.limit}}
+		f := Run(run).Findings[0]
+		if (f.Status == results.Fail) != (tt.want == cause.Throttle) || f.Cause.Name != tt.want || !strings.Contains(strings.Join(f.Cause.Evidence, "; "), tt.says) {
+			t.Errorf("%s: %s because of %v, want %s with %q", tt.name, f.Status, f.Cause, tt.want, tt.says)
+		}
+		if tt.want != cause.Throttle {
+			continue
+		}
+		run.Incidents = []results.Incident{{Kind: results.Stalled, At: started, Detail: "no answer"}}
+		f = Run(run).Findings[0]
+		if f.Cause.Name != tt.want || !strings.Contains(strings.Join(f.Cause.Evidence, "; "), tt.says) || !strings.Contains(f.Advice(), "cgroup") {
+			t.Errorf("%s, no answer: because of %v; to do: %s", tt.name, f.Cause, f.Advice())
+		}
+	}
+}

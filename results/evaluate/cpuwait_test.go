@@ -1,0 +1,458 @@
+package evaluate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/cause"
+	"storebench/internal/measure"
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
+)
+
+// disturbedRound is 2 s of 500 quick operations a second. In the slices from on to before
+// until the machine withheld 30 ms each, and there one operation in five took late. One
+// in so many of all others took slow; 0 is none.
+func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measure.Round {
+	recorder := measure.NewRecorder(1, 2*time.Second)
+	w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal", "sentinel"}}
+	for index := range 20 {
+		disturbed := index >= from && index < until
+		if disturbed {
+			w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .03, Latest: .03})
+		}
+		for i := range 50 {
+			took := ms
+			if disturbed && i%5 == 0 {
+				took = late
+			} else if oneIn > 0 && i%oneIn == 0 {
+				took = slow
+			}
+			recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(2*i)*ms, took)
+		}
+	}
+	return measure.Round{Start: started, Elapsed: 2, Distribution: recorder.Distribution(), Context: measure.Context{
+		CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .15}, Withheld: w,
+	}}
+}
+
+// starved is the round on a machine that kept a share of its CPUs from it.
+func starved(share float64, r measure.Round) measure.Round {
+	r.Context.Pressure = &measure.Pressure{CPU: share}
+	return r
+}
+
+// TestJudgeDisturbed: what the machine disturbed is set aside, so that neither a volume
+// that is quick otherwise is blamed for it, nor one that is slow otherwise excused by it.
+func TestJudgeDisturbed(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		round     measure.Round
+		want      results.Status
+		undecided bool
+		reason    string // a part of it
+	}{
+		{"slow while it was disturbed", disturbedRound(5, 10, 20*ms, 0, 0), results.Pass, false,
+			"met; 900 of 3,000 operations are not counted: this process had no CPU for 0.45 s; with them p99 is 20 ms"},
+		{"slow at other times, too", disturbedRound(5, 10, 20*ms, 20*ms, 10), results.Fail, false, "above the threshold"},
+		{"slow throughout, on a machine that disturbs throughout", disturbedRound(0, 20, 100*ms, 100*ms, 1), results.Fail, false, "above the threshold"},
+		{"disturbed throughout", disturbedRound(0, 20, 20*ms, 0, 0), results.Inconclusive, true, "cannot say whether the volume or the CPU"},
+		{"slow for longer than was withheld", disturbedRound(5, 10, 200*ms, 0, 0), results.Fail, false, "above the threshold"},
+		{"slow for longer, on a machine that lost much", starved(.4, disturbedRound(5, 10, 200*ms, 0, 0)), results.Fail, false, "above the threshold"},
+		{"slow for longer, on a machine that lost half", starved(.5, disturbedRound(5, 10, 200*ms, 0, 0)), results.Inconclusive, true, "cannot say whether the volume or the CPU"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := Run(runOf(t, []measure.Round{tt.round, tt.round, tt.round}, "disk.write p99 < 10ms")).Findings[0]
+			if f.Status != tt.want || f.Undecided != tt.undecided || !strings.Contains(f.Reason(), tt.reason) {
+				t.Errorf("%s (undecided %v): %s; want %s, %v, %q", f.Status, f.Undecided, f.Reason(), tt.want, tt.undecided, tt.reason)
+			}
+			if f.Status == results.Fail && f.Cause.Name == cause.CPU {
+				t.Errorf("cause %v", f.Cause)
+			}
+		})
+	}
+}
+
+// TestJudgeBacklog: messages at a rate that are slow just after the CPUs were missing wait for those before them. That
+// explains nothing of a later moment, of a writer without a queue, or of a longest operation.
+func TestJudgeBacklog(t *testing.T) {
+	for _, tt := range []struct {
+		name, limit string
+		atRate      bool
+		slowAt      int // the slice; CPUs are missing in 2 to 9
+		want        results.Status
+	}{
+		{"just after", "disk.write p99 < 10ms", true, 12, results.Inconclusive},
+		{"long after", "disk.write p99 < 10ms", true, 30, results.Fail},
+		{"without a queue", "disk.write p99 < 10ms", false, 12, results.Fail},
+		{"the longest", "disk.write max < 10ms", true, 12, results.Fail},
+	} {
+		recorder := measure.NewRecorder(1, 4*time.Second)
+		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		for index := range 40 {
+			if 2 <= index && index < 10 {
+				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .1, Latest: .8})
+				continue
+			}
+			took := ms
+			if index == tt.slowAt || index == tt.slowAt+1 {
+				took = 50 * ms
+			}
+			for i := range 50 {
+				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(2*i)*ms, took)
+			}
+		}
+		round := measure.Round{Start: started, Elapsed: 4, Distribution: recorder.Distribution(), Context: measure.Context{Withheld: w}}
+		run := runOf(t, times(10, round), tt.limit)
+		if tt.atRate {
+			run.Steps[0].Loop = measure.AtRate
+		}
+		if f := Run(run).Findings[0]; f.Status != tt.want {
+			t.Errorf("%s: %s: %s; want %s", tt.name, f.Status, f.Reason(), tt.want)
+		}
+	}
+}
+
+// TestJudgeSlowInStep: a volume whose device is slow in just the moments that lack CPU never passes.
+// Where the device has hardware of its own, no CPU slowed it, and the volume fails.
+func TestJudgeSlowInStep(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		request time.Duration
+		served  bool
+		want    results.Status
+	}{
+		{"a quick device", ms, false, results.Pass},
+		{"a device that leaves room for a wait", 3 * ms, false, results.Inconclusive},
+		{"a slow device", 15 * ms, false, results.Fail},
+		{"a quick device that a program serves", ms, true, results.Pass},
+		{"a slow device that a program serves", 15 * ms, true, results.Inconclusive},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			round := disturbedRound(5, 10, 20*ms, 0, 0)
+			round.Context.Withheld.Served = tt.served
+			for i := range round.Context.Withheld.Slices {
+				round.Context.Withheld.Slices[i].Request = tt.request.Seconds()
+			}
+			f := Run(runOf(t, []measure.Round{round, round, round}, "disk.write p99 < 10ms")).Findings[0]
+			if f.Status != tt.want {
+				t.Errorf("%s: %s; want %s", f.Status, f.Reason(), tt.want)
+			}
+			if told := f.Cause != nil && strings.Contains(strings.Join(f.Cause.Evidence, "; "), "against the volume: its device was slow at the same moments"); told != (f.Status == results.Inconclusive) {
+				t.Errorf("cause %v", f.Cause)
+			}
+		})
+	}
+}
+
+// TestJudgeRateDisturbed: a rate is judged by the time in which the machine disturbed nothing,
+// if that is at least half of it.
+func TestJudgeRateDisturbed(t *testing.T) {
+	round := func(disturbed int, otherwise int64) measure.Round { // 2 s, with 10 operations in each disturbed slice
+		recorder := measure.NewRecorder(1, 2*time.Second)
+		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		for index := range 20 {
+			n := otherwise
+			if index < disturbed {
+				n = 10
+				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .08, Latest: .08})
+			}
+			for i := range n {
+				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(i)*time.Microsecond, time.Microsecond)
+			}
+		}
+		return measure.Round{Start: started, Elapsed: 2, Distribution: recorder.Distribution(), Context: measure.Context{
+			CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .1}, Withheld: w,
+		}}
+	}
+	for _, tt := range []struct {
+		name   string
+		round  measure.Round
+		want   results.Status
+		reason string // a part of it
+	}{
+		{"slow while it was disturbed", round(8, 120), results.Pass, "met; 240 of 4,560 operations are not counted: this process had no CPU for 1.92 s; with them rate is 760/s"},
+		{"slow at other times, too", round(8, 80), results.Fail, "below the threshold"},
+		{"disturbed for more than half of the time", round(12, 120), results.Inconclusive, "cannot say whether the volume or the CPU"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := Run(runOf(t, []measure.Round{tt.round, tt.round, tt.round}, "disk.write rate > 1000/s")).Findings[0]
+			if f.Status != tt.want || !strings.Contains(f.Reason(), tt.reason) {
+				t.Errorf("%s: %s; want %s, %q", f.Status, f.Reason(), tt.want, tt.reason)
+			}
+		})
+	}
+}
+
+// TestJudgeLongestDisturbed: a longest operation is the machine's doing where it would have kept
+// its bound with the time that was withheld while it was under way: not that of other seconds, and
+// not of one that never ended.
+func TestJudgeLongestDisturbed(t *testing.T) {
+	during := measure.WithheldSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
+	for _, tt := range []struct {
+		name     string
+		withheld measure.WithheldSlice
+		change   func(*measure.Round)
+		want     results.Status
+		cause    cause.Name
+	}{
+		{"withheld while it was under way", during, nil, results.Inconclusive, cause.CPU},
+		{"withheld at another time", measure.WithheldSlice{Index: 20, Steal: .1}, nil, results.Fail, cause.Unknown},
+		{"too little was withheld", measure.WithheldSlice{Index: 49, Steal: .04, Late: .04, Latest: .04, Threads: .03}, nil, results.Fail, cause.Unknown},
+		{"one more never ended", during, func(r *measure.Round) { r.Distribution.GiveUp(10, 3, 1) }, results.Fail, cause.Unknown},
+		{"one more failed", during, func(r *measure.Round) { r.Distribution.Failed = 1 }, results.Fail, cause.Unknown},
+		{"one more was given up before the bound", during, func(r *measure.Round) { r.Distribution.GiveUp(10, 0.05, 1) }, results.Inconclusive, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			recorder := measure.NewRecorder(1, 10*time.Second)
+			recorder.Shard(0).Record(time.Second, ms)
+			recorder.Shard(0).Record(5*time.Second, 150*ms) // from 4.85 s to 5 s
+			r := measure.Round{Start: started, Elapsed: 10, Distribution: recorder.Distribution(), Context: measure.Context{
+				CPU:      &measure.CPU{Steal: .1}, // by the mean it would be excused
+				Withheld: &measure.Withheld{Start: started, Width: .1, Slices: []measure.WithheldSlice{tt.withheld}, Seen: []string{"steal"}},
+			}}
+			if tt.change != nil {
+				tt.change(&r)
+			}
+			f := Run(runOf(t, []measure.Round{r}, "disk.write max < 100ms")).Findings[0]
+			if f.Status != tt.want || tt.cause != "" && f.Cause.Name != tt.cause {
+				t.Errorf("%s by %v: %s; want %s, %q", f.Status, f.Cause, f.Reason(), tt.want, tt.cause)
+			}
+		})
+	}
+}
+
+// TestJudgeStandstillOnABusyMachine: the mean share of lost CPUs does not excuse a write of the canary that lost little
+// itself. It does excuse an operation of many steps, and one beside which nobody saw when CPUs were missing.
+func TestJudgeStandstillOnABusyMachine(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		kind       measure.Kind
+		late, once float64 // in each slice, and at most
+		unseen     bool
+		want       results.Status
+		lost       float64 // by other programs
+		steal      float64
+	}{
+		{"short delays", measure.Watch, .02, .01, false, results.Fail, .3, 0},
+		{"long ones", measure.Watch, .05, .2, false, results.Inconclusive, .3, 0},
+		{"nobody saw when", measure.Watch, 0, 0, true, results.Inconclusive, .3, 0},
+		{"another operation", "", .02, .01, false, results.Inconclusive, .3, 0},
+		{"most of the CPUs lost", measure.Watch, .02, .01, false, results.Inconclusive, .8, 0},
+		{"one CPU taken by the hypervisor", measure.Watch, .002, .001, false, results.Inconclusive, 0, .4},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			recorder := measure.NewRecorder(1, 3*time.Second)
+			recorder.Shard(0).Record(2600*ms, 2500*ms)
+			r := measure.Round{Start: started, Elapsed: 3, Distribution: recorder.Distribution(), Context: measure.Context{
+				CPU: &measure.CPU{Busy: 1, Steal: tt.steal}, Pressure: &measure.Pressure{CPU: tt.lost},
+			}}
+			if !tt.unseen {
+				r.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+				for i := range 30 {
+					r.Context.Withheld.Slices = append(r.Context.Withheld.Slices, measure.WithheldSlice{Index: i, Late: tt.late, Latest: tt.once})
+				}
+			}
+			run := runOf(t, []measure.Round{r}, "disk.write max < 2s")
+			run.Steps[0].Measurements[0].Kind = tt.kind
+			if f := Run(run).Findings[0]; f.Status != tt.want {
+				t.Errorf("%s by %v: %s; want %s", f.Status, f.Cause, f.Reason(), tt.want)
+			}
+		})
+	}
+}
+
+// TestUnseenWithheld: a run that does not know when the machine withheld its CPUs
+// says so.
+func TestUnseenWithheld(t *testing.T) {
+	for _, withheld := range []*measure.Withheld{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
+		r := latencies(ops(1000, ms))
+		r.Context.Withheld = withheld
+		told := strings.Contains(strings.Join(Caveats(runOf(t, []measure.Round{r}, "disk.write p99 < 10ms")), "\n"), "at which moments this process had no CPU")
+		if told != (withheld == nil) {
+			t.Errorf("observed %v, and it is told: %v", withheld != nil, told)
+		}
+	}
+}
+
+// TestJudgeExcusesNothingByNothing: where nothing was withheld no machine is to blame for an
+// operation that took just as long as the bound.
+func TestJudgeExcusesNothingByNothing(t *testing.T) {
+	fast := latencies(ops(1000, ms))
+	fast.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
+	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
+		t.Errorf("%s by %v", f.Status, f.Cause)
+	}
+}
+
+// TestJudgeOpenOnABusyMachine: what has too few operations on a machine that keeps a
+// fifth of its CPUs has the CPU as its cause.
+func TestJudgeOpenOnABusyMachine(t *testing.T) {
+	few, late := ops(20, ms), ops(1, 50*ms)
+	for _, c := range []struct {
+		name   string
+		rounds [][]runtest.Batch
+		steal  float64
+		want   *cause.Cause
+	}{
+		{"few, and little is lost", [][]runtest.Batch{{few}}, 0.19, nil},
+		{"few, and much is lost", [][]runtest.Batch{{few}}, 0.2, &cause.Cause{Name: cause.CPU, Evidence: []string{"CPU contention 20% of the time"}}},
+		{"one is late, and little is lost", [][]runtest.Batch{{few, late}, {few}}, 0.1, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var rounds []measure.Round
+			for _, all := range c.rounds {
+				r := latencies(all...)
+				r.Context.CPU = &measure.CPU{Steal: c.steal}
+				rounds = append(rounds, r)
+			}
+			f := Run(runOf(t, rounds, "disk.write p99 < 10ms")).Findings[0]
+			if !f.Undecided || f.Status != results.Inconclusive {
+				t.Fatalf("%s: %s", f.Status, f.Reason())
+			}
+			if diff := cmp.Diff(c.want, f.Cause); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+// TestJudgeWhatNeverEnded: a volume that stands still for a whole round, in which a CPU was missing for a moment,
+// does not reach its rate. Nor does a round without figures keep a run from being judged.
+func TestJudgeWhatNeverEnded(t *testing.T) {
+	held := measure.Context{CPU: &measure.CPU{Steal: .05}, Withheld: &measure.Withheld{
+		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.WithheldSlice{{Index: 3, Steal: .05}},
+	}}
+	stands := around(lost(latencies(), func(d *measure.Distribution) { d.GiveUp(1, 1, 4) }), held)
+	empty, slow := around(measure.Round{Start: started, Elapsed: 1}, held), around(latencies(ops(1000, 50*ms)), held)
+	for _, tt := range []struct {
+		limit  string
+		rounds []measure.Round
+	}{
+		{"disk.write rate > 1000/s", times(2, stands)},
+		{"disk.write p99 < 10ms", []measure.Round{slow, empty, slow}},
+	} {
+		if f := Run(runOf(t, tt.rounds, tt.limit)).Findings[0]; f.Status != results.Fail {
+			t.Errorf("%s: %s (%s), want fail", tt.limit, f.Status, f.Reason())
+		}
+	}
+}
+
+// TestUnseenCache: the bytes of a round count once, whatever its metrics and whoever watched.
+func TestUnseenCache(t *testing.T) {
+	r := latencies(ops(100, ms))
+	r.Context.Device = &measure.Device{Name: "vdb", WrittenBytes: 64 << 20}
+	later := r
+	later.Start = r.Start.Add(time.Minute)
+	run := runOf(t, []measure.Round{r, later}, "disk.write p99 < 10ms")
+	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: "flush", Unit: measure.Seconds, Rounds: []measure.Round{r, later}})
+	run.Steps = append(run.Steps, results.Step{Name: "canary", Beside: true, Measurements: run.Steps[0].Measurements})
+	if told := strings.Join(Caveats(run), "\n"); !strings.Contains(told, "a cache of more than 128 MiB") {
+		t.Errorf("it says %s", told)
+	}
+}
+
+// TestJudgeWaitOfOwnThreads: a thread that only sleeps is not late at each moment at which the run's own
+// ones wait. What these can have lost blames no volume.
+func TestJudgeWaitOfOwnThreads(t *testing.T) {
+	r := disturbedRound(5, 10, 20*ms, 0, 0)
+	for i := range r.Context.Withheld.Slices[1:] {
+		s := &r.Context.Withheld.Slices[1+i]
+		s.Threads, s.Late, s.Latest = s.Late, 0, 0
+	}
+	if f := Run(runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")).Findings[0]; f.Status != results.Inconclusive {
+		t.Errorf("%s: %s", f.Status, f.Reason())
+	}
+}
+
+// TestCertainWithDelaysElsewhere: what another step showed of this machine excuses a step before its run ends
+// early, too.
+func TestCertainWithDelaysElsewhere(t *testing.T) {
+	delayed := disturbedRound(5, 10, 20*ms, 0, 0)
+	r := delayed
+	w := *delayed.Context.Withheld
+	w.Slices = slices.Clone(w.Slices)
+	for i := range w.Slices {
+		w.Slices[i].Latest = .002 // many short ones
+	}
+	r.Context.Withheld = &w
+	run := runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")
+	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
+		t.Error("it is not certain without another step")
+	}
+	run.Steps = append(run.Steps, results.Step{Name: "other", Probe: "other", Measurements: []measure.Measurement{
+		{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{delayed}},
+	}})
+	if f := Run(run).Findings[0]; f.Status == results.Fail {
+		t.Errorf("%s: %s", f.Status, f.Reason())
+	}
+	if f, _ := EarlyFailure(run, run.Steps[0]); f != nil {
+		t.Errorf("certain: %s", f.Reason())
+	}
+}
+
+// TestJudgeRateWithoutCPU: a rate is judged by the time in which there was a CPU, whether or not an operation ended
+// in the rest. Where the device was slow in the rest as well, that does not pass.
+func TestJudgeRateWithoutCPU(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		ended   int // in each tenth of a second without a CPU
+		request float64
+		want    results.Status
+	}{
+		{"nothing ended", 0, 0, results.Pass},
+		{"one operation ended", 1, 0, results.Pass},
+		{"nothing ended, and the device was slow", 0, .4, results.Inconclusive},
+		{"one operation ended, and the device was slow", 1, .4, results.Inconclusive},
+	} {
+		recorder, w := measure.NewRecorder(1, time.Second), &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
+		for slice := range 10 {
+			n := 150
+			if slice < 4 {
+				n = tt.ended
+				w.Slices = append(w.Slices, measure.WithheldSlice{Index: slice, Steal: .09, Request: tt.request})
+			}
+			for i := range n {
+				recorder.Shard(0).Record(time.Duration(slice)*100*ms+time.Duration(i+1)*ms/2, ms/2)
+			}
+		}
+		r := measure.Round{Start: started, Elapsed: 1, Distribution: recorder.Distribution(), Context: measure.Context{
+			CPU: &measure.CPU{Busy: .5, Steal: .36}, Withheld: w, Device: &measure.Device{Name: "vdb", Busy: .5, FlushSeconds: tt.request / 4},
+		}}
+		if f := Run(runOf(t, times(5, r), "disk.write rate > 1000/s")).Findings[0]; f.Status != tt.want {
+			t.Errorf("%s: %s (%s), want %s", tt.name, f.Status, f.Reason(), tt.want)
+		}
+	}
+}
+
+// TestJudgeFlushesOnABusyMachine: flushes of one writer are excused by what each can have waited, and by no mean share of
+// the CPUs. Where nobody saw the waits, a device that is quick on average is not blamed for the tail.
+func TestJudgeFlushesOnABusyMachine(t *testing.T) {
+	served := starved(.9, disturbedRound(5, 10, 200*ms, 0, 0))
+	served.Context.Withheld.Served = true
+	unseen := func(flush time.Duration) measure.Round {
+		r := disturbedRound(5, 10, 20*ms, 0, 0)
+		r.Context.Withheld, r.Context.Device = nil, &measure.Device{Name: "vdb", Busy: 1, FlushSeconds: flush.Seconds()}
+		return r
+	}
+	for _, tt := range []struct {
+		name  string
+		round measure.Round
+		want  results.Status
+	}{
+		{"slower than any wait explains", starved(.9, disturbedRound(5, 10, 200*ms, 0, 0)), results.Fail},
+		{"the same where a program serves the device", served, results.Inconclusive},
+		{"waits not seen, a quick device", unseen(2 * ms), results.Inconclusive},
+		{"waits not seen, a slow device", unseen(8 * ms), results.Fail},
+	} {
+		run := runOf(t, times(5, tt.round), "disk.write p99 < 10ms")
+		run.Steps[0].Measurements[0].Kind = measure.FileSync
+		if v := Run(run); v.Status != tt.want {
+			t.Errorf("%s: %s: %s; want %s", tt.name, v.Status, v.Findings[0].Reason(), tt.want)
+		}
+	}
+}

@@ -1,0 +1,400 @@
+package evaluate
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/measure"
+	"storebench/results"
+)
+
+// TestJudgeStatistics holds one limit against rounds, for every statistic.
+func TestJudgeStatistics(t *testing.T) {
+	fast := latencies(ops(1000, 1*ms))
+	slow := latencies(ops(1000, 50*ms))
+	tests := []struct {
+		name      string
+		limit     string
+		rounds    []measure.Round
+		want      results.Status
+		undecided bool
+		reason    string // a part of it
+	}{
+		{"quantile kept", "disk.write p99 < 10ms", times(3, fast), results.Pass, false, "met"},
+		{"quantile kept at most", "disk.write p99 <= 10ms", times(3, fast), results.Pass, false, "met"},
+		{"quantile broken", "disk.write p99 < 10ms", times(3, slow), results.Fail, false, "above the threshold"},
+		{"quantile broken by a share", "disk.write p99 < 10ms", times(3, latencies(ops(900, ms), ops(100, 50*ms))), results.Fail, false, "above the threshold"},
+		{"quantile kept with a share beyond", "disk.write p99 < 10ms", times(3, latencies(ops(9990, ms), ops(10, 50*ms))), results.Pass, false, "met"},
+		{"quantile with a share at the bound", "disk.write p99 < 10ms", times(3, latencies(ops(990, ms), ops(10, 50*ms))), results.Inconclusive, true, "not enough data"},
+		{"quantile with too few operations", "disk.write p99 < 10ms", times(3, latencies(ops(100, ms))), results.Inconclusive, true, "not enough data"},
+		{"a rarer quantile with too few operations", "disk.write p99.9 < 10ms", times(3, fast), results.Inconclusive, true, "not enough data"},
+		{"median with few operations", "disk.write p50 < 10ms", times(3, latencies(ops(100, ms))), results.Pass, false, "met"},
+
+		{"max kept", "disk.write max < 2s", times(3, fast), results.Pass, false, "met in the worst of 3 rounds"},
+		{"max broken in one round", "disk.write max < 2s", append(times(2, fast), latencies(ops(999, ms), ops(1, 3*time.Second))), results.Fail, false, "stalled 33 % of the time: 1.0 s"},
+		{"max broken in the first round", "disk.write max < 2s", append([]measure.Round{latencies(ops(999, ms), ops(1, 3*time.Second))}, fast), results.Fail, false, "in the worst of 2 rounds"},
+		{"max at the bound", "disk.write max < 1ms", times(3, fast), results.Fail, false, "above the threshold"},
+		{"max at most the bound", "disk.write max <= 1ms", times(3, fast), results.Pass, false, "met"},
+
+		{"value kept", "disk.write value < 4s", values(1, 2, 3), results.Pass, false, "met in the worst of 3 rounds"},
+		{"value broken in one round", "disk.write value < 4s", values(1, 5, 3), results.Fail, false, "above the threshold"},
+		{"value at least, kept", "disk.write value > 2s", values(3, 4), results.Pass, false, "met"},
+		{"value at least, broken in one round", "disk.write value >= 2s", values(3, 1, 4), results.Fail, false, "below the threshold"},
+		{"value that is no number", "disk.write value < 4s", values(math.NaN()), results.Inconclusive, false, "no data"},
+		{"value of latencies", "disk.write value < 4s", times(3, fast), results.Inconclusive, false, "no data"},
+		{"quantile of values", "disk.write p99 < 4s", values(1, 2), results.Inconclusive, false, "no data"},
+		{"max of values", "disk.write max < 4s", values(1, 2), results.Inconclusive, false, "no data"},
+
+		{"mean kept", "disk.write mean < 10ms", times(3, fast), results.Pass, false, "met"},
+		{"mean broken", "disk.write mean < 10ms", times(3, slow), results.Fail, false, "above the threshold"},
+		{"mean on both sides", "disk.write mean < 10ms", append(times(2, fast), latencies(ops(1000, 12*ms))), results.Inconclusive, true, "the threshold lies within the 95% CI"},
+		{"mean of one round", "disk.write mean < 10ms", times(1, fast), results.Inconclusive, true, "CI over 1 round"},
+		{"min kept", "disk.write min < 10ms", times(3, latencies(ops(10, 50*ms), ops(1, ms))), results.Pass, false, "met"},
+		{"min broken", "disk.write min < 10ms", times(3, slow), results.Fail, false, "above the threshold"},
+		{"rate kept", "disk.write rate > 900/s", times(3, fast), results.Pass, false, "met"},
+		{"rate broken", "disk.write rate > 2000/s", times(3, fast), results.Fail, false, "below the threshold"},
+		{"rate on both sides", "disk.write rate > 1000/s", []measure.Round{fast, latencies(ops(900, ms)), latencies(ops(1500, ms))}, results.Inconclusive, true, "the threshold lies within the 95% CI"},
+		{"rate of no time", "disk.write rate > 1/s", []measure.Round{{Distribution: fast.Distribution}}, results.Inconclusive, false, "no data"},
+
+		{"a round without operations", "disk.write p99 < 10ms", []measure.Round{latencies()}, results.Inconclusive, false, "no data"},
+		{"a round of nothing", "disk.write max < 10ms", []measure.Round{{}}, results.Inconclusive, false, "no data"},
+		{"another metric", "disk.read p99 < 10ms", times(3, fast), results.Inconclusive, false, "no data: no round of this step got this far"},
+		{"another probe", "tape.write p99 < 10ms", times(3, fast), results.Inconclusive, false, "no data: no step measured this"},
+		{"labels that match", "disk.write{size=4*} max < 10ms", times(3, fast), results.Pass, false, "met"},
+		{"labels that do not match", "disk.write{size=8KiB} max < 10ms", times(3, fast), results.Inconclusive, false, "no data: no step measured this"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			run := runOf(t, tt.rounds, tt.limit)
+			v := Run(run)
+			if len(v.Findings) != 1 {
+				t.Fatalf("%d findings, want 1", len(v.Findings))
+			}
+			f := v.Findings[0]
+			if v.Status != tt.want || f.Status != tt.want || f.Undecided != tt.undecided || !strings.Contains(f.Reason(), tt.reason) {
+				t.Errorf("verdict %s, finding %s (undecided %v): %s\nwant %s (undecided %v): %s", v.Status, f.Status, f.Undecided, f.Reason(), tt.want, tt.undecided, tt.reason)
+			}
+			if (f.Cause != nil) != (tt.want == results.Fail) {
+				t.Errorf("cause %v of a finding that is %s", f.Cause, f.Status)
+			}
+			if open := UndecidedSteps(run, measure.Final); open["disk"] != tt.undecided {
+				t.Errorf("steps to be extended: %v", open)
+			}
+		})
+	}
+}
+
+// TestJudgeThroughput: what a volume takes a second is judged by all rounds together. One in
+// which it stood still does not show that it takes too little.
+func TestJudgeThroughput(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rounds []measure.Round
+		want   results.Status
+	}{
+		"one round without a byte": {values(150e6, 0, 120e6, 160e6, 130e6), results.Pass},
+		"too little in each":       {values(1e6, 2e6, 1.5e6, 0), results.Fail},
+		"too little in some":       {values(1e6, 9e6, 1e6), results.Inconclusive},
+		"behind a cache":           {values(250e6, 240e6, 1.9e6, 2.1e6, 2e6), results.Fail},
+		"full in the last round":   {values(250e6, 240e6, 260e6, 2e6), results.Inconclusive},
+		"less behind a cache":      {values(250e6, 240e6, 60e6, 61e6), results.Pass},
+	} {
+		run := runOf(t, tt.rounds, "disk.write value > 2.5MB/s")
+		run.Steps[0].Measurements[0].Unit = measure.BytesPerSecond
+		if v := Run(run); v.Status != tt.want {
+			t.Errorf("%s: %s (%s), want %s", name, v.Status, v.Findings[0].Reason(), tt.want)
+		}
+	}
+}
+
+// TestJudgeColdReads: what the page cache answered does not make a volume fast
+// enough; but what is too slow even so is too slow.
+func TestJudgeColdReads(t *testing.T) {
+	fast, slow := latencies(ops(1000, 1*ms)), latencies(ops(1000, 50*ms))
+	tests := []struct {
+		name   string
+		round  measure.Round
+		caches []*measure.Cache
+		want   results.Status
+		reason string
+	}{
+		{"cold", fast, []*measure.Cache{{Pages: 10}, {Pages: 10}}, results.Pass, "met"},
+		{"need not be cold", fast, []*measure.Cache{nil, nil}, results.Pass, "met"},
+		{"warm in one round", fast, []*measure.Cache{{Pages: 10}, {Pages: 1000, Resident: 3}}, results.Inconclusive, "3 of 1,000 pages were still in it"},
+		{"nobody can tell", fast, []*measure.Cache{{Unknown: "it cannot be asked"}, nil}, results.Inconclusive, "it cannot be asked"},
+		{"too slow though it was warm", slow, []*measure.Cache{{Pages: 10, Resident: 10}}, results.Fail, "above the threshold"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var rounds []measure.Round
+			for _, c := range tt.caches {
+				r := tt.round
+				r.Context.Cache = c
+				rounds = append(rounds, r)
+			}
+			f := Run(runOf(t, rounds, "disk.write p99 < 10ms")).Findings[0]
+			if f.Status != tt.want || f.Undecided || !strings.Contains(f.Reason(), tt.reason) {
+				t.Errorf("%s (undecided %v): %s; want %s: %s", f.Status, f.Undecided, f.Reason(), tt.want, tt.reason)
+			}
+		})
+	}
+}
+
+// TestJudgeFilesInMetadata: btrfs keeps small files where they cannot be forgotten. Where reads are slow, a quick
+// restart says nothing then of one after a reboot.
+func TestJudgeFilesInMetadata(t *testing.T) {
+	for read, want := range map[float64]results.Status{.2e-3: results.Pass, .5: results.Inconclusive} {
+		restarts := around(latencies(ops(2, 900*ms)), measure.Context{
+			Cache: &measure.Cache{Pages: 100, InMetadata: 2 * 300}, Device: &measure.Device{Reads: 32, ReadSeconds: read},
+		})
+		if f := Run(runOf(t, times(3, restarts), "disk.write max < 10s")).Findings[0]; f.Status != want {
+			t.Errorf("reads of %v s: %s (%s), want %s", read, f.Status, f.Reason(), want)
+		}
+	}
+}
+
+// TestJudgeLostOperations shows that an operation without a latency counts as
+// slower than every bound.
+func TestJudgeLostOperations(t *testing.T) {
+	failed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Failed = n } }
+	missed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Missed = n } }
+	unfinished := func(n int64) func(*measure.Distribution) {
+		return func(d *measure.Distribution) { d.GiveUp(1, 4, n) }
+	}
+	clamped := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Clamped = n } }
+	tests := []struct {
+		name    string
+		limit   string
+		change  func(*measure.Distribution)
+		want    results.Status
+		atLeast bool
+		reason  string
+	}{
+		{"one failed of many, quantile", "disk.write p99 < 10ms", failed(1), results.Pass, false, "3 operations failed, which counts against the limit"},
+		{"many failed, quantile", "disk.write p99 < 10ms", failed(100), results.Fail, true, "300 operations failed"},
+		{"many missed, quantile", "disk.write p99 < 10ms", missed(100), results.Fail, true, "300 operations could not be sent"},
+		{"many unfinished, quantile", "disk.write p99 < 10ms", unfinished(1500), results.Fail, true, "4,500 operations did not finish"},
+		{"one clamped, quantile", "disk.write p99 < 10ms", clamped(1), results.Inconclusive, false, "3 operations took longer than can be recorded"},
+		{"one failed, max", "disk.write max < 10ms", failed(1), results.Fail, true, "3 operations failed"},
+		{"one missed, max", "disk.write max < 10ms", missed(1), results.Fail, true, "3 operations could not be sent"},
+		{"one unfinished, max", "disk.write max < 10ms", unfinished(1), results.Fail, true, "3 operations did not finish"},
+		{"one clamped, max", "disk.write max < 10ms", clamped(1), results.Fail, true, "3 operations took longer than can be recorded"},
+		{"one failed, mean", "disk.write mean < 10ms", failed(1), results.Fail, true, "3 operations failed"},
+		{"lost ones do not hurt a rate by themselves", "disk.write rate > 900/s", missed(100), results.Pass, false, "met"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var rounds []measure.Round
+			for range 3 {
+				rounds = append(rounds, lost(latencies(ops(1000, ms)), tt.change))
+			}
+			f := Run(runOf(t, rounds, tt.limit)).Findings[0]
+			if f.Status != tt.want || f.AtLeast != tt.atLeast || !strings.Contains(f.Reason(), tt.reason) {
+				t.Errorf("%s, at least %v: %s\nwant %s, %v: %s", f.Status, f.AtLeast, f.Reason(), tt.want, tt.atLeast, tt.reason)
+			}
+			if f.AtLeast && f.Headroom != nil && *f.Headroom >= 1 {
+				t.Errorf("headroom of a cut value is %g", *f.Headroom)
+			}
+		})
+	}
+}
+
+// TestJudgeNothingButLost is a round in which no operation came to an end.
+func TestJudgeNothingButLost(t *testing.T) {
+	for text, want := range map[string]results.Status{
+		"disk.write p99 < 10ms": results.Fail, "disk.write max < 10ms": results.Fail, "disk.write mean < 10ms": results.Fail,
+		"disk.write min < 10ms": results.Fail, "disk.write rate > 1/s": results.Fail,
+	} {
+		t.Run(text, func(t *testing.T) {
+			hung := lost(latencies(), func(d *measure.Distribution) { d.GiveUp(4, 4, 500) })
+			f := Run(runOf(t, times(3, hung), text)).Findings[0]
+			if f.Status != want {
+				t.Errorf("%s: %s, want %s", f.Status, f.Reason(), want)
+			}
+			if strings.Contains(f.Limit.Text, "max") && (f.Observed == nil || *f.Observed != 4) {
+				t.Errorf("observed %v, want the 4 s after which it was cut", f.Observed)
+			}
+		})
+	}
+}
+
+// TestJudgeFigures checks the numbers that a finding shows.
+func TestJudgeFigures(t *testing.T) {
+	tests := []struct {
+		name                          string
+		limit                         string
+		rounds                        []measure.Round
+		observed, low, high, headroom float64
+	}{
+		{"quantile", "disk.write p99 < 10ms", times(3, latencies(ops(1000, 2*ms))), .002, .002, .002, 5},
+		{"max", "disk.write max < 10ms", []measure.Round{latencies(ops(10, 2*ms)), latencies(ops(10, 5*ms))}, .005, 0, 0, 2},
+		{"broken", "disk.write max < 10ms", times(2, latencies(ops(10, 20*ms))), .02, 0, 0, .5},
+		{"more is better", "disk.write rate > 500/s", times(3, latencies(ops(1000, ms))), 1000, 1000, 1000, 2},
+		{"mean with an interval cut at 0", "disk.write mean < 100ms", []measure.Round{latencies(ops(10, ms)), latencies(ops(10, 3*ms))}, .002, 0, .0147, 50},
+	}
+	near := func(got *float64, want float64) bool {
+		return got == nil && want == 0 || got != nil && math.Abs(*got-want) <= .01*want
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			f := Run(runOf(t, tt.rounds, tt.limit)).Findings[0]
+			if !near(f.Observed, tt.observed) || !near(f.Low, tt.low) || !near(f.High, tt.high) || !near(f.Headroom, tt.headroom) {
+				t.Errorf("%s: observed %s, interval %s to %s, headroom %s", f.Status, show(f.Observed), show(f.Low), show(f.High), show(f.Headroom))
+			}
+			if f.Asked != "writes of 4 KiB" || f.Meaning != "it breaks" {
+				t.Errorf("asked %q, meaning %q", f.Asked, f.Meaning)
+			}
+		})
+	}
+}
+
+func show(x *float64) any {
+	if x == nil {
+		return nil
+	}
+	return *x
+}
+
+// A variant that no round of the budget reached is no pass, however well its
+// sisters did.
+func TestJudgeUnmeasuredVariant(t *testing.T) {
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+	sister := run.Steps[0]
+	sister.Variant, sister.Labels, sister.Measurements = "size=1GiB", map[string]string{"size": "1GiB"}, nil
+	run.Steps = append(run.Steps, sister)
+	v := Run(run)
+	if v.Status != results.Inconclusive || len(v.Findings) != 2 {
+		t.Errorf("%s with %d findings, want inconclusive with a finding a variant", v.Status, len(v.Findings))
+	}
+	run.Steps[1].Informative = true
+	if v := Run(run); v.Status != results.Pass {
+		t.Errorf("%s, want pass: an informative variant changes nothing", v.Status)
+	}
+}
+
+// A limit may name any parameter of a step, also one that labels nothing.
+func TestJudgeByParameter(t *testing.T) {
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write{cipher=none} p99 < 10ms")
+	run.Steps[0].Parameters = map[string]string{"cipher": "none"}
+	if v := Run(run); v.Status != results.Pass {
+		t.Errorf("%s (%s), want pass", v.Status, v.Findings[0].Reason())
+	}
+}
+
+// A round in which nothing was done says nothing, and the others do not speak
+// for it.
+func TestJudgeRoundWithoutData(t *testing.T) {
+	for _, limit := range []string{"disk.write p99 < 10ms", "disk.write max < 2s", "disk.write rate > 1/s"} {
+		run := runOf(t, append(times(3, latencies(ops(1000, ms))), latencies()), limit)
+		if v := Run(run); v.Status != results.Inconclusive {
+			t.Errorf("%s: %s (%s), want inconclusive", limit, v.Status, v.Findings[0].Reason())
+		}
+	}
+}
+
+// TestJudgeCutStorm: how long a storm that was cut would have taken is told by its
+// writes, since its groups end late; lost CPUs are held against that.
+func TestJudgeCutStorm(t *testing.T) {
+	for _, test := range []struct {
+		progress, steal float64
+		want            results.Status
+	}{
+		{.6, .3, results.Inconclusive}, // 6.7 s, and 1.7 times the bound is what the loss explains at most 2.9 times of
+		{.6, .1, results.Fail},
+		{.1, .19, results.Fail},
+		{0, .19, results.Fail},         // as nothing was done
+		{.1, .2, results.Inconclusive}, // much was lost, and nothing else was seen
+	} {
+		round := latencies(ops(20, 3*time.Second))
+		round.Distribution.GiveUp(4, 4, 1980)
+		round.Elapsed, round.Progress = 4, test.progress
+		round.Context.CPU = &measure.CPU{Steal: test.steal}
+		run := runOf(t, []measure.Round{round}, "disk.storm max < 4s")
+		run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Kind = "storm", measure.Whole
+		if v := Run(run); v.Status != test.want {
+			t.Errorf("%.0f %% done, %.0f %% of the processors lost: %s (%s), want %s", 100*test.progress, 100*test.steal, v.Status, v.Findings[0].Reason(), test.want)
+		}
+	}
+}
+
+// TestJudgeGivenUp: an operation that was given up took at least as long as it had been
+// under way. So it breaks the bounds up to there, and of those beyond nothing is known,
+// whatever its metric is called.
+func TestJudgeGivenUp(t *testing.T) {
+	tests := []struct {
+		name   string
+		limit  string
+		until  string // the probe's parameter
+		change func(*measure.Distribution)
+		want   results.Status
+	}{
+		{"a bound beyond the end", "disk.storm max < 10s", "bound", nil, results.Inconclusive},
+		{"another metric", "disk.write max < 10s", "", nil, results.Inconclusive},
+		{"a quantile", "disk.write p99 < 10s", "bound", nil, results.Inconclusive},
+		{"a mean", "disk.write mean < 10s", "bound", nil, results.Inconclusive},
+		{"a mean that they break already", "disk.write mean < 3s", "bound", nil, results.Fail},
+		{"a shortest operation", "disk.write min < 10s", "bound", nil, results.Inconclusive},
+		{"the end itself", "disk.write max < 4s", "bound", nil, results.Fail},
+		{"at most the end", "disk.write max <= 4s", "bound", nil, results.Fail},
+		{"a bound before the end", "disk.write max < 3500ms", "bound", nil, results.Fail},
+		{"a quantile with a bound before the end", "disk.write p99 < 3500ms", "bound", nil, results.Fail},
+		{"operations that failed", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Failed = 1 }, results.Fail},
+		{"all are done", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Unfinished, d.Stalls, d.GivenUp = 0, nil, nil }, results.Pass},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			var rounds []measure.Round
+			for range 3 {
+				round := latencies(ops(1000, 3*time.Second))
+				round.Elapsed = 4
+				round.Distribution.GiveUp(4, 4, 1000)
+				if test.change != nil {
+					test.change(round.Distribution)
+				}
+				rounds = append(rounds, round)
+			}
+			run := runOf(t, rounds, test.limit)
+			run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Until = run.Profile.Limits[0].Metric, test.until
+			f := Run(run).Findings[0]
+			if f.Status != test.want {
+				t.Errorf("%s (%s), want %s", f.Status, f.Reason(), test.want)
+			}
+			const advice = "--set disk.bound=10s"
+			if open := f.Status == results.Inconclusive; strings.Contains(f.Reason(), advice) != (open && test.until != "") || open && (f.Undecided || f.Headroom != nil) {
+				t.Errorf("it says %q, undecided %v, headroom %s", f.Reason(), f.Undecided, show(f.Headroom))
+			}
+		})
+	}
+}
+
+// TestJudgeTooLittleData: where data are too few whatever became of an operation that was
+// given up, another look could decide, and the reason does not blame that operation.
+func TestJudgeTooLittleData(t *testing.T) {
+	for limit, took := range map[string][2]time.Duration{
+		"disk.write p99 < 10ms":  {ms, ms},
+		"disk.write mean < 10ms": {9 * ms, 12 * ms},
+	} {
+		last := lost(latencies(ops(100, took[1])), func(d *measure.Distribution) { d.GiveUp(1, 0.001, 1) })
+		f := Run(runOf(t, append(times(2, latencies(ops(100, took[0]))), last), limit)).Findings[0]
+		if f.Status != results.Inconclusive || !f.Undecided || strings.Contains(f.Reason(), "the bound lies beyond that") {
+			t.Errorf("%s: %s, undecided %v: %s", limit, f.Status, f.Undecided, f.Reason())
+		}
+	}
+}
+
+// TestJudgeUnknownTime: an operation that did not finish, and of which no time is known, neither breaks a limit on
+// the longest one nor hides one that does.
+func TestJudgeUnknownTime(t *testing.T) {
+	unknown := lost(latencies(), func(d *measure.Distribution) { d.Unfinished = 1 })
+	for _, tt := range []struct {
+		name   string
+		others measure.Round
+		want   results.Status
+	}{{"the others hold", latencies(ops(100, ms)), results.Inconclusive}, {"another one breaks it", latencies(ops(100, 20*ms)), results.Fail}} {
+		f := Run(runOf(t, []measure.Round{tt.others, unknown, tt.others}, "disk.write max < 10ms")).Findings[0]
+		if f.Status != tt.want || f.Observed == nil {
+			t.Errorf("%s: %s, observed %v (%s), want %s", tt.name, f.Status, f.Observed, f.Reason(), tt.want)
+		}
+	}
+}

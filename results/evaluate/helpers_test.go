@@ -1,0 +1,22 @@
+package evaluate
+
+import (
+	"time"
+
+	"storebench/internal/testutil/runtest"
+)
+
+const ms = time.Millisecond
+
+var (
+	started    = runtest.Started
+	limit      = runtest.Limit
+	runOf      = runtest.New
+	ops        = runtest.Ops
+	latencies  = runtest.Latencies
+	lost       = runtest.Lost
+	around     = runtest.WithContext
+	values     = runtest.Values
+	times      = runtest.Repeat
+	plannedRun = runtest.Plan
+)

@@ -1,0 +1,65 @@
+package evaluate
+
+import (
+	"maps"
+	"slices"
+
+	"storebench/internal/measure"
+	"storebench/results"
+)
+
+// mergeRounds makes one run of several of the same volume: its steps have the rounds of all of
+// them. The newest says what was asked.
+func mergeRounds(runs []*results.Run) *results.Run {
+	runs = slices.Clone(runs)
+	slices.SortStableFunc(runs, func(a, b *results.Run) int { return a.Started.Compare(b.Started) })
+	whole := *runs[len(runs)-1]
+	whole.Steps = nil
+	for _, run := range runs {
+		for _, step := range run.Steps {
+			i := slices.IndexFunc(whole.Steps, step.Same)
+			if i < 0 {
+				i = len(whole.Steps)
+				whole.Steps = append(whole.Steps, step)
+				whole.Steps[i].Measurements = nil
+			}
+			whole.Steps[i].Measurements = appendRounds(whole.Steps[i].Measurements, step.Measurements)
+		}
+	}
+	return &whole
+}
+
+// appendRounds adds the rounds of measurements to those of the same metrics.
+func appendRounds(all, more []measure.Measurement) []measure.Measurement {
+	for _, m := range more {
+		i := slices.IndexFunc(all, func(a measure.Measurement) bool {
+			return a.Metric == m.Metric && maps.Equal(a.Labels, m.Labels)
+		})
+		if i < 0 {
+			all = append(all, m)
+			continue
+		}
+		all[i].Rounds = slices.Concat(all[i].Rounds, m.Rounds)
+	}
+	return all
+}
+
+// Merged judges several runs of the same volume by the rounds of all of them. The rules
+// that no profile changes are about single runs, whose rounds lie close together; what keeps
+// one of several from telling takes nothing from the others.
+func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
+	var rules []results.Finding
+	with := map[string]int{} // runs that have a finding of that name
+	for _, run := range runs {
+		names := map[string]bool{}
+		for _, f := range runFindings(run) {
+			rules, names[f.Name] = append(rules, f), true
+		}
+		for name := range names {
+			with[name]++
+		}
+	}
+	rules = slices.DeleteFunc(rules, func(f results.Finding) bool { return f.Status == results.Inconclusive && with[f.Name] < len(runs) })
+	whole := mergeRounds(runs)
+	return whole, verdictWith(rules, whole)
+}

@@ -1,0 +1,86 @@
+package evaluate
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/cause"
+	"storebench/internal/measure"
+	"storebench/results"
+)
+
+// madeOf is a value of each of some rounds, and what it was made of, by who had it.
+func madeOf(who string, whole []float64, parts map[string][]float64) []measure.Measurement {
+	all := []measure.Measurement{{Metric: "weight", Unit: measure.Bytes, Labels: map[string]string{"who": who}, Rounds: values(whole...)}}
+	for name, of := range parts {
+		all = append(all, measure.Measurement{
+			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, Of: "weight", What: "what " + name + " is", Change: "less " + name,
+			Labels: map[string]string{"who": who, measure.PartLabel: name}, Rounds: values(of...),
+		})
+	}
+	return all
+}
+
+// TestPartsOf: parts go with the measurement that has the same labels, the largest first,
+// and a round without a part has none of it.
+func TestPartsOf(t *testing.T) {
+	step := results.Step{Measurements: append(
+		madeOf("a", []float64{10, 10}, map[string][]float64{"stones": {8, 8}, "feathers": {4}}),
+		madeOf("b", []float64{99}, map[string][]float64{"lead": {99}})...)}
+	parts := step.PartsOf(step.Measurements[0])
+	if len(parts) != 2 || parts[0].Name != "stones" || parts[0].Share != .8 || parts[1].Value != 2 {
+		t.Errorf("%+v, want 8 of stones and 2 of feathers", parts)
+	}
+	if parts := (results.Step{}).PartsOf(step.Measurements[0]); parts != nil {
+		t.Errorf("%+v of a step without parts", parts)
+	}
+}
+
+// TestTitlesTellWhose: where a step has several measurements of a metric, the titles of
+// their findings tell them apart.
+func TestTitlesTellWhose(t *testing.T) {
+	run := runOf(t, values(10), "disk.weight value < 20B")
+	run.Profile.Limits[0].Title = "Weight"
+	run.Steps[0].Measurements = append(madeOf("a", []float64{10}, nil), madeOf("b", []float64{10}, nil)...)
+	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Weight (a)" || all[1].Title != "Weight (b)" {
+		t.Errorf("%+v, want titles that name a and b", all)
+	}
+}
+
+// TestLargestPartIsToBlame: a limit that is broken names the largest part and what makes
+// it smaller; one that is met names nothing.
+func TestLargestPartIsToBlame(t *testing.T) {
+	for bound, want := range map[string]results.Status{"5B": results.Fail, "20B": results.Pass} {
+		run := runOf(t, values(10), "disk.weight value < "+bound)
+		run.Steps[0].Measurements = madeOf("a", []float64{10}, map[string][]float64{"stones": {8}, "feathers": {2}})
+		f := Run(run).Findings[0]
+		if f.Status != want {
+			t.Fatalf("under %s: %v (%s), want %v", bound, f.Status, f.Reason(), want)
+		}
+		if want == results.Pass {
+			if f.Cause != nil || f.Advice() != "" {
+				t.Errorf("a limit that is met blames %+v", f.Cause)
+			}
+			continue
+		}
+		if f.Cause.Name != cause.Part || !strings.HasPrefix(f.Cause.Evidence[0], "stones has 80 %") || f.Advice() != "less stones; less feathers" {
+			t.Errorf("cause %+v, advice %q; want stones first", f.Cause, f.Advice())
+		}
+	}
+}
+
+// TestMemoryIsNotTheVolumes: a volume that is busy beside it does not explain the memory of a
+// server, whose parts nobody knows.
+func TestMemoryIsNotTheVolumes(t *testing.T) {
+	run := runOf(t, values(10), "disk.weight value < 5B")
+	weight := measure.Measurement{Metric: "weight", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
+	weight.Rounds[0].Context = measure.Context{Device: &measure.Device{Name: "sda", Busy: 1, Writes: 100, WriteSeconds: 1}, Pressure: &measure.Pressure{IO: 1, IOFull: 1}}
+	run.Steps[0].Measurements = []measure.Measurement{weight}
+	if f := Run(run).Findings[0]; f.Status != results.Fail || !f.OfMemory || f.Cause.Name != cause.Unknown {
+		t.Errorf("%s by %+v, of memory: %v", f.Status, f.Cause, f.OfMemory)
+	}
+	run.Steps[0].Measurements[0].Kind = measure.Latency
+	if f := Run(run).Findings[0]; f.OfMemory || f.Cause.Name == cause.Unknown {
+		t.Errorf("what is no memory is blamed on %+v: the test shows nothing", f.Cause)
+	}
+}

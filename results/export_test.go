@@ -1,0 +1,5 @@
+package results
+
+var Decompress = plain
+
+const LogBegin, LogEnd, LogLine = logBegin, logEnd, logLine

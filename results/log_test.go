@@ -1,0 +1,107 @@
+package results_test
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/results"
+	"storebench/results/evaluate"
+)
+
+// TestFromLog takes runs out of what kubectl logs prints.
+func TestFromLog(t *testing.T) {
+	one, two := fullRun(t), runOf(t, nil)
+	two.ID = "second"
+	first, err := evaluate.Document(one).EncodeLog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	second, err := evaluate.Document(two).EncodeLog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := string(first)
+	cut := text[:strings.Index(text, results.LogEnd)]
+	tests := []struct {
+		name, log string
+		ids       []string // empty for one that is damaged
+	}{
+		{"among other lines", "a report\n\n" + text + "done\n", []string{one.ID}},
+		{"two in a row", text + string(second), []string{one.ID, "second"}},
+		{"with carriage returns", strings.ReplaceAll(text, "\n", "\r\n"), []string{one.ID}},
+		{"with timestamps", prefixed("2026-03-01T12:00:00.123456789Z ", text), []string{one.ID}},
+		{"pods among each other", interleaved(prefixed("[pod/a-1/storebench] ", text), prefixed("[pod/b-1/storebench] ", string(second))), []string{one.ID, "second"}},
+		{"cut short", cut, []string{""}},
+		{"cut short before another", cut + string(second), []string{"", "second"}},
+		{"a line is missing", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLine+1:], []string{""}},
+		{"none", "VERDICT  PASS\n-----BEGIN CERTIFICATE-----\n", nil},
+		{"an end without a beginning", results.LogEnd + "\n", nil},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			found, err := results.FromLog("log", strings.NewReader(test.log))
+			if err != nil {
+				t.Fatal(err)
+			}
+			var ids []string
+			for _, c := range found {
+				if (c.Err == nil) != (c.Run != nil) || c.Err != nil && !errors.Is(c.Err, results.ErrDocument) {
+					t.Errorf("run %v with error %v", c.Run, c.Err)
+				}
+				if c.Run == nil {
+					ids = append(ids, "")
+					continue
+				}
+				ids = append(ids, c.Run.ID)
+			}
+			if diff := cmp.Diff(test.ids, ids); diff != "" {
+				t.Errorf("runs (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func prefixed(prefix, text string) string {
+	return prefix + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n"+prefix) + "\n"
+}
+
+// interleaved takes a line of each in turn.
+func interleaved(a, b string) string {
+	left, right := strings.SplitAfter(a, "\n"), strings.SplitAfter(b, "\n")
+	var out strings.Builder
+	for i := range max(len(left), len(right)) {
+		if i < len(left) {
+			out.WriteString(left[i])
+		}
+		if i < len(right) {
+			out.WriteString(right[i])
+		}
+	}
+	return out.String()
+}
+
+// FuzzFromLog looks for logs that a reader does not survive.
+func FuzzFromLog(f *testing.F) {
+	text, err := evaluate.Document(&results.Run{Schema: results.Schema, Tool: results.Tool{Name: results.ToolName}}).EncodeLog()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(text)
+	f.Add([]byte(prefixed("[pod/a/b] ", string(text))))
+	f.Add([]byte(results.LogBegin + "\n" + results.LogBegin + "\n" + results.LogEnd))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		found, err := results.FromLog("log", bytes.NewReader(data))
+		if err != nil {
+			return
+		}
+		for _, c := range found {
+			if (c.Err == nil) == (c.Run == nil) {
+				t.Errorf("run %v with error %v", c.Run, c.Err)
+			}
+		}
+	})
+}
