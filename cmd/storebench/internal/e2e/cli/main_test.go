@@ -37,6 +37,9 @@ const (
 // repositoryRoot is relative to this package.
 const repositoryRoot = "../../../../.."
 
+// shortProfile measures for half a second. Scripts have it as $PROFILE.
+const shortProfile = "testdata/short.yaml"
+
 // hangGuard limits every wait for another process. It is not a measure of speed.
 const hangGuard = 2 * time.Minute
 
@@ -72,7 +75,12 @@ func (w withProgram) Run() int {
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	root := programtest.Target(t)
+	profile, err := filepath.Abs(shortProfile)
+	if err != nil {
+		t.Fatal(err)
+	}
 	params := scripttest.Params(func(env *testscript.Env) error {
+		env.Setenv("PROFILE", profile)
 		dir, err := os.MkdirTemp(root, "script-")
 		env.Setenv("VOLUME", dir)
 		return err

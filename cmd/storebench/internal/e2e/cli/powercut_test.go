@@ -78,7 +78,7 @@ func TestPowercut(t *testing.T) {
 	readOnly(unix.MS_RDONLY) // as after a file system error
 	expect(1, "", "powercut", "verify", dir, log)
 	readOnly(0)
-	checks := []string{"check", dir, "--profile", "quick", "--probe", "election-storm", "--duration", "3s", "--powercut", result, "--verbose", "--fail-on", "never"}
+	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
 	expect(0, "tested: 2 power cuts lost nothing, last on ", checks...)
 	expect(0, "do not count here", append([]string{"check", programtest.Target(t)}, checks[2:]...)...)
 

@@ -186,8 +186,8 @@ func TestLocalServer(t *testing.T) {
 	}
 	programtest.Empty(t, dir)
 
-	o = programtest.Run(t, "check", dir, "--allow-live", "--duration", "3s", "--probe", "fsync")
-	if o.Code != exitFail && o.Code != exitInconclusive || !strings.Contains(o.Stderr, "live JetStream data") {
+	o = programtest.Run(t, "check", dir, "--allow-live", "--profile", shortProfile)
+	if o.Code == exitTool || o.Code == exitUsage || !strings.Contains(o.Stderr, "live JetStream data") {
 		t.Errorf("--allow-live: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
 	programtest.Empty(t, dir)

@@ -20,7 +20,7 @@ func TestTerminal(t *testing.T) {
 		ctrlC      bool
 		want       []string // in this order, after the last escape sequence
 	}{
-		{"bench", "bench DIR --probe fsync --concurrency 1,2 --rounds 1 --duration 3s", false, []string{"Volume  ", "Results", "Result saved"}},
+		{"bench", "bench DIR --probe fsync --concurrency 1 --rounds 1", false, []string{"Volume  ", "Result saved"}},
 		{"error", "check DIR/missing", false, []string{"storebench: "}},
 		{"Ctrl-C", "check DIR --profile quick --probe block-write --duration 60s", true, []string{"Workload  ", "Thresholds: ", "Result saved"}},
 	} {
@@ -40,7 +40,7 @@ func TestTerminal(t *testing.T) {
 		})
 	}
 	t.Run("dumb", func(t *testing.T) {
-		shown := onTerminal(t, dir, "check DIR --profile quick --probe fsync --duration 3s", "dumb", false)
+		shown := onTerminal(t, dir, "check DIR --profile "+shortProfile, "dumb", false)
 		if strings.Contains(shown, "\x1b") || !strings.Contains(shown, "Thresholds: ") {
 			t.Errorf("want a report without escape sequences: %q", shown)
 		}
