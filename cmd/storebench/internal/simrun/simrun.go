@@ -77,8 +77,8 @@ func (s Scenario) request() (engine.Request, error) {
 	return req, err
 }
 
-// Run performs the check in a synctest bubble. It sets GOMAXPROCS to 1 meanwhile, so that
-// goroutines which wake at the same instant run in the same order; do not call it in parallel.
+// Run performs the check in a synctest bubble. Runs of one scenario differ slightly, because
+// simultaneous timers fire in random order. It sets GOMAXPROCS to 1; do not call it in parallel.
 func (s Scenario) Run(t *testing.T) (run *results.Run) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

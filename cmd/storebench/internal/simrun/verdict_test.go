@@ -244,7 +244,9 @@ func TestDrawnVolumes(t *testing.T) {
 	} {
 		for _, seed := range seeds {
 			s := Draw("quick", seed)
-			if score := s.Score(s.Run(t)); score.Truth != want || score.Outcome != Correct {
+			// Timers that expire together fire in random order, which under CPU contention can leave a verdict open.
+			score, contended := s.Score(s.Run(t)), s.Machine.Burners > 0 || s.Machine.Steal > 0
+			if score.Truth != want || score.Outcome != Correct && !(contended && score.Outcome == Undecided) {
 				t.Errorf("seed %d is %s, want a correct %v\n%s", seed, score.Outcome, want, score.Explain())
 			}
 		}
