@@ -93,7 +93,6 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
 // configuration, its messages and its log is in no output and in no bundle, and a bundle
 // tells the same as the servers did.
 func TestDoctorKeepsSecrets(t *testing.T) {
-	t.Parallel()
 	t.Setenv("NATS_PASSWORD", canary)
 	s := patient(t)
 	log := filepath.Join(t.TempDir(), "nats.log")
