@@ -235,7 +235,7 @@ func TestBaseline(t *testing.T) {
 }
 
 // Random volumes that are at least a factor of 2 from another verdict. To investigate
-// one, or to measure error rates, use the program in ./seeds.
+// one, or to measure error rates, run "validate virtual".
 func TestDrawnVolumes(t *testing.T) {
 	for want, seeds := range map[results.Status][]uint64{
 		results.Pass: {6, 8, 23, 28, 34, 46, 47, 58, 68, 83, 85, 103},
