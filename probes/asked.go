@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // askedWords are the parameters that say what a figure was found at, in the

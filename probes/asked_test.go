@@ -3,7 +3,7 @@ package probes
 import (
 	"testing"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 func TestAsked(t *testing.T) {

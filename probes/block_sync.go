@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
+	"storebench/internal/nats/natscluster"
+	"storebench/results/measure"
 )
 
 // BlockSync does what nats-server's periodic sync does to its own writers: it

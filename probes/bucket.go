@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 // bucket is a stream that is a KV bucket: each message is a value of a key, and of each key

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
+	"storebench/results/measure"
 )
 
 // chill empties the page cache of all files below dir, so that the next reads of

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
+	"storebench/results/measure"
 )
 
 // Canary makes one small durable write at a time. Beside the rounds of other probes it watches the

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/probes"
+	"storebench/results/measure"
 )
 
 // pacedVolume is a volume in virtual time whose writes take as long as a function says of their beginning.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
+	"storebench/internal/nats/natscluster"
+	"storebench/results/measure"
 )
 
 // Catchup lets the server on the volume fall behind its group and come back, and tells

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // measurements are the largest of what was seen in the catch-up, how it came about, and

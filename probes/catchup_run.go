@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // catchup is one round of it.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/serverlog"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/serverlog"
+	"storebench/results/measure"
 )
 
 // tell records how the catch-up went.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/heap"
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
+	"storebench/internal/nats/heap"
+	"storebench/internal/nats/natscluster"
+	"storebench/results/measure"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/probes"
+	"storebench/results/measure"
 )
 
 var (

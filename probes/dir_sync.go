@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // DirSync renames files and syncs their directory, without any NATS code: the

@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // DiskUse lets a real group do the workload, and counts what the volume's device does for it.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // TestDiskUseOfOthers: what a disk does for others is counted, and told.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Touch is a whole probe. In a file of its own it would register itself:

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
+	"storebench/results/measure"
 )
 
 // Fsync appends and syncs plain files: the floor below everything that

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // TestThroughputBehindACache: a round that begins in a cache and ends on the disk below tells of the disk.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // FullState writes the state of streams to their index.db, as nats-server does

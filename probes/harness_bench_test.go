@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 const (

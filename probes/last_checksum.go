@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // LastChecksum reads the checksum of the last message of blocks, many at once,

@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
 )
 
 // TestMain lets the test binary also run as a nats-server.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // A round with much in memory takes no more than it said and not far less.

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // MetaSnapshot takes snapshots of the meta group on the volume.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // Mixed does at once what a node does: writers, periodic syncs, state files,

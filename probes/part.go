@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // part is one of the things that a server does at the same time. It is driven

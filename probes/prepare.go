@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // fillStore makes a store of about so many bytes and closes it.

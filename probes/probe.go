@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Probe is one way to exercise a volume. Its exported fields are its

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // RaftElection takes the leader away from a real group.

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // form waits for the cluster. Where it does not form because of the server on the

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/serverlog"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/serverlog"
+	"storebench/results/measure"
 )
 
 // RaftLag looks at how far the server on the volume is behind while messages are

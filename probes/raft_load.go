@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // schedDelayHelp is what the _sched_delay metric of a probe's publishes tells.

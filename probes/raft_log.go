@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/serverlog"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/serverlog"
+	"storebench/results/measure"
 )
 
 // serverLine is a line of a server's log.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
+	"storebench/internal/nats/natscluster"
+	"storebench/results/measure"
 )
 
 // RaftPropose publishes to replicated streams of a real group of three servers.

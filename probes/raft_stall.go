@@ -10,10 +10,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
-	"storebench/internal/serverlog"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/serverlog"
+	"storebench/results/measure"
 )
 
 // RaftStall looks at what the maintenance of the server on the volume does to

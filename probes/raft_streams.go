@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
+	"storebench/internal/nats/natscluster"
+	"storebench/results/measure"
 )
 
 // errNotDone is in the error of what a cluster was asked for and did not do in time.

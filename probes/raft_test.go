@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // TestLagCountsMissedTicks: the ticks that go by while a server does not answer count,

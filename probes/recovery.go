@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/natscluster"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // Recovery starts a server, or opens its stores alone, again on what was left

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 // Replicated is how messages of a replicated stream become durable with sync_interval: always on

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 // SlotsOf reads a value of io-semaphore: a number of I/O slots, or a

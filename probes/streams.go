@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // storeParams are the parameters of probes whose streams lie in an embedded

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 func TestWritersAreSpread(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"storebench/internal/load"
-	"storebench/internal/measure"
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
 )
 
 // TermVote makes the durable writes of Raft elections.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // timeUnit is a unit of a duration: seconds × 10^exponent × times.

@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // profileFile is a profile as it is written, with thresholds and figures still as text.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // stepLabel is the label that stands for the step's name.

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // LimitError says where the text of a limit is wrong.

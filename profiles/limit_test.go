@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 func quantile(q float64) profiles.Stat {

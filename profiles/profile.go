@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Profile is a set of steps and limits with the workload they stand for. Load

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // The names that a Stat can have.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // FieldError is a value of a profile that cannot be used.

@@ -1,8 +1,8 @@
 package results
 
 import (
-	"storebench/internal/cause"
-	"storebench/internal/measure"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // FixFor returns the usual fix for a cause.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Parameters that have the same meaning in every probe.

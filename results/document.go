@@ -16,7 +16,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/klauspost/compress/zstd"
 
-	"storebench/internal/bounded"
+	"storebench/internal/safejson"
 )
 
 // ToolName stands in every run document, so that a reader knows its own.
@@ -98,11 +98,11 @@ func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
 		return nil, err
 	}
 	run := &Run{}
-	err = bounded.Unmarshal(data, run, jsonv1.FormatDurationAsNano(true))
+	err = safejson.Unmarshal(data, run, jsonv1.FormatDurationAsNano(true))
 	if err == nil && run.Tool.Name == ToolName && run.Schema == Schema {
 		return run, run.checkSize()
 	}
-	if tooMany := new(bounded.TooMany); errors.As(err, &tooMany) {
+	if tooMany := new(safejson.TooMany); errors.As(err, &tooMany) {
 		return nil, tooMany
 	}
 	if other := recognise(data); other != nil {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Part is what a part of a metric's largest value is for.

@@ -3,7 +3,7 @@ package results
 import (
 	"math"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Percentiles summarizes a latency distribution, in seconds.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // Plan is how far each part of the workload could grow. Its steps are the points that were tried.

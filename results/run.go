@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/host"
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/host"
+	"storebench/internal/sys/volume"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // Schema is the version of the run document. A reader refuses any other.

@@ -3,7 +3,7 @@ package results
 import (
 	"fmt"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // checkSize refuses a run with more things in it than any that storebench makes. Judging and

@@ -3,8 +3,8 @@ package results
 import (
 	"math"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // StatOf takes a statistic of one round; ok is false where the round has none. An operation

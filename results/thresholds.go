@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // BySeverity orders findings with the most important first: by status, then rules about the run

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // Status is how a limit or a run ended. The larger one decides: a failure stands whatever else

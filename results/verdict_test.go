@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 func TestStatusText(t *testing.T) {

@@ -3,7 +3,7 @@ package load
 import (
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // outcome adds up what the workers had when the run ended. It may be called after abandon alone.

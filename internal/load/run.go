@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 const ms = time.Millisecond

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // run is one call of Run. Times are counted from its start. What every operation

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // searchWait is how long JetStream data is looked for. That it ended early is told.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // appended is how many records a file takes. Then the older of two is emptied for the next ones.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // Line is a line of the log: JSON behind its checksum, so that no line counts that arrived in

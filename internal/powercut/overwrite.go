@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // overwritten is how many blocks are written in turn.

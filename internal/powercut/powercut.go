@@ -18,7 +18,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 // kind is a kind of operation. Its operations are counted from 1, and follow each other.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/slowvolume"
-	"storebench/internal/slowvolume/slowtest"
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/volumetest"
 )
 
 // writeDir makes a process of this test binary a writer in the directory that it names, until it is
@@ -24,7 +24,7 @@ import (
 const writeDir = "STOREBENCH_TEST_WRITE_DIR"
 
 func TestMain(m *testing.M) {
-	slowvolume.ServeIfChild()
+	faultfs.ServeIfChild()
 	if dir := os.Getenv(writeDir); dir != "" {
 		err := Write(context.Background(), Task{Dir: dir, Version: "test", SyncInterval: DefaultSyncInterval}, func(l Line) {
 			text, err := l.Encode()
@@ -38,14 +38,14 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Exit(slowtest.Run(m.Run))
+	os.Exit(volumetest.Run(m.Run))
 }
 
 // disk is a volume whose power can be cut, with what it does wrong.
 type disk struct {
-	block *slowvolume.Block
+	block *faultfs.Block
 	// over are faults of a file system over it; nil for none.
-	over []slowvolume.Fault
+	over []faultfs.Fault
 }
 
 // cut makes a test, kills its writer after that time, and cuts the power. What the log has is added. An
@@ -54,7 +54,7 @@ func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	t.Helper()
 	dir, unmount := d.block.Path(), func() {}
 	if d.over != nil {
-		file, err := slowvolume.NewFile(t.Context(), slowvolume.FileConfig{Backing: dir, Faults: d.over})
+		file, err := faultfs.NewFile(t.Context(), faultfs.FileConfig{Backing: dir, Faults: d.over})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ type cutTally struct {
 // cutUntilLoss cuts the power of a new disk until an acknowledged write is lost, at most the given number of times.
 func (kind diskKind) cutUntilLoss(t *testing.T, most int) cutTally {
 	var a cutTally
-	d := disk{block: slowtest.Block(t, slowvolume.BlockConfig{Size: 2 << 30, Faults: faults(t, kind.all)}), over: faults(t, kind.over)}
+	d := disk{block: volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: faults(t, kind.all)}), over: faults(t, kind.over)}
 	var log bytes.Buffer
 	for a.Cuts < most && !a.Lost {
 		a.Cuts++
@@ -153,11 +153,11 @@ func (kind diskKind) cutUntilLoss(t *testing.T, most int) cutTally {
 }
 
 // faults are those of a text; nil for none.
-func faults(t *testing.T, text string) []slowvolume.Fault {
+func faults(t *testing.T, text string) []faultfs.Fault {
 	if text == "" {
 		return nil
 	}
-	return slowtest.Faults(t, text)
+	return volumetest.Faults(t, text)
 }
 
 // An honest disk keeps everything across a power cut, and a disk that drops flushes is caught.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
+	"storebench/results/measure"
 )
 
 // format is the version of the result's document.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // TestPersistence: a result counts on the volume that it is of, and says why it does not elsewhere.

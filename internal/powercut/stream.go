@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 const (

@@ -3,7 +3,7 @@ package powercut
 import (
 	"path/filepath"
 
-	"storebench/internal/natsfs"
+	"storebench/internal/nats/natsfs"
 )
 
 // candidate is whom all votes are for.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // Verify looks for what a log has on the volume of dir. It changes nothing there but for a copy of

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // made is a directory with what a test has left there, and the test as its log has it.

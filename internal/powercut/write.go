@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 )
 
 // A test takes turns: all kinds write at once, and then one of them does a single operation, after

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 var update = flag.Bool("update", false, "write the table of docs/storage.md anew")

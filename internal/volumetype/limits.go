@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Limits are what a volume of one size may do.

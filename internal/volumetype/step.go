@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // Step is how limits follow from the size, for sizes up to one. Reads and writes stand apart, or

@@ -16,8 +16,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // Type is a type of volume, such as gp3.

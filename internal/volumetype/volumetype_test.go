@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Curve is how a latency grew with a dimension of a plan, with the limit at level fail on it that

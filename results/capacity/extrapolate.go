@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Growth is a time that has one value a round and follows a dimension, with the limit on it.

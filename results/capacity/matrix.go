@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Matrices returns the results of each operation of a benchmark, and nil for other runs.

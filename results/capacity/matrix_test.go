@@ -4,10 +4,10 @@ import (
 	"math"
 	"testing"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // axis is an axis of a benchmark.

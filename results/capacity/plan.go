@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Trials are the values that one step was tried at. What is undecided was not carried; a larger

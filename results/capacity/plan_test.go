@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // TestCapacity: a volume carries what all steps do, and is judged by what was asked.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // A figure is extrapolated from so many values at least. The largest stands aside first:

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/measure"
 )
 
 // timeOf is how long a size takes in these benchmarks.

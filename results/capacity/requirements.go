@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // RequirementsOf is what the run's steps and limits tell of that; nil for nothing.

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // TestNeeds: what the device did for an election and for a restart, in the time that their limits leave, and

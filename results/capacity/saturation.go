@@ -5,8 +5,8 @@ import (
 	"iter"
 	"math"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // throughputFactor is within which factor of its bytes a second a volume must take messages for the publishers to have waited for

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Baseline is an earlier run that a check is held against.

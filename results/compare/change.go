@@ -9,9 +9,9 @@ import (
 	"golang.org/x/perf/benchmath"
 	"gonum.org/v1/gonum/stat/combin"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // How sure a comparison wants to be. Of pairs of runs on one volume at most one in twenty may show a regression;

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // comparisonSchema is the version of the comparison as it is written.

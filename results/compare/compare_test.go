@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // side is a run whose one measurement has a round for each time.

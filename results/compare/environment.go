@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Difference is something about the environment that is not the same on both

@@ -10,9 +10,9 @@ import (
 
 	"gonum.org/v1/gonum/stat/distuv"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // What runs of several volumes say when they were made one after the other, and at once.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/compare"
+	"storebench/results/measure"
 )
 
 // sides are recorded runs as if two volumes had been measured one after the other, and then

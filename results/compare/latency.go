@@ -3,9 +3,9 @@ package compare
 import (
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Latency is how long the operations of a step took on a volume, in seconds, those of all runs

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // location is a label that says where a run's volume is.

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/cause"
 	"storebench/results"
+	"storebench/results/cause"
 )
 
 // Index is the name of the file that lists a corpus, an Entry a line.

@@ -3,7 +3,7 @@ package evaluate
 import (
 	"slices"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // backlogShare is by how much of a round's time its latencies must grow to count. Operations that come

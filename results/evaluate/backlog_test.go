@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // TestFallingBehind: a queue that grows breaks every bound in the end, however short a round keeps it.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // tail is from which quantile on a limit is about spells that a step may miss.

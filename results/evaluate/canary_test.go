@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // TestBetween: a volume that is slow only while no step measures it has slow flushes all the same. Where they are

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Caveats lists what a run cannot show of its volume, however well it went.

@@ -3,8 +3,8 @@ package evaluate
 import (
 	"fmt"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // explainCPUQuota says of a limit that a lack of CPU left open how many CPUs its step needs, where a quota

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/cause"
-	"storebench/internal/host"
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/host"
+	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // TestRationed: a Raft group that ran into a CPU quota leaves its limits open, with how many

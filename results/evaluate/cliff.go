@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // hours is a steady run of one step with a round of some seconds each minute, whose

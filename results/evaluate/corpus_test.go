@@ -17,10 +17,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/corpus"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 var updateCorpus = flag.Bool("update", false, "rewrite the table of the corpus")

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // discountCPUWait asks the one question about the machine: with the CPU time given back that it

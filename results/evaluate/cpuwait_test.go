@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // disturbedRound is 2 s of 500 quick operations a second. In the slices from on to before

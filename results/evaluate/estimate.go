@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // What is known of an operation is an interval: one that ended took its latency, one

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // Run compares a run with its profile's limits and with the rules that no profile

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // TestJudgeStatistics holds one limit against rounds, for every statistic.

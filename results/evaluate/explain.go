@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // explainUndecided says what would decide an open limit sooner. Where much of the CPUs was lost, the

@@ -3,9 +3,9 @@ package evaluate
 import (
 	"fmt"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/measure"
 )
 
 // extrapolated judges what the workload asks and no step could measure.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // What no disk does, seen from the file system: a sync of a file, and the sync

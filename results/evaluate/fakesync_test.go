@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // synced is a run whose fdatasync and rename took so long.

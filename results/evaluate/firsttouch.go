@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 func TestFirstTouch(t *testing.T) {

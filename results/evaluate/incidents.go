@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/cause"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/cause"
 )
 
 // persistence fails volumes that are known not to keep what they acknowledged.

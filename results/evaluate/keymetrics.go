@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // keyMetrics are the figures of the run's profile that were measured. One that a limit judges too

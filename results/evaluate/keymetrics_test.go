@@ -5,9 +5,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // TestCarried: a profile's figures are taken from what was measured, told apart where

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // mergeRounds makes one run of several of the same volume: its steps have the rounds of all of

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // A volume that lives on a burst credit is fast until the credit is spent. The

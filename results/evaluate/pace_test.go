@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // paced is a run of one step with rounds of 1 s, 10 s apart, whose operations

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // madeOf is a value of each of some rounds, and what it was made of, by who had it.

@@ -3,8 +3,8 @@ package evaluate
 import (
 	"slices"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Timeline is how a steady run went on: the profile's figures, stretch by stretch.

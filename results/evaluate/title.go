@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // newFinding is what a limit says of a step before anything is known.

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // operations has the names of the four filestore operations, by probe.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/measure"
+	"storebench/results/measure"
 )
 
 // A semaphore size is recommended only where operations queued at a smaller one.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	"storebench/internal/measure"
+	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 // chart is the data of a chart as the page's script draws it: columns of x and

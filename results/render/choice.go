@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
 )
 
 // Candidate is one of several volumes to choose from.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // What every format says of a comparison in the same words.

@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // comparisons are pairs of sides that between them have all that a comparison

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // composition is what the largest values of a metric were made of: a row a part, a column

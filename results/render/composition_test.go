@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // TestCompositions: whatever a metric and its parts are called, the formats for a person

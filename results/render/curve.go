@@ -1,11 +1,11 @@
 package render
 
 import (
-	"storebench/internal/measure"
+	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 // loadMarks are the lines in a chart of a latency over the load. One that is 0 is not there.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/page"
+	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // factLines are what was looked at, and what else must be known of a run to read it.

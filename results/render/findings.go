@@ -6,9 +6,9 @@ import (
 	"math"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 func titleOf(f results.Finding) string { return cmp.Or(f.Title, f.Name) }

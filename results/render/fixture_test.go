@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // started is when every fixture began; nothing in a report may ask the clock.

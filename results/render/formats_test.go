@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/common/model"
 	"golang.org/x/perf/benchfmt"
 
-	"storebench/internal/measure"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // TestPrometheusLints holds the metrics against Prometheus's own conventions,

@@ -3,9 +3,9 @@ package render
 import (
 	"io"
 
-	"storebench/internal/measure"
+	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML, Survey: surveyHTML})

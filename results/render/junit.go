@@ -9,9 +9,9 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
-	"storebench/internal/measure"
+	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 var _ = register(Format{Name: "junit", Render: renderJUnit})

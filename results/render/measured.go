@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // measured is a row a metric, over all rounds of its step.

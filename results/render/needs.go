@@ -3,10 +3,10 @@ package render
 import (
 	"fmt"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // needsSentence is what a workload asks of a disk in one sentence: all of the time, and the most at once.

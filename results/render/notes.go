@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // runNotes returns the notes that the summary shows if it has space.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // capacities are the findings of a plan: what the volume carries in each dimension, the least headroom first.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // planned is a volume that carries 5,660 messages a second, as many streams as could be tried,

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // pageOf lays out a report with the verdict first, for HTML and Markdown, and for the text of

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 func readRun(t *testing.T, file string) *results.Run {

@@ -3,9 +3,9 @@ package render
 import (
 	"fmt"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // rounds is a row a round of each metric: when it was, what it found, and what else the machine did meanwhile.

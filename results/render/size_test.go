@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"storebench/internal/measure"
+	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 // maxPage is how large the page of a run may be at most, in bytes.

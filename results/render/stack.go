@@ -3,9 +3,9 @@ package render
 import (
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // maxStacked is how many parts a chart shows, besides one for all others: with it there

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/measure"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 var _ = register(Format{Name: "summary", Render: renderSummary})

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
+	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/page"
-	"storebench/results/render/html"
+	"storebench/results/measure"
 )
 
 // Survey is volumes side by side, and how a person wants to read it.

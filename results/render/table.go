@@ -3,8 +3,8 @@ package render
 import (
 	"strconv"
 
-	"storebench/internal/measure"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // missing stands for a value that was not measured or has too few samples.

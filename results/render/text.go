@@ -8,9 +8,9 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
+	"storebench/internal/page"
+	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/page"
-	"storebench/results/render/html"
 )
 
 var (

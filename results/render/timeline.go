@@ -3,10 +3,10 @@ package render
 import (
 	"time"
 
-	"storebench/internal/measure"
+	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/page"
+	"storebench/results/measure"
 )
 
 // How many stretches of a long run a table has at most, and a chart.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/cause"
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/page"
+	"storebench/internal/sys/volume"
 	"storebench/results"
-	"storebench/results/page"
+	"storebench/results/cause"
+	"storebench/results/measure"
 )
 
 // verdictWord returns the verdict in capitals, such as PASS.

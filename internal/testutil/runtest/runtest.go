@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/measure"
-	"storebench/internal/volume"
+	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 const ms = time.Millisecond

@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"storebench/results/compare"
+)
+
+// baselineFlags hold a check against an earlier run.
+type baselineFlags struct{ file, failOn string }
+
+// usualRegression is what counts as one where nobody says: two runs on one quiet volume differ by less.
+const usualRegression = "20%"
+
+func (f *baselineFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.file, "baseline", "", "fail on a regression from the run saved in `FILE`")
+	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "`PERCENT` by which a metric may be worse than in --baseline (default "+usualRegression+")")
+}
+
+// read returns nil where there is no baseline.
+func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
+	if f.file == "" {
+		if f.failOn != "" {
+			return nil, usagef("--fail-on-regression takes something to compare with: give --baseline, too")
+		}
+		return nil, nil
+	}
+	threshold, err := parseThreshold(cmp.Or(f.failOn, usualRegression))
+	if err != nil {
+		return nil, err
+	}
+	run, err := readRun(ctx, f.file)
+	if err != nil {
+		return nil, err
+	}
+	return &compare.Baseline{Run: run, Threshold: *threshold}, nil
+}

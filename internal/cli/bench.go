@@ -1,0 +1,182 @@
+package cli
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/engine"
+	"storebench/internal/nats/natsfs"
+	"storebench/probes"
+	"storebench/results"
+)
+
+// benchFlags are the flags of bench.
+type benchFlags struct {
+	checkFlags
+	vary            []string
+	metric, predict string
+	rounds          int
+}
+
+// notForBench are the shared flags that bench rejects, with what to use instead.
+var notForBench = [][2]string{
+	{"threshold", "bench gives no verdict; use storebench check"},
+	{"fail-on", "bench gives no verdict; use storebench check"},
+	{"baseline", "bench gives no verdict; use storebench compare"},
+	{"fail-on-regression", "bench gives no verdict; use storebench compare"},
+	{"skip", "name the probes to run with --probe"},
+	{"stored", "bench does not fill the volume; use storebench check"},
+}
+
+// benchParameters maps flags to the probe parameters that they set.
+var benchParameters = map[string]string{
+	"rate": "rate", "size": "message-size", "streams": "streams", "consumers": "consumers", "replicas": "replicas", "raft-groups": "groups",
+	"sync": "sync", "cipher": "cipher", "compression": "compression", "io-semaphore": "io-semaphore",
+}
+
+func newBench() *cobra.Command {
+	f := &benchFlags{}
+	cmd := &cobra.Command{
+		Use:   "bench DIR",
+		Short: "Measure latency distributions by concurrency and I/O semaphore size",
+		Long: `Measure fsync, block write, encrypted lastChecksum and WriteFullState on the
+volume of DIR at each concurrency and I/O semaphore size. For each combination,
+print latency percentiles, ops/s and the wait for the semaphore; then state
+where each operation saturates and whether the semaphore mattered.
+
+Concurrency N is N concurrent operations, each on its own stream or file unless
+--streams is given. They run as fast as possible; --rate paces block writes.
+Each round visits all cells in random order.
+
+There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
+2 usage, 3 the volume hung or returned an error, 130 interrupted.`,
+		Example: `  storebench bench /mnt/new
+  storebench bench /mnt/new --concurrency 1,8,64 --io-semaphore 4,16,4096
+  storebench bench /mnt/new --probe fsync,lastChecksum --histogram
+  storebench bench /mnt/new --probe block-write --vary sync=default,always`,
+		SuggestFor: []string{"benchmark"},
+		Args:       cobra.MaximumNArgs(1),
+		RunE:       f.run,
+	}
+	f.addSharedFlags(cmd)
+	flags := cmd.Flags()
+	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions (default: fsync, block-write, lastChecksum, WriteFullState)"
+	flags.Lookup("concurrency").Usage = "`LIST` of concurrency levels (default: 1,8,64 unless --vary is given)"
+	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)"
+	flags.Lookup("set").Usage = "set a probe parameter, `NAME=VALUE`; see storebench probes show (repeatable)"
+	flags.StringArrayVar(&f.vary, "vary", nil, "vary another probe parameter, `NAME=LIST`; see storebench probes show (repeatable)")
+	flags.StringVar(&f.predict, "predict", "", "extrapolate mean latency and server memory to a larger value of a varied parameter, `NAME=VALUE`")
+	flags.StringVar(&f.metric, "metric", "", "`NAME` of the probe's latency metric to report")
+	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
+	f.out.addHistogram(cmd)
+	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from")
+	for _, refused := range notForBench {
+		flags.Lookup(refused[0]).Hidden = true
+	}
+	return cmd
+}
+
+func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
+	if err := natsfs.CheckVersion(); err != nil {
+		return err
+	}
+	bench, err := f.bench(cmd)
+	if err != nil {
+		return err
+	}
+	f.set = nil // bench has them
+	req, err := f.request(cmd, args)
+	if err != nil {
+		return err
+	}
+	if f.from.where != "" {
+		req.Notes = append(req.Notes, "--workload-from does not set the rate or the streams of bench: use --rate and --streams")
+	}
+	req.Bench, req.Only, req.Wanted = bench, nil, ""
+	return runAndReport(cmd, *req, &f.out)
+}
+
+// bench returns the matrix that the flags describe.
+func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
+	for _, refused := range notForBench {
+		if cmd.Flags().Changed(refused[0]) {
+			return nil, usagef("--%s: %s", refused[0], refused[1])
+		}
+	}
+	b = &engine.Bench{Probes: expandProbes(f.only), Metric: f.metric, Rounds: f.rounds, Workload: map[string]string{}}
+	for flag, parameter := range benchParameters {
+		if cmd.Flags().Changed(flag) {
+			b.Workload[parameter] = flag
+		}
+	}
+	if cmd.Flags().Changed("publishers") {
+		return nil, usagef("--publishers: use --concurrency with bench")
+	}
+	if b.Vary, err = assignments("vary", "cipher=none,aes", f.vary); err != nil {
+		return nil, err
+	}
+	if f.concurrency != "" {
+		b.Vary = append(b.Vary, engine.Override{Parameter: results.ConcurrencyAxis, Value: f.concurrency})
+	}
+	if b.Set, err = assignments("set", "block-size=8MiB", f.set); err != nil || f.predict == "" {
+		return b, err
+	}
+	wanted, err := assignments("predict", "stream-size=9GB", []string{f.predict})
+	if err != nil {
+		return nil, err
+	}
+	b.Predict = &wanted[0]
+	return b, nil
+}
+
+// expandProbes resolves function names and globs. A name that matches no probe is kept,
+// for the engine to report.
+func expandProbes(names []string) (all []string) {
+	for _, glob := range resolveProbes(names) {
+		matches := slices.DeleteFunc(probes.Names(), func(name string) bool { ok, _ := path.Match(glob, name); return !ok })
+		if len(matches) == 0 {
+			matches = []string{glob}
+		}
+		all = append(all, matches...)
+	}
+	return all
+}
+
+// assignments parses [PROBE.]NAME=VALUE.
+func assignments(flag, example string, texts []string) ([]engine.Override, error) {
+	var all []engine.Override
+	for _, text := range texts {
+		name, value, ok := strings.Cut(text, "=")
+		probe, parameter, dotted := strings.Cut(name, ".")
+		if !dotted {
+			probe, parameter = "", name
+		}
+		if !ok || parameter == "" || value == "" {
+			return nil, usagef("--%s %q: expected NAME=VALUE, such as %s", flag, text, example)
+		}
+		all = append(all, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})
+	}
+	return all, nil
+}
+
+// addHistogram adds the flag that draws the distributions of a benchmark.
+func (o *outputs) addHistogram(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "draw the latency distribution of each cell of a benchmark")
+}
+
+// benchCode is the exit code of a benchmark, which has no verdict.
+func benchCode(run *results.Run) error {
+	had := func(kinds ...results.IncidentKind) bool {
+		return slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return slices.Contains(kinds, in.Kind) })
+	}
+	switch {
+	case had(results.Stalled, results.VolumeError):
+		return codeError(exitFail)
+	case had(results.ToolError, results.Full), len(run.Measured()) == 0:
+		return codeError(exitTool)
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// metricSelector is a metric of storebench in an expression, with what is asked of its labels.
+var metricSelector = regexp.MustCompile(`\b(storebench_[a-z0-9_]+)(?:\{([^}]*)\})?`)
+
+// labelMatcher is one of a series, or what a selector asks of it.
+var labelMatcher = regexp.MustCompile(`([a-z_]+)(=~|!=|!~|=)"([^"]*)"`)
+
+// series are the label sets of each metric that storebench exports.
+type series map[string][]map[string]string
+
+// exported reads the golden files of the prometheus format and of storebench monitor, which
+// their own tests compare with what is written and served.
+func exported(t *testing.T) series {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(repositoryRoot, "results", "render", "testdata", "*.prom"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no golden file: %v", err)
+	}
+	all := series{}
+	for _, file := range append(files, filepath.Join("internal", "watch", "testdata", "metrics.prom")) {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range regexp.MustCompile(`(?m)^(storebench_[a-z0-9_]+)\{(.*)\} `).FindAllStringSubmatch(string(data), -1) {
+			labels := map[string]string{"instance": "", "job": ""} // Prometheus adds these
+			for _, l := range labelMatcher.FindAllStringSubmatch(found[2], -1) {
+				labels[l[1]] = l[3]
+			}
+			all[found[1]] = append(all[found[1]], labels)
+			if native, is := strings.CutSuffix(found[1], "_count"); is {
+				all[native] = append(all[native], labels)
+			}
+		}
+	}
+	return all
+}
+
+// check finds what would never have data in an expression and in the text beside it: a
+// metric, a label or a value that nobody exports. It returns how many metrics there are.
+func (s series) check(t *testing.T, title, expression string, shown []string) int {
+	t.Helper()
+	selectors := metricSelector.FindAllStringSubmatch(expression, -1)
+	has := func(metric, name, value string) bool {
+		return slices.ContainsFunc(s[metric], func(labels map[string]string) bool {
+			got, is := labels[name]
+			return is && (value == "" || got == value)
+		})
+	}
+	for _, found := range selectors {
+		if len(s[found[1]]) == 0 {
+			t.Errorf("%s: nobody exports %s", title, found[1])
+			continue
+		}
+		for _, l := range labelMatcher.FindAllStringSubmatch(found[2], -1) {
+			for value := range strings.SplitSeq(l[3], "|") {
+				if strings.HasPrefix(value, "$") { // a variable of the dashboard
+					value = ""
+				}
+				if !has(found[1], l[1], value) {
+					t.Errorf("%s: no series of %s has %s=%q", title, found[1], l[1], value)
+				}
+			}
+		}
+	}
+	for _, name := range shown {
+		if !slices.ContainsFunc(selectors, func(found []string) bool { return has(found[1], name, "") }) {
+			t.Errorf("%s: it shows the label %s, which no series has", title, name)
+		}
+	}
+	return len(selectors)
+}
+
+// namesIn are the labels that a text shows: $labels.path in an alert, {{path}} in a dashboard.
+func namesIn(text string) (all []string) {
+	for _, m := range regexp.MustCompile(`(?:\$labels\.|\{\{)([a-z_]+)`).FindAllStringSubmatch(text, -1) {
+		all = append(all, m[1])
+	}
+	return all
+}
+
+// TestAlerts checks the alert rules against what storebench exports: an alert on a metric or
+// a label that nobody exports never fires.
+func TestAlerts(t *testing.T) {
+	var rules struct {
+		Groups []struct {
+			Name  string
+			Rules []struct {
+				Alert, Expr         string
+				For                 string
+				Labels, Annotations map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(fileText(t, filepath.Join(repositoryRoot, "deploy", "alerts.yaml"))), &rules); err != nil {
+		t.Fatal(err)
+	}
+	all := exported(t)
+	for _, group := range rules.Groups {
+		for _, rule := range group.Rules {
+			metrics := all.check(t, rule.Alert, rule.Expr, namesIn(rule.Annotations["summary"]))
+			if rule.Alert == "" || metrics == 0 || rule.Annotations["summary"] == "" || rule.Labels["severity"] == "" {
+				t.Errorf("alert %q lacks a part", rule.Alert)
+			}
+		}
+	}
+	if len(rules.Groups) != 2 {
+		t.Errorf("%d groups of alerts, want those of check and of watch", len(rules.Groups))
+	}
+}
+
+// TestDashboard does the same for the dashboard's queries.
+func TestDashboard(t *testing.T) {
+	var dashboard struct {
+		UID, Title string
+		Templating struct {
+			List []struct{ Name, Definition string }
+		}
+		Panels []struct {
+			ID                 int
+			Title, Description string
+			Targets            []struct{ RefID, Expr, LegendFormat string }
+		}
+	}
+	data, err := os.ReadFile(filepath.Join(repositoryRoot, "deploy", "dashboard.json"))
+	if err == nil {
+		err = json.Unmarshal(data, &dashboard)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := exported(t)
+	for _, variable := range dashboard.Templating.List {
+		all.check(t, variable.Name, variable.Definition, nil)
+	}
+	ids := map[int]bool{}
+	for _, panel := range dashboard.Panels {
+		if panel.Title == "" || panel.Description == "" || len(panel.Targets) == 0 || ids[panel.ID] {
+			t.Errorf("panel %d %q lacks a part, or a number of its own", panel.ID, panel.Title)
+		}
+		ids[panel.ID] = true
+		for _, target := range panel.Targets {
+			if all.check(t, panel.Title, target.Expr, namesIn(target.LegendFormat)) == 0 {
+				t.Errorf("%s: a query has no metric", panel.Title)
+			}
+		}
+	}
+	if len(dashboard.Panels) < 5 {
+		t.Errorf("only %d panels", len(dashboard.Panels))
+	}
+}
+
+// registryHost is a host name before an image's path: a name with a dot, or with
+// a port, before the first slash.
+var registryHost = regexp.MustCompile(`(?m)(?:image: *"?|^FROM |^ARG [A-Z_]+=|IMAGE: )([a-z0-9-]+(\.[a-z0-9-]+)+(:[0-9]+)?|localhost(:[0-9]+)?)/`)
+
+// TestNoRegistry keeps the files that name an image free of a registry's host:
+// which one it comes from is the user's.
+func TestNoRegistry(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(repositoryRoot, "deploy", "*"))
+	if err != nil || len(files) < 3 {
+		t.Fatalf("files %q, %v", files, err)
+	}
+	manifests, err := filepath.Glob(filepath.Join("internal", "manifest", "testdata", "*.yaml"))
+	if err != nil || len(manifests) == 0 {
+		t.Fatalf("manifests %q, %v", manifests, err)
+	}
+	for _, file := range append(files, manifests...) {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := registryHost.FindString(string(data)); found != "" {
+			t.Errorf("%s names a registry: %s", file, found)
+		}
+	}
+	for _, planted := range []string{"image: \"host.invalid/x\"", "FROM host.invalid:5000/go AS build", "ARG GO_IMAGE=localhost:5000/go", "  IMAGE: a.b/c"} {
+		if !registryHost.MatchString(planted) {
+			t.Errorf("%s is not found", planted)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"math"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/profiles"
+	"storebench/results/render"
+)
+
+// workloadFlag is a flag that sets one dimension of the workload.
+type workloadFlag struct {
+	name, dimension, usage string
+	normalize              normalizer
+}
+
+var workloadFlags = []workloadFlag{
+	{"rate", "rate", "publish rate over all streams in `MSG/S`, such as 5k", messageRate},
+	{"size", "size", "message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)", byteSize},
+	{"streams", "streams", "`N` streams that are written concurrently", count(1, math.MaxInt32)},
+	{"consumers", "consumers", "`N` consumers over all streams", count(0, math.MaxInt32)},
+	{"replicas", "replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
+	{"raft-groups", "groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
+	{"stored", "store", "total `SIZE` of all streams, such as 200GB", byteSize},
+	{"publishers", "publishers", "`N` concurrent publishers", count(1, maxConcurrency)},
+}
+
+// maxConcurrency is the upper bound of the probes' concurrency parameter.
+const maxConcurrency = 1024
+
+// addSharedFlags adds the flags of check, bench and plan, and their grouped help. The value
+// that f.budget has at the time of the call is the default.
+func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.profile, "profile", profiles.Default, "`NAME` of the base workload and thresholds: "+strings.Join(profiles.Names(), ", ")+", or a file")
+	f.addWorkloadFlags(cmd)
+	f.addServerFlags(cmd)
+
+	flags.StringSliceVar(&f.only, "probe", nil, "run only this `LIST` of probes, steps, globs or nats-server functions, such as fsync,lastChecksum")
+	flags.StringSliceVar(&f.skip, "skip", nil, "skip this `LIST` of probes, steps or globs; a pass is then INCOMPLETE")
+	flags.StringVar(&f.concurrency, "concurrency", "", "`LIST` of concurrency levels, such as 8 or 4,16,64")
+	normalizeFlag(cmd, "concurrency", listOf(count(1, maxConcurrency), "1,8,64"))
+	flags.DurationVar(&f.budget, "duration", f.budget, "maximum run `TIME`, such as 90 (seconds) or 5m")
+	flags.StringArrayVar(&f.set, "set", nil, "set a probe parameter, `PROBE.NAME=VALUE`[,VALUE]; see storebench probes show (repeatable)")
+	f.addRun(cmd)
+
+	f.out.addJudging(cmd, &f.limits)
+	f.baseline.addTo(cmd)
+	f.out.addTo(cmd, render.Names())
+	f.out.addDetail(cmd)
+
+	addHelpAll(cmd)
+	markRare(cmd, "publishers", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
+}
+
+// addWorkloadFlags adds the flags that change the profile's workload.
+func (f *checkFlags) addWorkloadFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	f.workload = map[string]string{}
+	for _, flag := range workloadFlags {
+		flags.Func(flag.name, flag.usage, func(text string) error {
+			f.workload[flag.dimension] = text
+			return nil
+		})
+		normalizeFlag(cmd, flag.name, flag.normalize)
+	}
+	flags.StringVar(&f.from.where, "workload-from", "", "read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), a nats CLI context, nats://HOST or a store directory; other flags override it")
+	flags.StringVar(&f.from.creds, "creds", "", "credentials `FILE` for --workload-from nats://HOST")
+}
+
+// addServerFlags adds the flags that describe the configuration of nats-server.
+func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.natsConfig, "nats-config", "", "read the server settings, and a missing DIR, from this nats.conf `FILE`")
+	flags.StringVar(&f.serverVersion, "server-version", "", "use the defaults of nats-server `VERSION` (2.10+)")
+	normalizeFlag(cmd, "server-version", serverVersion)
+	flags.StringVar(&f.sync, "sync", "", "sync_interval `MODE`: default (2m) or always")
+	normalizeFlag(cmd, "sync", oneOf("default", "always"))
+	flags.StringVar(&f.cipher, "cipher", "", "`CIPHER` for encryption at rest: none, chacha or aes")
+	normalizeFlag(cmd, "cipher", oneOf("none", "chacha", "aes"))
+	flags.StringVar(&f.compression, "compression", "", "stream compression `MODE`: none or s2")
+	normalizeFlag(cmd, "compression", oneOf("none", "s2"))
+	flags.StringVar(&f.slots, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096")
+	normalizeFlag(cmd, "io-semaphore", listOf(semaphoreSize, "4,16,4096"))
+}

@@ -1,0 +1,284 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/doctor/store"
+	"storebench/internal/engine"
+	"storebench/internal/nats/defect"
+	"storebench/internal/nats/rehearsal"
+	"storebench/internal/nats/storedir"
+	"storebench/internal/page"
+	"storebench/internal/sys/host"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/render"
+)
+
+// inspectFlags are the flags of inspect.
+type inspectFlags struct {
+	storedir.Options
+	top, slots   int
+	run, version string
+	maxRead      string
+	rehearsal    rehearseFlags
+}
+
+func newInspect() *cobra.Command {
+	out := outputs{private: true}
+	var flags inspectFlags
+	cmd := &cobra.Command{
+		Use:   "inspect STOREDIR",
+		Short: "Show what a JetStream store holds, and what a restart or an election will cost",
+		Long: `Read a JetStream store directory of nats-server 2.10 to 2.15, of a live or a stopped
+server: streams, consumers, Raft groups, leftovers; what a restart, a sync or an
+election will cost; which known defects of nats-server it may set off; and what should
+be changed. STOREDIR is the store_dir of nats.conf or the directory jetstream in it.
+Nothing is opened for writing, no link is followed, no key is asked for but by --rehearse.
+Run it as the user of nats-server.
+
+For an encrypted stream it shows files, sizes and ages, but not messages and subjects;
+the configuration comes from the last snapshot of the meta group, if there is one.
+Only --deep reads the blocks. That is load on the volume, so it stops when its reads
+become slow, and reports what it has read. A volume that gives no answer for 8 s is a failing finding.
+
+With --rehearse a real nats-server starts on a copy-on-write view of the store, without a
+network: as it is, and as after a crash. It says what will be there, how long that takes and
+how much memory. The store stays as it is, also that of a live server. This takes Linux 5.12,
+and root or the owner of the store.
+
+Exit codes: 0 nothing failing, 3 a failing finding (with --fail-on warn also a warning),
+1 something could not be read, or --deep was stopped (the rest is reported), or the tool
+failed, 2 usage, or STOREDIR is no store.`,
+		Example: `  storebench inspect /var/lib/nats
+  storebench inspect /var/lib/nats/jetstream --account ORDERS --top 5
+  storebench inspect /var/lib/nats --stream ORDERS --deep --max-read 20MB/s
+  storebench inspect /var/lib/nats --io-semaphore 16 --run run.json -o json=store.json
+  storebench inspect /var/lib/nats --nats-version 2.10.25
+  storebench inspect /var/lib/nats --rehearse --nats-config /etc/nats.conf
+  storebench inspect /var/lib/nats --rehearse --nats-server /usr/local/bin/nats-server`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			on, err := flags.check(cmd.Context())
+			if err == nil {
+				err = out.check(cmd.Context())
+			}
+			var rehearse rehearsal.Options
+			if err == nil {
+				rehearse, err = flags.rehearsal.options(cmd, flags.Options)
+			}
+			if err != nil {
+				return err
+			}
+			show := newProgress(os.Stderr, false, "looking at the store")
+			here, _ := engine.Machine(cmd.Context(), "")
+			i, err := storeTask{args[0], flags.Options, on, here.Servers}.inspect(cmd.Context(), show.say)
+			show.end()
+			if err == nil {
+				err = flags.rehearse(cmd.Context(), i, rehearse)
+			}
+			if errors.Is(err, worker.ErrNoAnswer) {
+				i, err = store.Hung(args[0], err.Error()), nil
+			}
+			if err != nil {
+				return err
+			}
+			if flags.rehearsal.servers != nil {
+				i.Server.Version = rehearse.Server.Version
+			}
+			i.Server.Version, i.Top = cmp.Or(flags.version, i.Server.Version), flags.top
+			i.AddDefects()
+			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
+				if f.Name == "csv" {
+					return i.CSV(w)
+				}
+				return page.Write(w, f.Name, i)
+			})
+			return ending(unwritten, inspectionCode(i, out.failOn == failWarn))
+		},
+	}
+	out.addTo(cmd, []string{"text", "json", "html", "markdown", "csv"})
+	f := cmd.Flags()
+	f.StringVar(&flags.Account, "account", "", "only accounts whose names fit, such as ORDERS or 'A*'")
+	f.StringVar(&flags.Stream, "stream", "", "only streams whose names fit")
+	f.BoolVar(&flags.Deep, "deep", false, "read every block that is not encrypted, check each record's checksum and count what a start would load")
+	f.StringVar(&flags.maxRead, "max-read", "50MB/s", "how fast --deep reads; 0 for no limit")
+	f.IntVar(&flags.top, "top", 20, "rows of each table in text; 0 for all")
+	f.IntVar(&flags.slots, "io-semaphore", 0, "the server's I/O slots, by which elections are judged; 0 for not known")
+	f.StringVar(&flags.version, "nats-version", "", "the version whose known defects count, such as 2.12.4 (default: that of the server on this store)")
+	f.StringVar(&flags.run, "run", "", "a saved run of this volume, to give the costs in seconds, too")
+	out.addFailOn(cmd)
+	flags.rehearsal.addTo(cmd)
+	return cmd
+}
+
+// check finds every mistake before the store is read, and returns what is known of its
+// volume.
+func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
+	on := store.Volume{Slots: f.slots}
+	for flag, pattern := range map[string]string{"--account": f.Account, "--stream": f.Stream} {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return on, usagef("%s %q: %w", flag, pattern, err)
+		}
+	}
+	var rate measure.Size
+	if err := rate.UnmarshalText([]byte(strings.TrimSuffix(f.maxRead, "/s"))); err != nil {
+		return on, usagef("--max-read %q: %w", f.maxRead, err)
+	}
+	f.MaxRead = int64(rate)
+	if f.top < 0 || f.slots < 0 {
+		return on, usagef("--top and --io-semaphore take numbers that are not negative")
+	}
+	if f.version != "" && !defect.IsVersion(f.version) {
+		return on, usagef("--nats-version %q: it takes a release such as 2.12.4, as nats-server --version prints it", f.version)
+	}
+	if f.run != "" {
+		run, err := readRun(ctx, f.run)
+		if err != nil {
+			return on, err
+		}
+		if on.Run = figuresOf(run); on.Run == (store.Figures{}) {
+			return on, usagef("--run %s: the run has none of the figures that the costs are computed from (the profiles raft and full have all)", f.run)
+		}
+	}
+	return on, nil
+}
+
+// figuresOf are the figures of a run that costs are told by: medians over its rounds.
+func figuresOf(run *results.Run) store.Figures {
+	value := func(_ results.Step, r measure.Round) float64 {
+		if r.Value == nil {
+			return 0
+		}
+		return *r.Value
+	}
+	return store.Figures{
+		Recovery: medianOf(run, "recovery", "throughput", value),
+		Write:    medianOf(run, "fsync", "throughput", value),
+		Flush: medianOf(run, "fsync", "fdatasync", func(s results.Step, r measure.Round) float64 {
+			if s.Labels["pattern"] == "sequential" || r.Distribution == nil || r.Distribution.Count() == 0 {
+				return 0 // those are the flushes of large writes
+			}
+			return r.Distribution.Mean()
+		}),
+		Elections: medianOf(run, "term-vote", "groups_elected", value) / bound(run),
+	}
+}
+
+// medianOf is the median of a figure above 0 over the rounds of a probe's metric, of all
+// steps with one writer that count for the verdict; 0 where there is none.
+func medianOf(run *results.Run, probe, metric string, of func(results.Step, measure.Round) float64) float64 {
+	var values []float64
+	for step, m := range run.Measurements() {
+		writers := step.Labels["concurrency"]
+		if step.Probe != probe || m.Metric != metric || step.Informative || writers != "" && writers != "1" {
+			continue
+		}
+		for _, r := range m.Rounds {
+			if x := of(step, r); x > 0 {
+				values = append(values, x)
+			}
+		}
+	}
+	if len(values) == 0 {
+		return 0
+	}
+	return measure.Median(values)
+}
+
+// bound is the time within which the groups of a run's election storms were counted, in
+// seconds.
+func bound(run *results.Run) float64 {
+	for step, m := range run.Measurements() {
+		if d, err := time.ParseDuration(step.Labels["bound"]); err == nil && m.Metric == "groups_elected" && d > 0 {
+			return d.Seconds()
+		}
+	}
+	return math.Inf(1)
+}
+
+// storeTask asks for the inspection of a store.
+type storeTask struct {
+	Dir     string           `json:"dir"`
+	Options storedir.Options `json:"options"`
+	Volume  store.Volume     `json:"volume"`
+	Servers []host.Server    `json:"servers"` // of this machine
+}
+
+// inspectStore is the name of the work.
+const inspectStore = "inspect"
+
+// inspect has a worker read the store, and says how far it is.
+func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*store.Inspection, error) {
+	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
+}
+
+// serverOn is the server that runs on a store; the zero one where none is seen.
+func serverOn(dir string, servers []host.Server) host.Server {
+	for i, its := range (pathsTask{dir, servers}).follow() {
+		if its.OnDir && servers[i].User != nil {
+			return servers[i]
+		}
+	}
+	return host.Server{}
+}
+
+// sendStore is the worker's side.
+func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
+	if on, err := volume.Inspect(t.Dir); err == nil && !on.InMemory() {
+		_, _ = on.Ask() // a store can come out of memory while its disk is dead
+	}
+	if free, err := volume.FreeSpace(t.Dir); err == nil {
+		t.Volume.Free = &free
+	}
+	server := serverOn(t.Dir, t.Servers)
+	t.Options.Progress, t.Options.User = (&reporter{out: out}).seen, server.User
+	found, err := readStore(ctx, t.Dir, t.Options)
+	if err != nil {
+		return err
+	}
+	go func() { // what follows does not touch the volume, and may take its time
+		for range time.Tick(time.Second) {
+			out.Say(news[any]{Progress: "all of it is read"})
+		}
+	}()
+	i := store.Inspect(found, t.Volume)
+	i.Server = store.Server{Version: server.Version, Started: server.Started}
+	out.Say(news[store.Inspection]{Found: i})
+	return nil
+}
+
+func readStore(ctx context.Context, dir string, opts storedir.Options) (*storedir.Store, error) {
+	found, err := storedir.Find(dir)
+	if err != nil {
+		return nil, asUsage(err)
+	}
+	store, err := storedir.Read(ctx, found, opts)
+	if err == nil && len(store.Streams) == 0 && (opts.Account != "" || opts.Stream != "") {
+		return nil, usagef("%s has no stream that fits --account %q and --stream %q", found, opts.Account, opts.Stream)
+	}
+	return store, err
+}
+
+// inspectionCode is the exit code of an inspection.
+func inspectionCode(i *store.Inspection, failOnWarn bool) error {
+	switch {
+	case i.Status == results.Fail, i.Status == results.Warn && failOnWarn:
+		return codeError(exitFail)
+	case i.Store.Unread.Count > 0, i.Store.Deep != nil && i.Store.Deep.Stopped != nil, i.Rehearsal != nil && i.Rehearsal.Stopped != "":
+		return codeError(exitTool)
+	}
+	return nil
+}

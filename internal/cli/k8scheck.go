@@ -1,0 +1,213 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/k8s/kubectl"
+	"storebench/internal/k8s/manifest"
+	"storebench/internal/page"
+	"storebench/internal/page/html"
+	"storebench/profiles"
+)
+
+// k8sCheckFlags are the flags of k8s check as they were typed.
+type k8sCheckFlags struct {
+	pods                           manifest.Options
+	context, kubeconfig, namespace string
+	wait                           time.Duration
+	together                       bool
+	startAt, dir                   string
+	out                            outputs
+}
+
+func newK8sCheck() *cobra.Command {
+	f := &k8sCheckFlags{}
+	cmd := &cobra.Command{
+		Use:   "check [--storage-class CLASS[,CLASS...]|all] [-- FLAG...]",
+		Short: "Say which storage class of a cluster to take",
+		Long: `Check storage classes through your own kubectl, one after the other, and say which one
+to take. For each class, and with --node or --zone for each of these, it starts a job
+whose pod has a new volume and runs storebench check on it, waits, and fetches the run.
+Without --storage-class it lists the classes; all stands for all of them.
+
+It removes what it made: at the end, after an error, and after Ctrl-C. What a killed
+storebench left is named by the next one. Its jobs end by themselves, and Kubernetes
+removes them with their volumes an hour later.
+
+With --together all volumes are checked once more at the same time, and the answer says
+whether they slow each other down. What follows two dashes goes to storebench check.
+
+Exit codes: 0 a class can be taken, 1 the tool, kubectl or the cluster failed, 2 usage,
+3 every class fails, 4 undecided: none is known to carry the profile, 130 interrupted.`,
+		Example: `  storebench k8s check
+  storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
+  storebench k8s check --storage-class all --namespace storage-checks -o markdown=classes.md
+  storebench k8s check --storage-class local-path --node worker-1,worker-2 --together
+  storebench k8s check --storage-class gp3 --profile quick --cpu 1 --memory 2Gi --peer-memory 1Gi
+  storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100 --replicas 3`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if dash := cmd.ArgsLenAtDash(); len(args) > 0 && dash != 0 {
+				return usagef("%q: name storage classes with --storage-class; flags of storebench check stand after two dashes", args[0])
+			}
+			f.pods.Args = args
+			return f.run(cmd)
+		},
+	}
+	flags := cmd.Flags()
+	podFlags(flags, &f.pods)
+	flags.Lookup("storage-class").Usage += ", or all; without it they are listed"
+	flags.StringVar(&f.context, "context", "", "context of kubectl (default: the current one)")
+	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "file with the contexts (default: that of kubectl)")
+	flags.StringVarP(&f.namespace, "namespace", "n", "", "namespace of the jobs (default: that of kubectl's context)")
+	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "how long a pod may wait for its volume, a node and the image")
+	flags.BoolVar(&f.together, "together", false, "check each volume alone, one after the other, and then all at the same time")
+	flags.StringVar(&f.startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
+	flags.StringVar(&f.dir, "dir", "", "where the runs are saved (default: a directory beside the runs of storebench check)")
+	f.out.addTo(cmd, pageFormats)
+	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "show no progress")
+	return cmd
+}
+
+// leftoverKeep is how long Kubernetes keeps a job that nobody removed once it has ended.
+const leftoverKeep = time.Hour
+
+func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
+	turn, err := f.prepare(cmd)
+	if err != nil {
+		return err
+	}
+	client := f.kubectl()
+	classes, err := client.Classes(cmd.Context())
+	switch {
+	case cmd.Context().Err() != nil:
+		return codeError(exitInterrupted)
+	case errors.Is(err, kubectl.ErrForbidden) && len(f.pods.Classes) > 0 && f.pods.Classes[0] != "all":
+		fmt.Fprintf(os.Stderr, "storebench: whether the storage classes exist, and keep their volumes, is not known: %s\n", errorText(err))
+	case err != nil:
+		return err
+	case len(f.pods.Classes) == 0:
+		return f.out.write(cmd.Context(), cmd.OutOrStdout(), tells(classList{classes, client.Flags}))
+	default:
+		if f.pods.Classes, err = chosen(f.pods.Classes, classes); err != nil {
+			return err
+		}
+	}
+	if err := manifest.Write(io.Discard, f.pods); err != nil {
+		return asUsage(err)
+	}
+	if err := client.Allowed(cmd.Context()); err != nil {
+		return err
+	}
+	for _, run := range client.Others(cmd.Context()) {
+		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs here. If nobody waits for them, remove them: %s\n", html.Visible(run), html.Visible(client.Removal(run)))
+	}
+	c := &classCheck{k8sCheckFlags: f, kubectl: client, classes: classes, turn: turn}
+	return c.run(cmd)
+}
+
+// prepare finds mistakes before the cluster is asked, and says how long a check takes at most.
+func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (turn time.Duration, err error) {
+	if err := f.out.check(cmd.Context()); err != nil || len(f.pods.Classes) == 0 {
+		return 0, err
+	}
+	if cmd.Flags().Changed("start-at") && !f.together {
+		return 0, usagef("--start-at goes with --together")
+	}
+	if err := checkPods(f.pods); err != nil {
+		return 0, err
+	}
+	if turn, err = turnOf(f.pods); err != nil {
+		return 0, err
+	}
+	f.pods.Run = fmt.Sprintf("%08x", rand.Uint32())
+	if f.dir == "" {
+		if f.dir, err = runsDir(); err != nil {
+			return 0, err
+		}
+		f.dir = filepath.Join(f.dir, "k8s-"+f.pods.Run)
+	}
+	f.pods.Keep, f.pods.Deadline = leftoverKeep, f.wait+turn
+	if f.together {
+		f.pods.Deadline = f.wait
+		err = takeTurns(&f.pods, f.startAt)
+	}
+	// A reader that goes must not end the program: what it made would stay in the cluster.
+	signal.Ignore(syscall.SIGPIPE)
+	return turn, err
+}
+
+// kubectl has the flags that the user gave for it.
+func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
+	var k kubectl.Kubectl
+	for _, flag := range [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.namespace}} {
+		if flag[1] != "" {
+			k.Flags = append(k.Flags, flag[0]+"="+flag[1])
+		}
+	}
+	return k
+}
+
+// chosen are the classes that the user named, or all.
+func chosen(asked []string, there []kubectl.Class) ([]string, error) {
+	var names []string
+	for _, class := range there {
+		names = append(names, class.Metadata.Name)
+	}
+	if len(names) == 0 {
+		return nil, usagef("the cluster has no storage class: install a provisioner, such as the CSI driver of its provider")
+	}
+	if slices.Equal(asked, []string{"all"}) {
+		return names, nil
+	}
+	for _, name := range asked {
+		if !slices.Contains(names, name) {
+			near := profiles.Nearest(name, names)
+			return nil, usagef("the cluster has no storage class %q%s: it has %s", name, page.If(near != "", " (did you mean %q?)", near), page.Names(names))
+		}
+	}
+	return asked, nil
+}
+
+// classList is what there is to choose from.
+type classList struct {
+	Classes []kubectl.Class `json:"storage_classes"`
+
+	flags []string // that say which cluster this is
+}
+
+// Page tells the classes as kubectl does, and how to check them.
+func (l classList) Page() page.Page {
+	p := page.Page{Command: "k8s check", Lines: page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}}
+	if len(l.Classes) == 0 {
+		return p
+	}
+	var names []string
+	part := page.Part{Title: "Storage classes", Columns: []string{"name", "provisioner", "reclaim policy", "volume binding"}}
+	for _, c := range l.Classes {
+		names = append(names, c.Metadata.Name)
+		part.Rows = append(part.Rows, []string{c.Metadata.Name + page.If(c.Default(), " (default)"), c.Provisioner, c.ReclaimPolicy, c.VolumeBindingMode})
+	}
+	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.Command(slices.Concat([]string{"storebench", "k8s", "check"}, l.flags, []string{"--storage-class", strings.Join(names, ","), "--size", "20Gi"})...) + "`"}}
+	p.Parts = []page.Part{part}
+	return p
+}
+
+// classOf is what is known of a class by name.
+func (c *classCheck) classOf(name string) (class kubectl.Class) {
+	if i := slices.IndexFunc(c.classes, func(c kubectl.Class) bool { return c.Metadata.Name == name }); i >= 0 {
+		class = c.classes[i]
+	}
+	return class
+}

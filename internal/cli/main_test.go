@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/scripttest"
+)
+
+// repositoryRoot is relative to this package.
+const repositoryRoot = "../.."
+
+// searchRootEnv passes volume.StoreSearchRoot to the test binary's child processes. The shipped
+// binary does not read it.
+const searchRootEnv = "STOREBENCH_TEST_SEARCH_ROOT"
+
+// TestMain runs the tests, or main when this binary is started as storebench by a script or as
+// a worker process.
+func TestMain(m *testing.M) {
+	main := func() { os.Exit(Main()) }
+	faultfs.ServeIfChild()
+	volume.StoreSearchRoot = os.Getenv(searchRootEnv)
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
+		main()
+	}
+	if err := os.Setenv("COLUMNS", scripttest.Columns); err != nil {
+		panic(err)
+	}
+	testscript.Main(m, map[string]func(){"storebench": main})
+}
+
+// TestScripts runs testdata/script. $VOLUME is an empty directory, and $RUNS has the saved runs.
+// A script sees no JetStream store outside its work directory, so servers of other tests or of
+// the developer do not make check refuse the file system.
+func TestScripts(t *testing.T) {
+	t.Parallel()
+	testscript.Run(t, scripttest.Params(func(env *testscript.Env) error {
+		dir, runs := filepath.Join(env.WorkDir, "volume"), filepath.Join(env.WorkDir, "saved")
+		env.Setenv(searchRootEnv, env.WorkDir)
+		env.Setenv("VOLUME", dir)
+		env.Setenv("RUNS", runs)
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return err
+		}
+		return os.CopyFS(runs, os.DirFS(filepath.Join("testdata", "runs")))
+	}))
+}
+
+// executeRoot runs the command line in this process and returns its stdout.
+func executeRoot(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	var out bytes.Buffer
+	root := newRoot()
+	root.SetArgs(args)
+	root.SetOut(&out)
+	err := root.ExecuteContext(t.Context())
+	return out.String(), err
+}
+
+// tempFile writes text to a new file and returns its path.
+func tempFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func fileText(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/volumetype"
+	"storebench/results/measure"
+)
+
+func TestLimitFaults(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		size    measure.Size
+		balance int
+		want    string
+	}{
+		{"gp3", 100 << 30, 100, "iops 3000 per 256KiB after 3000; bandwidth 125MiB/s after 125MiB"},
+		{"gp2", 100 << 30, 100, "iops 3000 per 256KiB after 3000; iops 300 per 256KiB after 5400000; " +
+			"bandwidth 128MiB/s after 128MiB; bandwidth 75MiB/s after 1350000MiB"},
+		{"gp2", 100 << 30, 5, "iops 3000 per 256KiB after 3000; iops 300 per 256KiB after 5400000 from 270000; " +
+			"bandwidth 128MiB/s after 128MiB; bandwidth 75MiB/s after 1350000MiB from 67500MiB"},
+		{"gp2", 2 << 40, 0, "iops 6144 per 256KiB after 6144; bandwidth 250MiB/s after 250MiB"},
+		{"pd-standard", 100 << 30, 100, "iops 75 on read after 75; iops 150 on write after 150; bandwidth 12MiB/s after 12MiB"},
+		{"premium-ssd", 128 << 30, 0, "iops 3500 per 256KiB after 3500; iops 500 per 256KiB after 5400000 from 0; " +
+			"bandwidth 170MB/s after 170MB; bandwidth 100MB/s after 126GB from 0"},
+	} {
+		kind, err := volumetype.Find(tc.name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		limits, err := kind.At(int64(tc.size))
+		if err != nil {
+			t.Fatal(err)
+		}
+		faults, err := faultfs.ParseBlockFaults(limitFaults(limits, tc.balance)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := faultText(faults); got != tc.want {
+			t.Errorf("%s of %v, credit at %d %%:\n got %s\nwant %s", tc.name, tc.size, tc.balance, got, tc.want)
+		}
+	}
+}
+
+// TestModelsParse: each type that the help names has a model of at least one size, and what a model
+// prints can be typed.
+func TestModelsParse(t *testing.T) {
+	for _, name := range models() {
+		kind, err := volumetype.Find(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		some := false
+		for size := int64(kind.From); ; size *= 2 {
+			limits, err := kind.At(size)
+			if err != nil {
+				break
+			}
+			for balance := range 101 {
+				if _, err := faultfs.ParseBlockFaults(limitFaults(limits, balance)...); err != nil {
+					t.Fatalf("%s of %v: %v", name, measure.Size(size), err)
+				}
+			}
+			some = some || canModel(kind, limits) == nil
+		}
+		if !some {
+			t.Errorf("%s has no model in any size", name)
+		}
+	}
+	if all := strings.Join(models(), " "); !strings.Contains(all, "gp2") || strings.Contains(all, "st1") {
+		t.Errorf("models are %s", all)
+	}
+}

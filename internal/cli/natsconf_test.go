@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"storebench/internal/sys/volume"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/render"
+)
+
+// TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
+func TestPlanIsNATSConf(t *testing.T) {
+	const election, write = "term-vote.election max < 4s", "block-write.store max < 4s"
+	limits, err := withLimits(nil, []string{election, write}, []results.Step{{Probe: "term-vote"}, {Probe: "block-write"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := &results.Run{
+		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Sync: "default"}, Limits: limits},
+		Volume: volume.Facts{AvailableBytes: 100 << 30}, Slots: results.Slots{Judged: []int{64}},
+		Steps: []results.Step{
+			{Name: "storm", Probe: "term-vote", Measurements: measured("election", 1)},
+			{Name: "write", Probe: "block-write", Measurements: measured("store", 1)},
+		},
+		Plan: &results.Plan{Reserve: 5 << 30, Dimensions: []results.Dimension{
+			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Asked: 2000, Points: []results.Point{{Value: 2000, Of: "storm", Step: "storm"}}},
+			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Asked: 1000, Points: []results.Point{{Value: 1000, Of: "write", Step: "write"}}},
+		}},
+	}
+	conf := pasted(t, run)
+	if conf.JetStreamConcurrentIOs != 64 || conf.SyncInterval != 2*time.Minute || conf.SyncAlways || conf.JetStreamMaxStore != 95<<30 {
+		t.Errorf("nats-server reads %d slots, sync_interval %v (always %v), max_file_store %d", conf.JetStreamConcurrentIOs, conf.SyncInterval, conf.SyncAlways, conf.JetStreamMaxStore)
+	}
+	run.Profile.Workload.Sync = "always"
+	if conf := pasted(t, run); !conf.SyncAlways {
+		t.Error("nats-server does not read sync_interval: always")
+	}
+}
+
+// measured are three rounds with an operation of a second, at a rate a second.
+func measured(metric string, rate float64) []measure.Measurement {
+	m := measure.Measurement{Metric: metric, Unit: measure.Seconds}
+	for _, noise := range []float64{1, 1.01, .99} {
+		recorder := measure.NewRecorder(1, time.Second)
+		recorder.Shard(0).Record(time.Second, time.Second)
+		m.Rounds = append(m.Rounds, measure.Round{Elapsed: noise / rate, Distribution: recorder.Distribution()})
+	}
+	return []measure.Measurement{m}
+}
+
+// pasted is what nats-server reads of the lines for nats.conf in a text report.
+func pasted(t *testing.T, run *results.Run) *server.Options {
+	t.Helper()
+	text, err := render.Find("text")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	if err := text.Render(&out, render.NewReport(run)); err != nil {
+		t.Fatal(err)
+	}
+	_, after, found := strings.Cut(out.String(), "    jetstream {\n")
+	lines, _, closed := strings.Cut(after, "\n    }\n")
+	if !found || !closed {
+		t.Fatalf("no lines for nats.conf in\n%s", out.String())
+	}
+	file := filepath.Join(t.TempDir(), "nats.conf")
+	if err := os.WriteFile(file, []byte("jetstream {\n"+lines+"\n}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	conf, err := server.ProcessConfigFile(file)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, lines)
+	}
+	return conf
+}

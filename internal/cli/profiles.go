@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/engine"
+	"storebench/internal/nats/natsfs"
+	"storebench/profiles"
+)
+
+func newProfiles() *cobra.Command {
+	cmd := parent("profiles", "List, show and validate profiles",
+		&cobra.Command{
+			Use: "list", Short: "List the built-in profiles", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) },
+		},
+		newShowProfile(),
+		&cobra.Command{
+			Use: "validate FILE...", Short: "Check profiles without running them", Args: cobra.MinimumNArgs(1),
+			Example: "  storebench profiles validate mine.yaml",
+			RunE: func(cmd *cobra.Command, args []string) error {
+				for _, name := range args {
+					p, err := loadProfile(cmd.Context(), name)
+					if err != nil {
+						return err
+					}
+					if err := engine.Validate(p); err != nil {
+						return fmt.Errorf("%s: %w", name, err)
+					}
+					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d limits\n", name, len(p.Steps), len(p.Limits))
+				}
+				return nil
+			},
+		},
+	)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) }
+	return cmd
+}
+
+func newShowProfile() *cobra.Command {
+	f := &checkFlags{}
+	cmd := &cobra.Command{
+		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
+		Long: `Print a complete profile, including what it inherits. Workload and server flags
+replace its workload and scale the thresholds that depend on it. Save the output,
+edit it, and pass the file to --profile. For a few changes, write a file with
+"extends: raft" and only the keys that differ.`,
+		Example: `  storebench profiles show raft > mine.yaml
+  storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
+  storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			source, err := readSource(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			text, err := f.profileText(cmd, source)
+			if err != nil {
+				return err
+			}
+			_, err = cmd.OutOrStdout().Write(text)
+			return err
+		},
+	}
+	f.addWorkloadFlags(cmd)
+	f.addServerFlags(cmd)
+	return cmd
+}
+
+// profileText returns the profile as YAML, with the workload that the flags select.
+func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
+	p, err := source.Parse()
+	if err != nil {
+		return nil, asUsage(err)
+	}
+	if _, err := f.fill(cmd); err != nil {
+		return nil, err
+	}
+	written := *p
+	config, err := f.readConfig(cmd.Context())
+	if err != nil {
+		return nil, err
+	}
+	req := &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
+	if err := errors.Join(f.slotsOf(req, config), f.override(req, config)); err != nil {
+		return nil, err
+	}
+	if len(req.Slots) > 0 && req.Slots[0] != strconv.Itoa(natsfs.DefaultSlots) {
+		if p.Workload.Slots, err = strconv.Atoi(req.Slots[0]); err != nil {
+			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
+		}
+	}
+	if len(f.workload) > 0 {
+		if _, err := engine.Wish(p, f.workload); err != nil {
+			return nil, err
+		}
+	}
+	if p.Workload == written.Workload {
+		return source.Standalone()
+	}
+	if slices.Contains(profiles.Names(), p.Name) { // its version is known for another workload
+		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("What %s asks, for another workload.", written.ID())
+	}
+	return p.YAML()
+}
+
+// readProfile is the name of the work.
+const readProfile = "read-profile"
+
+// readSource is profiles.Read for what the user names. Only a file needs a worker.
+func readSource(ctx context.Context, name string) (profiles.Source, error) {
+	if slices.Contains(profiles.Names(), name) {
+		return profiles.Read(name)
+	}
+	return askOfFile(ctx, name, readProfile, profiles.Read)
+}
+
+// loadProfile returns the profile that --profile names. Only plan leaves the flag empty by
+// default, which selects its own profile.
+func (f *checkFlags) loadProfile(cmd *cobra.Command) (*profiles.Profile, error) {
+	if f.profile == "" && !cmd.Flags().Changed("profile") {
+		return profiles.ForPlan()
+	}
+	return loadProfile(cmd.Context(), f.profile)
+}
+
+func loadProfile(ctx context.Context, name string) (*profiles.Profile, error) {
+	source, err := readSource(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	p, err := source.Parse()
+	return p, asUsage(err)
+}
+
+func listProfiles(w io.Writer) error {
+	for _, name := range profiles.Names() {
+		p, err := profiles.Load(name)
+		if err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintf(w, "%-21s  %s\n", name, p.Description); err != nil {
+			return err
+		}
+	}
+	return nil
+}

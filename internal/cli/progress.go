@@ -1,0 +1,197 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/progress"
+	"github.com/jedib0t/go-pretty/v6/text"
+	"golang.org/x/term"
+
+	"storebench/internal/engine"
+	"storebench/internal/page"
+	"storebench/internal/page/html"
+)
+
+// Line limits for output that is not a terminal. With the two lines that end a run, they
+// keep stderr to ten lines.
+const (
+	maxProgressLines = 5
+	maxLines         = 8
+)
+
+// progressView shows the progress of a run on stderr: one bar on a terminal, a few lines
+// elsewhere, and only notes if quiet. Its methods must be called from one goroutine.
+type progressView struct {
+	out     *os.File
+	quiet   bool
+	bar     progress.Writer // nil if there is no bar
+	tracker *progress.Tracker
+	drawing sync.WaitGroup // the goroutines that update and draw the bar
+	ended   chan struct{}
+
+	lines, progressLines int       // printed so far
+	lastLine             time.Time // of the last progress line
+
+	mu       sync.Mutex // guards the estimate, which the bar reads every second
+	step     string     // empty while there is no estimate
+	from, to time.Time  // start of the first round and estimated end of the run
+}
+
+// newProgress begins with a message on what comes first.
+func newProgress(out *os.File, quiet bool, message string) *progressView {
+	silent.end()
+	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
+	if quiet || !page.IsScreen(out) {
+		return v
+	}
+	v.bar = progress.NewWriter()
+	v.bar.SetOutputWriter(out)
+	if width, _, err := term.GetSize(int(out.Fd())); err == nil {
+		// Of a bar on two lines one would stay at each drawing. A terminal shows ^C before it.
+		v.bar.SetTerminalWidth(width - len("^C"))
+	}
+	v.bar.SetUpdateFrequency(100 * time.Millisecond)
+	v.bar.SetAutoStop(true) // when the tracker is done
+	v.bar.SetMessageLength(44)
+	v.bar.SetStyle(progress.StyleBlocks)
+	v.bar.Style().Options.KeepTrackersTogether = true // notes stand above the bar, also at the end
+	v.bar.Style().Options.PercentIndeterminate = "    "
+	v.bar.Style().Visibility.Value = false
+	v.bar.Style().Visibility.Speed = false
+	v.bar.Style().Visibility.Time = false
+	v.bar.Style().Options.PercentFormat = "%3.0f%%"
+	v.tracker = &progress.Tracker{Message: message}
+	v.bar.AppendTracker(v.tracker)
+	barShown.Store(true)
+	v.drawing.Go(v.bar.Render)
+	v.drawing.Go(func() {
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-tick:
+				v.updateBar()
+			case <-v.ended:
+				return
+			}
+		}
+	})
+	return v
+}
+
+// waiting is closed once a worker has given no answer for a while.
+var waiting = make(chan struct{})
+
+var firstWait = sync.OnceFunc(func() { close(waiting) })
+
+// tellWaiting says what is waited for, unless a bar shows that something is under way.
+func tellWaiting(name string) {
+	firstWait()
+	if !barShown.Load() {
+		silent.end() // this says more
+		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.Visible(name))
+	}
+}
+
+// barShown says whether a bar is on the terminal.
+var barShown atomic.Bool
+
+func (v *progressView) observe(p engine.Progress) {
+	p.Step, p.Note = html.Visible(p.Step), html.Visible(p.Note) // they may quote file names and errors
+	switch {
+	case p.Note != "" && v.bar != nil:
+		v.log(p.Note)
+	case p.Note != "":
+		if !p.Incident || v.lines < maxLines {
+			v.println(p.Note)
+		}
+	case p.Rounds == 0: // no round is running
+		v.mu.Lock()
+		v.step = ""
+		v.mu.Unlock()
+		v.say("%s", p.Step)
+	default:
+		v.setEstimate(p)
+		if v.bar != nil {
+			v.updateBar()
+		} else if !v.quiet {
+			v.printProgress()
+		}
+	}
+}
+
+func (v *progressView) setEstimate(p engine.Progress) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.from.IsZero() {
+		v.from = time.Now()
+	}
+	v.step, v.to = p.Step, time.Now().Add(p.Left)
+}
+
+// status returns the elapsed fraction of the estimated run time, and a text with the time left.
+func (v *progressView) status() (fraction float64, message string) {
+	left, elapsed := max(time.Second, time.Until(v.to)), time.Since(v.from)
+	return float64(elapsed) / float64(elapsed+left), fmt.Sprintf("about %v left: %s", left.Round(time.Second), v.step)
+}
+
+func (v *progressView) updateBar() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.step == "" {
+		return
+	}
+	fraction, message := v.status()
+	v.tracker.UpdateMessage(message)
+	v.tracker.UpdateTotal(1000)
+	v.tracker.SetValue(min(990, int64(1000*fraction))) // a full bar would stop drawing
+}
+
+// printProgress prints a line at the first round, and spreads the rest evenly over the time left.
+func (v *progressView) printProgress() {
+	remaining := min(maxProgressLines-v.progressLines, maxLines-v.lines)
+	if remaining <= 0 {
+		return
+	}
+	if v.progressLines > 0 && time.Since(v.lastLine) < max(time.Second, v.to.Sub(v.lastLine)/time.Duration(remaining+1)) {
+		return
+	}
+	fraction, message := v.status()
+	v.println(fmt.Sprintf("%3.0f%%  %s", 100*fraction, message))
+	v.progressLines, v.lastLine = v.progressLines+1, time.Now()
+}
+
+func (v *progressView) println(line string) {
+	v.lines++
+	fmt.Fprintln(v.out, line)
+}
+
+// say puts a message beside the bar, if there is one.
+func (v *progressView) say(format string, args ...any) {
+	if v.bar != nil {
+		v.tracker.UpdateMessage(fmt.Sprintf(format, args...))
+	}
+}
+
+// log puts a line above the bar. A terminal that has just shown ^C has its cursor behind that.
+func (v *progressView) log(line string) {
+	v.bar.Log("%s", "\r"+text.EraseLine.Sprint()+line)
+}
+
+// end takes the bar away. Nothing is drawn afterwards: it would erase what a report or an
+// error has written by then.
+func (v *progressView) end() {
+	if v.bar == nil {
+		return
+	}
+	barShown.Store(false)
+	close(v.ended)
+	v.mu.Lock()
+	v.step = ""
+	v.mu.Unlock()
+	v.tracker.MarkAsDone()
+	v.drawing.Wait()
+	fmt.Fprint(v.out, "\r", text.EraseLine.Sprint(), text.CursorUp.Sprint(), text.EraseLine.Sprint())
+}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"storebench/results/render"
+)
+
+func newReport() *cobra.Command {
+	var out outputs
+	var limits []string
+	cmd := &cobra.Command{
+		Use:   "report [RUN]",
+		Short: "Judge and show a saved run again, on any machine",
+		Long: `Judge and show a saved run again. Nothing is measured and no volume is needed:
+everything comes from the run document. Without RUN it takes the newest saved run.`,
+		Example: `  storebench report run.json
+  storebench report run.json.zst -o json=again.json
+  storebench report run.json --threshold 'block_write.p99.9<50ms'`,
+		Args:       cobra.MaximumNArgs(1),
+		SuggestFor: []string{"show", "view", "results", "summary"},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := out.checkFailOn(); err != nil {
+				return err
+			}
+			path, err := savedRun(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			run, err := readRun(cmd.Context(), path)
+			if err != nil {
+				return err
+			}
+			if run.Profile.Limits, err = withLimits(run.Profile.Limits, limits, run.Steps); err != nil {
+				return err
+			}
+			run.Profile.Changed = run.Profile.Changed || len(limits) > 0
+			if err := out.check(cmd.Context()); err != nil {
+				return err
+			}
+			report := render.NewReport(run)
+			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+			return ending(unwritten, verdictCode(run, report.Verdict, out.failOn))
+		},
+	}
+	out.addTo(cmd, render.Names())
+	out.addDetail(cmd)
+	out.addHistogram(cmd)
+	out.addJudging(cmd, &limits)
+	return cmd
+}
+
+// addJudging adds the flags that decide how a run is judged.
+func (o *outputs) addJudging(cmd *cobra.Command, limits *[]string) {
+	o.failOns = []string{failFail, failWarn, failNever}
+	cmd.Flags().StringArrayVar(limits, "threshold", nil, "add or replace a threshold; `EXPR` is such as 'fsync.p99<10ms' or 'write_throughput>100MB/s' (repeatable)")
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "`LEVEL` that exits 3: fail, warn or never")
+}

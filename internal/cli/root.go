@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/engine"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/page/html"
+	"storebench/internal/powercut"
+	"storebench/internal/worker"
+	"storebench/profiles"
+)
+
+// newRoot builds the command line.
+func newRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:   "storebench",
+		Short: "Benchmark and qualify storage for NATS JetStream",
+		Long: `storebench runs nats-server's own filestore and Raft code against a volume. It
+reports the latency distributions of fsync, block writes, lastChecksum and
+WriteFullState, and whether the volume can sustain your JetStream workload.`,
+		Example: `  storebench check /var/lib/nats
+  storebench check /mnt/new --rate 5k --size 2KiB --streams 20
+  storebench plan /mnt/new
+  storebench doctor nats-0:8222`,
+		Version:       versions(),
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          cobra.NoArgs,
+		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	root.SetVersionTemplate("{{.Version}}")
+	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
+	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
+	cobra.EnableCommandSorting = false // the one that most people need is the first of its group
+	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
+	addGroup(root, "Something is wrong:", newDoctor(), newLogs(), newInspect(), newHeap(), newInfo())
+	addGroup(root, "Keep watch:", newMonitor())
+	addGroup(root, "Saved runs:", newReport(), newCompare())
+	addGroup(root, "For experts:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
+	root.SetHelpCommandGroupID("For experts:")
+	root.SetCompletionCommandGroupID("For experts:")
+	root.AddCommand(newWorker(), newRaftServer(), newRehearsal())
+	usageOfArgs(root)
+	normalizeDurations(root)
+	return root
+}
+
+// addGroup adds commands that are listed together, in this order.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
+}
+
+// parent is a command that only holds others.
+func parent(name, short string, commands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: name, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(commands...)
+	return cmd
+}
+
+// usageOfArgs makes every command's complaint about its arguments a usage
+// error that says where the right ones are.
+func usageOfArgs(cmd *cobra.Command) {
+	if check := cmd.Args; check != nil {
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			if err := check(cmd, args); err != nil {
+				return usagef("%w%s (see: %s --help)", err, meantCommand(cmd, args), cmd.CommandPath())
+			}
+			return nil
+		}
+	}
+	for _, sub := range cmd.Commands() {
+		usageOfArgs(sub)
+	}
+}
+
+// meantCommand names the subcommand that other tools have by that name, or that a mistyped one is nearest to.
+func meantCommand(cmd *cobra.Command, args []string) string {
+	var names []string
+	for _, sub := range cmd.Commands() {
+		if len(args) > 0 && slices.Contains(sub.SuggestFor, args[0]) {
+			return fmt.Sprintf(" (did you mean %q?)", sub.Name())
+		}
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	if len(args) == 0 || len(names) == 0 {
+		return ""
+	}
+	if !cmd.HasParent() && strings.ContainsRune(args[0], filepath.Separator) {
+		return fmt.Sprintf(" (did you mean %q?)", html.Command("check", args[0]))
+	}
+	if near := profiles.Nearest(args[0], names); near != "" {
+		return fmt.Sprintf(" (did you mean %q?)", near)
+	}
+	return ""
+}
+
+// works are what a worker can be asked for.
+var works = map[string]worker.Work{
+	engine.Work:   engine.Serve,
+	readFile:      looks(sendFile),
+	inspectStore:  looks(sendStore),
+	storeWorkload: looks(sendStoreWorkload),
+	findDocuments: looks(sendFiles),
+	readDocuments: looks(sendDocuments),
+	findNewestRun: looks(sendNewestRun),
+	findDirectory: looks(sendDirectory),
+	readProfile:   answers(profiles.Read),
+	readConfig:    answers(natsfs.ReadConfig),
+	askVersion:    looks(sendVersion),
+	followPaths:   looks(sendPaths),
+	findKind:      answers(lookAtKind),
+
+	rehearseRestart: looks(sendRehearsal),
+	powercutWrite:   looks(sendPowercut),
+	powercutVerify:  looks(sendVerified),
+	readPowercut:    answers(powercut.ReadResult),
+	findFingerprint: looks(sendFingerprint),
+}
+
+// newWorker is the hidden command that does what may hang, in a process of its own.
+func newWorker() *cobra.Command {
+	return &cobra.Command{
+		Use:       worker.Command + " WORK",
+		Hidden:    true,
+		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		ValidArgs: slices.Collect(maps.Keys(works)),
+		RunE: func(_ *cobra.Command, args []string) error {
+			return worker.Serve(works[args[0]], os.Stdin, os.Stdout)
+		},
+	}
+}

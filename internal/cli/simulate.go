@@ -1,0 +1,235 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/page/html"
+	"storebench/internal/sys/userfile"
+	"storebench/results/measure"
+)
+
+func newSimulate() *cobra.Command {
+	var faults []string
+	var model volumeModel
+	var fs string
+	size := measure.Size(1 << 30)
+	every := time.Second
+	cmd := &cobra.Command{
+		Use:   "simulate MOUNTPOINT",
+		Short: "Mount a volume with known faults, to rehearse a slow disk (Linux, root)",
+		Long: `Mount a real file system on a memory-backed disk with known faults, until Ctrl-C.
+Its reads, writes and flushes are shown on stderr. You can change the faults while it
+is mounted: each line on stdin replaces all of them (separate several with semicolons;
+an empty line removes them). The line "powercut" cuts the disk's power: kill your servers
+first (kill -9), as the cut would. MOUNTPOINT is an empty directory.
+
+Use it to see what a slow disk does to your NATS servers and your alerts. Its data is
+lost when the command ends. What is written takes memory, twice until it is flushed, and
+deleting frees none. The disk has one queue: during a slow flush, reads and writes wait.
+
+--model gives the disk what a vendor publishes for a type of volume: operations and bytes a
+second, and the burst credit. They follow from --volume-size, the size that you would buy;
+--size stays that of the disk in memory. The faults that it uses are printed. Types:
+  ` + strings.Join(models(), ", ") + `
+Latency is not in the model, since vendors publish no more than a bound. So what has too few
+operations or bytes a second here has too few on the real volume; a pass does not promise one there.
+
+Faults:
+  ` + strings.Join(faultfs.BlockForms(), "\n  "),
+		Example: `  storebench simulate /mnt/slow --fault "flush 20ms"
+  storebench simulate /mnt/slow --fs xfs --size 2GiB --fault "stall 5s every 8s" --fault "iops 500"
+  storebench simulate /mnt/slow --model gp2 --volume-size 100GiB --burst-balance 0 --fault "write 1ms"`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			modelled, about, err := model.faults(cmd)
+			if err != nil {
+				return asUsage(err)
+			}
+			parsed, err := faultfs.ParseBlockFaults(append(modelled, faults...)...)
+			if err != nil {
+				return asUsage(err)
+			}
+			config := faultfs.BlockConfig{Size: int64(size), FS: fs, Dir: ".", Faults: parsed}
+			if err := config.Check(); err != nil {
+				return asUsage(err)
+			}
+			if _, err := takeDownKilled(cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			if err := enterMountPoint(args[0]); err != nil {
+				return asUsage(err)
+			}
+			if every <= 0 {
+				return usagef("--every %v: it takes a duration above zero", every)
+			}
+			if err := faultfs.CanBlock(fs); err != nil {
+				return fmt.Errorf("a volume with faults cannot be made here: %w", err)
+			}
+			fmt.Fprint(cmd.ErrOrStderr(), about)
+			return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), every, config)
+		},
+	}
+	cmd.Flags().StringArrayVar(&faults, "fault", nil, "a fault of the disk (repeatable); the list is above")
+	model.flags(cmd)
+	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system: ext4, xfs or btrfs")
+	cmd.Flags().TextVar(&size, "size", size, "size of the disk (xfs from 300MiB, btrfs from 110MiB); only what is written takes memory, twice until it is flushed")
+	cmd.Flags().DurationVar(&every, "every", every, "how often to show reads, writes and flushes")
+	return cmd
+}
+
+// takeDownKilled takes down what killed programs have left mounted, and says so.
+func takeDownKilled(out io.Writer) (any bool, err error) {
+	were, err := faultfs.TakeDownKilled()
+	for _, dir := range were {
+		fmt.Fprintf(out, "took down the simulated volume on %s, whose processes were killed\n", html.Visible(dir))
+	}
+	return len(were) > 0, err
+}
+
+// enterMountPoint makes dir the working directory, so that the volume is mounted on what was looked
+// at, whatever others do to its path. It says why nothing can be mounted there: what lies in it would
+// be out of sight, and a server that has it open would write its next files into memory.
+func enterMountPoint(dir string) error {
+	err := userfile.Enter(dir)
+	var entries []os.DirEntry
+	if err == nil {
+		entries, err = os.ReadDir(".")
+	}
+	if err != nil {
+		return fmt.Errorf("mount point: %w (name an empty directory)", err)
+	}
+	for _, entry := range entries {
+		if entry.Name() != "lost+found" {
+			return fmt.Errorf("mount point %s is not empty, it holds %s: name an empty directory", dir, entry.Name())
+		}
+	}
+	return nil
+}
+
+// simulate keeps a volume mounted until ctx ends.
+func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Duration, config faultfs.BlockConfig) (err error) {
+	volume, err := faultfs.NewBlock(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, volume.Close()) }()
+	fmt.Fprintf(out, "%s is mounted on %s (%s); Ctrl-C ends it\n", volume.Device(), volume.Path(), faultText(config.Faults))
+	lines := make(chan string)
+	signal.Ignore(ttin)
+	go func() {
+		for ctx.Err() == nil && errors.Is(typed(ctx, in, lines), syscall.EIO) {
+			time.Sleep(time.Second)
+		}
+	}()
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	last, err := volume.Counts() // what mkfs and mount did is nobody's traffic
+	if err != nil {
+		return err
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case line := <-lines:
+			if strings.TrimSpace(line) == "powercut" {
+				if err := cutPower(ctx, volume, out); err != nil {
+					return err
+				}
+				continue
+			}
+			change(volume, out, line)
+		case <-tick.C:
+			now, err := volume.Counts()
+			if err != nil {
+				return err
+			}
+			show(out, now.Sub(last))
+			last = now
+		}
+	}
+}
+
+// ttin is SIGTTIN of Linux, where volumes can be simulated: it would stop a program in
+// the background of a terminal that reads from it. Ignored, the read fails with EIO until
+// the program is in the foreground.
+const ttin = syscall.Signal(21)
+
+// typed hands on lines until in or ctx ends.
+func typed(ctx context.Context, in io.Reader, lines chan<- string) error {
+	scan := bufio.NewScanner(in)
+	for scan.Scan() {
+		select {
+		case lines <- scan.Text():
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return scan.Err()
+}
+
+// cutPower turns the volume off and on again, unless somebody uses it. An error is that of a volume
+// that does not come back.
+func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
+	err := volume.PowerCut(ctx)
+	switch {
+	case errors.Is(err, syscall.EBUSY):
+		fmt.Fprintf(out, "not cut: %s is in use; end what uses it as the cut would, with kill -9 (fuser -vm %[1]s shows it)\n", html.Visible(volume.Path()))
+	case err != nil:
+		return fmt.Errorf("the volume did not survive the power cut: %w", err)
+	default:
+		fmt.Fprintln(out, "the power was cut, and is back: what had not been flushed is gone")
+	}
+	return nil
+}
+
+// change replaces the faults; a line with a mistake changes nothing.
+func change(volume *faultfs.Block, out io.Writer, line string) {
+	var texts []string
+	for text := range strings.SplitSeq(line, ";") {
+		if text = strings.TrimSpace(text); text != "" {
+			texts = append(texts, text)
+		}
+	}
+	faults, err := faultfs.ParseBlockFaults(texts...)
+	if err == nil {
+		err = volume.SetFaults(faults...)
+	}
+	if err != nil {
+		fmt.Fprintf(out, "unchanged: %v\n", err)
+		return
+	}
+	fmt.Fprintf(out, "now %s\n", faultText(faults))
+}
+
+func faultText(faults []faultfs.Fault) string {
+	if len(faults) == 0 {
+		return "no faults"
+	}
+	var texts []string
+	for _, f := range faults {
+		texts = append(texts, f.String())
+	}
+	return strings.Join(texts, "; ")
+}
+
+// show is one line of what passed through, or none when nothing did.
+func show(out io.Writer, c faultfs.Counts) {
+	if c == (faultfs.Counts{}) {
+		return
+	}
+	fmt.Fprintf(out, "%s  reads %d (%s)  writes %d (%s)  flushes %d  errors %d\n", time.Now().Format("15:04:05"),
+		c.Reads, measure.Size(c.ReadBytes).Human(), c.Writes, measure.Size(c.WrittenBytes).Human(), c.Flushes, c.Errors)
+}

@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// busy is a server with two streams of 30 messages of 500 bytes each, and three consumers. Its own word for everything
+// secret is the canary.
+func busy(t *testing.T) (s *server.Server, store string) {
+	t.Helper()
+	store = t.TempDir()
+	s = started(t, fmt.Sprintf(`server_name: busy
+accounts {
+  APP { jetstream: enabled, users: [ { user: app, password: %[1]s } ] }
+  EMPTY { jetstream: enabled, users: [ { user: empty, password: %[1]s } ] }
+  SYSTEM { users: [ { user: system, password: %[1]s } ] }
+}
+system_account: SYSTEM
+jetstream { store_dir: %[2]q, max_file_store: 1GB }
+`, canary, store))
+	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, name := range []string{"ORDERS", "LOGS"} {
+		stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{strings.ToLower(name)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for c := range i + 1 {
+			if _, err := stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: fmt.Sprint("C", c)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 30 {
+			if _, err := js.Publish(t.Context(), strings.ToLower(name), []byte(strings.Repeat(canary, 38)+"123456")); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return s, store
+}
+
+// refusing stands before a server's monitoring port and lets only some endpoints through.
+func refusing(t *testing.T, s *server.Server, endpoint string) string {
+	t.Helper()
+	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.MonitorAddr().String()})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/"+endpoint) {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		to.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
+}
+
+// TestWorkloadFrom checks that each source provides what it knows of the workload, that check
+// asks for the rest, and that flags take precedence. No password is printed.
+func TestWorkloadFrom(t *testing.T) {
+	defer func(before time.Duration) { presentTime = before }(presentTime)
+	presentTime = 10 * time.Millisecond
+	plain, store := busy(t)
+	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Addr()) }
+	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
+	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Addr(), canary))
+	port := plain.MonitorAddr().String()
+	const counts = " --streams 2 --consumers 3 --replicas 1 "
+	for _, test := range []struct {
+		name string
+		args []string
+		code int
+		want []string
+	}{
+		{"a port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version 2.15.3"}},
+		{"a port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
+		{"the cipher is asked for", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
+		{"the version is asked for", []string{refusing(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
+		{"jsz is refused", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"for jsz: it is refused"}},
+		{"the system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
+		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
+		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},
+		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
+		{"flags override a store", []string{store, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
+		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
+		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},
+		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
+		{"a port for clients", []string{plain.Addr().String()}, exitTool, []string{"4222 is for clients"}},
+		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			var printed strings.Builder
+			req, err := parseCheck(t, &printed, append([]string{"--rate", "100", "--workload-from"}, test.args...)...)
+			got := printed.String() + errorText(err)
+			if err == nil {
+				got += strings.Join(req.Notes, "\n")
+			}
+			if exitCode(err) != test.code || strings.Contains(got, canary) {
+				t.Errorf("exit code %d, want %d and no secret:\n%s", exitCode(err), test.code, got)
+			}
+			for _, want := range test.want {
+				if !strings.Contains(got, want) {
+					t.Errorf("%q is missing:\n%s", want, got)
+				}
+			}
+		})
+	}
+}
+
+// TestWorkloadFromSilent: a server that gives no answer is named, with what to do.
+func TestWorkloadFromSilent(t *testing.T) {
+	err := place{where: "nats-0:8222"}.failed(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
+	if !strings.Contains(err.Error(), "nats-0:8222 gives no answer in time: name another server") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,147 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/clitest"
+)
+
+// Any user can start a process named nats-server whose arguments name what doctor, running as
+// root, reads. These tests are not parallel, because doctor finds every such process.
+
+// fakeServer starts such a process.
+func fakeServer(t *testing.T, args ...string) {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "nats-server")
+	if err := os.WriteFile(program, []byte("#!/bin/sh\nread _\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(program, args...)
+	if _, err := cmd.StdinPipe(); err != nil { // its end ends the process
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+}
+
+// sparse creates a sparse file of 15 TiB that ends with end.
+func sparse(t *testing.T, name, end string) string {
+	t.Helper()
+	const size = 15 << 40
+	file, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.WriteAt([]byte(end), size-int64(len(end))); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+// TestDiscoveredLogs: a log that is a pipe or a device is not read and does not block doctor.
+func TestDiscoveredLogs(t *testing.T) {
+	dir := t.TempDir()
+	fifo, link := filepath.Join(dir, "fifo"), filepath.Join(dir, "link")
+	err := errors.Join(unix.Mkfifo(fifo, 0o600), os.Symlink(fifo, link))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pipe, err := os.OpenFile(fifo, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipe.Close()
+	if _, err := pipe.WriteString(slowLine); err != nil {
+		t.Fatal(err)
+	}
+	logs := []string{fifo, link, "/dev/zero"}
+	for _, log := range logs {
+		fakeServer(t, "-l", log)
+	}
+	o := clitest.Run(t, "doctor", "--interval", "1s", "-o", "json")
+	for _, log := range logs {
+		if !strings.Contains(o.Stdout+o.Stderr, log+`"`) { // seen through its process
+			t.Errorf("%s is not reported", log)
+		}
+	}
+	if !strings.Contains(o.Stdout+o.Stderr, volume.ErrNotRegular.Error()) {
+		t.Errorf("no reason:\n%s%s", o.Stdout, o.Stderr)
+	}
+	if err := pipe.SetReadDeadline(time.Now().Add(hangGuard)); err != nil {
+		t.Fatal(err)
+	}
+	left := make([]byte, 2*len(slowLine))
+	if n, err := pipe.Read(left); string(left[:n]) != slowLine {
+		t.Errorf("the pipe has %q, %v: somebody else read it", left[:n], err)
+	}
+}
+
+// TestDiscoveredConfigurations: a blocking kernel file as configuration does not hide another server.
+func TestDiscoveredConfigurations(t *testing.T) {
+	honest := startServer(t, "honest")
+	config := tempFile(t, "nats.conf", fmt.Sprintf("http: %q", honest))
+	for range 4 {
+		fakeServer(t, "-c", "/proc/kmsg")
+	}
+	fakeServer(t, "-c", config)
+	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
+	if !strings.Contains(o.Stdout, `"honest"`) {
+		t.Errorf("it does not find the server:\n%s%s", o.Stderr, o.Stdout)
+	}
+}
+
+// TestDiscoveredLargeLog: only the end of a discovered log is read.
+func TestDiscoveredLargeLog(t *testing.T) {
+	line := time.Now().UTC().Format("[7] 2006/01/02 15:04:05.000000") + " [ERR] JetStream failed to store a msg on stream 'APP > ORDERS': no space left on device\n"
+	fakeServer(t, "-l", sparse(t, filepath.Join(t.TempDir(), "large.log"), "\n"+line))
+	fakeServer(t, "-l", "/etc/hostname")
+	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
+	if !strings.Contains(o.Stdout, "no space left") || !strings.Contains(o.Stdout, "large.log before its last 64 MB") {
+		t.Errorf("%s%s", o.Stderr, o.Stdout)
+	}
+}
+
+// TestDiscoveredMonitors: endless responses stay within the memory limit and do not hide another server.
+func TestDiscoveredMonitors(t *testing.T) {
+	for _, answer := range []struct{ head, more string }{
+		{`{"server_name":"`, strings.Repeat("x", 1<<16)},
+		{`{"server_id":"x","account_details":[{}`, strings.Repeat(`,{"name":"x","stream_detail":[{"name":"ORDERS","cluster":{"leader":"n1"}}]}`, 1<<10)},
+		{`{"x":{"x":{}`, strings.Repeat(`,"x":{"id":"x","peers":{"a":{}}}`, 1<<10)},
+		{"goroutine 1 [syscall]:\n", strings.Repeat("github.com/nats-io/nats-server/v2/server.x", 1<<10)},
+	} {
+		endless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/healthz" {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+			for _, err := fmt.Fprint(w, answer.head); err == nil; {
+				_, err = fmt.Fprint(w, answer.more)
+			}
+		}))
+		t.Cleanup(endless.Close)
+		fakeServer(t, "-m", endless.URL[strings.LastIndex(endless.URL, ":")+1:])
+	}
+	honest := startServer(t, "honest")
+	fakeServer(t, "-m", strings.TrimPrefix(honest, "127.0.0.1:"))
+	used := runLimited(t, "doctor", "--interval", "0s")
+	t.Logf("%d MB, %v: %.2000s", used.memory>>20, used.cpu, used.output)
+	if used.memory > mostMemory || !strings.Contains(used.output, "honest") {
+		t.Errorf("used %d MB, or did not report the real server", used.memory>>20)
+	}
+}

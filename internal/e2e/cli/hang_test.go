@@ -1,0 +1,118 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+)
+
+// TestHungVolume: every command that reads from a hung volume reports the hang, or exits on
+// SIGINT. The volume hangs for longer than a command may run.
+func TestHungVolume(t *testing.T) {
+	v, store, log := coldVolume(t, "hang after 0s for 10m")
+	var all sync.WaitGroup
+	monitor := "http://" + startServer(t, "alpha")
+	for _, tt := range []struct {
+		args  []string
+		names string // the path that the report must name
+	}{
+		{[]string{"info", v.Path()}, v.Path()},
+		{[]string{"inspect", store}, store},
+		{[]string{"inspect", store, "-o", "json"}, store},
+		{[]string{"logs", log}, log},
+		{[]string{"logs", "--follow", log}, log},
+		{[]string{"doctor", "--log", log, "--monitor", monitor}, log},
+		{[]string{"doctor", "--store", store, "--monitor", monitor}, store},
+	} {
+		cmd := clitest.Command(t, "storebench", tt.args...)
+		all.Go(func() {
+			o := clitest.Finish(t, cmd)
+			if strings.Contains(o.Stdout, "not all of it could be looked at within") {
+				return // on a busy machine the overall deadline can expire before the hang timeout
+			}
+			if o.Code != exitFail || !strings.Contains(o.Stdout, tt.names) || !strings.Contains(o.Stdout, "volume-silent") {
+				t.Errorf("%q: exit code %d, want %d and a hang of %s:\n%s%s", tt.args, o.Code, exitFail, tt.names, o.Stderr, o.Stdout)
+			}
+		})
+	}
+	dir := t.TempDir()
+	for _, args := range [][]string{
+		{"inspect", store}, {"info", v.Path()}, {"logs", log}, {"logs", "--follow", log}, {"doctor", "--store", store},
+		{"report", log}, {"report"}, {"compare", log, log}, {"k8s", "collect", "--dir", store, log},
+		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
+		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
+		{"check", "--nats-config", log}, {"check", dir, "--nats-server", log}, {"check", dir, "--workload-from", store},
+	} {
+		cmd := clitest.Command(t, "storebench", args...)
+		cmd.Env = append(cmd.Env, "XDG_STATE_HOME="+store) // where report looks for the newest run
+		all.Go(func() {
+			if err := interruptAfter(cmd, "waiting for "); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if err := v.SetFaults(); err != nil {
+		t.Error(err)
+	}
+}
+
+// coldVolume returns a faulty volume with a store and a log that are not in the page cache.
+// It drops the whole page cache, so its callers are not parallel.
+func coldVolume(t *testing.T, fault string) (v *faultfs.Block, store, log string) {
+	t.Helper()
+	v = volumetest.Block(t, faultfs.BlockConfig{})
+	store, log = filepath.Join(v.Path(), "store"), filepath.Join(v.Path(), "logs", "nats.log") // executable, for --nats-server
+	stream := filepath.Join(store, "jetstream", "APP", "streams", "ORDERS")
+	err := errors.Join(os.MkdirAll(stream, 0o755), os.Mkdir(filepath.Dir(log), 0o755),
+		os.WriteFile(filepath.Join(stream, "meta.inf"), []byte(`{"name":"ORDERS"}`), 0o600), os.WriteFile(log, []byte(slowLine), 0o700))
+	if err == nil {
+		err = syncVolume(v.Path())
+	}
+	if err == nil {
+		err = v.PowerCut(t.Context()) // remounts the volume
+	}
+	if err == nil {
+		err = os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0)
+	}
+	if err == nil {
+		err = v.SetFaults(volumetest.Faults(t, fault)...)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v, store, log
+}
+
+// TestSlowVolume: a volume that takes a second for each read is not reported as hung.
+func TestSlowVolume(t *testing.T) {
+	v, _, log := coldVolume(t, "read 1s")
+	for _, args := range [][]string{{"logs", log}, {"info", v.Path()}} {
+		o := clitest.Run(t, args...)
+		if strings.Contains(o.Stdout+o.Stderr, "volume-silent") || strings.Contains(o.Stdout+o.Stderr, "no answer") {
+			t.Errorf("%q reports a hang:\n%s%s", args, o.Stderr, o.Stdout)
+		}
+	}
+	if err := v.SetFaults(); err != nil {
+		t.Error(err)
+	}
+}
+
+func syncVolume(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(d.Fd())), d.Close())
+}

@@ -1,0 +1,185 @@
+//go:build e2e && linux
+
+// Package cli tests the storebench binary as a black box, with real mounts, hangs and signals.
+package cli
+
+import (
+	"bufio"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/scripttest"
+)
+
+// The documented exit codes.
+const (
+	exitPass         = 0
+	exitTool         = 1
+	exitUsage        = 2
+	exitFail         = 3
+	exitInconclusive = 4
+	exitInterrupted  = 130
+)
+
+// repositoryRoot is relative to this package.
+const repositoryRoot = "../../.."
+
+// shortProfile measures for half a second. Scripts have it as $PROFILE.
+const shortProfile = "testdata/short.yaml"
+
+// hangGuard limits every wait for another process. It is not a measure of speed.
+const hangGuard = 2 * time.Minute
+
+// slowLine is a log line of nats-server that reports slow storage.
+const slowLine = "[7] 2026/11/22 06:31:00.123456 [WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)\n"
+
+func TestMain(m *testing.M) {
+	clitest.ServeIfChild()
+	// Most tests wait for a timeout or a measurement, not for a CPU.
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
+	testscript.Main(withProgram{m}, map[string]func(){"kubectl": kubectlMain})
+}
+
+// withProgram runs the tests with the storebench binary in PATH.
+type withProgram struct{ m *testing.M }
+
+func (w withProgram) Run() int {
+	return clitest.Main(func() int {
+		if err := os.Setenv("PATH", filepath.Dir(clitest.Path)+":"+os.Getenv("PATH")); err != nil {
+			panic(err)
+		}
+		return w.m.Run()
+	})
+}
+
+// TestScripts runs testdata/script. $VOLUME is an empty directory on a loop device. Besides the
+// commands of package scripttest there are:
+//
+//	tmpfs DIR BYTES                 mounts a tmpfs until the script ends
+//	interrupt DIR PROGRAM [ARG...]  sends SIGINT once a round runs in DIR, and expects exit code 130
+func TestScripts(t *testing.T) {
+	t.Parallel()
+	root := clitest.Target(t)
+	profile, err := filepath.Abs(shortProfile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	params := scripttest.Params(func(env *testscript.Env) error {
+		env.Setenv("PROFILE", profile)
+		dir, err := os.MkdirTemp(root, "script-")
+		env.Setenv("VOLUME", dir)
+		return err
+	})
+	params.Cmds["tmpfs"], params.Cmds["interrupt"] = cmdTmpfs, cmdInterrupt
+	testscript.Run(t, params)
+}
+
+func cmdTmpfs(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: tmpfs DIR BYTES")
+	}
+	bytes, err := strconv.ParseInt(args[1], 10, 64)
+	ts.Check(err)
+	mounted, err := faultfs.NewTmpfs(context.Background(), ts.MkAbs(args[0]), bytes)
+	ts.Check(err)
+	ts.Defer(func() { ts.Check(mounted.Close()) })
+}
+
+func cmdInterrupt(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: interrupt DIR PROGRAM [ARG...]")
+	}
+	cmd := exec.Command(args[1], args[2:]...)
+	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "XDG_STATE_HOME="+ts.Getenv("XDG_STATE_HOME"))
+	cmd.Stdout, cmd.Stderr = ts.Stdout(), ts.Stderr()
+	ts.Check(cmd.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	ts.Check(waitForRound(ts.MkAbs(args[0]), ended))
+	ts.Check(cmd.Process.Signal(os.Interrupt))
+	code, err := scripttest.ExitCode(<-ended)
+	ts.Check(err)
+	if code != exitInterrupted {
+		ts.Fatalf("exit code %d after SIGINT, want %d", code, exitInterrupted)
+	}
+}
+
+// waitForRound waits until a round has created a file in a scratch directory in dir.
+func waitForRound(dir string, ended <-chan error) error {
+	timeout := time.After(hangGuard)
+	for {
+		select {
+		case <-time.After(5 * time.Millisecond):
+		case err := <-ended:
+			return fmt.Errorf("exited before the first round: %w", err)
+		case <-timeout:
+			return fmt.Errorf("no round began within %v", hangGuard)
+		}
+		if found, err := filepath.Glob(filepath.Join(dir, "storebench-*", "*", "*")); err != nil || len(found) > 0 {
+			return err
+		}
+	}
+}
+
+// interruptAfter runs cmd, sends SIGINT once it prints text on stderr, and expects exit code 130.
+func interruptAfter(cmd *exec.Cmd, text string) error {
+	stderr, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	var printed strings.Builder
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		fmt.Fprintln(&printed, lines.Text())
+		if strings.Contains(lines.Text(), text) {
+			_ = cmd.Process.Signal(os.Interrupt)
+		}
+	}
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
+		return fmt.Errorf("%q after SIGINT: %v\n%s", cmd.Args, err, &printed)
+	}
+	return nil
+}
+
+// startServer runs a nats-server without JetStream in this process and returns the address of
+// its monitoring port.
+func startServer(t *testing.T, name string) string {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{ServerName: name, Host: "127.0.0.1", Port: -1, HTTPHost: "127.0.0.1", HTTPPort: -1, NoLog: true, NoSigs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(hangGuard) {
+		t.Fatal("the server did not start")
+	}
+	return s.MonitorAddr().String()
+}
+
+// tempFile writes text to a new file and returns its path.
+func tempFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

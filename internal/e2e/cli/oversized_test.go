@@ -1,0 +1,194 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/clitest"
+	"storebench/results"
+)
+
+const (
+	// fileSize is the uncompressed size of a test file.
+	fileSize = 64 << 20
+	// mostMemory is the memory limit for reading one.
+	mostMemory = 1 << 30
+	// mostTime is CPU time. Rejecting a file takes seconds; quadratic behavior takes hours.
+	mostTime = time.Minute
+)
+
+// resources is the outcome and resource usage of a command.
+type resources struct {
+	memory int64         // peak RSS in bytes; at least that of this process at the fork
+	cpu    time.Duration // user and system
+	output string
+	code   int
+}
+
+// runLimited runs storebench and kills it if it exceeds the memory limit.
+func runLimited(t *testing.T, args ...string) resources {
+	t.Helper()
+	var output strings.Builder
+	cmd := clitest.Command(t, "storebench", args...)
+	cmd.Stdout, cmd.Stderr = &output, &output
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	go killOverLimit(cmd.Process, ended)
+	err := cmd.Wait()
+	close(ended)
+	var exit *exec.ExitError
+	if err != nil && !errors.As(err, &exit) {
+		t.Fatal(err)
+	}
+	usage := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+	return resources{usage.Maxrss << 10, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), output.String(), cmd.ProcessState.ExitCode()}
+}
+
+// killOverLimit kills p once it is well over the memory limit.
+func killOverLimit(p *os.Process, ended <-chan struct{}) {
+	for {
+		select {
+		case <-ended:
+			return
+		case <-time.After(10 * time.Millisecond):
+		}
+		var pages, resident int64
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid))
+		_, _ = fmt.Sscan(string(text), &pages, &resident)
+		if resident*int64(os.Getpagesize()) > mostMemory+mostMemory/2 {
+			_ = p.Kill()
+		}
+	}
+}
+
+// filler marks where the repeated items go.
+const filler = "@many@"
+
+// fill writes text to a file of the given size, with repeated items in place of filler.
+func fill(t *testing.T, text, item string, size int) string {
+	t.Helper()
+	before, after, _ := strings.Cut(text, `"`+filler+`"`)
+	path := filepath.Join(t.TempDir(), "file")
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	out := bufio.NewWriterSize(file, 1<<20)
+	written, _ := out.WriteString(before)
+	for i := 0; written < size; i++ {
+		if i > 0 && !strings.HasSuffix(item, "\n") {
+			_ = out.WriteByte(',')
+		}
+		one := item
+		if strings.Contains(item, "%") {
+			one = fmt.Sprintf(item, i)
+		}
+		n, _ := out.WriteString(one)
+		written += n + 1
+	}
+	_, _ = out.WriteString(after)
+	if err := out.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// TestOversizedFiles: a file with millions of items is read or rejected within the memory and
+// CPU limits.
+func TestOversizedFiles(t *testing.T) {
+	t.Parallel()
+	run, bundle := []string{"report"}, []string{"doctor"}
+	profile, log := []string{"profiles", "show"}, []string{"logs"}
+	config := []string{"check", t.TempDir(), "--nats-config"}
+	header := fmt.Sprintf(`{"schema":%d,"tool":{"name":"storebench"},`, results.Schema)
+	const round = `{"distribution":{"count":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"bins_nanoseconds":[0,1],"slice_width_nanoseconds":100000000,"slices":[[0,0,0,1]]}}`
+	for _, tt := range []struct {
+		name string
+		args []string
+		text string // surrounds the items
+		item string // %d is its index
+		want string
+	}{
+		{"rounds", run, header + `"steps":[{"measurements":[{"rounds":["` + filler + `"]}]}]}`, round, ""},
+		{"a series", run, header + `"steps":[{"measurements":[{"rounds":[{"series":{"values":["` + filler + `"]}}]}]}]}`, `1`, "series.values they"},
+		{"incidents", run, header + `"incidents":["` + filler + `"]}`, `{"kind":"error","step":"fsync","detail":"sync: input/output error"}`, "too many incidents: "},
+		{"labels", run, header + `"labels":{"` + filler + `"}}`, `"%d":""`, "in labels they"},
+		{"servers", bundle, `{"servers":["` + filler + `"]}`, `{"before":{},"after":{}}`, "in servers they"},
+		{"streams", bundle, `{"servers":[{"before":{"jsz":{"account_details":[{"stream_detail":["` + filler + `"]}]}},"after":{}}]}`, `{}`, "stream_detail they"},
+		{"steps of a profile", profile, `{"name":"x","steps":["` + filler + `"]}`, `{}`, "over 1048576 bytes"},
+		{"settings", config, `a: ["` + filler + `"]`, `1`, "over 8 MB"},
+		{"records of a log", log, `"` + filler + `"`, "{\"pod\":\"p%[1]d\",\"log\":\"[7] 2026/11/22 06:31:08.123456 [WRN] RAFT [abc%[1]d - _meta_] Falling behind\"}\n", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			path := fill(t, tt.text, tt.item, fileSize)
+			if tt.args[0] == "doctor" {
+				path = toBundle(t, path)
+			}
+			used := runLimited(t, append(slices.Clone(tt.args), path)...)
+			t.Logf("%d MB, %v, exit code %d: %.400s", used.memory>>20, used.cpu, used.code, used.output)
+			if used.memory > mostMemory || used.cpu > mostTime || !strings.Contains(used.output, tt.want) {
+				t.Errorf("over the limits, or no %q", tt.want)
+			}
+		})
+	}
+}
+
+// TestExpansionLimits: aliases and includes cannot expand a small file without limit.
+func TestExpansionLimits(t *testing.T) {
+	dir := t.TempDir()
+	profile, config := filepath.Join(dir, "p.yaml"), filepath.Join(dir, "nats.conf")
+	parameters, step := strings.Repeat("[1],", 1000), strings.Repeat("*s,", 100_000)
+	err := errors.Join(
+		os.WriteFile(profile, []byte("name: &s ["+parameters+"]\nsteps: ["+step+"]\n"), 0o600),
+		os.WriteFile(config, []byte(strings.Repeat("include more.conf\n", 900)), 0o600),
+		os.WriteFile(filepath.Join(dir, "more.conf"), []byte(strings.Repeat("a: 1\n", 100_000)), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"p.yaml":    {"profiles", "show", profile},
+		"over 8 MB": {"check", dir, "--nats-config", config},
+	} {
+		if used := runLimited(t, args...); used.memory > mostMemory/2 || used.cpu > mostTime || !strings.Contains(used.output, want) {
+			t.Errorf("%q took %d MB and %v: %s", args, used.memory>>20, used.cpu, used.output)
+		}
+	}
+}
+
+// toBundle wraps a file in a doctor bundle.
+func toBundle(t *testing.T, seen string) string {
+	t.Helper()
+	text, err := os.ReadFile(seen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var bundle bytes.Buffer
+	out := tar.NewWriter(&bundle)
+	err = out.WriteHeader(&tar.Header{Name: "seen.json", Mode: 0o600, Size: int64(len(text))})
+	if err == nil {
+		_, err = out.Write(text)
+	}
+	if err = errors.Join(err, out.Close()); err == nil {
+		err = os.WriteFile(seen, bundle.Bytes(), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return seen
+}

@@ -1,0 +1,117 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+)
+
+// startWriter starts storebench powercut write and returns the first lines of its log.
+func startWriter(t *testing.T, dir string, lines int) (*exec.Cmd, io.ReadCloser, []byte) {
+	t.Helper()
+	cmd := clitest.Command(t, "storebench", "powercut", "write", dir)
+	cmd.Stderr = new(bytes.Buffer)
+	log, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var logged []byte
+	for scan := bufio.NewScanner(log); lines > 0; lines-- {
+		if !scan.Scan() {
+			t.Fatalf("exited after %q: %v", logged, cmd.Wait())
+		}
+		logged = append(append(logged, scan.Bytes()...), '\n')
+	}
+	return cmd, log, logged
+}
+
+// TestPowercut runs write, verify, check and clean around power cuts of a simulated disk.
+func TestPowercut(t *testing.T) {
+	t.Parallel()
+	disk := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30})
+	dir, temp := disk.Path(), t.TempDir()
+	log, result := filepath.Join(temp, "acknowledged.log"), filepath.Join(temp, "powercut.json")
+	var all []byte
+	cut := func() {
+		t.Helper()
+		cmd, _, logged := startWriter(t, dir, 100)
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		all = append(all, logged...)
+		if err := errors.Join(disk.PowerCut(t.Context()), os.WriteFile(log, all, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(code int, want string, args ...string) {
+		t.Helper()
+		o := clitest.Run(t, args...)
+		if o.Code != code || !strings.Contains(o.Stdout, want) {
+			t.Errorf("storebench %s: exit code %d, want %d and %q:\n%s%s", strings.Join(args, " "), o.Code, code, want, o.Stdout, o.Stderr)
+		}
+	}
+	cut()
+	cut()
+	expect(0, "KEPT      2 power cuts lost nothing", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	readOnly := func(flags uintptr) {
+		t.Helper()
+		if err := unix.Mount("", dir, "", unix.MS_REMOUNT|flags, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	readOnly(unix.MS_RDONLY) // as after a file system error
+	expect(1, "", "powercut", "verify", dir, log)
+	readOnly(0)
+	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
+	expect(0, "tested: 2 power cuts lost nothing, last on ", checks...)
+	expect(0, "do not count here", append([]string{"check", clitest.Target(t)}, checks[2:]...)...)
+
+	if err := disk.SetFaults(volumetest.Faults(t, "lie")...); err != nil {
+		t.Fatal(err)
+	}
+	cut()
+	if err := disk.SetFaults(); err != nil {
+		t.Fatal(err)
+	}
+	expect(3, "LOST      this volume lost acknowledged data in 1 of 3 power cuts", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	expect(3, "1 of 3 power cuts lost acknowledged data", checks[:len(checks)-2]...)
+
+	kept, err := filepath.Glob(filepath.Join(dir, "storebench-*"))
+	if err != nil || len(kept) != 2 {
+		t.Fatalf("left are %v, %v", kept, err)
+	}
+	expect(0, "it is to be kept; to remove it, name it: storebench clean "+kept[0], "clean", dir)
+	for _, path := range kept {
+		expect(0, "removed  "+path, "clean", path)
+	}
+	clitest.Empty(t, dir)
+}
+
+// TestPowercutLogBreaks: write exits with an error when the reader of its log goes away.
+func TestPowercutLogBreaks(t *testing.T) {
+	t.Parallel()
+	cmd, log, _ := startWriter(t, volumetest.Block(t, faultfs.BlockConfig{}).Path(), 3)
+	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	err := cmd.Wait()
+	if stderr := cmd.Stderr.(*bytes.Buffer).String(); cmd.ProcessState.ExitCode() != exitTool || !strings.Contains(stderr, "the log is not kept any more") {
+		t.Errorf("%v: %s", err, stderr)
+	}
+}

@@ -1,0 +1,205 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/natstest"
+	"storebench/internal/testutil/volumetest"
+)
+
+// TestQuickStart runs the README's first command on a loop device, with a shorter duration.
+func TestQuickStart(t *testing.T) {
+	t.Parallel()
+	readme, err := os.ReadFile(filepath.Join(repositoryRoot, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(string(regexp.MustCompile(`(?m)^go run .*`).Find(readme)))
+	if len(words) == 0 {
+		t.Fatal("the README has no go run command")
+	}
+	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 3 << 30}).Path()
+	cmd := clitest.Command(t, words[0], append(words[1:len(words)-1], dir, "--duration", "5s")...)
+	cmd.Dir = repositoryRoot
+	o := clitest.Finish(t, cmd)
+	// go run exits with 1 for every failure and prints the program's exit code.
+	if o.Code != exitPass && !regexp.MustCompile(`(?m)^exit status [34]$`).MatchString(o.Stderr) || !strings.Contains(o.Stdout, "Thresholds: ") {
+		t.Errorf("no verdict:\n%s%s", o.Stdout, o.Stderr)
+	}
+	clitest.Empty(t, dir)
+}
+
+// TestPlanGrowingQueue: with a 20 ms fsync one stream stores at most 50 msg/s. At 80 msg/s no
+// message of a short round exceeds the latency threshold, but the plan must not pass.
+func TestPlanGrowingQueue(t *testing.T) {
+	t.Parallel()
+	dir := volumetest.File(t, faultfs.FileConfig{Faults: volumetest.Faults(t, "flush 20ms")}).Path()
+	o := clitest.Run(t, "plan", dir, "--probe", "block-write", "--skip", "*-max",
+		"--sync", "always", "--rate", "80", "--streams", "1", "--replicas", "1", "--consumers", "0")
+	if o.Code != exitFail && o.Code != exitInconclusive {
+		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
+	clitest.Empty(t, dir)
+}
+
+const oneWriterProfile = `name: one-writer
+description: one stream with sync_interval always
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, replicas: 1, raft-groups: 1, sync: always, cipher: none, compression: none, io-semaphore: 0}
+budget: 10s
+rounds: 2
+steps:
+  - {name: write, probe: block-write, set: {mode: open, concurrency: "1"}, duration: 300ms}
+limits:
+  - {limit: block-write.store max < 60ms, title: Storing a message, level: fail, why: publishers wait}
+`
+
+// TestPlanOnSlowVolume: with a 10 ms fsync per message, the capacity is at most about 100 msg/s.
+func TestPlanOnSlowVolume(t *testing.T) {
+	t.Parallel()
+	dir := volumetest.File(t, faultfs.FileConfig{Faults: volumetest.Faults(t, "flush 10ms")}).Path()
+	doc := filepath.Join(t.TempDir(), "plan.json")
+	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "one-writer.yaml", oneWriterProfile),
+		"--dimension", "rate", "--duration", "10s", "-o", "text", "-o", "json="+doc)
+	findings := clitest.Document(t, doc).Verdict.Findings
+	if f := findings[len(findings)-1]; !f.Planned() || f.Observed != nil && *f.Observed > 130 {
+		t.Errorf("%+v\n%s%s", f, o.Stdout, o.Stderr)
+	}
+	clitest.Empty(t, dir)
+}
+
+const restartProfile = `name: restarts
+description: restarts of a server
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 2, consumers: 0, raft-groups: 2, sync: default, cipher: none, compression: none}
+budget: 10s
+rounds: 2
+steps:
+  - {name: recovery, probe: recovery, set: {state: clean, cache: cold}, duration: 10ms}
+limits:
+  - {limit: recovery.restart max < 10s, title: Restart, level: fail, why: the quorum counts as lost}
+`
+
+// TestPlanLargeStore: a store that would fill the volume is extrapolated from smaller ones.
+func TestPlanLargeStore(t *testing.T) {
+	t.Parallel()
+	const size = 512 << 20
+	dir := volumetest.Block(t, faultfs.BlockConfig{Size: size}).Path()
+	profile, doc := tempFile(t, "restarts.yaml", restartProfile), filepath.Join(t.TempDir(), "plan.json")
+	o := clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "400MiB", "-o", "text", "-o", "json="+doc)
+	if e := clitest.Document(t, doc).Extrapolated; e == nil || len(e.Points) != 3 || e.Points[2].Value > size/4 {
+		t.Errorf("%+v\n%s%s", e, o.Stdout, o.Stderr)
+	}
+	clitest.RequireCode(t, clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "1GiB"), exitUsage)
+	clitest.Empty(t, dir)
+}
+
+const soakProfile = `name: short-soak
+description: small durable writes in short rounds
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, raft-groups: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
+budget: 4m
+steady: true
+rounds: 30
+steps:
+  - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
+limits:
+  - {limit: fsync.fdatasync max < 10s, title: Max fsync latency, level: fail, why: every write waits}
+`
+
+// TestSoakInterrupted: an interrupted soak evaluates the rounds that it completed.
+func TestSoakInterrupted(t *testing.T) {
+	t.Parallel()
+	dir, doc := clitest.Target(t), filepath.Join(t.TempDir(), "run.json")
+	cmd := clitest.Command(t, "storebench", "check", dir, "--profile", tempFile(t, "soak.yaml", soakProfile), "-o", "json="+doc)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	clitest.WaitFor(t, "the third round", hangGuard, func() bool {
+		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "fsync-*[3-9]"))
+		return len(rounds) > 0
+	})
+	if err := cmd.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
+		t.Errorf("%v, want exit code %d", err, exitInterrupted)
+	}
+	if f := clitest.Document(t, doc).Finding(t, "fsync.fdatasync max", "fsync"); f.Observed == nil {
+		t.Errorf("not evaluated: %+v", f)
+	}
+	clitest.Empty(t, dir)
+}
+
+// TestLocalServer runs beside a real nats-server process. It is not parallel, because doctor and
+// check find every server on the machine.
+func TestLocalServer(t *testing.T) {
+	volume := clitest.Target(t)
+	store, dir := filepath.Join(volume, "deep", "below", "the", "mount"), filepath.Join(volume, "other")
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	client, monitor := freeAddress(t), freeAddress(t)
+	config := fmt.Sprintf("listen: %q\nhttp: %q\njetstream { store_dir: %q, max_file_store: 1GB, sync_interval: always, max_concurrent_io: 64 }\n", client, monitor, store)
+	cmd := exec.Command(natstest.Program(t), "-c", tempFile(t, "nats.conf", config))
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+	nc, err := nats.Connect(client, nats.RetryOnFailedConnect(true), nats.ReconnectWait(50*time.Millisecond), nats.MaxReconnects(-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.WaitFor(t, "a stream", hangGuard, func() bool {
+		_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S"})
+		return err == nil
+	})
+	if _, err := js.Publish(t.Context(), "S", make([]byte, 500)); err != nil {
+		t.Fatal(err)
+	}
+
+	// --workload-from completes the monitoring port's answer from the process and its store. Then
+	// check refuses the volume: the store is too deep for the directory search, but it is open.
+	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500")
+	clitest.RequireCode(t, o, exitTool)
+	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version 2.15.3 --io-semaphore 64", "has it open"}
+	if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(o.Stderr, text) }) {
+		t.Errorf("want %q in:\n%s", want, o.Stderr)
+	}
+	clitest.Empty(t, dir)
+
+	o = clitest.Run(t, "check", dir, "--allow-live", "--profile", shortProfile)
+	if o.Code == exitTool || o.Code == exitUsage || !strings.Contains(o.Stderr, "live JetStream data") {
+		t.Errorf("--allow-live: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
+	clitest.Empty(t, dir)
+}
+
+// freeAddress returns a local address that was unused a moment ago.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}

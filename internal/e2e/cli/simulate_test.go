@@ -1,0 +1,202 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+)
+
+// TestSimulate mounts a volume, changes its faults through stdin, and unmounts it with SIGINT.
+func TestSimulate(t *testing.T) {
+	t.Parallel()
+	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	temp := t.TempDir()
+	dir := filepath.Join(temp, "slow")
+	if err := os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cmd := clitest.Command(t, "storebench", "simulate", dir, "--model", "gp2", "--volume-size", "16GiB", "--fault", "flush 1ms", "--every", "1h")
+	cmd.Env = append(cmd.Env, "TMPDIR="+temp)
+	typed, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stderr, err := cmd.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(stderr)
+	expect := func(want string) {
+		t.Helper()
+		for lines.Scan() {
+			if strings.Contains(lines.Text(), want) {
+				return
+			}
+		}
+		t.Fatalf("exited without printing %q", want)
+	}
+	send := func(line string) {
+		t.Helper()
+		if _, err := fmt.Fprintln(typed, line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect("AWS EBS gp2, bought with 16GiB: ")
+	expect("is mounted on " + dir + " (iops 3000 per 256KiB after 3000; iops 100 per 256KiB after 5400000; " +
+		"bandwidth 128MiB/s after 128MiB; bandwidth 25MiB/s after 1350000MiB; flush 1ms)")
+	send("flush 20ms")
+	expect("now flush 20ms")
+	for _, mistake := range []string{"flsuh 1ms", "flush 1ms; readonly"} {
+		send(mistake)
+		expect("unchanged: ")
+	}
+	began := time.Now()
+	if err := writeSync(filepath.Join(dir, "file")); err != nil {
+		t.Error(err)
+	}
+	if took := time.Since(began); took < 20*time.Millisecond {
+		t.Errorf("a write with fsync took %v: the faults are gone", took)
+	}
+	send("")
+	expect("now no faults")
+
+	file, err := os.Open(filepath.Join(dir, "file"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	send("powercut")
+	expect("not cut: " + dir + " is in use")
+	if err := errors.Join(file.Close(), os.WriteFile(filepath.Join(dir, "unsynced"), []byte("a message"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	send("powercut")
+	expect("the power was cut, and is back")
+	if _, err := os.Stat(filepath.Join(dir, "file")); err != nil {
+		t.Errorf("what was synced: %v", err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "unsynced")); err == nil {
+		t.Error("what was never synced is there")
+	}
+
+	if err := cmd.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	for lines.Scan() {
+	}
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("after Ctrl-C: %v", err)
+	}
+	if err := errors.Join(volumetest.Leftovers(temp), processesOf(temp)); err != nil {
+		t.Errorf("left behind: %v", err)
+	}
+	if left, err := filepath.Glob(filepath.Join(temp, "*")); err != nil || len(left) != 1 {
+		t.Errorf("left in the temporary directory: %v, %v", left, err)
+	}
+	clitest.Empty(t, dir)
+}
+
+// attackingMkfs is a mkfs that first runs the attack in $SWAP.
+const attackingMkfs = `#!/bin/sh
+sh -c "$SWAP" && exec "$MKFS" "$@"
+`
+
+// TestSimulateSymlinkAttack: a user who controls the path of the mount point cannot redirect the
+// mount, make it stay, or have another one unmounted.
+func TestSimulateSymlinkAttack(t *testing.T) {
+	t.Parallel()
+	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	mkfs, err := exec.LookPath("mkfs.ext4")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const point, above = "mv u/slow u/s && ln -s $PWD/victim/slow u/slow", "mv u w && ln -s victim u"
+	for _, tc := range []struct{ name, before, meanwhile, mounted string }{
+		{"link from the start", point, "", ""},
+		{"link above from the start", above, "", ""},
+		{"mount point while the disk is made", "", point, ""},
+		{"directory above while the disk is made", "", above, ""},
+		{"directory above of a mounted volume", "", "", above + " && mount -t tmpfs theirs victim/slow"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			temp := t.TempDir()
+			do := func(script string) {
+				t.Helper()
+				cmd := exec.Command("sh", "-c", script)
+				cmd.Dir = temp
+				if out, err := cmd.CombinedOutput(); err != nil {
+					t.Errorf("%s: %v: %s", script, err, out)
+				}
+			}
+			do("mkdir -p u/slow u/tmp victim/slow victim/tmp bin && chown 4242 . u u/slow")
+			t.Cleanup(func() { do("while umount victim/slow; do :; done 2>/dev/null") })
+			if err := os.WriteFile(filepath.Join(temp, "bin/mkfs.ext4"), []byte(attackingMkfs), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			do(tc.before)
+			cmd := clitest.Command(t, "storebench", "simulate", filepath.Join(temp, "u/slow"), "--size", "64MiB")
+			cmd.Env = append(cmd.Env, "TMPDIR="+filepath.Join(temp, "u/tmp"), "PATH="+filepath.Join(temp, "bin")+":"+os.Getenv("PATH"),
+				"MKFS="+mkfs, "SWAP=cd "+temp+"; "+cmp.Or(tc.meanwhile, ":"))
+			stderr, err := cmd.StderrPipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			first, _ := bufio.NewReader(stderr).ReadString('\n')
+			if mounted := strings.Contains(first, "is mounted on"); mounted != (tc.before == "") {
+				t.Errorf("it says %q", first)
+			}
+			if err := volumetest.Leftovers(filepath.Join(temp, "victim")); err != nil {
+				t.Errorf("in a directory that was not named: %v", err)
+			}
+			do(tc.mounted)
+			_ = cmd.Process.Signal(os.Interrupt) // it may have ended
+			_ = cmd.Wait()
+			if tc.mounted != "" {
+				do("umount victim/slow") // theirs is still there
+			}
+			if err := volumetest.Leftovers(temp); err != nil {
+				t.Errorf("left behind: %v", err)
+			}
+		})
+	}
+}
+
+func writeSync(path string) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString("a message")
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// processesOf looks for processes with that temporary directory.
+func processesOf(temp string) error {
+	found, err := filepath.Glob("/proc/[0-9]*/environ")
+	errs := []error{err}
+	for _, path := range found {
+		if variables, _ := os.ReadFile(path); bytes.Contains(variables, []byte("TMPDIR="+temp+"\x00")) {
+			errs = append(errs, fmt.Errorf("process %s", filepath.Base(filepath.Dir(path))))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,179 @@
+//go:build e2e && linux
+
+// Package cluster tests the storebench binary with real Raft groups: verdicts on slow
+// volumes, servers that die, and cleanup after signals.
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+)
+
+func TestMain(m *testing.M) { os.Exit(clitest.Main(m.Run)) }
+
+// hangTimeout guards against waiting for something that never happens.
+const hangTimeout = 2 * time.Minute
+
+// ackThreshold is the threshold of the tests that are not about a verdict.
+const ackThreshold = "raft-propose.ack max < 2s"
+
+// proposeStep returns a profile step that publishes to a cluster for the given time.
+func proposeStep(duration string) string {
+	return `
+  - name: raft-propose
+    probe: raft-propose
+    set: {mode: open, place: leader}
+    warmup: 200ms
+    duration: ` + duration
+}
+
+// writeProfile writes a profile with a light workload and returns its path.
+func writeProfile(t *testing.T, steps string, thresholds ...string) string {
+	t.Helper()
+	text := `name: cluster
+description: Raft steps only
+budget: 4m
+rounds: 1
+workload:
+  messages-per-second: 100
+  message-size: 1KiB
+  streams: 2
+  consumers: 4
+  raft-groups: 10
+  sync: default
+  cipher: none
+  compression: none
+steps:` + steps + "\nlimits:\n"
+	for _, threshold := range thresholds {
+		text += fmt.Sprintf("  - limit: %s\n    level: fail\n    why: test\n", threshold)
+	}
+	path := filepath.Join(t.TempDir(), "cluster.yaml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// target is where a test's runs write: a volume, and a tmpfs directory for the other servers.
+type target struct{ dir, memory string }
+
+// newTarget returns an empty target. When the test ends, it must be empty again and all
+// processes of the test must have exited.
+func newTarget(t *testing.T, faults ...string) target {
+	t.Helper()
+	volume := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: volumetest.Faults(t, faults...)})
+	memory, err := os.MkdirTemp("/dev/shm", "storebench-e2e-")
+	volumetest.Need(t, "/dev/shm", err)
+	t.Cleanup(func() {
+		if err := os.RemoveAll(memory); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(func() {
+		waitForExit(t)
+		clitest.Empty(t, volume.Path())
+		clitest.Empty(t, memory)
+	})
+	return target{volume.Path(), memory}
+}
+
+// check returns the arguments of a check of the target.
+func (g target) check(profile string, more ...string) []string {
+	return append([]string{"check", g.dir, "--memory-dir", g.memory, "--profile", profile}, more...)
+}
+
+// storesMessages reports whether a server on the volume has a message block.
+func (g target) storesMessages() bool {
+	return exists(g.dir, "storebench-*", "*", "server-0", "jetstream", natscluster.Account, "streams", "*", "msgs", "*.blk")
+}
+
+func exists(pattern ...string) bool {
+	found, err := filepath.Glob(filepath.Join(pattern...))
+	return err == nil && len(found) > 0
+}
+
+// run runs storebench and returns its output and result file.
+func run(t *testing.T, args ...string) (clitest.Outcome, clitest.Judged) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "run.json")
+	o := clitest.Run(t, append(slices.Clip(args), "-o", "text", "-o", "json="+path)...)
+	t.Logf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	return o, clitest.Document(t, path)
+}
+
+// start starts storebench in its own process group, as a shell does, and waits until
+// ready returns true.
+func start(t *testing.T, ready func() bool, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := clitest.Command(t, clitest.Path, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Stderr = t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // if the test failed before it waited
+	clitest.WaitFor(t, "storebench "+args[0]+" to start its work", hangTimeout, ready)
+	return cmd
+}
+
+// wait returns the exit code of a started command.
+func wait(cmd *exec.Cmd) int {
+	_ = cmd.Wait() // the exit code tells the error
+	return cmd.ProcessState.ExitCode()
+}
+
+func waitForExit(t *testing.T) {
+	t.Helper()
+	clitest.WaitFor(t, "all processes to exit", hangTimeout, func() bool { return len(processes(t)) == 0 })
+}
+
+// processes returns the live processes that descend from the test's commands.
+func processes(t *testing.T) (pids []int) {
+	t.Helper()
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil && slices.Contains(procFields(pid, "environ"), clitest.Mark(t)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// servers returns the test's nats-server processes.
+func servers(t *testing.T) []int {
+	t.Helper()
+	return slices.DeleteFunc(processes(t), func(pid int) bool { return !slices.Contains(procFields(pid, "cmdline"), natscluster.Command) })
+}
+
+// procFields splits a NUL-separated file of a process. It is empty once the process has exited.
+func procFields(pid int, name string) []string {
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name))
+	return strings.Split(string(bytes.TrimSuffix(data, []byte{0})), "\x00")
+}
+
+// requireContains checks that text contains each part, ignoring line wrapping.
+func requireContains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(strings.Join(strings.Fields(text), " "), part) {
+			t.Errorf("missing %q in:\n%s", part, text)
+		}
+	}
+}

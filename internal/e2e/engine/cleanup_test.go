@@ -1,0 +1,149 @@
+//go:build e2e && linux
+
+package engine_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+	"storebench/results"
+)
+
+// After kill -9, a worker that is stuck in fsync keeps the scratch directory locked. The
+// directory is removed once the fsync returns.
+func TestKilledRun(t *testing.T) {
+	t.Parallel()
+	v := fuse(t)
+	run := startCheck(t, v.Path(), "--profile", profile(t, "probe: fsync, duration: 2m"))
+	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(v.Path()))
+	scratch := waitForFile(t, v.Path(), "storebench-*")
+	must(t, v.SetFaults(volumetest.Faults(t, "fsync 5m")...))
+	var last faultfs.Counts
+	since := time.Now()
+	clitest.WaitFor(t, "a worker stuck in fsync", guard, func() bool {
+		counts, err := v.Counts()
+		must(t, err)
+		if counts.Writes != last.Writes {
+			last, since = counts, time.Now()
+		}
+		return time.Since(since) > 3*time.Second
+	})
+	must(t, run.cmd.Process.Kill())
+	run.wait()
+
+	expect(t, runCheck(t, v.Path(), "--profile", profile(t, shortFsync)).Outcome, 1, "still waits for the disk")
+	expect(t, clitest.Run(t, "clean", v.Path()), 1, "kept")
+	if _, err := os.Stat(scratch); err != nil {
+		t.Errorf("a locked scratch directory was removed: %v", err)
+	}
+	must(t, v.SetFaults())
+	waitForCleanup(t, v.Path())
+}
+
+func TestInterruptKeepsMeasurements(t *testing.T) {
+	dir := clitest.Target(t)
+	run := startCheck(t, dir, "--profile", profile(t, repeatedFsync))
+	waitForFile(t, dir, "storebench-*", "step0-[1-9]*") // any round but the first
+	must(t, run.cmd.Process.Signal(os.Interrupt))
+	expect(t, run.wait().Outcome, 130)
+	if r := run.result(); len(r.Measured()) == 0 || !r.Interrupted || r.Verdict.Status == results.Pass {
+		t.Errorf("%d steps were measured, interrupted %v, verdict %v", len(r.Measured()), r.Interrupted, r.Verdict.Status)
+	}
+	waitForCleanup(t, dir)
+}
+
+// abandonScratch creates a scratch directory as a killed run leaves it.
+func abandonScratch(t *testing.T, dir string) string {
+	t.Helper()
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "dead"})
+	must(t, err)
+	must(t, s.Release())
+	return s.Path
+}
+
+// Leftovers are removed even if they have filled the volume. A volume that others filled is refused.
+func TestVolumeFullOfLeftovers(t *testing.T) {
+	dir, short := t.TempDir(), profile(t, shortFsync)
+	volumetest.Need(t, "root", unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=256"))
+	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+	fill := func(dir string) {
+		for i := 0; ; i++ {
+			err := os.WriteFile(filepath.Join(dir, strconv.Itoa(i)), nil, 0o600)
+			if errors.Is(err, unix.ENOSPC) {
+				return
+			}
+			must(t, err)
+		}
+	}
+	fill(abandonScratch(t, dir))
+	expect(t, clitest.Run(t, "clean", dir), 0)
+	clitest.Empty(t, dir)
+
+	fill(abandonScratch(t, dir))
+	runCheck(t, dir, "--profile", short).requireCompleted()
+	clitest.Empty(t, dir)
+
+	fill(dir)
+	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "one more file")
+}
+
+// A run counts the space that another run on the volume has claimed, and stops when someone
+// else uses up the reserve.
+func TestReserve(t *testing.T) {
+	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 256 << 20, Dir: t.TempDir()}).Path()
+	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
+	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
+	large := profile(t, "probe: fsync, duration: 2m, set: {max-bytes: 130MiB, writes-per-second: 10}")
+	first := startCheck(t, a, "--profile", large)
+	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(a))
+	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
+	expect(t, runCheck(t, b, "--profile", large).Outcome, 1, id)
+	clitest.Empty(t, b)
+
+	free, err := volume.FreeSpace(root)
+	must(t, err)
+	filler, err := os.Create(filepath.Join(root, "filler"))
+	must(t, err)
+	defer filler.Close()
+	must(t, unix.Fallocate(int(filler.Fd()), 0, 0, free.Bytes-4<<20))
+	if in := first.wait().incident(results.Full); first.Code == 0 || !strings.Contains(in.Detail, "reserve") {
+		t.Errorf("exit code %d after %q", first.Code, in.Detail)
+	}
+	waitForCleanup(t, a)
+}
+
+func TestStoreTooLarge(t *testing.T) {
+	dir := clitest.Target(t)
+	expect(t, runCheck(t, dir, "--probe", "recovery", "--set", "recovery.store-size=900TB").Outcome, 2, "does not fit on")
+	clitest.Empty(t, dir)
+}
+
+// --precondition writes the scratch area once before the rounds.
+func TestPrecondition(t *testing.T) {
+	const area = 64 << 20
+	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
+	slow := profile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 64MiB, writes-per-second: 10}")
+	written := func(flag string) uint64 {
+		before, err := v.Counts()
+		must(t, err)
+		runCheck(t, v.Path(), "--profile", slow, flag).requireCompleted()
+		after, err := v.Counts()
+		must(t, err)
+		clitest.Empty(t, v.Path())
+		return after.Sub(before).WrittenBytes
+	}
+	if without, with := written("--precondition=false"), written("--precondition"); without > area/2 || with < area {
+		t.Errorf("%d bytes were written without the flag and %d with it; the area has %d", without, with, area)
+	}
+}

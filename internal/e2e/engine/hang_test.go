@@ -1,0 +1,176 @@
+//go:build e2e && linux
+
+package engine_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/sys/linux"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+	"storebench/results"
+)
+
+// A volume that hangs during a round fails, and does not affect a run on its parent directory.
+func TestHangDuringRound(t *testing.T) {
+	t.Parallel()
+	parent := clitest.Target(t)
+	mountPoint := filepath.Join(parent, "hung")
+	must(t, os.Mkdir(mountPoint, 0o755))
+	v := volumetest.File(t, faultfs.FileConfig{Dir: mountPoint})
+	run := startCheck(t, v.Path(), "--profile", profile(t, repeatedFsync))
+	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(v.Path()))
+	resume := hang(t, v)
+
+	expect(t, clitest.Run(t, "clean", parent), 0)
+	runCheck(t, parent, "--profile", profile(t, shortFsync)).requireCompleted()
+
+	expect(t, run.wait().Outcome, 3, "I/O hang", "storebench clean")
+	resume()
+	waitForCleanup(t, v.Path())
+}
+
+func TestHungFromTheStart(t *testing.T) {
+	t.Parallel()
+	v := fuse(t)
+	hang(t, v)
+	run := startCheck(t, v.Path(), "--profile", "quick", "--duration", "8s")
+	expect(t, clitest.Run(t, "clean", v.Path()), 1, v.Path()+": no answer within 10s")
+	expect(t, run.wait().Outcome, 3, "I/O hang")
+	if !strings.Contains(run.Stdout, v.Path()) {
+		t.Error("the report does not name the volume")
+	}
+}
+
+// A hung target fails the check. A hung memory directory says nothing about the volume.
+func TestHungPeerDirectory(t *testing.T) {
+	t.Parallel()
+	v := fuse(t)
+	hang(t, v)
+	target := startCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--target", v.Path())
+	memory := startCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--memory-dir", v.Path())
+	expect(t, target.wait().Outcome, 3, "the target "+v.Path())
+	expect(t, memory.wait().Outcome, 1, "--memory-dir")
+}
+
+// A target that hangs later does not prevent the cleanup of the other directories.
+func TestTargetHangsLater(t *testing.T) {
+	t.Parallel()
+	dir, memory, target := clitest.Target(t), clitest.Target(t), fuse(t)
+	run := startCheck(t, dir, "--profile", profile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
+	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(dir))
+	resume := hang(t, target)
+	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
+	waitForCleanup(t, dir)
+	waitForCleanup(t, memory)
+	resume()
+	waitForCleanup(t, target.Path())
+}
+
+// Preconditioning may take longer than the hang timeout as long as it makes progress.
+func TestPreconditionTimeout(t *testing.T) {
+	t.Parallel()
+	flags := []string{"--profile", profile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 32MiB}"), "--precondition"}
+	slow, hung := fuse(t, "fsync 3s"), fuse(t, "fsync 3s")
+	slowRun, hungRun := startCheck(t, slow.Path(), flags...), startCheck(t, hung.Path(), flags...)
+	waitForFile(t, hung.Path(), "storebench-*", "precondition")
+	resume := hang(t, hung)
+	expect(t, hungRun.wait().Outcome, 3, "I/O hang", "preconditioning")
+	resume()
+	must(t, hung.SetFaults())
+	waitForCleanup(t, hung.Path())
+
+	slowRun.wait().requireCompleted()
+	waitForCleanup(t, slow.Path())
+}
+
+// A round that the budget cuts short is not blamed on a volume that responds.
+func TestBudgetEnds(t *testing.T) {
+	t.Parallel()
+	server := filepath.Join(t.TempDir(), "server")
+	must(t, os.WriteFile(server, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo nats-server: v2.15.3\nexec sleep 60\n"), 0o700))
+	run := runCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "15s")
+	expect(t, run.Outcome, 4)
+	if strings.Contains(run.Stdout, "I/O hang") {
+		t.Error("the report blames the volume")
+	}
+}
+
+// freeze blocks all writes to a file system until thaw is called or the test ends.
+func freeze(t *testing.T, dir string) (thaw func()) {
+	const fifreeze, fithaw = 0xc0045877, 0xc0045878 // include/uapi/linux/fs.h
+	f, err := os.Open(dir)
+	must(t, err)
+	thaw = func() { _ = unix.IoctlSetInt(int(f.Fd()), fithaw, 0) } // it may be thawed already
+	t.Cleanup(func() { thaw(); _ = f.Close() })
+	must(t, unix.IoctlSetInt(int(f.Fd()), fifreeze, 0))
+	return thaw
+}
+
+// A file system that stays frozen fails and is named as the cause. One that thaws after seconds does not pass.
+func TestFrozen(t *testing.T) {
+	t.Parallel()
+	_, err := os.Stat("/proc/self/wchan")
+	volumetest.Need(t, "wait channels in /proc", err)
+	dir, short := clitest.Target(t), profile(t, shortFsync)
+	thaw := freeze(t, dir)
+	run := runCheck(t, dir, "--profile", short)
+	thaw()
+	expect(t, run.Outcome, 3, "frozen")
+	if !run.incident(results.Stalled).Frozen || strings.Contains(run.Stdout, "0 B available") {
+		t.Error("the freeze is not recorded, or the volume is reported as full")
+	}
+
+	blocked := func() bool {
+		all, _ := linux.Running.Processes()
+		return slices.ContainsFunc(all, linux.Running.Frozen)
+	}
+	clitest.WaitFor(t, "the exit of the abandoned worker", guard, func() bool { return !blocked() })
+	thaw = freeze(t, dir)
+	run = startCheck(t, dir, "--profile", short)
+	clitest.WaitFor(t, "a blocked worker", guard, blocked)
+	time.Sleep(2 * time.Second)
+	thaw()
+	if in := run.wait().incident(results.Waited); run.Code == 0 {
+		t.Errorf("the check passed despite %q", in.Detail)
+	}
+}
+
+func TestOutputOnHungVolume(t *testing.T) {
+	t.Parallel()
+	v := fuse(t)
+	resume := hang(t, v)
+	json := startCheck(t, t.TempDir(), "--profile", "quick", "-o", "json="+filepath.Join(v.Path(), "run.json"))
+	text := startCheck(t, t.TempDir(), "--profile", "quick", "-o", "text="+filepath.Join(v.Path(), "run.txt"))
+	expect(t, json.wait().Outcome, 2, "did not answer")
+	expect(t, text.wait().Outcome, 2, "did not answer")
+	resume()
+	waitForCleanup(t, v.Path())
+}
+
+// Saving waits for a slow volume and gives up on a hung one. An unsaved pass exits 1;
+// other verdicts keep their exit code.
+func TestOutputOnSlowVolume(t *testing.T) {
+	t.Parallel()
+	run := runCheck(t, clitest.Target(t), "--profile", profile(t, shortFsync))
+	v := volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20})
+	save := func(file, fault string) clitest.Outcome {
+		faults, err := faultfs.ParseBlockFaults(fault)
+		must(t, err)
+		must(t, v.SetFaults(faults...))
+		defer func() { must(t, v.SetFaults()) }()
+		return clitest.Run(t, "report", run.file, "-o", "json="+file)
+	}
+	slow, hung := filepath.Join(v.Path(), "slow.json"), filepath.Join(v.Path(), "hung.json")
+	expect(t, save(slow, "flush 4s"), run.Code, "waiting for the volume of "+slow)
+	expect(t, clitest.Run(t, "report", slow), run.Code)
+	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": no answer within 10s, so the file is not saved")
+}

@@ -1,0 +1,152 @@
+//go:build e2e && linux
+
+package engine_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/host"
+	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/clitest"
+)
+
+// info is the part of the JSON output of storebench info that these tests read.
+type info struct {
+	Hints   []struct{ Name, What string } `json:"findings"`
+	Volume  volume.Facts
+	Machine host.Facts
+}
+
+func parseInfo(t *testing.T, text string) (e info) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(text), &e); err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	return e
+}
+
+func (e info) hint(name string) string {
+	for _, h := range e.Hints {
+		if h.Name == name {
+			return h.What
+		}
+	}
+	return ""
+}
+
+// info describes a real nats-server without revealing the secrets in its command line,
+// environment and configuration.
+func TestInfoHidesSecrets(t *testing.T) {
+	dir := t.TempDir()
+	program, err := os.Executable()
+	must(t, err)
+	config := filepath.Join(dir, "nats.conf")
+	text := fmt.Sprintf(`
+		listen: "127.0.0.1:-1", ports_file_dir: %q
+		accounts { A { users: [ { user: canary-user, password: canary-password } ] } }
+		jetstream { store_dir: %q, key: canary-key, max_file_store: 900T, max_concurrent_io: 8 }
+		leafnodes { remotes: [ { url: "nats://canary-leaf:canary-secret@127.0.0.1:1", account: A } ] }`, dir, filepath.Join(dir, "store"))
+	must(t, os.WriteFile(config, []byte(text), 0o600))
+	server := startNamed(t, program, "--config", config, "--name", "canary-name")
+	// A test binary has no module versions in its build information; storebench has.
+	versioned := startNamed(t, clitest.Path, natscluster.Command)
+	clitest.WaitFor(t, "the server's ports", guard, func() bool {
+		ports, err := filepath.Glob(filepath.Join(dir, "*.ports"))
+		return err == nil && len(ports) > 0
+	})
+
+	document, page := filepath.Join(dir, "facts.json"), filepath.Join(dir, "facts.html")
+	o := clitest.Run(t, "info", dir, "--verbose", "-o", "text", "-o", "json="+document, "-o", "html="+page, "-o", "markdown="+page+".md")
+	all := o.Stdout + o.Stderr
+	for _, file := range []string{document, page, page + ".md"} {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, all)
+		}
+		all += string(data)
+		if file == document {
+			e := parseInfo(t, string(data))
+			s := e.server(t, server)
+			if s.StoreDir != filepath.Join(dir, "store") || s.Slots != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
+				t.Errorf("%+v", s)
+			}
+			if e.hint("few-slots") == "" || e.hint("max-file-store") == "" {
+				t.Errorf("%+v", e.Hints)
+			}
+			if s := e.server(t, versioned); s.Version != natsfs.TestedVersion {
+				t.Errorf("version %q, want %s", s.Version, natsfs.TestedVersion)
+			}
+		}
+	}
+	if at := strings.Index(all, "canary"); at >= 0 {
+		t.Errorf("the output contains a secret: …%s…", all[max(0, at-200):min(len(all), at+100)])
+	}
+}
+
+// startNamed starts a program under the name nats-server, until the test ends.
+func startNamed(t *testing.T, program string, args ...string) *exec.Cmd {
+	t.Helper()
+	copied := filepath.Join(t.TempDir(), "nats-server")
+	data, err := os.ReadFile(program)
+	must(t, err)
+	must(t, os.WriteFile(copied, data, 0o700))
+	cmd := clitest.Command(t, copied, args...)
+	cmd.Env = append(cmd.Env, "GOMEMLIMIT=1GiB", "GOGC=canary-gogc", "NATS_PASSWORD=canary-env")
+	if _, err := cmd.StdinPipe(); err != nil { // a cluster node exits at the end of its stdin
+		t.Fatal(err)
+	}
+	must(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	return cmd
+}
+
+// server returns the description of a process.
+func (e info) server(t *testing.T, of *exec.Cmd) host.Server {
+	t.Helper()
+	i := slices.IndexFunc(e.Machine.Servers, func(s host.Server) bool { return s.PID == of.Process.Pid })
+	if i < 0 {
+		t.Fatalf("%s is not listed: %+v", of, e.Machine.Servers)
+	}
+	return e.Machine.Servers[i]
+}
+
+func TestInfoOnHungVolume(t *testing.T) {
+	t.Parallel()
+	v := fuse(t)
+	got := parseInfo(t, clitest.Run(t, "info", v.Path(), "-o", "json").Stdout)
+	if got.Volume.MountPoint != v.Path() || !strings.HasPrefix(got.Volume.FileSystem, "fuse") || got.hint("fuse") == "" {
+		t.Errorf("%+v, %+v", got.Volume, got.Hints)
+	}
+	hang(t, v)
+	o := clitest.Run(t, "info", v.Path(), "-o", "json")
+	expect(t, o, 3)
+	if got := parseInfo(t, o.Stdout); !got.Volume.Silent || got.Hints[0].Name != "volume-silent" || got.Machine.Clock == nil {
+		t.Error(o.Stdout)
+	}
+}
+
+// The CPU time of the processes and kernel threads that serve a volume is attributed to the volume.
+func TestVolumeServers(t *testing.T) {
+	facts, err := volume.Inspect(clitest.Target(t))
+	must(t, err)
+	if processes, threads := facts.Servers(); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
+		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
+	}
+	run := runCheck(t, fuse(t, "fsync burn 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))
+	run.requireCompleted()
+	result := run.result()
+	for _, m := range result.Measurements() {
+		if cpu := m.Rounds[0].Context.CPU; cpu.Volume == 0 {
+			t.Errorf("%s: no CPU time is attributed to the volume: %+v", m.Metric, cpu)
+		}
+	}
+}

@@ -1,0 +1,208 @@
+//go:build e2e && linux
+
+// Package engine_test runs the storebench binary on volumes that hang, freeze and fill up,
+// and traces its system calls. Tests that mostly wait for a timeout run in parallel.
+package engine_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+	"storebench/results"
+)
+
+// TestMain turns the test binary into nats-server when it is started under that name.
+func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "nats-server" {
+		if err := serveNATS(os.Args[1:]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
+	}
+	os.Exit(clitest.Main(m.Run))
+}
+
+func serveNATS(args []string) error {
+	opts, err := server.ConfigureOptions(flag.NewFlagSet("nats-server", flag.ExitOnError), args, nil, nil, nil)
+	if err != nil {
+		return err
+	}
+	s, err := server.NewServer(opts)
+	if err != nil {
+		return err
+	}
+	s.Start()
+	s.WaitForShutdown()
+	return nil
+}
+
+// guard bounds waits that only a hang would exceed, even on a busy machine.
+const guard = time.Minute
+
+// Steps for profile. The repeated one lasts until the test ends the run.
+const (
+	shortFsync    = "probe: fsync, duration: 300ms, set: {max-bytes: 1MiB}"
+	repeatedFsync = shortFsync + ", rounds: 200"
+	raftGroup     = "probe: raft-propose, duration: 1s"
+)
+
+// profile writes a profile and returns its path. Its steps have one round by default, and its
+// only threshold applies if a step runs the fsync probe.
+func profile(t *testing.T, steps ...string) string {
+	t.Helper()
+	text := `name: test
+description: short rounds
+workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, raft-groups: 8, sync: default, cipher: none, compression: none, io-semaphore: 0}
+budget: 4m
+rounds: 1
+steps:
+`
+	limits := ""
+	for i, step := range steps {
+		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
+		if strings.HasPrefix(step, "probe: fsync,") {
+			limits = `{limit: "fsync.fdatasync max < 1h", level: fail, why: "Any volume meets it."}`
+		}
+	}
+	file := filepath.Join(t.TempDir(), "test.yaml")
+	must(t, os.WriteFile(file, []byte(text+"limits: ["+limits+"]\n"), 0o600))
+	return file
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// fuse returns a FUSE volume with the given faults.
+func fuse(t *testing.T, faults ...string) *faultfs.File {
+	t.Helper()
+	config := faultfs.FileConfig{Dir: t.TempDir()}
+	for _, text := range faults {
+		config.Faults = append(config.Faults, volumetest.Faults(t, text)...)
+	}
+	return volumetest.File(t, config)
+}
+
+// hang makes a volume unresponsive until resume is called or the test ends.
+func hang(t *testing.T, v *faultfs.File) (resume func()) {
+	t.Helper()
+	must(t, v.Stop())
+	t.Cleanup(func() { _ = v.Continue() }) // it may be running already
+	return func() { must(t, v.Continue()) }
+}
+
+// check is a run of storebench check.
+type check struct {
+	clitest.Outcome // set by wait
+	t               *testing.T
+	cmd             *exec.Cmd
+	stdout, stderr  bytes.Buffer
+	file            string
+}
+
+func startCheck(t *testing.T, dir string, flags ...string) *check {
+	t.Helper()
+	c := &check{t: t, file: filepath.Join(t.TempDir(), "run.json")}
+	c.cmd = clitest.Command(t, clitest.Path, append([]string{"check", dir, "-o", "text", "-o", "json=" + c.file}, flags...)...)
+	c.cmd.Stdout, c.cmd.Stderr = &c.stdout, &c.stderr
+	c.cmd.WaitDelay = 0 // wait must hang if a stuck worker inherited the output pipes
+	must(t, c.cmd.Start())
+	return c
+}
+
+func runCheck(t *testing.T, dir string, flags ...string) *check {
+	t.Helper()
+	return startCheck(t, dir, flags...).wait()
+}
+
+// wait waits until the program has exited and its output pipes are closed.
+func (c *check) wait() *check {
+	c.t.Helper()
+	done := make(chan struct{})
+	go func() { _ = c.cmd.Wait(); close(done) }() // callers check the exit code
+	select {
+	case <-done:
+	case <-time.After(3 * guard):
+		c.t.Fatalf("%s hangs", c.cmd)
+	}
+	c.Outcome = clitest.Outcome{Code: c.cmd.ProcessState.ExitCode(), Stdout: c.stdout.String(), Stderr: c.stderr.String()}
+	c.t.Logf("exit code %d\n%s%s", c.Code, c.Stderr, c.Stdout)
+	return c
+}
+
+func (c *check) result() clitest.Judged {
+	c.t.Helper()
+	return clitest.Document(c.t, c.file)
+}
+
+// incident returns the first incident of a kind, and fails the test if there is none.
+func (c *check) incident(kind results.IncidentKind) results.Incident {
+	c.t.Helper()
+	all := c.result().Incidents
+	i := slices.IndexFunc(all, func(in results.Incident) bool { return in.Kind == kind })
+	if i < 0 {
+		c.t.Fatalf("no incident %q in %+v", kind, all)
+	}
+	return all[i]
+}
+
+// requireCompleted checks that the run measured something and that no volume hung.
+func (c *check) requireCompleted() {
+	c.t.Helper()
+	run := c.result()
+	if len(run.Measured()) == 0 || slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
+		c.t.Errorf("%d steps were measured, incidents %+v", len(run.Measured()), run.Incidents)
+	}
+}
+
+// expect checks the exit code, and that the output contains each phrase regardless of line breaks.
+func expect(t *testing.T, o clitest.Outcome, code int, phrases ...string) {
+	t.Helper()
+	clitest.RequireCode(t, o, code)
+	output := strings.Join(strings.Fields(o.Stdout+" "+o.Stderr), " ")
+	for _, phrase := range phrases {
+		if !strings.Contains(output, phrase) {
+			t.Errorf("the output lacks %q:\n%s%s", phrase, o.Stderr, o.Stdout)
+		}
+	}
+}
+
+// waitForFile waits until a glob pattern matches, and returns the first match.
+func waitForFile(t *testing.T, pattern ...string) string {
+	t.Helper()
+	var found []string
+	clitest.WaitFor(t, filepath.Join(pattern...), guard, func() bool {
+		found, _ = filepath.Glob(filepath.Join(pattern...))
+		return len(found) > 0
+	})
+	return found[0]
+}
+
+// waitForCleanup waits until the workers that were stuck on dir have removed their files.
+func waitForCleanup(t *testing.T, dir string) {
+	t.Helper()
+	clitest.WaitFor(t, "the cleanup of "+dir, guard, func() bool {
+		entries, err := os.ReadDir(dir)
+		return err == nil && !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != "lost+found" })
+	})
+}

@@ -1,0 +1,167 @@
+//go:build e2e && linux
+
+package engine_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"storebench/internal/testutil/clitest"
+	"storebench/probes"
+)
+
+// parts is the number of profiles over which the probes are spread. Each needs a Raft probe,
+// which writes to all volumes.
+const parts = 3
+
+// everyProbe returns a profile with a short round of each probe in a part.
+func everyProbe(t *testing.T, part int) string {
+	t.Helper()
+	small := map[string]string{
+		"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
+		"stored": "256KiB", "consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
+	}
+	var steps []string
+	for i, name := range probes.Names() {
+		if i%parts != part {
+			continue
+		}
+		probe, err := probes.New(name)
+		must(t, err)
+		var set []string
+		for parameter, value := range small {
+			if _, has := probes.Value(probe, parameter); has && probes.Set(probe, parameter, value) == nil {
+				set = append(set, parameter+": "+value)
+			}
+		}
+		steps = append(steps, fmt.Sprintf("probe: %s, duration: 300ms, set: {%s}", name, strings.Join(set, ", ")))
+	}
+	return profile(t, steps...)
+}
+
+// mutatingCalls are the system calls that create, write, rename or remove a file by name.
+const mutatingCalls = "openat,open,creat,mkdir,mkdirat,mknod,mknodat,unlink,unlinkat,rmdir,rename,renameat,renameat2,link,linkat,symlink,symlinkat,truncate,chmod,fchmodat,chown,lchown,fchownat,utimensat"
+
+var (
+	readOnly = regexp.MustCompile(`open(at)?\(.*O_RDONLY`)
+	quoted   = regexp.MustCompile(`"([^"]*)"`)
+)
+
+// requireNoPaths fails the test if a call changed something below one of dirs through an absolute
+// path. Whoever can rename a directory on such a path controls where it leads.
+func requireNoPaths(t *testing.T, lines []string, dirs ...string) {
+	t.Helper()
+	for _, line := range lines {
+		if readOnly.MatchString(line) || strings.Contains(line, "resumed>") {
+			continue
+		}
+		for _, m := range quoted.FindAllStringSubmatch(line, -1) {
+			if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(m[1], dir) }) {
+				t.Fatalf("a call used an absolute path: %s", line)
+			}
+		}
+	}
+}
+
+// Every probe and cluster node writes relative to an open scratch directory, on all volumes.
+func TestProbesUseNoPaths(t *testing.T) {
+	for part := range parts {
+		t.Run(strconv.Itoa(part), func(t *testing.T) {
+			t.Parallel()
+			dir, target, memory := clitest.Target(t), clitest.Target(t), clitest.Target(t)
+			lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t, part), "--precondition", "--target", target, "--memory-dir", memory)
+			for _, d := range []string{dir, target, memory} {
+				if count(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
+					t.Errorf("nothing was written to %s", d)
+				}
+			}
+			requireNoPaths(t, lines, dir, target, memory)
+		})
+	}
+}
+
+// So do the other commands that write to a volume.
+func TestCommandsUseNoPaths(t *testing.T) {
+	for name, command := range map[string]string{
+		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2`,
+		"plan":    `"$0" plan "$1" --dimension rate --duration 15s`,
+		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
+		"doctor":  `"$0" doctor --store "$1" --probe 10s`,
+		"clean":   `"$0" clean "$1"`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := clitest.Target(t)
+			switch name {
+			case "doctor":
+				writeStore(t, dir)
+			case "clean":
+				abandonScratch(t, dir)
+			}
+			lines := traceCommand(t, mutatingCalls, "sh", "-c", command, clitest.Path, dir)
+			if count(lines, `unlinkat\(\d+<`+regexp.QuoteMeta(dir)+`[^>]*>, "storebench-`) == 0 {
+				t.Errorf("no scratch directory was removed:\n%s", strings.Join(lines[max(0, len(lines)-20):], "\n"))
+			}
+			requireNoPaths(t, lines, dir)
+		})
+	}
+}
+
+// swap renames a scratch directory and puts a copy in its place whose files, and their temporary
+// names, are links to victim. The owner of the parent directory can do this at any time.
+func swap(scratch, victim string) error {
+	moved := filepath.Join(filepath.Dir(scratch), "moved")
+	if err := os.Rename(scratch, moved); err != nil {
+		return err
+	}
+	return filepath.WalkDir(moved, func(path string, entry fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // the run removed it meanwhile
+		}
+		if err != nil {
+			return err
+		}
+		at := scratch + strings.TrimPrefix(path, moved)
+		switch {
+		case entry.IsDir():
+			return os.MkdirAll(at, 0o777)
+		case filepath.Dir(path) == moved: // the marker
+			data, err := os.ReadFile(path)
+			return errors.Join(err, os.WriteFile(at, data, 0o600))
+		}
+		for _, name := range []string{at, at + ".tmp", strings.TrimSuffix(at, ".tmp")} {
+			if err := os.Symlink(victim, name); err != nil && !errors.Is(err, fs.ErrExist) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// After a swap the run keeps writing to the directory that it created, and removes that one.
+func TestScratchDirectorySwapped(t *testing.T) {
+	for _, probe := range []string{"term-vote", "full-state", "raft-propose"} {
+		t.Run(probe, func(t *testing.T) {
+			dir, victim := clitest.Target(t), filepath.Join(t.TempDir(), "victim")
+			must(t, os.WriteFile(victim, []byte("precious"), 0o600))
+			run := startCheck(t, dir, "--profile", profile(t, "probe: "+probe+", duration: 1s, rounds: 2"))
+			waitForFile(t, dir, "storebench-*", "step0-*", "*")
+			must(t, swap(waitForFile(t, dir, "storebench-*"), victim))
+			run.wait()
+			if got, err := os.ReadFile(victim); err != nil || string(got) != "precious" {
+				t.Errorf("the victim changed: %d bytes, %v", len(got), err)
+			}
+			if _, err := os.Stat(filepath.Join(dir, "moved")); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("the renamed scratch directory was left behind: %v", err)
+			}
+		})
+	}
+}

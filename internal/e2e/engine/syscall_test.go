@@ -1,0 +1,189 @@
+//go:build e2e && linux
+
+package engine_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/volumetest"
+)
+
+// trace runs storebench under strace -y and returns the given system calls, one per line.
+func trace(t *testing.T, calls string, args ...string) []string {
+	t.Helper()
+	return traceCommand(t, calls, append([]string{clitest.Path}, args...)...)
+}
+
+func traceCommand(t *testing.T, calls string, command ...string) []string {
+	t.Helper()
+	strace, err := exec.LookPath("strace")
+	volumetest.Need(t, "strace", err)
+	file := filepath.Join(t.TempDir(), "trace")
+	o := clitest.Finish(t, clitest.Command(t, strace, append([]string{"-f", "-qq", "-y", "--seccomp-bpf", "-e", "trace=" + calls, "-o", file}, command...)...))
+	if o.Code != 3 && o.Code != 4 { // any verdict will do
+		clitest.RequireCode(t, o, 0)
+	}
+	data, err := os.ReadFile(file)
+	must(t, err)
+	return strings.Split(string(data), "\n")
+}
+
+// count returns the number of lines that match. A call that another thread interrupts
+// takes two lines, and only the first has the arguments.
+func count(lines []string, pattern string) int {
+	re, n := regexp.MustCompile(pattern), 0
+	for _, line := range lines {
+		if re.MatchString(line) {
+			n++
+		}
+	}
+	return n
+}
+
+// A voter writes its term and then its vote, each through an O_SYNC temporary
+// file, a rename and an fsync of the directory; the role candidate does so once.
+func TestElectionStormSyscalls(t *testing.T) {
+	const groups = 50
+	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
+		t.Run(role, func(t *testing.T) {
+			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, bound: 1m, groups: %d, role: %s}", groups, role)
+			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.Target(t), "--profile", profile(t, step))
+			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
+			if storms == 0 {
+				t.Fatal("no storm ran")
+			}
+			for what, pattern := range map[string]string{
+				"O_SYNC temporary files": `openat\(.*/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
+				"renames":                `rename.*/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
+				"directory fsyncs":       `fsync\(\d+<.*/S-R3F-\d+>`,
+			} {
+				if got, want := count(lines, pattern), storms*groups*writes; got != want {
+					t.Errorf("%d %s in %d storms, want %d", got, what, storms, want)
+				}
+			}
+		})
+	}
+}
+
+// With sync_interval always each message of a stream with one replica is one pwrite and one fsync of its
+// block; by default there is no fsync of a block at all.
+func TestBlockWriteSyscalls(t *testing.T) {
+	for mode, perMessage := range map[string]int{"always": 1, "default": 0} {
+		t.Run(mode, func(t *testing.T) {
+			doc := filepath.Join(t.TempDir(), "run.json")
+			step := "probe: block-write, duration: 500ms, set: {mode: open, flushes: own, sync: " + mode + "}"
+			lines := trace(t, "pwrite64,write,fsync", "check", clitest.Target(t), "--profile", profile(t, step), "-o", "json="+doc)
+			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
+			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)
+			stored := int64(0)
+			run := clitest.Document(t, doc)
+			for _, m := range run.Measurements() {
+				for _, r := range m.Rounds {
+					if m.Metric == "store" {
+						stored += r.Distribution.Count()
+					}
+				}
+			}
+			if stored == 0 || int64(writes) < stored {
+				t.Errorf("%d messages were measured and %d writes seen", stored, writes)
+			}
+			if syncs != writes*perMessage {
+				t.Errorf("%d fsyncs for %d writes, want %d each", syncs, writes, perMessage)
+			}
+		})
+	}
+}
+
+// lastChecksum reads a whole block if it is encrypted and 8 bytes if not, both with a cold page cache.
+func TestLastChecksumSyscalls(t *testing.T) {
+	const block = 1 << 20
+	blockRead := regexp.MustCompile(`(read|pread64)\(\d+<[^>]*\.blk>.* = (\d+)$`)
+	for cipher, want := range map[string]struct {
+		call     string
+		min, max int
+	}{"chacha": {"read", block * 9 / 10, block}, "none": {"pread64", 8, 8}} {
+		t.Run(cipher, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "run.json")
+			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
+			reads, rounds := 0, 0
+			for _, line := range trace(t, "read,pread64", "check", clitest.Target(t), "--profile", profile(t, step), "-o", "json="+file) {
+				if got := blockRead.FindStringSubmatch(line); got != nil {
+					reads++
+					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
+						t.Errorf("unexpected read: %s", line)
+					}
+				}
+			}
+			run := clitest.Document(t, file)
+			for _, m := range run.Measurements() {
+				if c := m.Rounds[0].Context; m.Metric == "cold" {
+					rounds++
+					if c.Cache == nil || !c.Cache.Cold() || c.Cache.Pages == 0 || c.Device == nil || c.Device.Reads == 0 {
+						t.Errorf("the blocks did not come from the disk: cache %+v, device %+v", c.Cache, c.Device)
+					}
+				}
+			}
+			if reads == 0 || rounds == 0 {
+				t.Errorf("%d block reads in %d cold rounds", reads, rounds)
+			}
+		})
+	}
+}
+
+func TestInspectOnlyReads(t *testing.T) {
+	store := t.TempDir()
+	writeStore(t, store)
+	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
+		"inspect", store, "--deep", "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
+	of := regexp.QuoteMeta(store)
+	if opened := count(lines, `openat\(.*`+of+`.*O_RDONLY`); opened < 10 {
+		t.Fatalf("only %d files of the store were opened:\n%s", opened, strings.Join(lines, "\n"))
+	}
+	for what, pattern := range map[string]string{
+		"opened for writing": `openat?\(.*` + of + `.*(O_WRONLY|O_RDWR|O_CREAT|O_TRUNC)`,
+		"changed":            `(creat|unlink|unlinkat|rename|renameat2?|f?truncate|p?write(64)?|mkdir(at)?|f?chmod(at)?|utimensat)\([^)]*` + of,
+	} {
+		if n := count(lines, pattern); n != 0 {
+			t.Errorf("%d files of the store were %s", n, what)
+		}
+	}
+}
+
+// writeStore creates a JetStream store with a real server, and shuts the server down.
+func writeStore(t *testing.T, dir string) {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: dir, NoLog: true, NoSigs: true})
+	must(t, err)
+	s.Start()
+	defer func() { s.Shutdown(); s.WaitForShutdown() }()
+	if !s.ReadyForConnections(guard) {
+		t.Fatal("the server does not start")
+	}
+	nc, err := nats.Connect(s.ClientURL())
+	must(t, err)
+	defer nc.Close()
+	js, err := nc.JetStream()
+	must(t, err)
+	if _, err := js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.>"}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := js.AddConsumer("S", &nats.ConsumerConfig{Durable: "c", AckPolicy: nats.AckExplicitPolicy}); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 100 {
+		if _, err := js.Publish("s."+strconv.Itoa(i), make([]byte, 100)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

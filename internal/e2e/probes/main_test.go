@@ -1,0 +1,164 @@
+//go:build e2e && linux
+
+// Package probes_test runs the probes against failing volumes and failing servers.
+package probes_test
+
+import (
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/volumetest"
+	"storebench/probes"
+	"storebench/results/measure"
+)
+
+// TestMain lets the test binary also run as a FUSE server and as a nats-server.
+func TestMain(m *testing.M) {
+	faultfs.ServeIfChild()
+	if len(os.Args) > 1 && os.Args[1] == natscluster.Command {
+		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+	// Parallel tests spend most of their time waiting for servers and hung volumes.
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		panic(err)
+	}
+	os.Exit(volumetest.Run(m.Run))
+}
+
+// timeout only guards against a hang.
+const timeout = 2 * time.Minute
+
+// newProbe returns the named probe with parameters given as "name=value".
+func newProbe(t *testing.T, name string, parameters ...string) probes.Probe {
+	t.Helper()
+	p, err := probes.New(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p.Info().Raft {
+		parameters = append([]string{"form-bound=90s"}, parameters...)
+	}
+	for _, parameter := range parameters {
+		name, value, _ := strings.Cut(parameter, "=")
+		if err := probes.Set(p, name, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return p
+}
+
+// newEnv returns the environment of one round in a new directory below parent. Servers
+// that are not on the volume store in /dev/shm.
+func newEnv(t *testing.T, parent string, duration time.Duration) *probes.Env {
+	t.Helper()
+	dir, err := os.MkdirTemp(parent, "round-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
+	if env.Raft.Memory, err = os.MkdirTemp("/dev/shm", "storebench-probe-"); err != nil {
+		t.Fatal(err)
+	}
+	memory := env.Raft.Memory
+	t.Cleanup(func() { _ = os.RemoveAll(memory) })
+	return env
+}
+
+// newVolume returns an ext4 volume with the given faults.
+func newVolume(t *testing.T, faults ...string) *faultfs.Block {
+	t.Helper()
+	return volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir(), Faults: volumetest.Faults(t, faults...)})
+}
+
+func setFaults(t *testing.T, volume *faultfs.Block, faults ...string) {
+	t.Helper()
+	if err := volume.SetFaults(volumetest.Faults(t, faults...)...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// run runs one round, which must succeed.
+func run(t *testing.T, p probes.Probe, env *probes.Env) []measure.Measurement {
+	t.Helper()
+	measured, err := p.Run(t.Context(), env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return measured
+}
+
+// start runs a round in the background and returns once it has stored messages. The
+// returned function waits for the round to end.
+func start(t *testing.T, p probes.Probe, env *probes.Env) (wait func() ([]measure.Measurement, error)) {
+	t.Helper()
+	var measured []measure.Measurement
+	var err error
+	var done atomic.Bool
+	go func() {
+		measured, err = p.Run(t.Context(), env)
+		done.Store(true)
+	}()
+	await(t, "messages below "+env.Dir, func() bool {
+		if done.Load() {
+			t.Fatalf("the round ended before it stored a message: %v", err)
+		}
+		return hasMessages(env.Dir)
+	})
+	return func() ([]measure.Measurement, error) {
+		t.Helper()
+		await(t, "the end of the round", done.Load)
+		return measured, err
+	}
+}
+
+// hasMessages reports whether a stream below dir has a non-empty block. Raft logs do not count.
+func hasMessages(dir string) (found bool) {
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, ".blk") && !strings.Contains(path, "/_js_/") {
+			info, err := entry.Info()
+			found = found || err == nil && info.Size() > 0
+		}
+		return nil
+	})
+	return found
+}
+
+func await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+func has(measured []measure.Measurement, name string) bool {
+	return slices.ContainsFunc(measured, func(m measure.Measurement) bool { return m.Metric == name })
+}
+
+func metric(t *testing.T, measured []measure.Measurement, name string) measure.Round {
+	t.Helper()
+	for _, m := range measured {
+		if m.Metric == name {
+			return m.Rounds[0]
+		}
+	}
+	t.Fatalf("%s was not measured: %v", name, measured)
+	return measure.Round{}
+}

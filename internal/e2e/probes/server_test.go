@@ -1,0 +1,207 @@
+//go:build e2e && linux
+
+package probes_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/testutil/natstest"
+	"storebench/probes"
+	"storebench/results/measure"
+)
+
+const slowLine = "[1] 2025/01/01 00:00:00.000000 [WRN] 127.0.0.1:1 - rid:1 - Readloop processing time: 2.5s"
+
+// sabotage makes env run an external nats-server. Servers whose store directory matches the
+// grep pattern first log slowLine and run the shell command, in which $run is the real server.
+func sabotage(t *testing.T, env *probes.Env, pattern, command string) {
+	t.Helper()
+	env.Raft.Program, env.Raft.Version = filepath.Join(t.TempDir(), "script"), "2.15.2"
+	text := fmt.Sprintf("#!/bin/sh\nrun=%q\nif pwd -P | grep -q '%s'; then echo '%s' >&2; %s; fi\nexec $run \"$@\"\n", natstest.Program(t), pattern, slowLine, command)
+	syscall.ForkLock.RLock() // a child that inherits the open script would cause ETXTBSY
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(env.Raft.Program, []byte(text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// repeatLine is a command for sabotage that logs line for as long as the server runs.
+func repeatLine(line string) string {
+	return fmt.Sprintf(`(while kill -0 $$ 2>/dev/null; do echo %q >&2; sleep 0.2; done) & exec $run "$@"`, line)
+}
+
+// A cluster that waits for the server on the volume yields an unfinished measurement.
+func TestServerOnVolumeNeverStarts(t *testing.T) {
+	t.Parallel()
+	env := newEnv(t, t.TempDir(), time.Second)
+	sabotage(t, env, "/server-0", "exec sleep 1000")
+	r := metric(t, run(t, newProbe(t, "raft-propose", "form-bound=15s"), env), "cluster_formed")
+	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
+		t.Errorf("got %+v, want one unfinished operation", d)
+	}
+	if want := "nats-server 0: [warning] "; len(r.Context.Log) == 0 || !strings.HasPrefix(r.Context.Log[0].Text, want) {
+		t.Errorf("log %+v, want a line %q", r.Context.Log, want)
+	}
+}
+
+// A cluster that does not form in memory either is an error, not a measurement of the volume.
+func TestNoServerStarts(t *testing.T) {
+	t.Parallel()
+	env := newEnv(t, t.TempDir(), time.Second)
+	sabotage(t, env, ".", "exec sleep 1000")
+	_, err := newProbe(t, "raft-propose", "form-bound=2s").Run(t.Context(), env)
+	if _, ok := errors.AsType[*natscluster.FormError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
+		t.Errorf("got %v, want a FormError with the server's log", err)
+	}
+}
+
+// A crash is attributed to the volume only if the server on the volume alone crashes.
+func TestServerCrashes(t *testing.T) {
+	t.Parallel()
+	for pattern, wantVolume := range map[string]bool{"/server-0": true, "/server-1": false, ".": false} {
+		t.Run(pattern, func(t *testing.T) {
+			env := newEnv(t, t.TempDir(), time.Second)
+			sabotage(t, env, pattern, "exit 2")
+			measured, err := newProbe(t, "raft-propose").Run(t.Context(), env)
+			if _, ok := errors.AsType[*natscluster.EndedError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
+				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
+			}
+			if has(measured, "ack") {
+				t.Errorf("measured %v with a dead server", measured)
+			}
+		})
+	}
+}
+
+// A signal to a server in mid-run is an error, and the latencies are discarded. The test
+// is not parallel because it finds the server among this process's children.
+func TestServerSignaled(t *testing.T) {
+	for signal, want := range map[syscall.Signal]string{syscall.SIGKILL: "signal: killed", syscall.SIGSTOP: "a signal stopped a server"} {
+		wait := start(t, newProbe(t, "raft-propose"), newEnv(t, t.TempDir(), 3*time.Second))
+		if err := syscall.Kill(slices.Min(children(t, natscluster.Command)), signal); err != nil { // the server on the volume starts first
+			t.Fatal(err)
+		}
+		measured, err := wait()
+		if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || has(measured, "ack") {
+			t.Errorf("%v: %d measurements and error %v, want no latencies and %q", signal, len(measured), err, want)
+		}
+	}
+}
+
+// children returns the child processes with the given first argument.
+func children(t *testing.T, argument string) (pids []int) {
+	t.Helper()
+	lists, err := filepath.Glob("/proc/self/task/*/children")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // of a thread that may have ended
+		for _, field := range strings.Fields(string(text)) {
+			line, _ := os.ReadFile("/proc/" + field + "/cmdline")
+			pid, err := strconv.Atoi(field)
+			if words := bytes.Split(line, []byte{0}); err == nil && len(words) > 1 && string(words[1]) == argument {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return pids
+}
+
+// A logged pause counts only if that server stores on the volume.
+func TestLoggedPause(t *testing.T) {
+	t.Parallel()
+	for server, want := range map[string]bool{"/server-0": true, "/server-1": false} {
+		t.Run(server, func(t *testing.T) {
+			env := newEnv(t, t.TempDir(), 2*time.Second)
+			sabotage(t, env, server, repeatLine(slowLine))
+			log := metric(t, run(t, newProbe(t, "raft-stall", "rate=100"), env), "pause").Context.Log
+			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Took == 2.5 }); got != want {
+				t.Errorf("log %+v, want the pause: %v", log, want)
+			}
+		})
+	}
+}
+
+// A resource limit of the server's process is returned as the error, so that it does not count against the volume.
+func TestServerResourceLimit(t *testing.T) {
+	t.Parallel()
+	env := newEnv(t, t.TempDir(), 500*time.Millisecond)
+	sabotage(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
+	if _, err := newProbe(t, "raft-propose").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
+		t.Errorf("got %v, want EFBIG", err)
+	}
+}
+
+// A server catches up from a snapshot or from the Raft log, and ends up with every message.
+func TestCatchup(t *testing.T) {
+	t.Parallel()
+	for cause, test := range map[string]struct {
+		parameters []string
+		missed     float64 // bytes, at least
+	}{
+		"wipe": {[]string{"delivery=push", "ack-policy=all", "cipher=chacha", "route-bandwidth=8MiB", "route-delay=5ms"}, 8 << 20},
+		"wal":  {[]string{"ack-policy=none", "pull-batch=10", "go-memory-limit=256MiB", "settle=500ms"}, 1.9 * (1 << 20)},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			p := newProbe(t, "catchup", append(test.parameters, "cause="+cause, "stream-size=8MiB", "consumers=2", "rate=100")...)
+			measured := run(t, p, newEnv(t, t.TempDir(), 200*time.Millisecond))
+			if missed := *metric(t, measured, "missed").Value; missed < test.missed {
+				t.Errorf("the server missed %.0f bytes, want at least %.0f", missed, test.missed)
+			}
+			current := metric(t, measured, "current").Distribution
+			if missing := *metric(t, measured, "missing").Value; current.Count() != 1 || missing != 0 {
+				t.Errorf("the server lacks %v messages; current: %+v", missing, current)
+			}
+			if cause == "wipe" && current.Max() < 0.9 { // the first burst is not limited
+				t.Errorf("8 MiB took %v s over a route of 8 MiB/s", current.Max())
+			}
+			checkParts(t, measured)
+		})
+	}
+}
+
+// checkParts checks that the parts of each server's peak memory add up.
+func checkParts(t *testing.T, measured []measure.Measurement) {
+	t.Helper()
+	whole, parts := map[string]float64{}, map[string]float64{}
+	for _, m := range measured {
+		switch m.Metric {
+		case "peak":
+			whole[m.Labels["server"]] = *m.Rounds[0].Value
+		case "peak_part":
+			parts[m.Labels["server"]] += *m.Rounds[0].Value
+		}
+	}
+	if len(whole) != 3 {
+		t.Errorf("peaks of %v, want those of three servers", whole)
+	}
+	for server, bytes := range whole {
+		if math.Abs(parts[server]-bytes) > 1 {
+			t.Errorf("%s: the parts are %.0f bytes together, the peak %.0f", server, parts[server], bytes)
+		}
+	}
+}
+
+// The linked-in server is asked for state writes and snapshots while messages are published.
+func TestRaftStallMaintenance(t *testing.T) {
+	t.Parallel()
+	measured := run(t, newProbe(t, "raft-stall", "rate=50"), newEnv(t, t.TempDir(), 12*time.Second))
+	for _, name := range []string{"full_state", "stream_snapshot", "meta_snapshot", "raftz"} {
+		if !has(measured, name) {
+			t.Errorf("%s was not measured", name)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+//go:build e2e && linux
+
+package probes_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"storebench/internal/nats/natscluster"
+	"storebench/probes"
+	"storebench/results/measure"
+)
+
+// A round on a hung volume ends with ErrCut and counts the operations that never finished.
+func TestHungVolume(t *testing.T) {
+	t.Parallel()
+	for probe, test := range map[string]struct {
+		metric     string
+		parameters []string
+	}{
+		"block-write":  {"store", nil},
+		"block-sync":   {"stall", nil},
+		"full-state":   {"during", []string{"subjects=1"}},
+		"raft-propose": {"ack", nil},
+		"raft-lag":     {"lag", nil},
+	} {
+		t.Run(probe, func(t *testing.T) {
+			t.Parallel()
+			volume := newVolume(t)
+			wait := start(t, newProbe(t, probe, append(test.parameters, "sync=always")...), newEnv(t, volume.Path(), 4*time.Second))
+			setFaults(t, volume, "hang after 1s for 10m")
+			measured, err := wait()
+			setFaults(t, volume)
+			await(t, "the servers to exit", func() bool { return !inUse(t, volume.Path()) })
+			if !errors.Is(err, probes.ErrCut) {
+				t.Errorf("got %v, want ErrCut", err)
+			}
+			switch r := metric(t, measured, test.metric); {
+			case r.Value != nil && *r.Value < 100:
+				t.Errorf("%s is %v, want at least 100", test.metric, *r.Value)
+			case r.Value == nil && r.Distribution.Lost() == 0:
+				t.Errorf("%d operations finished and none is lost", r.Distribution.Count())
+			}
+		})
+	}
+}
+
+// inUse reports whether a server has a file open below dir.
+func inUse(t *testing.T, dir string) bool {
+	return slices.ContainsFunc(children(t, natscluster.Command), func(pid int) bool {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // of one that may have ended
+		return slices.ContainsFunc(files, func(file string) bool {
+			name, _ := os.Readlink(file)
+			return strings.HasPrefix(name, dir+"/")
+		})
+	})
+}
+
+// An I/O error under a follower fails the round, although the other servers carry on.
+func TestFollowerIOError(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	wait := start(t, newProbe(t, "raft-propose", "place=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
+	setFaults(t, volume, "error EIO on flush")
+	_, err := wait()
+	if !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) || !strings.Contains(err.Error(), "nats-server 0: [error] ") {
+		t.Errorf("got %v, want the volume's error with the server's log line", err)
+	}
+}
+
+// With every server on a volume too slow for an election, the failure to form is a measurement.
+func TestSlowVotes(t *testing.T) {
+	t.Parallel()
+	env := newEnv(t, newVolume(t, "flush 1500ms").Path(), time.Second)
+	env.Raft.Memory = ""
+	measured, err := newProbe(t, "raft-propose", "form-bound=1s", "place=all").Run(t.Context(), env)
+	if err != nil && !errors.Is(err, probes.ErrCut) { // a server may be blocked in the kernel
+		t.Fatal(err)
+	}
+	if d := metric(t, measured, "cluster_formed").Distribution; d.Unfinished != 1 {
+		t.Errorf("got %+v, want one unfinished operation", d)
+	}
+	warnings := strings.Join(measured[0].Warnings, "; ")
+	if !strings.Contains(warnings, "no election can end in time") && !strings.Contains(warnings, "blocked in the kernel") {
+		t.Errorf("the warnings do not name the cause: %q", warnings)
+	}
+}
+
+// A WriteFullState that overlaps a sync waits for that sync's fsyncs.
+func TestFullStateWaitsForSync(t *testing.T) {
+	t.Parallel()
+	measured := run(t, newProbe(t, "full-state", "mode=sync"), newEnv(t, newVolume(t, "flush 300ms").Path(), 2*time.Second))
+	if got := metric(t, measured, "during").Distribution.Max(); got <= 1 {
+		t.Errorf("max latency during a sync is %.3f s, want over 1 s", got)
+	}
+}
+
+// Recovery after a kill reads from the device, not the page cache, and loses no acknowledged message.
+func TestRecoveryAfterKill(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t, "bandwidth 20MB/s")
+	for _, variant := range [][]string{{"of=server"}, {"of=stores", "cipher=chacha", "compression=s2"}} {
+		p := newProbe(t, "recovery", append(variant, "state=killed", "streams=2", "stored=3MB", "block-size=1MiB", "consumers=2", "store-size=1GB")...)
+		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
+		restart := metric(t, measured, "restart")
+		requireColdCache(t, restart)
+		if lost := *metric(t, measured, "lost_messages").Value; lost != 0 {
+			t.Errorf("%v: %v messages were lost", variant, lost)
+		}
+		if took, whole := restart.Distribution.Mean(), *metric(t, measured, "restart_of_store").Value; whole <= took {
+			t.Errorf("%v: a restart of 6 MB takes %.3f s and one of 1 GB %.3f s", variant, took, whole)
+		}
+	}
+}
+
+// Cold reads queue behind the I/O semaphore.
+func TestLastChecksumWaitsForSemaphore(t *testing.T) {
+	t.Parallel()
+	p := newProbe(t, "last-checksum", "concurrency=16", "io-semaphore=4", "block-size=128KiB", "cipher=chacha")
+	measured := run(t, p, newEnv(t, newVolume(t, "read 100ms").Path(), time.Millisecond))
+	requireColdCache(t, metric(t, measured, "disk"))
+	if drain := metric(t, measured, "drain"); *drain.Value < 0.39 || drain.Context.Slots.Seconds == 0 {
+		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *drain.Value, drain.Context.Slots.Seconds)
+	}
+}
+
+func requireColdCache(t *testing.T, r measure.Round) {
+	t.Helper()
+	if c := r.Context.Cache; c == nil || !c.Cold() || c.Pages == 0 {
+		t.Fatalf("the page cache was not dropped: %+v", c)
+	}
+}
+
+// Each message reaches the device at least once. The default sync mode is used because its
+// demand is scaled to the messages that were stored, so a slow machine does not matter.
+func TestDiskUse(t *testing.T) {
+	const rate, size = 20, 16 << 10
+	volume := newVolume(t)
+	env := newEnv(t, volume.Path(), 2*time.Second)
+	env.Devices = []string{filepath.Base(volume.Device())}
+	demand := map[string]float64{}
+	for _, m := range run(t, newProbe(t, "disk-use", "rate=20", "message-size=16KiB", "consumers=0", "replicas=1"), env) {
+		if m.Metric == "demand" {
+			demand[m.Labels[measure.DemandLabel]] = *m.Rounds[0].Value
+		}
+	}
+	if written := demand[measure.WrittenBytes] / rate / size; written < 0.8 || demand[measure.Writes] == 0 {
+		t.Errorf("each message was written %.2f times, want about 1 or more; demand %v", written, demand)
+	}
+}
+
+// The canary records a stall of a real device.
+func TestCanaryRecordsStall(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	var stalled atomic.Bool
+	canary := probes.Canary{Size: probes.CanaryBytes, Every: 50 * time.Millisecond}
+	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), []string{filepath.Base(volume.Device())}, func(r measure.Round) {
+		if r.Distribution != nil && r.Distribution.Max() >= 0.5 {
+			stalled.Store(true)
+		}
+	})
+	setFaults(t, volume, "stall 1s every 2s")
+	time.Sleep(4200 * time.Millisecond) // two stalls
+	if err := watch.End(false); err != nil {
+		t.Fatal(err)
+	}
+	if !stalled.Load() {
+		t.Error("no write took 0.5 s")
+	}
+}

@@ -1,0 +1,377 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/probes"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/measure"
+)
+
+// Bench is a request to run probes over a matrix of parameter values. Each combination
+// of values is a cell, which becomes a step of the run. Parameters that are not named
+// come from the workload of Options.Profile, and semaphore sizes from Options.Slots.
+type Bench struct {
+	// Probes is empty for the four filestore operations.
+	Probes []string
+	// Vary holds lists of values and Set single ones. An override without a Probe
+	// applies to every probe that has the parameter.
+	Vary, Set []Override
+	// Workload maps the workload parameters that the user gave to their flags.
+	Workload map[string]string
+	// Metric is the latency to report, if not the probe's default.
+	Metric string
+	Rounds int
+	// Predict is a value of a varied parameter to extrapolate to, or nil.
+	Predict *Override
+}
+
+// benchDefaults are the default operations, in report order. Their sizes are small
+// because each of up to 64 writers has its own file or store.
+var benchDefaults = []struct {
+	probe, metric string
+	set           map[string]string
+}{
+	{"fsync", "fdatasync", map[string]string{"max-bytes": "8MiB"}},
+	{"block-write", "store", map[string]string{"max-bytes": "8MiB"}},
+	{"last-checksum", "cold", nil},
+	{"full-state", "", map[string]string{"mode": "alone", "max-bytes": "1MiB"}},
+}
+
+const (
+	defaultConcurrency = "1,8,64"
+	maxCells           = 64 // per probe
+
+	// Without a budget, the rounds share defaultMeasuring within these bounds, and the
+	// deadline allows each of them slowRound besides its probe's own allowance.
+	defaultMeasuring  = 36 * time.Second
+	leastDefaultRound = 400 * time.Millisecond
+	mostDefaultRound  = 2 * time.Second
+	slowRound         = 10 * time.Second
+
+	// With a budget, the rounds take budgetShare of it; the rest is for preparing stores.
+	budgetShare = 0.7
+	leastRound  = 50 * time.Millisecond
+)
+
+// planBench plans the cells, and replaces o's profile with one whose steps they are.
+func planBench(o *Options) (*plan, error) {
+	b, profile := o.Bench, *o.Profile
+	profile.Name, profile.Description, profile.Limits, profile.Figures = "bench", "probes over a matrix of parameters", nil, nil
+	profile.Version, profile.Hash, profile.Changed = 0, "", false
+	profile.Planned, profile.Steady, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
+	o.Profile = &profile
+	p := &plan{bench: &results.Bench{}}
+	if err := b.addSteps(p, o); err != nil {
+		return nil, usage(err)
+	}
+	if err := b.schedule(p, o); err != nil {
+		return nil, usage(err)
+	}
+	p.addNeeds(*o)
+	p.tellUnused(*o)
+	return p, p.checkTargets(*o)
+}
+
+// addSteps adds an operation and its cells for each probe.
+func (b *Bench) addSteps(p *plan, o *Options) error {
+	names := b.Probes
+	if len(names) == 0 {
+		for _, d := range benchDefaults {
+			names = append(names, d.probe)
+		}
+	}
+	for _, name := range names {
+		probe, err := probes.New(name)
+		if err != nil {
+			return fmt.Errorf("--probe: %w%s", err, didYouMean(name, probes.Names()))
+		}
+		if !slices.ContainsFunc(p.asked, func(s askedStep) bool { return s.Probe == name }) {
+			p.asked = append(p.asked, askedStep{profiles.Step{Name: name, Probe: name}, probe})
+		}
+	}
+	if err := b.check(p.asked); err != nil {
+		return err
+	}
+	unused := maps.Clone(b.Workload)
+	for _, step := range p.asked {
+		op, cells, err := b.cells(*o, step, unused)
+		if err != nil {
+			return fmt.Errorf("%s: %w", step.Probe, err)
+		}
+		p.bench.Operations, p.steps = append(p.bench.Operations, op), append(p.steps, cells...)
+	}
+	if len(unused) > 0 {
+		return fmt.Errorf("--%s has no effect on %s", slices.Min(slices.Collect(maps.Values(unused))), strings.Join(names, ", "))
+	}
+	return b.addWanted(p)
+}
+
+// check rejects overrides that are malformed or apply to none of the steps.
+func (b *Bench) check(steps []askedStep) error {
+	if b.Rounds < 1 {
+		return fmt.Errorf("--rounds %d: must be at least 1", b.Rounds)
+	}
+	if len(steps) > 1 && (b.Metric != "" || b.Predict != nil) {
+		return fmt.Errorf("--metric and --predict need a single --probe, not %d", len(steps))
+	}
+	given := map[Override]bool{}
+	for i, ov := range slices.Concat(b.Vary, b.Set) {
+		key := Override{Probe: ov.Probe, Parameter: ov.Parameter}
+		switch {
+		case given[key]:
+			return fmt.Errorf("parameter %s is given twice", ov.Parameter)
+		case i >= len(b.Vary) && strings.Contains(ov.Value, ","):
+			return fmt.Errorf("--set %s=%s takes one value: use --vary for a list", ov.Parameter, ov.Value)
+		case slices.ContainsFunc(steps, ov.appliesTo):
+			given[key] = true
+		case ov.Probe != "" && !slices.ContainsFunc(steps, func(s askedStep) bool { return s.Probe == ov.Probe }):
+			return fmt.Errorf("%s.%s: probe %s is not selected by --probe", ov.Probe, ov.Parameter, ov.Probe)
+		case len(steps) == 1:
+			return probes.Set(steps[0].probe, ov.Parameter, ov.Value)
+		default:
+			return fmt.Errorf("no selected probe has a parameter %q (see storebench probes show PROBE)", ov.Parameter)
+		}
+	}
+	if b.Metric == "" {
+		return nil
+	}
+	metric, err := metricOf(steps[0].probe.Info(), b.Metric)
+	if err == nil && metric.Unit != measure.Seconds {
+		err = fmt.Errorf("--metric %s is in %s: choose a latency", b.Metric, metric.Unit)
+	}
+	return err
+}
+
+func (ov Override) appliesTo(s askedStep) bool {
+	return (ov.Probe == "" || ov.Probe == s.Probe) && s.has(ov.Parameter)
+}
+
+// parameters returns a probe's parameters. The user chose those in given, so they must
+// run unchanged. It deletes the workload parameters that the probe uses from unused.
+func (b *Bench) parameters(o Options, s askedStep, unused map[string]string) (set, given map[string]string, err error) {
+	o.Set = nil
+	if set, _, err = s.parameters(o); err != nil {
+		return nil, nil, err
+	}
+	for _, d := range benchDefaults {
+		if d.probe == s.Probe {
+			maps.Copy(set, d.set)
+		}
+	}
+	given = map[string]string{}
+	for name := range b.Workload {
+		if value, has := set[name]; has {
+			given[name] = value
+		}
+	}
+	if s.Probe == "last-checksum" && given["cipher"] == "" && set["cipher"] == "none" {
+		delete(set, "cipher") // the probe's default is encrypted
+	}
+	if s.Probe == "fsync" && b.Workload["message-size"] != "" {
+		given["size"] = o.Profile.Workload.MessageSize.String()
+		delete(unused, "message-size")
+	}
+	if len(b.Vary) == 0 && s.has(results.ConcurrencyAxis) {
+		given[results.ConcurrencyAxis] = defaultConcurrency
+	}
+	for _, ov := range slices.Concat(b.Set, b.Vary) {
+		if ov.appliesTo(s) {
+			given[ov.Parameter] = ov.Value
+		}
+	}
+	if value, has := given[slotsParameter]; has {
+		if given[slotsParameter], err = resolveSlots(value, o.CPUs); err != nil {
+			return nil, nil, err
+		}
+	}
+	if _, err := probes.Canonical(s.probe, "mode", "closed"); err == nil && given["rate"] == "" {
+		set["mode"] = "closed"
+	}
+	switch mode := cmp.Or(given["mode"], set["mode"]); mode {
+	case "alone": // one caller per store, without pause
+		delete(given, "rate")
+		if b.Workload["streams"] != "" {
+			delete(given, "streams")
+		}
+		set["dirty"] = "0"
+	case "closed":
+		delete(given, "rate")
+	}
+	for name := range given {
+		delete(unused, name)
+	}
+	maps.Copy(set, given)
+	return set, given, nil
+}
+
+// cells returns a probe's operation, and a step for each combination of its values.
+func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results.BenchOp, []*plannedStep, error) {
+	op := results.BenchOp{Probe: s.Probe, Metric: b.Metric}
+	set, given, err := b.parameters(o, s, unused)
+	if err != nil {
+		return op, nil, err
+	}
+	axes, named := []string{results.ConcurrencyAxis}, map[string]bool{}
+	for _, ov := range b.Vary {
+		if ov.appliesTo(s) && !slices.Contains(axes, ov.Parameter) && ov.Parameter != slotsParameter {
+			axes = append(axes, ov.Parameter)
+		}
+	}
+	axes = slices.DeleteFunc(append(axes, slotsParameter), func(name string) bool {
+		follows := name == results.ConcurrencyAxis && given[name] == "" && given["streams"] != ""
+		return follows || !s.has(name)
+	})
+	for _, name := range slices.Concat(axes, slices.Collect(maps.Keys(given))) {
+		named[name] = true
+	}
+	combinations := 1
+	for _, values := range set {
+		if combinations *= strings.Count(values, ",") + 1; combinations > maxCells {
+			return op, nil, fmt.Errorf("more than %d cells: give fewer values", maxCells)
+		}
+	}
+	var cells []*plannedStep
+	for _, values := range (profiles.Step{Set: set}).Variants() {
+		cell, err := newCell(o, s, values, given, named)
+		if err != nil {
+			return op, nil, err
+		}
+		if !slices.ContainsFunc(cells, func(other *plannedStep) bool { return maps.Equal(other.Parameters, cell.Parameters) }) {
+			cells = append(cells, cell)
+		}
+	}
+	nameVariants(cells, axes)
+	op.OpenLoop = slices.ContainsFunc(cells, func(cell *plannedStep) bool {
+		mode := cell.Parameters["mode"]
+		return cell.Loop == measure.AtRate && mode != "alone" && mode != "storm"
+	})
+	if s.Probe == "last-checksum" {
+		op.BatchMetric = "drain" // a round also drops the page cache and reads warm
+	}
+	for _, name := range axes {
+		var values []string
+		for _, cell := range cells {
+			values = append(values, cell.Parameters[name])
+		}
+		op.Axes = append(op.Axes, results.NewAxis(name, values))
+	}
+	return op, cells, nil
+}
+
+// newCell returns the step for one combination of values. It fails if a given value
+// would not run as given.
+func newCell(o Options, s askedStep, values, given map[string]string, named map[string]bool) (*plannedStep, error) {
+	const concurrency = results.ConcurrencyAxis
+	if n := values[concurrency]; n != "" && s.has("streams") && given["streams"] == "" {
+		if _, err := probes.Canonical(s.probe, concurrency, n); err != nil {
+			return nil, err
+		}
+		if _, err := probes.Canonical(s.probe, "streams", n); err != nil {
+			return nil, fmt.Errorf("concurrency %s needs one stream per writer: %w", n, err)
+		}
+		values["streams"] = n
+	} else if n == "" && s.has(concurrency) && s.has("streams") && (given["streams"] != "" || values["mode"] == "alone") {
+		values[concurrency] = values["streams"]
+	}
+	cell, err := newStep(o, s, 1, values, named)
+	if err != nil {
+		return nil, err
+	}
+	ran, info := cell.Parameters, cell.probe.Info()
+	switch {
+	case info.Unfit != "":
+		return nil, fmt.Errorf("%s", info.Unfit)
+	case info.Linked && o.Server.Program != "":
+		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the linked-in server")
+	case info.Raft && o.Server.Slots > 0 && given[slotsParameter] != "":
+		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
+	case ran["mode"] == "alone" && ran[concurrency] != ran["streams"]:
+		return nil, fmt.Errorf("concurrency %s needs as many streams, not %s", ran[concurrency], ran["streams"])
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		switch want, _ := probes.Canonical(s.probe, name, values[name]); {
+		case want == ran[name]:
+		case name == concurrency:
+			return nil, fmt.Errorf("concurrency %s cannot drive %s streams: give --concurrency values of at least %[2]s", want, ran[name])
+		default:
+			return nil, fmt.Errorf("%s=%s would run as %s with the other parameters (see storebench probes show %s)", name, want, ran[name], s.Probe)
+		}
+	}
+	return cell, nil
+}
+
+// schedule sets the duration of the rounds, and o's budget if it has none. Rounds have
+// no warm-up: on a slow volume most operations would begin in it and go unrecorded.
+func (b *Bench) schedule(p *plan, o *Options) error {
+	rounds := time.Duration(len(p.steps)) * time.Duration(b.Rounds)
+	each := min(max(defaultMeasuring/rounds, leastDefaultRound), mostDefaultRound)
+	if o.Budget > 0 {
+		each = time.Duration(budgetShare*float64(o.Budget-closing))/rounds - overhead
+		if each < leastRound {
+			need := closing + time.Duration(float64(rounds*(leastRound+overhead))/budgetShare)
+			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: give at least %v", o.Budget, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
+		}
+	}
+	deadline := closing
+	for _, s := range p.steps {
+		s.Duration = each.Truncate(10 * time.Millisecond)
+		deadline += time.Duration(s.Rounds) * (s.Duration + s.probe.Info().Extra + slowRound)
+	}
+	o.Budget = cmp.Or(o.Budget, deadline)
+	o.Profile.Budget = profiles.Duration(o.Budget)
+	for _, s := range p.asked {
+		s.Duration = profiles.Duration(p.steps[0].Duration)
+		o.Profile.Steps = append(o.Profile.Steps, s.Step)
+	}
+	return nil
+}
+
+// addWanted adds the value to extrapolate to.
+func (b *Bench) addWanted(p *plan) error {
+	if b.Predict == nil {
+		return nil
+	}
+	name := b.Predict.Parameter
+	value, err := probes.Canonical(p.steps[0].probe, name, b.Predict.Value)
+	if err == nil {
+		p.bench.Wanted, err = capacity.PredictionTarget(p.bench.Operations[0], name, value)
+	}
+	if err != nil {
+		return fmt.Errorf("--predict %s=%s: %w", name, b.Predict.Value, err)
+	}
+	return nil
+}
+
+// nameMetrics chooses the metrics of each operation. Unless the user or benchDefaults
+// names one, the latency is the probe's first that was measured.
+func (e *engine) nameMetrics() {
+	for i := range e.plan.bench.Operations {
+		op := &e.plan.bench.Operations[i]
+		measured := map[string]bool{}
+		for step, m := range e.run.Measurements() {
+			measured[m.Metric] = measured[m.Metric] || step.Probe == op.Probe
+		}
+		for _, d := range benchDefaults {
+			if d.probe == op.Probe {
+				op.Metric = cmp.Or(op.Metric, d.metric)
+			}
+		}
+		for _, metric := range e.plan.asked[i].probe.Info().Metrics {
+			switch {
+			case !measured[metric.Name]:
+			case metric.Unit == measure.Seconds:
+				op.Metric = cmp.Or(op.Metric, metric.Name)
+			case metric.Kind != measure.Unshared && (metric.Unit == measure.PerSecond || metric.Unit == measure.BytesPerSecond):
+				op.ThroughputMetric = cmp.Or(op.ThroughputMetric, metric.Name)
+			}
+		}
+	}
+}

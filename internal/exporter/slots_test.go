@@ -1,0 +1,44 @@
+package exporter
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"storebench/internal/nats/monitor"
+)
+
+// TestSlots: what a server does not tell, or no more, has no series.
+func TestSlots(t *testing.T) {
+	varz := `{"server_id": "A", "disk_io_wait_stats": {"waits": 7, "wait_time": 1500000000}}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, varz) }))
+	defer server.Close()
+	at, err := monitor.At(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newScene()
+	s.slots.server = at
+	wait := func() float64 {
+		s.slots.ask(t.Context())
+		m := s.families(t, asText)["storebench_io_slot_wait_seconds_total"].GetMetric()
+		if len(m) == 0 {
+			return -1
+		}
+		return m[0].GetCounter().GetValue()
+	}
+	if got := wait(); got != 1.5 {
+		t.Errorf("waited %v s, want 1.5", got)
+	}
+	varz = `{"server_id": "A"}` // an older version
+	if got := wait(); got != -1 {
+		t.Errorf("of an older version: %v s", got)
+	}
+	server.Close()
+	wait()
+	if said := s.said.String(); strings.Count(said, "--monitor") != 1 {
+		t.Errorf("a server that is gone is told by: %q", said)
+	}
+}

@@ -1,0 +1,43 @@
+package faultfs
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+)
+
+// A disk must agree with two plain arrays, whatever is done to it.
+func TestDiskAgreesWithArrays(t *testing.T) {
+	const length = 80 * blockSize
+	rng := rand.New(rand.NewPCG(1, 2))
+	live, durable := make([]byte, length), make([]byte, length)
+	d, err := newDisk(length, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := make([]byte, length)
+	for step := range 800 {
+		switch what := rng.IntN(20); {
+		case what == 0:
+			d.cut()
+			copy(live, durable)
+		case what < 4:
+			d.commit()
+			copy(durable, live)
+		default:
+			// Loop devices write whole sectors.
+			off := rng.Int64N(length/512) * 512
+			p := make([]byte, min(length-off, 512*(1+rng.Int64N(200))))
+			if what < 18 { // else zeros
+				for i := range p {
+					p[i] = byte(rng.Uint32())
+				}
+			}
+			d.writeAt(p, off)
+			copy(live[off:], p)
+		}
+		if d.readAt(got, 0); !bytes.Equal(got, live) {
+			t.Fatalf("step %d: the disk holds something else", step)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package monitor
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"testing"
+
+	"storebench/internal/safejson"
+)
+
+// endless is a text that never ends, with a number in each part.
+type endless struct {
+	head, part string
+	n          int
+	rest       []byte
+}
+
+func (e *endless) Read(to []byte) (int, error) {
+	if len(e.rest) == 0 {
+		if e.rest = fmt.Appendf(nil, e.part, e.n); e.n == 0 {
+			e.rest = []byte(e.head)
+		}
+		e.n++
+	}
+	n := copy(to, e.rest)
+	e.rest = e.rest[n:]
+	return n, nil
+}
+
+// TestMemory: whatever a server answers, what is kept of it is no more than was granted, but for
+// what the runtime takes besides.
+func TestMemory(t *testing.T) {
+	const most = 16 << 20
+	for name, tt := range map[string]struct {
+		in   io.Reader
+		into any
+	}{
+		"groups":          {&endless{head: `{"":{"":{}`, part: `,"%d":{"peers":{"a":{}}}`}, &map[string]map[string]Group{}},
+		"errors":          {&endless{head: `{"":{"":{}`, part: `,"%d":{"wal_error":{"a":[{"a":"%[1]d"}]}}`}, &map[string]map[string]Group{}},
+		"accounts":        {&endless{head: `{"":{}`, part: `,"%d":{"a":{}}`}, &map[string]map[string]Group{}},
+		"streams":         {&endless{head: `{"account_details":[{"stream_detail":[{}`, part: `,{"name":"%d","cluster":{"replicas":[{}]},"config":{},"consumer_detail":[{}]}`}, &Jsz{}},
+		"names":           {&endless{head: `{"account_details":[{}`, part: `,{"name":"%01000d"}`}, &Jsz{}},
+		"one long name":   {&endless{head: `{"server_name":"`, part: `%d`}, &Varz{}},
+		"one long number": {&endless{head: `{"mem":1`, part: `%d`}, &Varz{}},
+		"one long skip":   {&endless{head: `{"x":"`, part: `%d`}, &Varz{}},
+		"queues":          {&endless{head: `{"":{}`, part: `,"%d":{}`}, &map[string]Queue{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := heap()
+			memory := safejson.NewMemory(most)
+			err := memory.Decode(tt.in, tt.into)
+			kept := heap() - before
+			t.Logf("%d MB are kept of %d MB: %v", kept>>20, most>>20, err)
+			if err == nil || errors.Is(err, io.EOF) || kept > 2*most {
+				t.Errorf("%d MB are kept, %v", kept>>20, err)
+			}
+			runtime.KeepAlive(tt.into)
+		})
+	}
+}
+
+func heap() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}

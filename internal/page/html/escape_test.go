@@ -1,0 +1,33 @@
+package html_test
+
+import (
+	"testing"
+
+	"storebench/internal/page/html"
+)
+
+// TestShown: what somebody else wrote neither steers a terminal nor calls a person.
+func TestShown(t *testing.T) {
+	for _, tt := range []struct{ text, visible, markdown string }{
+		{"ORDERS größer, 5 %", "ORDERS größer, 5 %", "ORDERS größer, 5 %"},
+		{"a\x1b[31m\x07b", `a\x1b[31m\ab`, `a\\x1b\[31m\\ab`},
+		{"a\nremoved  b", `a\nremoved  b`, "a removed  b"},
+		{"a\u202egol.exe", `a\u202egol.exe`, `a\\u202egol.exe`},
+		{"a\xff\ufffd", `a\xff` + "\ufffd", `a\\xff` + "\ufffd"},
+		{"ask @octocat <b>|`x`", "ask @octocat <b>|`x`", "ask @\u200boctocat &lt;b&gt;\\|\\`x\\`"},
+	} {
+		if got := html.Visible(tt.text); got != tt.visible {
+			t.Errorf("%q is shown as %q, want %q", tt.text, got, tt.visible)
+		}
+		if got := html.Markdown(tt.text); got != tt.markdown {
+			t.Errorf("%q in Markdown is %q, want %q", tt.text, got, tt.markdown)
+		}
+	}
+}
+
+func TestCommand(t *testing.T) {
+	args := []string{"kubectl", "--context=my cluster", "-p", `{"a":"it's"}`, "$(id)", ""}
+	if got, want := html.Command(args...), `kubectl '--context=my cluster' -p '{"a":"it'\''s"}' '$(id)' ''`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

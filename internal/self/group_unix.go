@@ -1,9 +1,0 @@
-//go:build unix
-
-package self
-
-import "syscall"
-
-// OwnGroup gives a process a group of its own: the terminal sends Ctrl-C to the shell's, and
-// so only to whoever decides.
-func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,0 +1,424 @@
+package simrun
+
+import (
+	"context"
+	"math"
+	"strconv"
+	"sync"
+	"time"
+
+	"storebench/internal/engine"
+	"storebench/internal/load"
+	"storebench/internal/sim"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// simulation performs rounds on a virtual disk.
+type simulation struct {
+	began  time.Time
+	canary *probes.Watching // of the round
+
+	mu   sync.Mutex // guards disk
+	disk *sim.Disk
+}
+
+// withDisk calls f, which must not sleep, with the disk locked.
+func withDisk[T any](x *simulation, f func(*sim.Disk) T) T {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return f(x.disk)
+}
+
+// work returns the work that the disk has done so far.
+func (x *simulation) work() sim.Work {
+	return withDisk(x, func(d *sim.Disk) sim.Work { return d.Did })
+}
+
+// stats returns the machine's statistics for an interval, given the disk's work before it.
+func (x *simulation) stats(from, to float64, before sim.Work) measure.Context {
+	return withDisk(x, func(d *sim.Disk) measure.Context { return d.Context(x.began, from, to, before) })
+}
+
+// now returns the seconds since the run began.
+func (x *simulation) now() float64 { return time.Since(x.began).Seconds() }
+
+// until sleeps until t, rounding up.
+func (x *simulation) until(t float64) { time.Sleep(time.Duration(math.Ceil((t - x.now()) * 1e9))) }
+
+// models simulate a round of each probe. A new probe or metric needs an entry here and in truths.
+var models = map[string]func(*simulation, *step) round{
+	"canary":         (*simulation).canaryAlone,
+	"fsync":          (*simulation).fsync,
+	"dir-sync":       (*simulation).dirSync,
+	"block-write":    (*simulation).blockWrite,
+	"block-sync":     (*simulation).blockSync,
+	"full-state":     (*simulation).fullState,
+	"last-checksum":  (*simulation).lastChecksum,
+	"consumer-state": (*simulation).consumerState,
+	"recovery":       (*simulation).recovery,
+	"term-vote":      (*simulation).termVote,
+}
+
+// setup is the time in seconds that a probe takes before it measures.
+var setup = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
+
+// processStart is the time to start and stop the worker of a round.
+const processStart = 150 * time.Millisecond
+
+// step is a step of the profile with its configured probe.
+type step struct {
+	results.Step
+	probe probes.Probe
+}
+
+// round is what a round measured.
+type round struct {
+	start, elapsed float64
+	metrics        []measure.Measurement // without start, duration and context
+	cut            bool                  // writes were still in flight
+}
+
+// perform runs one round. It abandons the operations in flight when ctx ends.
+func (x *simulation) perform(ctx context.Context, task engine.Round) error {
+	s := &step{task.Step, task.Probe}
+	time.Sleep(processStart)
+	canaryRounds := make(chan measure.Round, 1000) // more than any round produces
+	canary := x.startCanary(task.Canary, func(r measure.Round) { canaryRounds <- r })
+	x.canary = canary
+	x.until(x.now() + setup[s.Probe])
+	resume := func() {}
+	if canary != nil && !s.Beside {
+		resume = canary.Pause(s.probe.Info())
+	}
+	before := x.work()
+	ended := make(chan round, 1)
+	go func() { ended <- models[s.Probe](x, s) }()
+	var r round
+	for waiting := true; waiting; {
+		select {
+		case seen := <-canaryRounds:
+			task.RecordCanary(probes.Seen(seen))
+		case r = <-ended:
+			waiting = false
+		case <-ctx.Done():
+			go func() { _ = canary.End(true) }() // its process is killed
+			return context.Cause(ctx)
+		}
+	}
+	resume()
+	stats := x.stats(r.start, r.start+r.elapsed, before)
+	for i := range r.metrics {
+		one := &r.metrics[i].Rounds[0]
+		one.Start, one.Elapsed, one.Context = x.began.Add(time.Duration(r.start*1e9)), r.elapsed, stats
+	}
+	s.probe.Info().Describe(r.metrics)
+	task.Record(r.metrics)
+	if r.cut {
+		task.Cut()
+	}
+	err := canary.End(r.cut)
+	for len(canaryRounds) > 0 {
+		task.RecordCanary(probes.Seen(<-canaryRounds))
+	}
+	if r.cut {
+		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Abandon(x.now()) }))
+	}
+	return err
+}
+
+// startCanary starts the real canary with a simulated write and simulated device counters.
+func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Round)) *probes.Watching {
+	if canary == nil {
+		return nil
+	}
+	return canary.WatchVolume(probes.Watched{
+		Write: func() (time.Duration, error) { return x.commitTimed(), nil },
+		Completed: func() (requests uint64, more bool) {
+			return withDisk(x, func(d *sim.Disk) uint64 { requests, more = d.Completed(x.now()); return requests }), more
+		},
+		Sample: func() func() measure.Context {
+			from, before := x.now(), x.work()
+			return func() measure.Context { return x.stats(from, x.now(), before) }
+		},
+	}, report)
+}
+
+// latencies and value build a metric with one round.
+func latencies(metric string, d *measure.Distribution) measure.Measurement {
+	return measure.Measurement{Metric: metric, Unit: measure.Seconds, Rounds: []measure.Round{{Distribution: d}}}
+}
+
+func value(metric string, unit measure.Unit, x float64) measure.Measurement {
+	return measure.Measurement{Metric: metric, Unit: unit, Rounds: []measure.Round{{Value: &x}}}
+}
+
+// clock adds the machine's scheduling delay to each wakeup.
+type clock struct {
+	load.Clock
+	x *simulation
+}
+
+func (c clock) SleepUntil(ctx context.Context, t time.Duration) {
+	c.Clock.SleepUntil(ctx, t)
+	now := c.x.now()
+	if ready := withDisk(c.x, func(d *sim.Disk) float64 { return d.Wake(now) }); ready > now {
+		c.x.until(ready)
+	}
+}
+
+// operate runs operations as a probe does.
+func (x *simulation) operate(s *step, workers int, pacer load.Pacer, op func(worker int)) load.Outcome {
+	const grace = 6 * time.Second // the probes'
+	out, err := load.Run(context.Background(), load.Config{
+		Workers: workers, Pacer: pacer, Duration: s.Duration, Warmup: s.Warmup, Grace: grace, Clock: clock{load.NewTimerClock(), x},
+	}, func(worker int, _ int64) error {
+		op(worker)
+		return nil
+	})
+	if err != nil {
+		panic(err) // no context ends, and the configuration is the profile's
+	}
+	return out
+}
+
+// measured converts the outcome of a load that started at began.
+func (x *simulation) measured(s *step, began float64, out load.Outcome, metrics ...measure.Measurement) round {
+	return round{start: began + s.Warmup.Seconds(), elapsed: out.Elapsed.Seconds(), metrics: metrics, cut: out.Unfinished > 0}
+}
+
+// commit waits for a commit of the file system's journal.
+func (x *simulation) commit() { x.commitTimed() }
+
+// commitTimed also returns the thread's run-queue delay, which excludes steal time.
+func (x *simulation) commitTimed() (waited time.Duration) {
+	now := x.now()
+	ready := withDisk(x, func(d *sim.Disk) float64 { return d.Submit(now) })
+	if ready > now {
+		x.until(ready)
+	}
+	late, stolen := ready-now, false
+	x.until(withDisk(x, func(d *sim.Disk) float64 {
+		end := d.Commit(x.now())
+		late, stolen = late+d.Waited, d.Machine != nil && d.Machine.Steal > 0
+		return end
+	}))
+	if stolen {
+		return 0
+	}
+	return time.Duration(late * 1e9)
+}
+
+// number returns a numeric parameter of the step.
+func (s *step) number(parameter string) float64 {
+	if x, err := strconv.ParseFloat(s.Parameters[parameter], 64); err == nil {
+		return x
+	}
+	var size measure.Size
+	if err := size.UnmarshalText([]byte(s.Parameters[parameter])); err != nil {
+		panic(err) // the plan checked it
+	}
+	return float64(size)
+}
+
+// canaryAlone leaves the volume to the round's canary.
+func (x *simulation) canaryAlone(s *step) round {
+	began := x.now()
+	time.Sleep(s.Duration)
+	return round{start: began, elapsed: x.now() - began}
+}
+
+func (x *simulation) fsync(s *step) round {
+	began, writers, canary := x.now(), int(s.number("concurrency")), x.canary
+	if s.Parameters["pattern"] == "append" {
+		out := x.operate(s, writers, nil, func(int) { x.commit(); canary.Answered() })
+		return x.measured(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
+	}
+	// As the probe does, it counts bytes from the last fsync in the first half of the round.
+	from, later := began, 0.0
+	out := x.operate(s, writers, nil, func(int) {
+		x.until(withDisk(x, func(d *sim.Disk) float64 { return sequential(d, x.now()) }))
+		canary.Answered()
+		if later += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
+			from, later = x.now(), 0
+		}
+	})
+	return x.measured(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, later/(x.now()-from)))
+}
+
+// syncEvery is the number of bytes written sequentially between two fsyncs.
+const syncEvery = 4 << 20
+
+// sequential returns when a write of syncEvery bytes and its fsync end.
+func sequential(d *sim.Disk, t float64) float64 {
+	return d.Commit(d.Submit(d.Write(t, syncEvery)))
+}
+
+func (x *simulation) dirSync(s *step) round {
+	began := x.now()
+	out := x.operate(s, 1, nil, func(int) { x.commit() })
+	return x.measured(s, began, out, latencies("rename", out.Response))
+}
+
+// Latency in seconds of a store without fsync. In a closed loop it is unrealistically high,
+// because no threshold depends on it and each operation costs CPU time.
+const openLoopStore, closedLoopStore = 20e-6, 0.5e-3
+
+func (x *simulation) blockWrite(s *step) round {
+	began, streams := x.now(), int(s.number("streams"))
+	var pacer load.Pacer = load.Closed{}
+	op, open := func(int) { x.commit() }, s.Parameters["mode"] == "open"
+	if open {
+		pacer = load.Bursts{Rate: s.number("rate") / float64(streams), Times: 1}
+	}
+	if s.Parameters["sync"] != "always" {
+		takes := closedLoopStore
+		if open {
+			takes = openLoopStore
+		}
+		op = func(int) { x.until(x.now() + takes) }
+	}
+	writers, shared := 1, s.Parameters["flushes"] == "shared"
+	if shared {
+		writers = int(s.number("concurrency")) / streams
+	}
+	outcomes := make([]load.Outcome, streams)
+	var all sync.WaitGroup
+	for i := range outcomes {
+		op := op
+		if shared {
+			log := probes.NewReplicated(writers, func(int) error { x.commit(); return nil })
+			op = func(writer int) { _ = log.Publish(writer) }
+		}
+		all.Go(func() { outcomes[i] = x.operate(s, writers, pacer, op) })
+	}
+	all.Wait()
+	out := outcomes[0]
+	for _, o := range outcomes[1:] {
+		out.Done, out.Unfinished, out.Elapsed = out.Done+o.Done, out.Unfinished+o.Unfinished, max(out.Elapsed, o.Elapsed)
+		_ = out.Response.Merge(o.Response) // counts are small
+	}
+	return x.measured(s, began, out, latencies("store", out.Response))
+}
+
+// dirty returns the bytes of one stream that a periodic sync has to write.
+func (s *step) dirty() float64 {
+	const seconds = 30
+	return seconds * s.number("rate") / s.number("streams") * s.number("message-size")
+}
+
+// blockSync syncs two streams while messages come that wait for nothing else.
+func (x *simulation) blockSync(s *step) round {
+	began, each, stalls := x.now(), s.number("streams")/s.number("rate"), measure.NewRecorder(1, s.Duration)
+	x.until(began + s.Warmup.Seconds())
+	const syncs = 2
+	for i := range syncs {
+		x.until(max(x.now(), began+s.Warmup.Seconds()+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
+		var locked float64
+		end := withDisk(x, func(d *sim.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirty()); return end })
+		x.until(end)
+		stall := max(0, end-locked-each/2) // of the first message that comes while the lock is held
+		stalls.Shard(0).Record(time.Duration((locked-began)*1e9), time.Duration(stall*1e9))
+	}
+	x.until(max(x.now(), began+(s.Warmup+s.Duration).Seconds()))
+	between := measure.NewRecorder(1, s.Duration)
+	for due := time.Duration(0); due < s.Duration; due += time.Duration(1e9 / s.number("rate")) {
+		between.Shard(0).Record(due, time.Duration(openLoopStore*1e9))
+	}
+	return round{start: began + s.Warmup.Seconds(), elapsed: x.now() - began - s.Warmup.Seconds(), metrics: []measure.Measurement{
+		latencies("stall", stalls.Distribution()), latencies("store_outside_sync", between.Distribution()),
+	}}
+}
+
+// lastChecksum reads one block after the other with a cold page cache.
+func (x *simulation) lastChecksum(s *step) round {
+	began := x.now()
+	out := x.operate(s, 1, nil, func(int) {
+		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Read(x.now(), s.number("block-size")) }))
+	})
+	return x.measured(s, began, out, latencies("cold", out.Response))
+}
+
+// stateAlone is when a state file is written with no other load. Like a consumer's state, it
+// takes one write and no commit.
+func stateAlone(d *sim.Disk, t float64) float64 { return d.Rename(t) + closedLoopStore }
+
+func (x *simulation) fullState(s *step) round {
+	if s.Parameters["mode"] == "alone" {
+		began := x.now()
+		out := x.operate(s, 1, nil, func(int) {
+			x.until(withDisk(x, func(d *sim.Disk) float64 { return stateAlone(d, x.now()) }))
+		})
+		return x.measured(s, began, out, latencies("alone", out.Response))
+	}
+	began, calls := x.now(), measure.NewRecorder(1, s.Duration)
+	const syncs = 2
+	for i := range syncs {
+		x.until(max(x.now(), began+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
+		from := x.now()
+		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.State(from, s.number("dirty")) }))
+		calls.Shard(0).Record(time.Duration((x.now()-began)*1e9), time.Duration((x.now()-from)*1e9))
+	}
+	x.until(max(x.now(), began+s.Duration.Seconds()))
+	return round{start: began, elapsed: x.now() - began, metrics: []measure.Measurement{latencies("during", calls.Distribution())}}
+}
+
+func (x *simulation) consumerState(s *step) round {
+	began, consumers := x.now(), s.number("consumers")
+	out := x.operate(s, int(consumers), load.Open{Rate: consumers * s.number("updates-per-second")}, func(int) {
+		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Rename(x.now()) }))
+	})
+	return x.measured(s, began, out, latencies("write", out.Service))
+}
+
+func (x *simulation) recovery(s *step) round {
+	began, restarts := x.now(), measure.NewRecorder(1, s.Duration)
+	bound, r := s.probe.(*probes.Recovery).CutAfter.Seconds(), round{start: began}
+	for r.elapsed < s.Duration.Seconds() && !r.cut {
+		from := x.now()
+		end := withDisk(x, func(d *sim.Disk) float64 { return d.Restart(from) })
+		r.cut = end-from > bound
+		x.until(min(end, from+bound))
+		r.elapsed = x.now() - began
+		if !r.cut {
+			restarts.Shard(0).Record(time.Duration(r.elapsed*1e9), time.Duration((end-from)*1e9))
+		}
+	}
+	all := restarts.Distribution()
+	if r.cut { // after its bound, whatever the seconds of the clock are rounded to
+		all.GiveUp(r.elapsed, bound, 1)
+	}
+	r.metrics = []measure.Measurement{latencies("restart", all)}
+	return r
+}
+
+func (x *simulation) termVote(s *step) round {
+	began := x.now()
+	if s.Parameters["mode"] == "write" {
+		out := x.operate(s, 1, nil, func(int) { x.commit(); x.commit() })
+		return x.measured(s, began, out, latencies("write", out.Response))
+	}
+	groups := s.number("groups")
+	bound := s.probe.(*probes.TermVote).Bound.Seconds()
+	took := withDisk(x, func(d *sim.Disk) float64 { return d.Storm(began, groups) }) - began
+	x.until(began + min(took, bound))
+	r := round{start: began, elapsed: x.now() - began, cut: took > bound}
+	elections, elected := measure.NewRecorder(1, s.Duration), 0.0
+	for i := range int(groups) { // most groups end late
+		if at := took * (1 + float64(i+1)/groups) / 2; at <= bound {
+			elections.Shard(0).Record(time.Duration(at*1e9), time.Duration(at*1e9))
+			elected++
+		}
+	}
+	all := elections.Distribution()
+	r.metrics = []measure.Measurement{latencies("election", all), value("groups_elected", measure.Count, elected*bound/r.elapsed)}
+	if r.cut {
+		all.GiveUp(bound, bound, int64(groups-elected))
+		r.metrics[0].Rounds[0].Progress = bound / took
+	}
+	for i := range r.metrics {
+		r.metrics[i].Labels = map[string]string{"io-semaphore": s.Parameters["io-semaphore"]}
+	}
+	return r
+}

@@ -1,0 +1,101 @@
+// Package simrun runs checks on simulated volumes (internal/sim) in virtual time, and
+// compares their verdicts with the ground truth. The scheduler, the load generator, the
+// recorders and the evaluation are the real ones; each I/O operation is a sleep.
+package simrun
+
+import (
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/internal/engine"
+	"storebench/internal/sim"
+	"storebench/internal/sys/volume"
+	"storebench/profiles"
+	"storebench/results"
+)
+
+// SyncAlways names the profile raft with --sync always --rate 200.
+const SyncAlways = "raft-sync-always"
+
+// Profiles are the profiles that can be simulated.
+var Profiles = []string{"quick", "raft", SyncAlways}
+
+// Horizon is the time, in seconds, within which most drawn faults begin.
+const Horizon = 14
+
+// Scenario is a check of one simulated volume.
+type Scenario struct {
+	Profile string // one of Profiles
+	Seed    uint64 // of the order of the rounds
+	Volume  *sim.Volume
+	Machine *sim.Machine
+	// Configure, if set, changes the request before the run.
+	Configure func(*engine.Request)
+}
+
+// Healthy returns a scenario without faults, on a machine that exposes all statistics.
+func Healthy(profile string) Scenario {
+	return Scenario{
+		Profile: profile, Seed: 1,
+		Volume:  &sim.Volume{Commit: sim.Law{Kind: "lognormal", Median: 1e-3, Spread: 0.1}, Times: 1, Bandwidth: 5e8, Read: 1e-3},
+		Machine: &sim.Machine{Shown: sim.Shown{Pressure: true, Sentinel: true, Device: true}},
+	}
+}
+
+// Draw returns the random scenario of a seed.
+func Draw(profile string, seed uint64) Scenario {
+	v, m := sim.Draw(seed, Horizon)
+	return Scenario{Profile: profile, Seed: seed, Volume: v, Machine: m}
+}
+
+// request returns what the flags of check would ask for, without the steps that have no model.
+func (s Scenario) request() (engine.Request, error) {
+	req := engine.Request{Options: engine.Options{CPUs: 2, FailFast: true}, Seed: s.Seed}
+	name := s.Profile
+	if name == SyncAlways {
+		name = "raft"
+	}
+	profile, err := profiles.Load(name)
+	if err != nil {
+		return req, err
+	}
+	req.Profile = profile
+	if name == "raft" {
+		req.Skip = []string{"raft-*"}
+	}
+	if s.Profile != SyncAlways {
+		profile.Resolve(false)
+		return req, nil
+	}
+	// With sync always a periodic sync has nothing to do, and state writes need commits.
+	req.Skip = append(req.Skip, "block-sync", "consumer-state", "full-state")
+	profile.Workload.Sync = "always"
+	profile.Resolve(false)
+	_, err = engine.Wish(profile, map[string]string{"rate": "200"})
+	return req, err
+}
+
+// Run performs the check in a synctest bubble. Runs of one scenario differ slightly, because
+// simultaneous timers fire in random order. It sets GOMAXPROCS to 1; do not call it in parallel.
+func (s Scenario) Run(t *testing.T) (run *results.Run) {
+	t.Helper()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	req, err := s.request()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s.Configure != nil {
+		s.Configure(&req)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		x := &simulation{disk: &sim.Disk{Volume: s.Volume, Machine: s.Machine}, began: time.Now()}
+		facts := volume.Facts{FileSystem: "ext4", Device: volume.Device{Name: "virtual"}}
+		if run, err = engine.Simulate(t.Context(), req, facts, x.perform); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Hour) // lets abandoned operations finish
+	})
+	return run
+}

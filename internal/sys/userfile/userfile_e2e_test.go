@@ -1,0 +1,354 @@
+//go:build e2e && linux
+
+package userfile_test
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/sys/userfile"
+)
+
+// TestMain makes the test binary a program that saves a file, for other users.
+func TestMain(m *testing.M) {
+	if len(os.Args) != 3 || os.Args[1] != "save" {
+		os.Exit(m.Run())
+	}
+	if err := save(os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+const (
+	report = "what was measured"
+	secret = "what was there"
+	nobody = 65534 // a user who is neither root nor the caller
+)
+
+// save does what a run does: it looks before and saves after.
+func save(file string) error {
+	path, regular, err := userfile.Look(file)
+	if err != nil {
+		return err
+	}
+	if !regular {
+		return errors.New("no regular file")
+	}
+	return userfile.Save(path, []byte(report), 0o666, func() {})
+}
+
+// yard is a directory with a file that nobody may overwrite, which others can enter.
+func yard(t *testing.T) (dir, victim string) {
+	t.Helper()
+	t.Chdir(t.TempDir()) // and back from wherever a file is saved
+	dir, err := os.MkdirTemp("", "userfile-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	victim = filepath.Join(dir, "victim")
+	must(t, os.Chmod(dir, 0o755), os.WriteFile(victim, []byte(secret), 0o600))
+	return dir, victim
+}
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// mkdir makes a directory for an owner with just this mode.
+func mkdir(t *testing.T, dir string, owner int, mode os.FileMode) string {
+	t.Helper()
+	must(t, os.Mkdir(dir, 0o700), os.Chown(dir, owner, owner), os.Chmod(dir, mode))
+	return dir
+}
+
+// link makes a link of an owner.
+func link(t *testing.T, to, name string, owner int) {
+	t.Helper()
+	must(t, os.Symlink(to, name), os.Lchown(name, owner, owner))
+}
+
+func requireContent(t *testing.T, file, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("%s holds %q (%v), want %q", file, got, err, want)
+	}
+}
+
+const sticky = os.ModeSticky | 0o777
+
+// TestOthersLeadNowhere: what others put in the place of a file is refused before the run, with
+// what to do, and nothing is left behind.
+func TestOthersLeadNowhere(t *testing.T) {
+	for name, plant := range map[string]func(t *testing.T, dir, victim string) (file string){
+		"link in a directory for all": func(t *testing.T, dir, victim string) string {
+			link(t, victim, filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json"), nobody)
+			return dir + "/all/run.json"
+		},
+		"link in a directory whose access list has them": func(t *testing.T, dir, victim string) string {
+			listed := mkdir(t, dir+"/listed", 0, 0o755)
+			err := unix.Setxattr(listed, "system.posix_acl_access", accessList(nobody), 0)
+			must(t, err)
+			link(t, victim, listed+"/run.json", nobody)
+			return listed + "/run.json"
+		},
+		"link in a directory of a group": func(t *testing.T, dir, victim string) string {
+			const users = 100
+			grouped := mkdir(t, dir+"/grouped", 0, 0o775)
+			must(t, os.Chown(grouped, 0, users), os.Chmod(grouped, 0o775))
+			t.Setenv("SUDO_GID", fmt.Sprint(users)) // the caller's own, with others in it
+			link(t, victim, grouped+"/run.json", nobody)
+			return grouped + "/run.json"
+		},
+		"link in a directory of theirs": func(t *testing.T, dir, victim string) string {
+			link(t, victim, filepath.Join(mkdir(t, dir+"/theirs", nobody, 0o755), "run.json"), nobody)
+			return dir + "/theirs/run.json"
+		},
+		"link of root that its directory's owner renamed": func(t *testing.T, dir, victim string) string {
+			link(t, victim, filepath.Join(mkdir(t, dir+"/theirs", nobody, 0o755), "run.json"), 0)
+			return dir + "/theirs/run.json"
+		},
+		"second name of a link of root": func(t *testing.T, dir, victim string) string {
+			link(t, victim, dir+"/link", 0)
+			must(t, os.Link(dir+"/link", filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json")))
+			return dir + "/all/run.json"
+		},
+		"link on the way": func(t *testing.T, dir, _ string) string {
+			link(t, dir, filepath.Join(mkdir(t, dir+"/all", 0, sticky), "reports"), nobody)
+			return dir + "/all/reports/victim"
+		},
+		"file": func(t *testing.T, dir, _ string) string {
+			file := filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json")
+			must(t, os.WriteFile(file, nil, 0o666), os.Chown(file, nobody, nobody))
+			return file
+		},
+		"pipe": func(t *testing.T, dir, _ string) string {
+			file := filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json")
+			must(t, syscall.Mkfifo(file, 0o666), os.Chown(file, nobody, nobody))
+			return file
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, victim := yard(t)
+			file := plant(t, dir, victim)
+			before, err := os.ReadDir(filepath.Dir(file))
+			must(t, err)
+			if err := save(file); err == nil || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "name ") {
+				t.Errorf("it does not say what to do: %v", err)
+			}
+			requireContent(t, victim, secret)
+			if after, err := os.ReadDir(filepath.Dir(file)); err != nil || len(after) != len(before) {
+				t.Errorf("%s holds %v, %v", filepath.Dir(file), after, err)
+			}
+		})
+	}
+}
+
+// accessList lets a user do everything in a directory (linux/posix_acl_xattr.h).
+func accessList(user uint32) []byte {
+	const none = 1<<32 - 1
+	list := binary.LittleEndian.AppendUint32(nil, 2)
+	for _, e := range []struct {
+		tag, may uint16
+		id       uint32
+	}{{1, 7, none}, {2, 7, user}, {4, 5, none}, {0x10, 7, none}, {0x20, 5, none}} {
+		list = binary.LittleEndian.AppendUint16(list, e.tag)
+		list = binary.LittleEndian.AppendUint16(list, e.may)
+		list = binary.LittleEndian.AppendUint32(list, e.id)
+	}
+	return list
+}
+
+// programIn puts this program where other users can start it.
+func programIn(t *testing.T, dir string) string {
+	t.Helper()
+	program := filepath.Join(dir, "program")
+	from, err := os.Open("/proc/self/exe")
+	must(t, err)
+	defer from.Close()
+	to, err := os.OpenFile(program, os.O_CREATE|os.O_WRONLY, 0o755)
+	must(t, err)
+	_, err = io.Copy(to, from)
+	must(t, err, to.Close())
+	return program
+}
+
+// TestFileOfRoot: what a user cannot replace is refused before the run, and nothing is left behind.
+func TestFileOfRoot(t *testing.T) {
+	dir, _ := yard(t)
+	program := programIn(t, dir)
+	all := mkdir(t, dir+"/all", 0, sticky)
+	must(t, os.WriteFile(all+"/run.json", []byte(secret), 0o644))
+	cmd := exec.Command(program, "save", all+"/run.json")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "name another file") {
+		t.Errorf("%v: %s", err, out)
+	}
+	requireContent(t, all+"/run.json", secret)
+	if left, err := os.ReadDir(all); err != nil || len(left) != 1 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+// TestOwnLinksAreFollowed: people keep their reports behind links.
+func TestOwnLinksAreFollowed(t *testing.T) {
+	dir, _ := yard(t)
+	program := programIn(t, dir)
+	for _, user := range []int{0, nobody} {
+		for name, mode := range map[string]os.FileMode{"own": 0o755, "group": 0o775, "all": sticky} {
+			t.Run(fmt.Sprint(name, " of ", user), func(t *testing.T) {
+				owner := user
+				if mode == sticky {
+					owner = 0
+				}
+				place := mkdir(t, filepath.Join(dir, fmt.Sprint(name, user)), owner, mode)
+				real := mkdir(t, filepath.Join(place, "real"), user, 0o755)
+				link(t, "real", filepath.Join(place, "reports"), user)
+				link(t, filepath.Join(real, "run.json"), filepath.Join(real, "latest"), user)
+				cmd := exec.Command(program, "save", "reports/latest")
+				cmd.Dir = place
+				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(user), Gid: uint32(user)}}
+				if out, err := cmd.CombinedOutput(); err != nil {
+					t.Fatalf("%v: %s", err, out)
+				}
+				requireContent(t, filepath.Join(real, "run.json"), report)
+			})
+		}
+	}
+}
+
+// TestSudo: who calls the program by sudo has links and files of his own, which stay his.
+func TestSudo(t *testing.T) {
+	dir, _ := yard(t)
+	home := mkdir(t, dir+"/home", nobody, 0o755)
+	file := home + "/run.json"
+	must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, nobody, nobody))
+	link(t, "run.json", home+"/latest", nobody)
+	if err := save(home + "/latest"); err == nil {
+		t.Error("a link of another user was followed")
+	}
+	t.Setenv("SUDO_UID", fmt.Sprint(nobody))
+	must(t, save(home+"/latest"))
+	requireContent(t, file, report)
+	if info, err := os.Stat(file); err != nil || info.Sys().(*syscall.Stat_t).Uid != nobody {
+		t.Errorf("the file is not his any more: %v", err)
+	}
+}
+
+// TestSwaps: what is put in the place of a file or its directory after the look, or while it is
+// written, leads nowhere.
+func TestSwaps(t *testing.T) {
+	swapDir := func(t *testing.T, dir string) {
+		must(t, os.Rename(dir+"/theirs", dir+"/moved"))
+		link(t, dir, dir+"/theirs", nobody)
+	}
+	for name, swap := range map[string]struct {
+		before, during func(t *testing.T, dir string)
+	}{
+		"the file before": {before: func(t *testing.T, dir string) { link(t, dir+"/victim", dir+"/theirs/victim", nobody) }},
+		"the file while it is written": {during: func(t *testing.T, dir string) {
+			if _, err := os.Lstat(dir + "/theirs/victim"); err != nil {
+				link(t, dir+"/victim", dir+"/theirs/victim", nobody)
+			}
+		}},
+		"the directory before": {before: swapDir},
+		"the directory while it is written": {during: func(t *testing.T, dir string) {
+			if _, err := os.Lstat(dir + "/moved"); err != nil {
+				swapDir(t, dir)
+			}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			top, _ := yard(t)
+			dir := mkdir(t, top+"/home", nobody, 0o755)
+			must(t, os.WriteFile(dir+"/victim", []byte(secret), 0o600))
+			mkdir(t, dir+"/theirs", nobody, 0o755)
+			path, _, err := userfile.Look(dir + "/theirs/victim")
+			must(t, err)
+			if swap.before != nil {
+				swap.before(t, dir)
+			}
+			err = userfile.Save(path, []byte(report), 0o666, func() {
+				if swap.during != nil {
+					swap.during(t, dir)
+				}
+			})
+			if swap.before != nil && err == nil {
+				t.Error("what was put there is not told")
+			}
+			requireContent(t, dir+"/victim", secret)
+		})
+	}
+}
+
+// TestModes: a new file gets the mode that was asked for, one that is replaced keeps its own and
+// its owner.
+func TestModes(t *testing.T) {
+	dir, victim := yard(t)
+	defer syscall.Umask(syscall.Umask(0o022))
+	must(t, os.Chown(victim, nobody, nobody), os.Chmod(victim, 0o662))
+	for file, want := range map[string]struct {
+		asked, mode os.FileMode
+		owner       uint32
+	}{"report": {0o666, 0o644, 0}, "bundle": {0o600, 0o600, 0}, "victim": {0o600, 0o662, nobody}} {
+		path := filepath.Join(dir, file)
+		must(t, userfile.Save(path, []byte(report), want.asked, func() {}))
+		requireContent(t, path, report)
+		info, err := os.Stat(path)
+		must(t, err)
+		if owner := info.Sys().(*syscall.Stat_t).Uid; info.Mode() != want.mode || owner != want.owner {
+			t.Errorf("%s has mode %v and owner %d, want %v and %d", file, info.Mode(), owner, want.mode, want.owner)
+		}
+	}
+}
+
+// TestModeOfARenamedFile: what is for its owner alone stays so where somebody else can give the name
+// to a file that everybody can read.
+func TestModeOfARenamedFile(t *testing.T) {
+	dir, _ := yard(t)
+	file := mkdir(t, dir+"/theirs", nobody, 0o755) + "/bundle"
+	must(t, os.WriteFile(file, nil, 0o600), os.Chmod(file, 0o644))
+	must(t, userfile.Save(file, []byte(report), 0o600, func() {}))
+	requireContent(t, file, report)
+	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
+		t.Errorf("%v, %v", info.Mode(), err)
+	}
+}
+
+// TestKilledSaves: what a killed process left is removed, and nothing else.
+func TestKilledSaves(t *testing.T) {
+	dir, _ := yard(t)
+	long := time.Now().Add(-time.Hour)
+	for name, left := range map[string]struct {
+		owner int
+		at    time.Time
+		stays bool
+	}{
+		".storebench-4711.tmp":  {0, long, false},
+		".storebench-young.tmp": {0, time.Now(), true},
+		".storebench-other.tmp": {nobody, long, true},
+		"storebench-run.tmp":    {0, long, true},
+	} {
+		file := filepath.Join(dir, name)
+		must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, left.owner, -1), os.Chtimes(file, left.at, left.at))
+		must(t, userfile.Save(filepath.Join(dir, "run.json"), []byte(report), 0o666, func() {}))
+		if _, err := os.Lstat(file); (err == nil) != left.stays {
+			t.Errorf("%s: that it stays must be %v", name, left.stays)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+// Package clitest builds storebench and runs it as a user does, for end-to-end tests.
+package clitest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/volumetest"
+	"storebench/results"
+)
+
+// Path is the built program. Main sets it.
+var Path string
+
+// Main builds the Path, runs a package's tests (m.Run) as volumetest.Run does,
+// and returns the exit code. It must be the first call of TestMain.
+func Main(tests func() int) int {
+	ServeIfChild()
+	return volumetest.Run(func() int {
+		Path = filepath.Join(os.TempDir(), "storebench")
+		build := exec.Command("go", "build", "-o", Path, "storebench/cmd/storebench")
+		if out, err := build.CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "go build: %v\n%s", err, out)
+			return 1
+		}
+		return tests()
+	})
+}
+
+// ServeIfChild serves a volume or a server of a cluster where this test binary was started
+// as one, and does not return then. It must be the first call of a TestMain whose tests
+// start clusters of it.
+func ServeIfChild() {
+	faultfs.ServeIfChild()
+	if len(os.Args) != 2 || os.Args[1] != natscluster.Command {
+		return
+	}
+	if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// Outcome is what a user gets of a run of the program.
+type Outcome struct {
+	Code           int
+	Stdout, Stderr string
+	Took           time.Duration
+}
+
+// Run runs the Path, with its saved runs kept out of the user's.
+func Run(t *testing.T, args ...string) Outcome {
+	t.Helper()
+	return Finish(t, Command(t, Path, args...))
+}
+
+// Wide is how many columns a page has, so that what a test looks for stands on one line.
+const Wide = "400"
+
+// Command prepares a program of any name.
+func Command(t *testing.T, name string, args ...string) *exec.Cmd {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+Wide, Mark(t))
+	cmd.WaitDelay = 10 * time.Second
+	return cmd
+}
+
+// Mark is a variable that all processes of a test's commands inherit, so that those that
+// are left can be found.
+func Mark(t *testing.T) string { return fmt.Sprintf("PROGRAMTEST=%d %s", os.Getpid(), t.Name()) }
+
+// Finish runs a prepared program to its end.
+func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	begin := time.Now()
+	err := cmd.Run()
+	var exit *exec.ExitError
+	if err != nil && !errors.As(err, &exit) {
+		t.Fatalf("%s: %v\n%s", cmd, err, stderr.String())
+	}
+	return Outcome{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String(), time.Since(begin)}
+}
+
+// Judged is the document that a run wrote, with the verdict in it.
+type Judged struct {
+	results.Run
+	Verdict results.Verdict `json:"verdict"`
+}
+
+// Document reads a run's document.
+func Document(t *testing.T, path string) Judged {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var doc Judged
+	if err := json.Unmarshal(data, &doc); err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+// Finding returns the first finding of a step whose name begins with name.
+func (d Judged) Finding(t *testing.T, name, step string) results.Finding {
+	t.Helper()
+	for _, f := range d.Verdict.Findings {
+		if strings.HasPrefix(f.Name, name) && f.Step == step {
+			return f
+		}
+	}
+	t.Fatalf("no finding %q of step %q", name, step)
+	return results.Finding{}
+}
+
+// RequireCode fails the test, printing the whole output, unless the exit code is want.
+func RequireCode(t *testing.T, o Outcome, want int) {
+	t.Helper()
+	if o.Code != want {
+		t.Errorf("exit code %d, want %d\n%s\n%s", o.Code, want, o.Stdout, o.Stderr)
+	}
+}
+
+// Target returns an empty directory on a healthy volume of its own.
+func Target(t *testing.T) string {
+	t.Helper()
+	return volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30, Dir: t.TempDir()}).Path()
+}
+
+// Empty fails the test when a run left something in dir.
+func Empty(t *testing.T, dir string) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		if e.Name() != "lost+found" {
+			t.Errorf("%s was left behind", e.Name())
+		}
+	}
+}
+
+// WaitFor polls a condition of another process, which has no other way to tell.
+func WaitFor(t *testing.T, what string, within time.Duration, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(within); !holds(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: not within %v", what, within)
+		}
+	}
+}
+
+// WorkingOn says whether a round is under way below dir: its directory stands
+// in the scratch directory.
+func WorkingOn(dir string) func() bool {
+	return func() bool {
+		rounds, err := filepath.Glob(filepath.Join(dir, "storebench-*", "*", "writer-0"))
+		return err == nil && len(rounds) > 0
+	}
+}

@@ -1,0 +1,71 @@
+// Package volumetest creates volumes with injected faults for end-to-end tests. They need
+// root, FUSE and loop devices; a missing prerequisite fails the test.
+package volumetest
+
+import (
+	"testing"
+
+	"storebench/internal/faultfs"
+)
+
+// Block makes a block volume of 512 MiB, when config sets no other size, and
+// closes it when the test ends.
+func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
+	t.Helper()
+	Need(t, "loop", faultfs.CanBlock(config.FS))
+	if config.Size == 0 {
+		config.Size = 512 << 20
+	}
+	b, err := faultfs.NewBlock(t.Context(), config)
+	if err != nil {
+		t.Fatalf("make block volume: %v", err)
+	}
+	t.Cleanup(func() { closeVolume(t, b) })
+	return b
+}
+
+// File makes a file volume over a temporary directory, when config sets no
+// other, and closes it when the test ends.
+func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
+	t.Helper()
+	Need(t, "fuse", faultfs.CanFile())
+	if config.Backing == "" {
+		config.Backing = t.TempDir()
+	}
+	f, err := faultfs.NewFile(t.Context(), config)
+	if err != nil {
+		t.Fatalf("make file volume: %v", err)
+	}
+	t.Cleanup(func() { closeVolume(t, f) })
+	return f
+}
+
+// Faults parses the texts of faults and ends the test on a bad one.
+func Faults(t testing.TB, texts ...string) []faultfs.Fault {
+	t.Helper()
+	faults, err := faultfs.ParseFaults(texts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return faults
+}
+
+// Need fails the test if err reports that the prerequisite what is missing.
+func Need(t testing.TB, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("this test needs %s: %v", what, err)
+	}
+}
+
+// closeVolume ends the volume's faults first: a process that waits for one keeps it busy.
+func closeVolume(t testing.TB, v interface {
+	SetFaults(...faultfs.Fault) error
+	Close() error
+}) {
+	t.Helper()
+	_ = v.SetFaults() // the test may have closed it
+	if err := v.Close(); err != nil {
+		t.Errorf("close volume: %v", err)
+	}
+}

@@ -1,0 +1,237 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/faultfs"
+)
+
+// Kinds of cause that doctor has to tell apart.
+const (
+	noCause      = "none"
+	storageCause = "storage"
+	cpuCause     = "cpu"
+	networkCause = "network"
+)
+
+// storageFindings are the findings of doctor that blame storage.
+var storageFindings = []string{"device", "slow-storage", "throttle", "slots", "out-of-space", "io-error", "read-only", "write-failed"}
+
+// doctorCase is a known fault in a real cluster under load.
+type doctorCase struct {
+	name    string
+	cluster clusterSpec
+	inject  fault
+	wait    time.Duration // from inject until doctor runs
+	cause   string
+	servers []int // that doctor must name, and no others; nil accepts any
+}
+
+// fault starts a fault that lasts until cluster.heal.
+type fault func(context.Context, *cluster) error
+
+var (
+	server0 = []int{0}
+
+	lightLoad  = workload{streams: 12, consumers: 12, churners: 2, rate: 500, maxBytes: 4 << 20}
+	mediumLoad = workload{streams: 20, consumers: 20, churners: 4, rate: 2000, maxBytes: 16 << 20}
+	heavyLoad  = workload{streams: 40, consumers: 80, churners: 8, rate: 8000, maxBytes: 4 << 20}
+
+	light        = clusterSpec{workload: lightLoad}
+	mediumAlways = clusterSpec{workload: mediumLoad, syncAlways: true}
+	proxied      = clusterSpec{workload: lightLoad, proxied: true}
+)
+
+var doctorCases = []doctorCase{
+	{"healthy", light, volumeFault(nil), 20 * time.Second, noCause, nil},
+
+	{"slow-one", light, volumeFault(server0, "flush 300ms", "write 50ms"), 30 * time.Second, storageCause, server0},
+	{"slow-all", light, volumeFault(allServers, "flush 300ms", "write 50ms"), 30 * time.Second, storageCause, allServers},
+	{"flush-one-always", mediumAlways, volumeFault(server0, "flush 300ms"), time.Minute, storageCause, server0},
+	{"flush-all-always", mediumAlways, volumeFault(allServers, "flush 300ms"), time.Minute, storageCause, allServers},
+	{"stalls", mediumAlways, volumeFault(server0, "stall 3s every 10s"), time.Minute, storageCause, server0},
+	{"hang", light, volumeFault(server0, "hang after 0s for 60s"), 30 * time.Second, storageCause, server0},
+	// The hang covers a WriteFullState, which runs every 2 min and is logged if it takes 1 min.
+	{"hang-long", light, volumeFault(server0, "hang after 70s for 130s"), 210 * time.Second, storageCause, server0},
+	{"throttle", light, ioLimit(5), 20 * time.Second, storageCause, server0},
+	{"semaphore", clusterSpec{workload: workload{streams: 125, consumers: 375, rate: 100, maxBytes: 1 << 20}, ioSemaphore: 6},
+		restartOn("flush 20ms"), 2 * time.Second, storageCause, nil},
+	{"full", clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 4000}, volumeSize: 64 << 20},
+		volumeFault(nil), 45 * time.Second, storageCause, server0},
+	{"io-error", light, volumeFault(server0, "error EIO on write"), 30 * time.Second, storageCause, server0},
+	{"read-only", clusterSpec{workload: lightLoad, mountOptions: []string{"errors=remount-ro"}},
+		volumeFault(server0, "error EIO on flush"), 30 * time.Second, storageCause, server0},
+
+	{"cpu-quota", clusterSpec{workload: heavyLoad}, cpuLimit(0.15), 20 * time.Second, cpuCause, nil},
+
+	{"route", proxied, partition([2]int{0, 1}), 20 * time.Second, networkCause, []int{0, 1}},
+	{"partition", proxied, partition([2]int{0, 1}, [2]int{0, 2}), 40 * time.Second, networkCause, nil},
+}
+
+func volumeFault(servers []int, faults ...string) fault {
+	return func(_ context.Context, c *cluster) error { return c.setFaults(servers, faults...) }
+}
+
+// restartOn kills server 0 and restarts it on a volume with the given faults.
+func restartOn(faults ...string) fault {
+	return func(ctx context.Context, c *cluster) error {
+		return errors.Join(c.Node(0).Kill(ctx), c.setFaults(server0, faults...), c.Node(0).Restart())
+	}
+}
+
+// ioLimit throttles server 0 with a cgroup.
+func ioLimit(iops int64) fault {
+	return func(_ context.Context, c *cluster) error {
+		group, err := faultfs.NewCgroup(c.volumes[0].Device(), faultfs.Throttle{ReadIOPS: iops, WriteIOPS: iops})
+		if err != nil {
+			return err
+		}
+		return c.confine(server0, group)
+	}
+}
+
+// cpuLimit gives all servers together a CPU quota.
+func cpuLimit(cpus float64) fault {
+	return func(_ context.Context, c *cluster) error {
+		group, err := faultfs.NewCPUQuota(cpus)
+		if err != nil {
+			return err
+		}
+		return c.confine(allServers, group)
+	}
+}
+
+func partition(pairs ...[2]int) fault {
+	return func(_ context.Context, c *cluster) error {
+		c.proxy.partition(pairs...)
+		return nil
+	}
+}
+
+func newDoctor(r *runner) *cobra.Command {
+	var recordDir string
+	cmd := r.command("doctor", "Run doctor on real clusters with storage, CPU and network faults (root; 1 min per case)",
+		func(context.Context) (cases []testCase, _ error) {
+			for _, c := range doctorCases {
+				cases = append(cases, testCase{c.name, c.cause + onServers(c.servers), func(ctx context.Context, t trial) (answer, error) {
+					return c.run(ctx, r, t, recordDir)
+				}})
+			}
+			return cases, nil
+		})
+	cmd.Flags().StringVar(&recordDir, "record", "", "save the servers' logs below `DIR`")
+	return cmd
+}
+
+func onServers(servers []int) string {
+	var names []string
+	for _, i := range servers {
+		names = append(names, serverName(i))
+	}
+	return strings.TrimSuffix(" on "+strings.Join(names, ", "), " on ")
+}
+
+// healthyTime is how long the load runs before a fault, and in a recording after it.
+const healthyTime = 10 * time.Second
+
+func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir string) (_ answer, err error) {
+	storebench, err := r.storebenchPath(ctx)
+	if err != nil {
+		return answer{}, err
+	}
+	c, err := r.startCluster(ctx, t, d.cluster)
+	if err != nil {
+		return answer{}, err
+	}
+	defer closeInto(&err, c)
+	l, err := c.startLoad(ctx, allServers)
+	if err != nil {
+		return answer{}, err
+	}
+	defer closeInto(&err, l)
+	if err := errors.Join(sleep(ctx, healthyTime), d.inject(ctx, c), sleep(ctx, d.wait)); err != nil {
+		return answer{}, err
+	}
+	finding, servers, err := c.diagnose(ctx, storebench)
+	if err == nil && recordDir != "" {
+		// A server logs a slow operation only when it ends.
+		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
+	}
+	cause := finding
+	if slices.Contains(storageFindings, finding) {
+		cause = storageCause
+	}
+	return answer{finding + onServers(servers), cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
+}
+
+// diagnose runs doctor on the monitoring ports and logs, and returns its first finding.
+func (c *cluster) diagnose(ctx context.Context, storebench string) (finding string, servers []int, _ error) {
+	argv := []string{storebench, "doctor", "--interval", "3s", "-o", "json"}
+	for i, n := range c.Nodes() {
+		argv = append(argv, "--monitor", n.MonitorURL(), "--log", c.logs[i])
+	}
+	out, runErr := output(command(ctx, argv...)) // a finding is a non-zero exit code
+	var report struct {
+		Findings []struct {
+			Name  string
+			Nodes []string
+		}
+	}
+	if err := json.Unmarshal(out, &report); err != nil {
+		return "", nil, errors.Join(runErr, err)
+	}
+	if len(report.Findings) == 0 {
+		return noCause, nil, runErr
+	}
+	first := report.Findings[0]
+	for i, n := range c.Nodes() {
+		if slices.Contains(first.Nodes, n.Name) || slices.Contains(first.Nodes, n.MonitorURL()) {
+			servers = append(servers, i)
+		}
+	}
+	return first.Name, servers, nil
+}
+
+// saveLogs writes the logs to dir with neutral names and paths, so that they can be
+// committed as test data.
+func (c *cluster) saveLogs(t trial, dir string) error {
+	var pairs []string
+	for i, n := range c.Nodes() {
+		pairs = append(pairs, n.Name, serverName(i), c.store(i), "/data", filepath.Join(t.dir, serverName(i)+".conf"), "/etc/nats/nats.conf")
+	}
+	clusterName := strings.TrimSuffix(c.Node(0).Name, "-0")
+	neutral := strings.NewReplacer(append(pairs, t.dir, "/data", clusterName, "nats")...)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	for _, path := range c.logs {
+		log, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		var compressed bytes.Buffer
+		w := gzip.NewWriter(&compressed)
+		_, err = neutral.WriteString(w, string(log))
+		if err := errors.Join(err, w.Close()); err != nil {
+			return fmt.Errorf("compress %s: %w", path, err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(path)+".gz"), compressed.Bytes(), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}

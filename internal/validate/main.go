@@ -1,0 +1,66 @@
+//go:build linux
+
+// Command validate runs the experiments that are too slow for the tests or need a quiet
+// machine: accuracy against fio, simulated volumes and real clusters, power cuts in QEMU,
+// fuzzing and the container image.
+//
+// An experiment is a table of cases whose expected answers are written before it runs.
+// The command prints a Markdown table, and exits 1 if an answer is wrong or missing. Run
+// it inside the module, which it builds storebench from.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+)
+
+func main() {
+	// This binary is also the server of simulated volumes, the supervisor of each
+	// nats-server, and the init process of the virtual machine.
+	faultfs.ServeIfChild()
+	serveIfGuest()
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := newRoot().ExecuteContext(ctx)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "validate:", err)
+		os.Exit(1)
+	}
+}
+
+func newRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:               "validate",
+		Short:             "Compare storebench with answers that are known in advance",
+		SilenceUsage:      true,
+		SilenceErrors:     true,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+	}
+	r := &runner{}
+	flags := root.PersistentFlags()
+	flags.IntVar(&r.runs, "runs", 1, "run each case `N` times")
+	flags.StringVar(&r.pattern, "case", "", "run only the cases whose name matches `REGEXP`")
+	flags.BoolVar(&r.list, "list", false, "print the cases and their expected answers, and run nothing")
+	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
+	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
+
+	root.AddCommand(newFio(r), newVerdicts(r), newVirtual(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
+	root.AddCommand(newVirtualWorker(), &cobra.Command{
+		Use:    natscluster.Command,
+		Hidden: true,
+		RunE: func(*cobra.Command, []string) error {
+			return natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
+		},
+	})
+	return root
+}

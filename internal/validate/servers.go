@@ -1,0 +1,158 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natscluster"
+)
+
+// allServers are the indexes of a cluster's servers.
+var allServers = []int{0, 1, 2}
+
+// clusterSpec describes three stock nats-servers, each on its own simulated volume.
+type clusterSpec struct {
+	workload     workload
+	volumeSize   int64 // of server 0; 0 is volumeSize
+	mountOptions []string
+	ioSemaphore  int // max_concurrent_io; 0 is the server's default
+	syncAlways   bool
+	proxied      bool // routes pass through a proxy that can partition them
+}
+
+// cluster is a running clusterSpec.
+type cluster struct {
+	*natscluster.Cluster
+	workload workload
+	volumes  [natscluster.Size]*faultfs.Block
+	logs     [natscluster.Size]string // files
+	proxy    *routeProxy              // nil unless proxied
+	cgroups  []io.Closer              // that heal removes
+	closers  []io.Closer
+}
+
+// setupTimeout bounds operations on a cluster that has no fault.
+const setupTimeout = 3 * time.Minute
+
+// startCluster starts the servers on healthy volumes and creates the workload's streams.
+func (r *runner) startCluster(ctx context.Context, t trial, spec clusterSpec) (*cluster, error) {
+	natsServer, err := r.natsServerPath(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{workload: spec.workload}
+	if err := c.start(ctx, t.dir, natsServer, spec); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// launchScript starts nats-server as an operator would, with a configuration file and an
+// absolute store_dir. natscluster passes a pipe and ".", which would show in the logs.
+const launchScript = `#!/bin/sh
+store=$(pwd -P)
+config=%q/$(basename "$store").conf
+sed "s|store_dir: \".\"|store_dir: \"$store\"|" "$2" > "$config"
+exec %q -c "$config"
+`
+
+func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
+	opts := natscluster.Options{
+		Program: filepath.Join(dir, "launch"), Slots: spec.ioSemaphore, SyncAlways: spec.syncAlways, Environment: []string{"TZ=UTC"},
+	}
+	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
+		return err
+	}
+	if spec.proxied {
+		c.proxy = newRouteProxy()
+		c.closers = append(c.closers, c.proxy)
+		opts.Route = c.proxy.route
+	}
+	for i := range allServers {
+		config := faultfs.BlockConfig{Size: volumeSize, MountOptions: spec.mountOptions}
+		if i == 0 && spec.volumeSize > 0 {
+			config.Size = spec.volumeSize
+		}
+		v, err := faultfs.NewBlock(ctx, config)
+		if err != nil {
+			return err
+		}
+		c.volumes[i], c.closers = v, append(c.closers, v)
+		opts.Stores[i] = c.store(i)
+		if err := os.Mkdir(opts.Stores[i], 0o700); err != nil {
+			return err
+		}
+		c.logs[i] = filepath.Join(dir, serverName(i)+".log")
+		log, err := os.Create(c.logs[i])
+		if err != nil {
+			return err
+		}
+		opts.Logs[i], c.closers = log, append(c.closers, log)
+	}
+	if c.Cluster, err = natscluster.Start(ctx, opts); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
+	if _, err := c.WaitFormed(ctx); err != nil {
+		return err
+	}
+	return c.createStreams(ctx)
+}
+
+// serverName is a server's name in tables and recordings.
+func serverName(i int) string { return fmt.Sprintf("nats-%d", i) }
+
+func (c *cluster) store(i int) string { return filepath.Join(c.volumes[i].Path(), serverName(i)) }
+
+// setFaults replaces the faults of the given servers' volumes.
+func (c *cluster) setFaults(servers []int, texts ...string) error {
+	faults, err := faultfs.ParseFaults(texts...)
+	if err != nil {
+		return err
+	}
+	for _, i := range servers {
+		if v := c.volumes[i]; v != nil {
+			err = errors.Join(err, v.SetFaults(faults...))
+		}
+	}
+	return err
+}
+
+// confine moves servers into a cgroup until heal.
+func (c *cluster) confine(servers []int, group *faultfs.Cgroup) (err error) {
+	c.cgroups = append(c.cgroups, group)
+	for _, i := range servers {
+		err = errors.Join(err, group.Add(c.Node(i).PID()))
+	}
+	return err
+}
+
+// heal ends all volume faults, cgroup limits and partitions.
+func (c *cluster) heal() error {
+	if c.proxy != nil {
+		c.proxy.partition()
+	}
+	err := errors.Join(c.setFaults(allServers), closeAll(c.cgroups))
+	c.cgroups = nil
+	return err
+}
+
+// Close kills the servers and unmounts their volumes.
+func (c *cluster) Close() error {
+	err := c.heal() // a server that is blocked on its volume cannot be killed
+	if c.Cluster != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		err = errors.Join(err, c.Cluster.Close(ctx))
+	}
+	return errors.Join(err, closeAll(c.closers))
+}

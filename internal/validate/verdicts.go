@@ -1,0 +1,194 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/faultfs"
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
+)
+
+// verdictCase is a volume with a known fault, and the right verdict for it.
+type verdictCase struct {
+	name   string
+	volume volumeSpec
+	args   []string         // of storebench check
+	want   []results.Status // any of these
+	metric string           // if set, a threshold on this metric must have the verdict's status
+	cause  cause.Name       // if set, that threshold must have this cause
+}
+
+var (
+	pass      = []results.Status{results.Pass}
+	warn      = []results.Status{results.Warn}
+	fail      = []results.Status{results.Fail}
+	qualifies = []results.Status{results.Pass, results.Warn}
+	warnsFail = []results.Status{results.Warn, results.Fail}
+	neverPass = []results.Status{results.Warn, results.Inconclusive, results.Fail}
+	neverFail = []results.Status{results.Pass, results.Warn, results.Inconclusive}
+)
+
+// The Raft steps are skipped: the cluster experiment covers them.
+var (
+	standard   = []string{"--skip", "raft-*"}
+	quick      = []string{"--profile", "quick"}
+	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "raft-*,recovery,full-state,last-checksum"}
+	manyGroups = []string{"--skip", "raft-*", "--set", "term-vote.groups=2000"}
+)
+
+// gp3 is the baseline performance of an AWS gp3 volume.
+var gp3 = []string{"iops 3000", "flush 1ms", "bandwidth 125MB/s"}
+
+var verdictCases = []verdictCase{
+	{name: "healthy ext4", args: standard, want: pass},
+	{name: "healthy ext4, sync always", args: syncAlways, want: pass},
+	{name: "healthy xfs", volume: volumeSpec{fs: "xfs"}, args: standard, want: pass},
+	{name: "healthy btrfs", volume: volumeSpec{fs: "btrfs"}, args: standard, want: pass},
+	{name: "gp3", volume: faulty(gp3...), args: standard, want: pass},
+	{name: "gp3, quota of 1 CPU", volume: volumeSpec{faults: gp3, cpuQuota: 1}, args: standard, want: pass},
+
+	{name: "flush 1 ms, sync always", volume: faulty("flush 1ms"), args: syncAlways, want: pass},
+	{name: "flush 15 ms", volume: faulty("flush 15ms"), args: standard, want: warn, metric: "fsync", cause: cause.Device},
+	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
+	// Leadership moves to a real server with 50 ms flushes, and mostly does not with 100 ms.
+	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
+	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
+	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: manyGroups, want: fail, metric: "election", cause: cause.Device},
+	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, manyGroups...),
+		want: fail, metric: "election", cause: cause.Slots},
+	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("spell 2s every 10s then flush 20ms"), args: standard, want: warnsFail},
+
+	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
+	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
+		args: quick, want: fail, metric: "io_stall", cause: cause.Device},
+	{name: "stall of 300 ms every 10 s, sync always", volume: faulty("stall 300ms every 10s"), args: syncAlways, want: fail},
+
+	// The default workload needs 430 write IOPS for its consumer state.
+	{name: "500 IOPS", volume: faulty("iops 500"), args: standard, want: pass},
+	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "consumer_state", cause: cause.Device},
+	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: manyGroups, want: neverPass},
+	{name: "cgroup limit of 50 IOPS, sync always", volume: volumeSpec{throttle: faultfs.Throttle{ReadIOPS: 50, WriteIOPS: 50}},
+		args: syncAlways, want: fail, metric: "block_write", cause: cause.Throttle},
+
+	{name: "60 MB/s", volume: faulty("bandwidth 60MB/s"), args: standard, want: qualifies},
+	{name: "4 MB/s", volume: faulty("bandwidth 4MB/s"), args: standard, want: fail, metric: "write_throughput", cause: cause.Device},
+	{name: "5 MB/s behind a 500 MB cache", volume: faulty("bandwidth 5MB/s after 500MB"), args: standard, want: fail, metric: "write_throughput", cause: cause.Device},
+	{name: "cgroup limit of 1 MiB/s", volume: volumeSpec{throttle: faultfs.Throttle{WriteBytesPerS: 1 << 20}},
+		args: standard, want: fail, metric: "write_throughput", cause: cause.Throttle},
+
+	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnsFail},
+	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: fail, metric: "restart", cause: cause.Device},
+	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
+
+	{name: "EIO on flush", volume: faulty("error EIO on flush 40+"), args: standard, want: fail},
+	{name: "read-only after 3 s", volume: volumeSpec{fs: fuseFS, faults: []string{"readonly after 3s"}}, args: standard, want: fail},
+	{name: "hang after 5 s", volume: faulty("hang after 5s for 60s"), args: standard, want: fail},
+
+	{name: "tmpfs", volume: volumeSpec{fs: tmpFS}, args: quick, want: fail},
+	{name: "volatile overlay", volume: volumeSpec{fs: volatileOverlayFS}, args: quick, want: fail},
+	{name: "ext4 with barrier=0", volume: volumeSpec{mountOptions: []string{"barrier=0"}}, args: quick, want: fail},
+	{name: "no-op directory fsync", volume: volumeSpec{fs: fuseFS, faults: []string{"fsync 10ms", "fsyncdir nothing"}}, args: standard, want: warnsFail},
+	// Only a power cut reveals a cache that ignores flushes.
+	{name: "cache ignores flushes", volume: faulty("lie"), args: standard, want: pass},
+
+	// CPU contention must neither fail a healthy volume nor hide a slow one.
+	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: neverFail},
+	{name: "healthy, quota of 0.5 CPU, sync always", volume: volumeSpec{cpuQuota: 0.5}, args: syncAlways, want: neverFail},
+	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
+		args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
+	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
+		args: manyGroups, want: fail, metric: "election", cause: cause.Device},
+	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
+		args: standard, want: fail},
+}
+
+func newVerdicts(r *runner) *cobra.Command {
+	var saveDir string
+	cmd := r.command("verdicts", "Run check on simulated volumes with known faults (root; 1 to 2 min per case)",
+		func(context.Context) (cases []testCase, _ error) {
+			for _, c := range verdictCases {
+				cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (answer, error) {
+					return c.run(ctx, r, t, saveDir)
+				}})
+			}
+			return cases, nil
+		})
+	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
+	return cmd
+}
+
+func (c verdictCase) expected() string {
+	var names []string
+	for _, status := range c.want {
+		names = append(names, strings.ToUpper(status.String()))
+	}
+	text := strings.Join(names, " or ")
+	if c.metric != "" {
+		text += fmt.Sprintf(": %s (%s)", c.metric, c.cause)
+	}
+	return text
+}
+
+func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string) (answer, error) {
+	args := c.args
+	if c.metric != "" { // the first threshold to fail may be another one
+		args = append([]string{"--fail-fast=false"}, args...)
+	}
+	run, err := r.check(ctx, t, c.volume, args...)
+	if err == nil && saveDir != "" {
+		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	verdict := evaluate.Run(run)
+	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
+	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f results.Finding) bool {
+		return f.Metric == c.metric && f.Status == status && !f.Undecided && f.Cause != nil && f.Cause.Name == c.cause
+	})
+	return answer{describe(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
+}
+
+// check runs storebench check on a new volume.
+func (r *runner) check(ctx context.Context, t trial, spec volumeSpec, args ...string) (_ *results.Run, err error) {
+	// Build first, because the clock of a timed fault starts when the volume is mounted.
+	if _, err := r.storebenchPath(ctx); err != nil {
+		return nil, err
+	}
+	v, err := spec.mount(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer closeInto(&err, v)
+	return r.measure(ctx, t, v.wrapper, append([]string{"check", v.dir}, args...)...)
+}
+
+// saveResult writes a run without its verdict and with a neutral mount point, so that it
+// can be committed as test data.
+func saveResult(run *results.Run, path string) error {
+	data, err := json.Marshal(run)
+	if err != nil {
+		return err
+	}
+	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(run.Volume.Path), []byte("/mnt/volume")))
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, data, 0o644)
+}

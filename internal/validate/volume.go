@@ -1,0 +1,131 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"storebench/internal/faultfs"
+)
+
+const volumeSize = 2 << 30
+
+// Kinds of volume that are not a file system on a simulated disk.
+const (
+	fuseFS            = "fuse" // faults apply to system calls, and there is no device
+	tmpFS             = "tmpfs"
+	volatileOverlayFS = "overlay"
+)
+
+// volumeSpec describes a simulated volume and the environment that storebench runs in.
+type volumeSpec struct {
+	fs           string // ext4 (default), xfs, btrfs, or one of the kinds above
+	mountOptions []string
+	faults       []string // in the syntax of storebench simulate --fault
+	// delay is the time between arming the faults and starting the run, which shifts a
+	// periodic fault into the run.
+	delay    time.Duration
+	throttle faultfs.Throttle // cgroup I/O limit
+	cpuQuota float64          // cgroup CPU limit, in CPUs
+	burners  int              // competing processes that spin on a CPU
+}
+
+// faulty returns an ext4 volume with the given faults.
+func faulty(faults ...string) volumeSpec { return volumeSpec{faults: faults} }
+
+// volume is a mounted volumeSpec.
+type volume struct {
+	dir     string
+	wrapper []string // runs a command inside the volume's cgroups
+	closers []io.Closer
+}
+
+// mount creates the volume and arms its faults. Burners run until it is closed.
+func (s volumeSpec) mount(ctx context.Context) (*volume, error) {
+	v := &volume{}
+	if err := v.setUp(ctx, s); err != nil {
+		return nil, errors.Join(err, v.Close())
+	}
+	return v, nil
+}
+
+func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
+	faults, err := faultfs.ParseFaults(s.faults...)
+	if err != nil {
+		return err
+	}
+	block := faultfs.BlockConfig{Size: volumeSize, AtOnce: true, MountOptions: s.mountOptions}
+	switch s.fs {
+	case fuseFS, tmpFS, volatileOverlayFS:
+		block.AtOnce = false
+	default:
+		block.FS, block.Faults = s.fs, faults
+	}
+	disk, err := faultfs.NewBlock(ctx, block)
+	if err := v.add(disk, err); err != nil {
+		return err
+	}
+	switch s.fs {
+	case fuseFS:
+		err = v.add(faultfs.NewFile(ctx, faultfs.FileConfig{Backing: disk.Path(), Faults: faults}))
+	case tmpFS:
+		err = v.add(faultfs.NewTmpfs(ctx, "", volumeSize))
+	case volatileOverlayFS:
+		err = v.add(faultfs.NewOverlayVolatile(ctx, "", disk.Path()))
+	}
+	if err == nil && s.throttle != (faultfs.Throttle{}) {
+		err = v.join(faultfs.NewCgroup(disk.Device(), s.throttle))
+	}
+	if err == nil && s.cpuQuota > 0 {
+		err = v.join(faultfs.NewCPUQuota(s.cpuQuota))
+	}
+	if err != nil {
+		return err
+	}
+	for range s.burners {
+		// The CPU time limit ends a burner that outlives this process.
+		burner := command(ctx, "sh", "-c", "ulimit -t 600; while :; do :; done")
+		if err := burner.Start(); err != nil {
+			return err
+		}
+		v.closers = append(v.closers, process{burner})
+	}
+	return sleep(ctx, s.delay)
+}
+
+type mountPoint interface {
+	io.Closer
+	Path() string
+}
+
+// add makes a new mount the top of the volume.
+func (v *volume) add(m mountPoint, err error) error {
+	if err == nil {
+		v.dir, v.closers = m.Path(), append(v.closers, m)
+	}
+	return err
+}
+
+// join adds a new cgroup to the wrapper.
+func (v *volume) join(group *faultfs.Cgroup, err error) error {
+	if err == nil {
+		v.wrapper = append(v.wrapper, "sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, group.Dir())
+		v.closers = append(v.closers, group)
+	}
+	return err
+}
+
+// Close stops the burners, removes the cgroups and unmounts the volume.
+func (v *volume) Close() error { return closeAll(v.closers) }
+
+// closeAll closes in reverse order.
+func closeAll(closers []io.Closer) (err error) {
+	for _, c := range slices.Backward(closers) {
+		closeInto(&err, c)
+	}
+	return err
+}

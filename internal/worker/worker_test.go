@@ -1,0 +1,134 @@
+package worker_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/worker"
+)
+
+// TestMain makes the test binary a worker as well.
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == worker.Command {
+		if err := worker.Serve(works[os.Args[2]], os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+	if len(os.Args) == 2 && parents[os.Args[1]] != nil {
+		if err := parents[os.Args[1]](); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+	os.Exit(m.Run())
+}
+
+const step = 50 * time.Millisecond
+
+// works get a number of steps.
+var works = map[string]worker.Work{
+	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
+		for begin := time.Now(); time.Since(begin) < 60*step; {
+		}
+		for i := range 5 {
+			out.Say(i)
+			fmt.Fprintf(out, "line %d\n", i)
+		}
+		return nil
+	},
+	"speak": func(_ context.Context, task json.RawMessage, out *worker.Out) error {
+		var steps int
+		err := json.Unmarshal(task, &steps)
+		for i := range steps {
+			time.Sleep(step)
+			out.Say(i)
+			fmt.Fprintf(out, "line %d\n", i)
+		}
+		return err
+	},
+	"chatter": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
+		for range time.Minute / step {
+			time.Sleep(step)
+			out.Say(0)
+		}
+		return nil
+	},
+	"sleep": func(context.Context, json.RawMessage, *worker.Out) error {
+		time.Sleep(time.Minute)
+		return nil
+	},
+	"fail": func(context.Context, json.RawMessage, *worker.Out) error {
+		return fmt.Errorf("read it: %w", &worker.Error{Text: "as told", Kind: "usage"})
+	},
+	"panic": func(context.Context, json.RawMessage, *worker.Out) error { panic("on purpose") },
+}
+
+// parents turn the test binary into a process that waits for a worker. End-to-end tests set them.
+var parents map[string]func() error
+
+// Await delivers all messages of a worker, or returns its error or a timeout.
+func TestAwait(t *testing.T) {
+	for _, test := range []struct {
+		name, work string
+		wait       worker.Patience
+		want       string // of the error
+	}{
+		{"to the end", "speak", worker.Patience{}, ""},
+		{"signs of life", "speak", worker.Patience{Silence: time.Minute}, ""},
+		{"deadline despite messages", "chatter", worker.Patience{Whole: 2 * step}, "no answer within 100ms"},
+		{"CPU time counts as progress", "compute", worker.Patience{Silence: 40 * step}, ""},
+		{"silence", "sleep", worker.Patience{Silence: step}, "no answer within 50ms"},
+		{"error", "fail", worker.Patience{}, "as told"},
+		{"crash", "panic", worker.Patience{}, "panic: on purpose"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			p, err := worker.Start[int]("it", test.work, 5)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var events, text string
+			err = p.Await(t.Context(), test.wait, func(m worker.Message[int]) {
+				if m.Data != nil {
+					text += string(m.Data)
+				} else {
+					events += fmt.Sprint(m.Event)
+				}
+			})
+			p.Stop(0)
+			<-p.Exited
+			if test.want != "" {
+				if err == nil || !strings.Contains(err.Error(), test.want) {
+					t.Errorf("error %v, want %q", err, test.want)
+				}
+			} else if err != nil || events != "01234" || text != "line 0\nline 1\nline 2\nline 3\nline 4\n" {
+				t.Errorf("it said %q and %q, %v", events, text, err)
+			}
+		})
+	}
+}
+
+func TestAwaitCanceled(t *testing.T) {
+	t.Parallel()
+	p, err := worker.Start[int]("it", "sleep", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	why := errors.New("enough")
+	cancel(why)
+	if err := p.Await(ctx, worker.Patience{}, func(worker.Message[int]) {}); !errors.Is(err, why) {
+		t.Errorf("%v, want %v", err, why)
+	}
+	p.Stop(0)
+	<-p.Exited
+}

@@ -1,0 +1,120 @@
+// Package workload turns what running nats-servers, or a store, tell of themselves into the workload
+// that the volume below one server carries: its own streams and consumers, whatever account they are
+// of, and the messages that these take.
+package workload
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"storebench/internal/nats/monitor"
+)
+
+// Server is a nats-server with what it stores on disk. What is empty, or 0, is not known.
+type Server struct {
+	Name    string
+	Version string
+	Slots   int    // max_concurrent_io
+	Sync    string // as in profiles.Workload, as is the cipher
+	Cipher  string
+	Groups  int // Raft groups, the meta group among them
+	// StoreDir is the directory of its accounts, as it sees that, and ID what the server calls itself.
+	StoreDir, ID string
+	Streams      []Stream
+	// Present is how many messages a second it takes now; nil where it was looked at only once.
+	Present *float64
+}
+
+// Stream is what a server stores of a stream.
+type Stream struct {
+	Name        string
+	Replicas    int
+	Consumers   int // on this server
+	Compression string
+	Created     time.Time
+	Limits      bool // only limits remove messages, and so the oldest ones
+	State       monitor.StreamState
+}
+
+// overhead is what a record has besides the subject, the headers and the payload of its message
+// (fileStoreMsgSize in nats-server's filestore.go).
+const overhead = 30
+
+// size is about how many bytes a message has, its subject included.
+func (s Stream) size() float64 {
+	if s.State.Messages == 0 {
+		return 0
+	}
+	return max(1, float64(s.State.Bytes)/float64(s.State.Messages)-overhead)
+}
+
+// mean is how many messages a second the stream took until a time: of those that it holds or, where
+// that says little, since it was made.
+func (s Stream) mean(until time.Time) float64 {
+	first, from := s.State.First, s.State.FirstTime
+	if !s.Limits || s.State.Messages < 2 {
+		first, from = 1, s.Created
+	}
+	if from.IsZero() || s.State.Last < first || !until.After(from) {
+		return 0
+	}
+	return float64(s.State.Last-first+1) / until.Sub(from).Seconds()
+}
+
+// mean is how many messages a second all streams took, and of which size they are.
+func (s Server) mean(until time.Time) (rate, size float64) {
+	var bytes, weight float64
+	for _, one := range s.Streams {
+		x := one.mean(until)
+		rate += x
+		if of := one.size(); of > 0 {
+			bytes, weight = bytes+max(x, 1e-9)*of, weight+max(x, 1e-9)
+		}
+	}
+	if weight > 0 {
+		size = bytes / weight
+	}
+	return rate, size
+}
+
+// written is about how many bytes a second the streams of some replicas have written, in the Raft log
+// as well where there is one.
+func (s Server) written(until time.Time, replicas func(int) bool) (bytes float64) {
+	for _, one := range s.Streams {
+		if replicas(one.Replicas) {
+			bytes += max(1e-9, one.mean(until)*one.size()) * float64(min(2, max(1, one.Replicas)))
+		}
+	}
+	return bytes
+}
+
+// replicas is how many most of what is written has.
+func (s Server) replicas(until time.Time) int {
+	all := map[int]float64{}
+	for _, one := range s.Streams {
+		all[one.Replicas] = s.written(until, func(n int) bool { return n == one.Replicas })
+	}
+	most := 1
+	for n, bytes := range all {
+		if bytes > all[most] || bytes == all[most] && n > most {
+			most = n
+		}
+	}
+	return most
+}
+
+func (s Server) consumers() (n int) {
+	for _, one := range s.Streams {
+		n += one.Consumers
+	}
+	return n
+}
+
+// heaviest returns the server that writes the most: the volume must sustain any of them.
+func heaviest(servers []Server, at time.Time) Server {
+	any := func(int) bool { return true }
+	return slices.MaxFunc(servers, func(a, b Server) int {
+		return cmp.Or(cmp.Compare(a.written(at, any), b.written(at, any)), cmp.Compare(a.Groups, b.Groups), cmp.Compare(b.Name, a.Name))
+	})
+}

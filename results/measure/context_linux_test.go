@@ -1,0 +1,234 @@
+package measure
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"storebench/internal/sys/linux"
+)
+
+// fakeMachine writes files below a proc and a sys directory.
+func fakeMachine(t *testing.T, files map[string]string) linux.Kernel {
+	t.Helper()
+	root := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(root, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, dir := range []string{"proc", "sys"} {
+		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return linux.Kernel{Proc: filepath.Join(root, "proc"), Sys: filepath.Join(root, "sys")}
+}
+
+// Of two disks that are looked at the busier one is told of, and others are not.
+const (
+	diskBefore = " 8 0 sda 10 0 80 20 100 0 800 50 0 1000 70 0 0 0 0 5 10\n" +
+		" 8 16 sdb 10 0 80 20 100 0 800 50 0 1000 70 0 0 0 0 5 10\n" +
+		" 259 0 nvme0n1 10 0 80 20 100 0 800 50 0 1000 70 0 0 0 0 5 10\n"
+	diskAfter = " 8 0 sda 14 0 112 22 150 0 1600 150 0 1499 180 0 0 0 0 15 210\n" +
+		" 8 16 sdb 14 0 112 22 150 0 1600 150 0 1900 180 0 0 0 0 15 210\n" +
+		" 259 0 nvme0n1 14 0 112 22 150 0 1600 150 0 1500 180 0 0 0 0 15 210\n"
+)
+
+func TestContextFromTheKernelsFigures(t *testing.T) {
+	psi := func(n string) string {
+		return "some avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\n"
+	}
+	before := map[string]string{
+		"proc/diskstats":                       diskBefore,
+		"proc/pressure/cpu":                    psi("100"),
+		"proc/pressure/memory":                 psi("0"),
+		"proc/pressure/io":                     psi("1000000"),
+		"proc/stat":                            "cpu  100 0 100 700 100 0 0 0 0 0\ncpu0 50 0 50 350 50 0 0 0 0 0\ncpu1 50 0 50 350 50 0 0 0 0 0\n",
+		"proc/self/cgroup":                     "0::/pod/box\n",
+		"sys/fs/cgroup/cgroup.controllers":     "cpu",
+		"sys/fs/cgroup/pod/cpu.stat":           "usage_usec 5\nthrottled_usec 1000000\n",
+		"sys/fs/cgroup/pod/box/cpu.stat":       "usage_usec 5\nthrottled_usec 0\n",
+		"sys/fs/cgroup/pod/other/never-looked": "",
+	}
+	kernel := fakeMachine(t, before)
+	m := machineAt(kernel)
+	names := []string{"sda", "nvme0n1", "no-such-disk"}
+	start, end := sample{}, sample{}
+	m.read(names, nil, &start)
+	for name, text := range map[string]string{
+		"diskstats":                     diskAfter,
+		"pressure/io":                   psi("1500000"),
+		"stat":                          "cpu  200 0 150 750 150 0 0 50 0 0\ncpu0 50 0 50 350 50 0 0 0 0 0\ncpu1 50 0 50 350 50 0 0 0 0 0\n",
+		"../sys/fs/cgroup/pod/cpu.stat": "throttled_usec 1250000\n",
+	} {
+		if err := os.WriteFile(filepath.Join(kernel.Proc, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.read(names, nil, &end)
+	wantDevice := &Device{
+		Name: "nvme0n1", Busy: 0.5, Reads: 4, Writes: 50, Flushes: 10,
+		ReadBytes: 32 * 512, WrittenBytes: 800 * 512,
+		ReadSeconds: 0.0005, WriteSeconds: 0.002, FlushSeconds: 0.02, Hidden: true,
+	}
+	near := cmpopts.EquateApprox(0, 1e-9)
+	if diff := cmp.Diff(wantDevice, busiest(names, start.devices, end.devices, 1), near); diff != "" {
+		t.Error(diff)
+	}
+	if diff := cmp.Diff(&Pressure{IO: 0.5, IOFull: 0.5}, pressureBetween(start.pressure, end.pressure, 1), near); diff != "" {
+		t.Error(diff)
+	}
+	wantCPU := &CPU{Busy: 200.0 / 300, Steal: 50.0 / 300, Throttled: 0.25}
+	cpu := cpuBetween(start.cpu, end.cpu, 1)
+	if diff := cmp.Diff(wantCPU, cpu, near, cmpopts.IgnoreFields(CPU{}, "Own")); diff != "" {
+		t.Error(diff)
+	}
+	if end.cpu.processors != 2 {
+		t.Errorf("%d processors, want 2", end.cpu.processors)
+	}
+}
+
+func TestThrottledTimeOfCgroupV1(t *testing.T) {
+	for name, mount := range map[string]string{"joined": "cpu,cpuacct", "alone": "cpu"} {
+		t.Run(name, func(t *testing.T) {
+			kernel := fakeMachine(t, map[string]string{
+				"proc/self/cgroup": "4:memory:/x\n3:" + mount + ":/docker/abc\n0::/\n",
+				// A container sees its own cgroup as the mount's root.
+				"sys/fs/cgroup/" + mount + "/cpu.stat": "nr_periods 7\nnr_throttled 2\nthrottled_time 1500000000\n",
+			})
+			if got := machineAt(kernel).throttled(); got != 1.5 {
+				t.Errorf("throttled for %v s, want 1.5", got)
+			}
+		})
+	}
+}
+
+func TestPartsThatCannotBeReadStayNil(t *testing.T) {
+	kernel := fakeMachine(t, nil)
+	s := sample{}
+	machineAt(kernel).read([]string{"sda"}, nil, &s)
+	if s.devices != nil || s.pressure != nil || s.cpu != nil {
+		t.Errorf("read %+v from nothing", s)
+	}
+}
+
+func TestContextOfThisMachine(t *testing.T) {
+	c := StartContext(nil)
+	deadline := time.Now().Add(20 * time.Millisecond)
+	for time.Now().Before(deadline) { // use some CPU time
+	}
+	got := c.Stop()
+	if got.CPU == nil || got.CPU.Own <= 0 || got.CPU.Own > 1 || got.CPU.Busy > 1 {
+		t.Errorf("cpu %+v", got.CPU)
+	}
+	if got.GC == nil || got.Device != nil || got.Slots != nil {
+		t.Errorf("context %+v, want GC, no device and no slots", got)
+	}
+	if got := StartContext([]string{"no-such-device"}).Stop(); got.Device != nil {
+		t.Errorf("device %+v out of nowhere", got.Device)
+	}
+}
+
+// TestWhoDoesTheWorkOfADevice: a disk's is done by hardware, also below a logical volume.
+func TestWhoDoesTheWorkOfADevice(t *testing.T) {
+	kernel := fakeMachine(t, map[string]string{
+		"sys/devices/sda/device/model":       "disk",
+		"sys/devices/sda/sda1/partition":     "1",
+		"sys/devices/loop0/size":             "1",
+		"sys/devices/dm-0/dm/uuid":           "LVM-abc\n",
+		"sys/devices/dm-0/slaves/sda1/x":     "",
+		"sys/devices/dm-1/dm/uuid":           "CRYPT-LUKS2-abc\n",
+		"sys/devices/dm-1/slaves/sda1/x":     "",
+		"sys/devices/dm-2/dm/uuid":           "LVM-def\n",
+		"sys/devices/dm-2/slaves/dm-1/x":     "",
+		"sys/devices/dm-3/dm/uuid":           "LVM-abc-tpool\n",
+		"sys/devices/dm-3/slaves/sda1/x":     "",
+		"sys/devices/dm-4/dm/uuid":           "mpath-3600\n",
+		"sys/devices/dm-4/slaves/sda/x":      "",
+		"sys/class/block/of-all/placeholder": "",
+	})
+	for name, place := range map[string]string{
+		"sda": "sda", "sda1": "sda/sda1", "loop0": "loop0", "dm-0": "dm-0", "dm-1": "dm-1", "dm-2": "dm-2", "dm-3": "dm-3", "dm-4": "dm-4",
+	} {
+		if err := os.Symlink(filepath.Join(kernel.Sys, "devices", place), filepath.Join(kernel.Sys, "class", "block", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for device, want := range map[string]bool{
+		"sda": false, "sda1": false, "dm-0": false, "dm-4": false, "loop0": true, "dm-1": true, "dm-2": true, "dm-3": true, "gone": true,
+	} {
+		m := machineAt(kernel)
+		m.devices = []string{device}
+		if got := m.software(); got != want {
+			t.Errorf("%s: %v, want %v", device, got, want)
+		}
+	}
+}
+
+// What stays on the loopback has not left the machine, and a sandbox that shows no disk shows nothing.
+func TestOnward(t *testing.T) {
+	const network = "two lines\nof titles\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"
+	for name, tt := range map[string]struct {
+		disks   string
+		servers []int
+		want    *uint64
+	}{
+		"disks and a network": {diskBefore, []int{42}, new(uint64(3*(100+5) + 7))},
+		"no disk":             {"", []int{42}, nil},
+		"no server":           {diskBefore, nil, nil},
+		"a server is gone":    {diskBefore, []int{42, 43}, nil},
+	} {
+		m := machineAt(fakeMachine(t, map[string]string{"proc/diskstats": tt.disks, "proc/42/net/dev": network}))
+		if diff := cmp.Diff(tt.want, m.onward(&serving{Servers: Servers{Processes: tt.servers}})); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
+
+func TestCompletions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kernel := fakeMachine(t, map[string]string{"proc/self/io": ""})
+		completed := machine{Kernel: kernel}.completions("sda")
+		if n, _ := completed(); n != 0 {
+			t.Errorf("%d of a device that is not seen", n)
+		}
+		for _, look := range []struct {
+			name                  string
+			reads, readMs, writes int
+			own                   string // bytes that this process has asked for; a read has 4096
+			want                  uint64
+		}{
+			{"all so far", 10, 5, 100, "", 110},
+			{"quick reads", 13, 6, 100, "", 110},
+			{"a write", 14, 6, 101, "", 111},
+			{"reads that keep it busy", 34, 25, 101, "", 131},
+			{"one that stood still", 35, 3000, 101, "", 132},
+			{"a backup", 55, 3020, 101, "0", 132},
+			{"the first of two of its own", 56, 3040, 101, "8192", 133},
+			{"the second", 57, 3060, 101, "8192", 134},
+			{"the backup again", 77, 3080, 101, "8192", 134},
+		} {
+			line := fmt.Sprintf(" 8 0 sda %d 0 %d %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", look.reads, 8*look.reads, look.readMs, look.writes)
+			for name, text := range map[string]string{"diskstats": line, "self/io": "syscw: 1\nread_bytes: " + look.own + "\nwrite_bytes: 0\n"} {
+				if err := os.WriteFile(filepath.Join(kernel.Proc, name), []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(20 * time.Millisecond)
+			if got, _ := completed(); got != look.want {
+				t.Errorf("%s: %d, want %d", look.name, got, look.want)
+			}
+		}
+	})
+}
