@@ -1,0 +1,83 @@
+version: "2"
+
+run:
+  build-tags: [e2e]
+
+linters:
+  default: none
+  enable: [depguard, forbidigo, govet, ineffassign, staticcheck, unused]
+  settings:
+    staticcheck:
+      checks: [all, -ST1000, -ST1003, -QF*]
+    # The layers of docs/architecture.md. In lax mode an allowed prefix overrides a
+    # shorter denied one.
+    depguard:
+      rules:
+        unsafe:
+          files: [$all, "!**/internal/nats/natsfs/*.go"]
+          deny:
+            - { pkg: unsafe, desc: only natsfs may use unsafe and go:linkname }
+        test-support:
+          files: [$all, "!$test", "!**/internal/testutil/**", "!**/internal/validate/**"]
+          deny:
+            - { pkg: storebench/internal/testutil, desc: test support must stay out of the binary }
+        cli:
+          files: [$all, "!**/cmd/storebench/*.go"]
+          deny:
+            - { pkg: storebench/internal/cli, desc: only main imports the command line }
+        sys:
+          list-mode: lax
+          files: ["**/internal/sys/**", "!$test"]
+          allow: [storebench/internal/sys]
+          deny:
+            - { pkg: storebench, desc: internal/sys is the bottom layer }
+        nats:
+          list-mode: lax
+          files: ["**/internal/nats/**", "!$test"]
+          allow: [storebench/internal/nats, storebench/internal/sys, storebench/internal/safejson]
+          deny:
+            - { pkg: storebench, desc: internal/nats depends only on internal/sys }
+        profiles:
+          list-mode: lax
+          files: ["**/profiles/*.go", "!$test"]
+          allow: [storebench/results/measure]
+          deny:
+            - { pkg: storebench, desc: profiles are data }
+        probes:
+          list-mode: lax
+          files: ["**/probes/*.go", "!$test"]
+          allow: [storebench/results/measure, storebench/internal/load, storebench/internal/nats, storebench/internal/sys]
+          deny:
+            - { pkg: storebench, desc: "probes know nothing of profiles, thresholds or the runner" }
+        results:
+          list-mode: lax
+          files: ["**/results/**", "!$test"]
+          allow:
+            - storebench/results
+            - storebench/profiles
+            - storebench/internal/page
+            - storebench/internal/safejson
+            - storebench/internal/sys
+            - storebench/internal/volumetype
+          deny:
+            - { pkg: storebench, desc: evaluation and reports need only the result file }
+            - { pkg: github.com/nats-io, desc: reading a result file must not link nats-server }
+        result-file:
+          files: ["**/results/*.go", "!$test"]
+          deny:
+            - { pkg: storebench/results/render, desc: the result file does not depend on its consumers }
+    forbidigo:
+      forbid:
+        - { pattern: '^(os|syscall)\.Exit$', msg: only main exits }
+        - { pattern: '^(panic|log\.(Fatal|Panic).*)$', msg: return an error }
+        - { pattern: '^(fmt\.Print.*|print|println)$', msg: write to an io.Writer }
+  exclusions:
+    rules:
+      - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(testutil|validate)/' }
+
+formatters:
+  enable: [gofmt]
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0

@@ -1,0 +1,36 @@
+# Development tasks. CONTRIBUTING.md describes the test tiers.
+
+# Pinned tools, built on first use. Override a variable to use an installed binary.
+GOLANGCI_LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.17.0
+
+# Packages with end-to-end tests, and packages that share memory between goroutines.
+E2E_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)))
+RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/worker ./internal/engine
+
+.PHONY: build test race e2e lint validate release
+
+build:
+	go build -o storebench ./cmd/storebench
+
+test:
+	go test ./...
+
+race:
+	CGO_ENABLED=1 go test -race $(RACE_PACKAGES)
+
+# Needs Linux and root. Packages run one at a time.
+e2e:
+	go test -tags e2e -p 1 -count 1 $(E2E_PACKAGES)
+
+lint:
+	go mod tidy -diff
+	$(GOLANGCI_LINT) run
+
+# Runs one experiment, such as: make validate ARGS='fio --runs 10'. Without ARGS it lists them.
+validate:
+	go run ./internal/validate $(ARGS)
+
+# Builds the release archives into dist/ without publishing them.
+release:
+	$(GORELEASER) release --snapshot --clean
