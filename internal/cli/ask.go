@@ -15,7 +15,7 @@ import (
 func ask[A any](ctx context.Context, name, work string, task any) (answer A, err error) {
 	p, err := worker.Start[A](name, work, task)
 	if err == nil {
-		err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[A]) { answer = m.Event })
+		err = p.Await(ctx, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[A]) { answer = m.Event })
 		p.Stop(2 * endsWithin)
 	}
 	return answer, ofWorker(ctx, err)
@@ -32,10 +32,10 @@ func askOfFile[A any](ctx context.Context, name, work string, read func(name str
 }
 
 // answers is the worker's side of askOfFile.
-func answers[A any](read func(name string) (A, error)) worker.Work {
-	return looks(func(_ context.Context, name string, out *worker.Out) error {
+func answers[A any](read func(name string) (A, error)) worker.Handler {
+	return looks(func(_ context.Context, name string, out *worker.Encoder) error {
 		answer, err := read(name)
-		out.Say(answer)
+		out.Send(answer)
 		return asUsage(err)
 	})
 }
@@ -49,7 +49,7 @@ func ofWorker(ctx context.Context, err error) error {
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.Canceled):
 		return codeError(exitInterrupted)
-	case errors.Is(err, worker.ErrNoAnswer):
+	case errors.Is(err, worker.ErrTimeout):
 		return fmt.Errorf("%w: its volume hangs; dmesg -T may show why", err)
 	case errors.As(err, &told) && told.Kind == usageKind:
 		return usageError{err}
@@ -61,8 +61,8 @@ func ofWorker(ctx context.Context, err error) error {
 const endsWithin = 100 * time.Millisecond
 
 // looks is the worker's side of what only looks.
-func looks[T any](do func(context.Context, T, *worker.Out) error) worker.Work {
-	return func(ctx context.Context, text json.RawMessage, out *worker.Out) error {
+func looks[T any](do func(context.Context, T, *worker.Encoder) error) worker.Handler {
+	return func(ctx context.Context, text json.RawMessage, out *worker.Encoder) error {
 		context.AfterFunc(ctx, func() { // it has nothing to put away
 			time.Sleep(endsWithin)
 			os.Exit(exitTool)
@@ -92,7 +92,7 @@ func askAtLength[A any](ctx context.Context, name, work string, task any, grace 
 	if err != nil {
 		return nil, err
 	}
-	err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[news[A]]) {
+	err = p.Await(ctx, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[news[A]]) {
 		if m.Event.Found == nil {
 			say("%s", m.Event.Progress)
 			return
@@ -108,7 +108,7 @@ const progressEvery = 200 * time.Millisecond
 
 // reporter is the worker's side of askAtLength.
 type reporter struct {
-	out  *worker.Out
+	out  *worker.Encoder
 	last time.Time
 }
 
@@ -116,7 +116,7 @@ type reporter struct {
 func (r *reporter) say(progress string) {
 	if time.Since(r.last) >= progressEvery {
 		r.last = time.Now()
-		r.out.Say(news[any]{Progress: progress})
+		r.out.Send(news[any]{Progress: progress})
 	}
 }
 

@@ -53,7 +53,7 @@ Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no ru
 const findDirectory = "find-directory"
 
 // sendDirectory is the worker's side: nothing but an error where there is none.
-func sendDirectory(_ context.Context, dir string, _ *worker.Out) error {
+func sendDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return usagef("--dir %s: no such directory; make it first", dir)
 	}

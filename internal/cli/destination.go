@@ -16,7 +16,7 @@ import (
 
 // answerWait bounds the look at where an output goes, which may lie on a dead
 // volume, and the opening of a pipe, which may have no reader.
-const answerWait = worker.Hangs
+const answerWait = worker.IdleTimeout
 
 // destination is where an output goes; the zero value is stdout.
 type destination struct {

@@ -32,10 +32,10 @@ type documentEvent struct {
 const readDocuments = "read-documents"
 
 // sendDocuments is the worker's side.
-func sendDocuments(_ context.Context, t documentsTask, out *worker.Out) error {
+func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) error {
 	for _, name := range t.Names {
-		out.Say(documentEvent{})
-		f, err := fileTask{Name: name, Kind: "run document"}.find(func() { out.Say(nil) })
+		out.Send(documentEvent{})
+		f, err := fileTask{Name: name, Kind: "run document"}.find(func() { out.Send(nil) })
 		if err == nil {
 			_, err = io.Copy(out, io.LimitReader(f, results.MaxDocument+1)) // one that is larger is refused
 			err = errors.Join(err, f.Close())
@@ -44,7 +44,7 @@ func sendDocuments(_ context.Context, t documentsTask, out *worker.Out) error {
 		if err != nil {
 			end.Failed = err.Error()
 		}
-		out.Say(end)
+		out.Send(end)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (d documents) share(ctx context.Context, share []int) {
 	}
 	p, err := worker.Start[*documentEvent](filepath.Dir(names[0]), readDocuments, documentsTask{names})
 	if err == nil {
-		err = p.Await(ctx, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[*documentEvent]) {
+		err = p.Await(ctx, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[*documentEvent]) {
 			switch {
 			case m.Data != nil:
 				_, _ = data.Write(m.Data)
@@ -150,9 +150,9 @@ func readRun(ctx context.Context, path string) (*results.Run, error) {
 const findDocuments = "find-documents"
 
 // sendFiles is the worker's side of findRuns.
-func sendFiles(_ context.Context, args []string, out *worker.Out) error {
+func sendFiles(_ context.Context, args []string, out *worker.Encoder) error {
 	paths, err := runFiles(args)
-	out.Say(paths)
+	out.Send(paths)
 	return err
 }
 

@@ -103,11 +103,11 @@ func (f *following) read(ctx context.Context, names []string) <-chan error {
 // readOne reads a log, a file on at its end. A pipe is caught up with at once. One that hangs
 // is a finding, and is not read any further.
 func (f *following) readOne(ctx context.Context, name string, caughtUp func(), add func(serverlog.Event)) error {
-	in, err := logFile{name: name, stdin: f.cmd.InOrStdin(), wait: worker.Hangs}.open(ctx, true, caughtUp)
+	in, err := logFile{name: name, stdin: f.cmd.InOrStdin(), wait: worker.IdleTimeout}.open(ctx, true, caughtUp)
 	if err == nil {
 		err = errors.Join(parseLog(name, in, add), in.Close())
 	}
-	if errors.Is(err, worker.ErrNoAnswer) {
+	if errors.Is(err, worker.ErrTimeout) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.logs.Hung(err.Error())

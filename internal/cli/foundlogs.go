@@ -19,7 +19,7 @@ const (
 
 // readFound reads the logs that were found, each within its share of the time that is left.
 func (l *looking) readFound(ctx context.Context, lines *logs.Lines) {
-	end, wait := time.Now().Add(foundWait), worker.Hangs
+	end, wait := time.Now().Add(foundWait), worker.IdleTimeout
 	for i, name := range l.found {
 		share := (time.Until(end) / time.Duration(len(l.found)-i)).Round(time.Millisecond)
 		within, stop := context.WithTimeoutCause(ctx, share, fmt.Errorf("not all of it was read within %v; storebench logs takes its time", share))
@@ -28,7 +28,7 @@ func (l *looking) readFound(ctx context.Context, lines *logs.Lines) {
 		if err != nil {
 			l.miss("the log "+name, err, false)
 		}
-		if errors.Is(err, worker.ErrNoAnswer) {
+		if errors.Is(err, worker.ErrTimeout) {
 			wait = time.Second // the others may lie beside it
 		}
 	}

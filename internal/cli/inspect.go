@@ -89,7 +89,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 			if err == nil {
 				err = flags.rehearse(cmd.Context(), i, rehearse)
 			}
-			if errors.Is(err, worker.ErrNoAnswer) {
+			if errors.Is(err, worker.ErrTimeout) {
 				i, err = store.Hung(args[0], err.Error()), nil
 			}
 			if err != nil {
@@ -236,7 +236,7 @@ func serverOn(dir string, servers []host.Server) host.Server {
 }
 
 // sendStore is the worker's side.
-func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
+func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
 	if on, err := volume.Inspect(t.Dir); err == nil && !on.InMemory() {
 		_, _ = on.Ask() // a store can come out of memory while its disk is dead
 	}
@@ -251,12 +251,12 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Out) error {
 	}
 	go func() { // what follows does not touch the volume, and may take its time
 		for range time.Tick(time.Second) {
-			out.Say(news[any]{Progress: "all of it is read"})
+			out.Send(news[any]{Progress: "all of it is read"})
 		}
 	}()
 	i := store.Inspect(found, t.Volume)
 	i.Server = store.Server{Version: server.Version, Started: server.Started}
-	out.Say(news[store.Inspection]{Found: i})
+	out.Send(news[store.Inspection]{Found: i})
 	return nil
 }
 

@@ -151,7 +151,7 @@ type logFiles struct {
 // read reads every file. After one that hangs the others, which may lie beside it, have to
 // answer soon.
 func (l logFiles) read(ctx context.Context, lines *logs.Lines) error {
-	labels, wait := logLabels(l.names), worker.Hangs
+	labels, wait := logLabels(l.names), worker.IdleTimeout
 	return interruptible(ctx, func() error {
 		told := map[string]bool{} // by node: the newest of its files may be empty
 		for i, name := range l.names {
@@ -160,7 +160,7 @@ func (l logFiles) read(ctx context.Context, lines *logs.Lines) error {
 			err := of.read(ctx, lines.Source(labels[i]).Add)
 			ours, _ := lines.Recognised()
 			told[labels[i]] = told[labels[i]] || ours > before || err != nil
-			if errors.Is(err, worker.ErrNoAnswer) {
+			if errors.Is(err, worker.ErrTimeout) {
 				l.hung(err)
 				wait = time.Second
 			} else if err != nil {

@@ -167,7 +167,7 @@ func (l *looking) miss(what string, err error, named bool) {
 	if name, rest, has := strings.Cut(why, ": "); has && strings.HasSuffix(what, " "+name) { // it is said once
 		why = rest
 	}
-	l.seen.Missed = append(l.seen.Missed, checkup.Missed{What: as(what), Why: as(why), Named: named, Hangs: errors.Is(err, worker.ErrNoAnswer)})
+	l.seen.Missed = append(l.seen.Missed, checkup.Missed{What: as(what), Why: as(why), Named: named, Hangs: errors.Is(err, worker.ErrTimeout)})
 }
 
 // servers are those to be asked.

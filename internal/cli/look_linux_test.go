@@ -32,7 +32,7 @@ func TestUserOf(t *testing.T) {
 func TestMiss(t *testing.T) {
 	for what, want := range map[string]string{"the store /mnt/x": "no answer", "a log": "/mnt/x: no answer"} {
 		l := looking{seen: &checkup.Seen{}}
-		l.miss(what, fmt.Errorf("/mnt/x: %w", worker.ErrNoAnswer), true)
+		l.miss(what, fmt.Errorf("/mnt/x: %w", worker.ErrTimeout), true)
 		if m := l.seen.Missed[0]; m.Why != want || !m.Hangs {
 			t.Errorf("%+v", m)
 		}

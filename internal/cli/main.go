@@ -18,7 +18,7 @@ func Main() int {
 	// A shell's name for the working directory may have links in it. With that name, ../FILE would be
 	// another file here than for every other program.
 	_ = os.Unsetenv("PWD")
-	worker.Waiting = tellWaiting
+	worker.OnIdle = tellWaiting
 	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
 	err := newRoot().ExecuteContext(ctx)
 	silent.end()

@@ -56,7 +56,7 @@ func (t fileTask) open(ctx context.Context, wait time.Duration, tell func(fileEv
 	in, out := io.Pipe()
 	began := make(chan error, 1) // gets nil, or why it could not be opened
 	go func() {
-		err := p.Await(reading, worker.Patience{Silence: wait}, func(m worker.Message[fileEvent]) {
+		err := p.Await(reading, worker.Timeouts{Idle: wait}, func(m worker.Message[fileEvent]) {
 			switch {
 			case m.Event == fileOpened:
 				began <- nil
@@ -103,23 +103,23 @@ func openFile(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 		context.AfterFunc(ctx, func() { _ = f.Close() }) // whoever writes to it may never end
 		return f, nil
 	}
-	return fileTask{Name: name, Kind: kind}.open(ctx, worker.Hangs, func(fileEvent) {})
+	return fileTask{Name: name, Kind: kind}.open(ctx, worker.IdleTimeout, func(fileEvent) {})
 }
 
 // sendFile is the worker's side of open.
-func sendFile(ctx context.Context, t fileTask, out *worker.Out) error {
-	f, err := t.find(func() { out.Say(fileWaits) })
+func sendFile(ctx context.Context, t fileTask, out *worker.Encoder) error {
+	f, err := t.find(func() { out.Send(fileWaits) })
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	out.Say(fileOpened)
+	out.Send(fileOpened)
 	var in io.Reader = f
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && t.Follow {
-		in = serverlog.Follow(ctx, f, func() { out.Say(fileAtEnd) })
+		in = serverlog.Follow(ctx, f, func() { out.Send(fileAtEnd) })
 	} else if err == nil && t.Last > 0 {
 		if info.Size() > t.Last {
-			out.Say(fileLong)
+			out.Send(fileLong)
 		}
 		if in, err = lastLines(f, info.Size(), t.Last); err != nil {
 			return err
@@ -150,7 +150,7 @@ func lastLines(f *os.File, size, last int64) (io.Reader, error) {
 // find opens the file. A pipe's writer may take its time, so that it counts as alive.
 func (t fileTask) find(waits func()) (*os.File, error) {
 	if t.Open {
-		return os.NewFile(worker.Handed, t.Name), nil
+		return os.NewFile(worker.InheritedFD, t.Name), nil
 	}
 	if t.Last > 0 {
 		f, err := volume.OpenRegular(t.Name)

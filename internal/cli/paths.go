@@ -45,8 +45,8 @@ func (t pathsTask) ask(ctx context.Context) []paths {
 	return t.written()
 }
 
-func sendPaths(_ context.Context, t pathsTask, out *worker.Out) error {
-	out.Say(t.follow())
+func sendPaths(_ context.Context, t pathsTask, out *worker.Encoder) error {
+	out.Send(t.follow())
 	return nil
 }
 

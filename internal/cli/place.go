@@ -186,7 +186,7 @@ func lookAtStore(ctx context.Context, dir string, say func(string, ...any)) (wor
 }
 
 // sendStoreWorkload is the worker's side.
-func sendStoreWorkload(ctx context.Context, dir string, out *worker.Out) error {
+func sendStoreWorkload(ctx context.Context, dir string, out *worker.Encoder) error {
 	store, err := storedir.Find(dir)
 	if err != nil {
 		return asUsage(err)
@@ -199,7 +199,7 @@ func sendStoreWorkload(ctx context.Context, dir string, out *worker.Out) error {
 		return err
 	}
 	server.Name = dir
-	out.Say(news[workload.Found]{Found: &workload.Found{Server: server, Of: 1, At: time.Now()}})
+	out.Send(news[workload.Found]{Found: &workload.Found{Server: server, Of: 1, At: time.Now()}})
 	return nil
 }
 

@@ -109,7 +109,7 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 	writing, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var last powercut.Line
-	err = p.Await(writing, worker.Patience{Silence: worker.Hangs}, func(m worker.Message[powercut.Line]) {
+	err = p.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[powercut.Line]) {
 		if last = m.Event; last.Begin != nil {
 			tellBegin(stderr, t.Dir, last)
 		}
@@ -169,8 +169,8 @@ func tellWitness(log io.Writer, l powercut.Line) error {
 }
 
 // sendPowercut is the worker's side.
-func sendPowercut(ctx context.Context, t powercut.Task, out *worker.Out) error {
-	err := powercut.Write(ctx, t, func(l powercut.Line) { out.Say(l) })
+func sendPowercut(ctx context.Context, t powercut.Task, out *worker.Encoder) error {
+	err := powercut.Write(ctx, t, func(l powercut.Line) { out.Send(l) })
 	if errors.Is(err, volume.ErrUnusable) {
 		return asUsage(err)
 	}

@@ -54,7 +54,7 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 // readAcknowledged reads the logs.
 func readAcknowledged(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
 	for _, name := range names {
-		if err := readOneLog(ctx, logFile{name: name, stdin: stdin, wait: worker.Hangs}, &log); err != nil {
+		if err := readOneLog(ctx, logFile{name: name, stdin: stdin, wait: worker.IdleTimeout}, &log); err != nil {
 			return log, err
 		}
 	}
@@ -89,13 +89,13 @@ type verifyTask struct {
 }
 
 // sendVerified is the worker's side.
-func sendVerified(ctx context.Context, t verifyTask, out *worker.Out) error {
+func sendVerified(ctx context.Context, t verifyTask, out *worker.Encoder) error {
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return usagef("%s is no directory: name the one that the test was made in", t.Dir)
 	}
 	r, err := powercut.Verify(ctx, t.Dir, t.Log)
 	if err == nil {
-		out.Say(r)
+		out.Send(r)
 	}
 	return err
 }
@@ -130,8 +130,8 @@ func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 }
 
 // sendFingerprint is the worker's side.
-func sendFingerprint(_ context.Context, dir string, out *worker.Out) error {
+func sendFingerprint(_ context.Context, dir string, out *worker.Encoder) error {
 	found, err := volume.FingerprintOf(dir)
-	out.Say(found)
+	out.Send(found)
 	return err
 }

@@ -56,12 +56,12 @@ func findProgram(ctx context.Context, program string) (path, version string, err
 const askVersion = "ask-version"
 
 // sendVersion is the worker's side. The program that it runs ends with ctx.
-func sendVersion(ctx context.Context, path string, out *worker.Out) error {
+func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
 	version, err := natscluster.ProgramVersion(ctx, path)
 	if err != nil {
 		return usagef("--nats-server: %w", err)
 	}
-	out.Say(version)
+	out.Send(version)
 	return nil
 }
 

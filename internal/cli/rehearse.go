@@ -104,13 +104,13 @@ type rehearsalTask struct {
 const rehearseRestart = "rehearse"
 
 // sendRehearsal is the worker's side.
-func sendRehearsal(ctx context.Context, t rehearsalTask, out *worker.Out) error {
+func sendRehearsal(ctx context.Context, t rehearsalTask, out *worker.Encoder) error {
 	report, err := rehearsal.Run(ctx, t.Dir, t.Options, (&reporter{out: out}).say)
 	if errors.Is(err, rehearsal.ErrKey) {
 		return usagef("%w", err)
 	}
 	if err == nil {
-		out.Say(news[rehearsal.Report]{Found: report})
+		out.Send(news[rehearsal.Report]{Found: report})
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func meantCommand(cmd *cobra.Command, args []string) string {
 }
 
 // works are what a worker can be asked for.
-var works = map[string]worker.Work{
+var works = map[string]worker.Handler{
 	engine.Work:   engine.Serve,
 	readFile:      looks(sendFile),
 	inspectStore:  looks(sendStore),

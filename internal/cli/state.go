@@ -52,7 +52,7 @@ func savedRun(ctx context.Context, args []string) (string, error) {
 const findNewestRun = "find-newest-run"
 
 // sendNewestRun is the worker's side of savedRun.
-func sendNewestRun(_ context.Context, dir string, out *worker.Out) error {
+func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -66,6 +66,6 @@ func sendNewestRun(_ context.Context, dir string, out *worker.Out) error {
 	if len(names) == 0 {
 		return usagef("no run is saved in %s: name a run document, or run storebench check DIR first", dir)
 	}
-	out.Say(filepath.Join(dir, slices.Max(names))) // names begin with the time
+	out.Send(filepath.Join(dir, slices.Max(names))) // names begin with the time
 	return nil
 }

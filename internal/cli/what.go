@@ -64,7 +64,7 @@ func kindOf(ctx context.Context, name string) (kind, error) {
 	if err != nil && exitCode(err) == exitUsage && port.MatchString(name) {
 		return aServer, nil
 	}
-	if errors.Is(err, worker.ErrNoAnswer) { // whoever reads it tells that
+	if errors.Is(err, worker.ErrTimeout) { // whoever reads it tells that
 		return aLog, nil
 	}
 	return found, err

@@ -49,7 +49,7 @@ func Clean(ctx context.Context, dir string, about func(volume.Leftover)) ([]Clea
 }
 
 func lookForLeftovers(ctx context.Context, dir string) (found leftovers, err error) {
-	err = ask(ctx, "the volume of "+dir, task{Leftovers: &leftoversTask{Dir: dir}}, processes.Patience{Silence: silence}, func(ev event) {
+	err = ask(ctx, "the volume of "+dir, task{Leftovers: &leftoversTask{Dir: dir}}, processes.Timeouts{Idle: silence}, func(ev event) {
 		if ev.Leftovers != nil {
 			found = *ev.Leftovers
 		}

@@ -94,7 +94,7 @@ func VolumeFacts(ctx context.Context, dir string) (on volume.Facts, err error) {
 	slow := errors.New("the volume is slow")
 	within, stop := context.WithTimeoutCause(ctx, lookWait, slow)
 	defer stop()
-	err = ask(within, "the volume of "+dir, task{Facts: &factsTask{Dir: dir}}, processes.Patience{Silence: processes.Hangs}, func(ev event) {
+	err = ask(within, "the volume of "+dir, task{Facts: &factsTask{Dir: dir}}, processes.Timeouts{Idle: processes.IdleTimeout}, func(ev event) {
 		if ev.Facts != nil {
 			on = *ev.Facts
 		}
@@ -103,7 +103,7 @@ func VolumeFacts(ctx context.Context, dir string) (on volume.Facts, err error) {
 	case on.Path == "":
 	case errors.Is(err, errNoAnswer):
 		on.Silent = true
-		on.Notes = append(on.Notes, fmt.Sprintf("the volume gave no answer within %v", processes.Hangs))
+		on.Notes = append(on.Notes, fmt.Sprintf("the volume gave no answer within %v", processes.IdleTimeout))
 		return on, nil
 	case errors.Is(err, slow):
 		on.Notes = append(on.Notes, fmt.Sprintf("the volume answers so slowly that not all of it could be looked at within %v", lookWait))
@@ -127,7 +127,7 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 		all.Go(func() error {
 			within, stop := context.WithTimeoutCause(ctx, share, large)
 			defer stop()
-			wait := processes.Patience{Silence: storeHangs}
+			wait := processes.Timeouts{Idle: storeHangs}
 			failed[i] = ask(within, s.StoreDir, task{Store: &storeTask{Root: s.Reach(""), Dir: s.StoreDir}}, wait, func(ev event) {
 				if ev.Store != nil {
 					s.Store = ev.Store

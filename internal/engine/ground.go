@@ -116,7 +116,7 @@ func (e *engine) onEach(doing string, do func(*ground) error) error {
 // directory means what the user meant; only the worker resolves it.
 func (e *engine) inspect(ctx context.Context, g *ground) error {
 	look := inspectTask{Dir: g.asked, Memory: g.kind == groundMemory}
-	err := ask(ctx, "the volume of "+g.asked, task{Inspect: &look}, processes.Patience{Whole: e.within(patient), Silence: e.within(silence)}, func(ev event) {
+	err := ask(ctx, "the volume of "+g.asked, task{Inspect: &look}, processes.Timeouts{Total: e.within(patient), Idle: e.within(silence)}, func(ev event) {
 		if ev.Inspection != nil {
 			g.inspection = *ev.Inspection
 		}
@@ -218,7 +218,7 @@ func (e *engine) canaried(g *ground) bool {
 func (e *engine) firstWord(ctx context.Context, keeper *process) (first *kept, err error) {
 	ctx, heard := context.WithCancel(ctx)
 	defer heard()
-	wait := processes.Patience{Whole: e.within(patient), Silence: e.within(silence)}
+	wait := processes.Timeouts{Total: e.within(patient), Idle: e.within(silence)}
 	err = keeper.Await(ctx, wait, func(m message) {
 		if first == nil {
 			first = m.Event.Kept

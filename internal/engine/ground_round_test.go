@@ -84,7 +84,7 @@ func TestRoundOnGrounds(t *testing.T) {
 				}
 				return test.ends
 			}}
-			w := &worker{out: processes.NewOut(io.Discard)}
+			w := &worker{out: processes.NewEncoder(io.Discard)}
 			err := w.exercise(t.Context(), roundTask{Scratch: scratches[0], Name: "round",
 				Raft: &raftTask{Program: "/bin/server", Version: "2.12.4", Memory: &scratches[1], Targets: scratches[2:]}}, probe)
 			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.ends != nil && !test.left) {
@@ -117,7 +117,7 @@ func TestRoundWithoutPeers(t *testing.T) {
 		}
 		return nil
 	}}
-	w := &worker{out: processes.NewOut(io.Discard)}
+	w := &worker{out: processes.NewEncoder(io.Discard)}
 	for _, raft := range []*raftTask{nil, {Program: "/bin/server"}} {
 		if err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Raft: raft}, probe); err != nil {
 			t.Error(err)

@@ -52,7 +52,7 @@ const saveWait = 2 * time.Minute
 // The end of ctx gives it up.
 func Save(ctx context.Context, path string, data []byte, mode fs.FileMode) error {
 	t := saveTask{Path: path, Data: data, Mode: mode}
-	err := ask(ctx, "the volume of "+path, task{Save: &t}, processes.Patience{Whole: saveWait, Silence: silence}, func(event) {})
+	err := ask(ctx, "the volume of "+path, task{Save: &t}, processes.Timeouts{Total: saveWait, Idle: silence}, func(event) {})
 	if errors.Is(err, errNoAnswer) || err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w, so the file is not saved; name one on another volume (%s may be left beside it; a later report there removes it)", err, userfile.Temporary)
 	}

@@ -63,7 +63,7 @@ func (e *engine) preconditionOne(ctx context.Context, g *ground) error {
 // longer than a round has without a word of it.
 func (e *engine) touch(ctx context.Context, t touchTask) error {
 	whole := silence + time.Duration(float64(t.Bytes)/preconditionRate*float64(time.Second))
-	return ask(ctx, "precondition", task{Touch: &t}, processes.Patience{Whole: whole, Silence: silence}, func(event) {})
+	return ask(ctx, "precondition", task{Touch: &t}, processes.Timeouts{Total: whole, Idle: silence}, func(event) {})
 }
 
 // touch writes a file of random bytes, which neither compression nor

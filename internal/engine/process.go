@@ -24,22 +24,22 @@ type workerError = processes.Error
 type errorKind = processes.Kind
 
 // errNoAnswer is in the error of a worker that was killed at its deadline.
-var errNoAnswer = processes.ErrNoAnswer
+var errNoAnswer = processes.ErrTimeout
 
 func start(name string, t task) (*process, error) { return processes.Start[event](name, Work, t) }
 
 // await hands each event of a worker to each until its task ends, or the wait, or ctx.
 func await(ctx context.Context, p *process, wait time.Duration, each func(event)) error {
-	return p.Await(ctx, processes.Patience{Whole: wait}, func(m message) { each(m.Event) })
+	return p.Await(ctx, processes.Timeouts{Total: wait}, func(m message) { each(m.Event) })
 }
 
 // call runs a worker for a short task and waits for its end.
 func call(ctx context.Context, name string, t task, wait time.Duration, each func(event)) error {
-	return ask(ctx, name, t, processes.Patience{Whole: wait}, each)
+	return ask(ctx, name, t, processes.Timeouts{Total: wait}, each)
 }
 
 // ask is call with any patience.
-func ask(ctx context.Context, name string, t task, wait processes.Patience, each func(event)) error {
+func ask(ctx context.Context, name string, t task, wait processes.Timeouts, each func(event)) error {
 	p, err := start(name, t)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func ask(ctx context.Context, name string, t task, wait processes.Patience, each
 }
 
 // Serve is the worker's side: it does a task and says who is to blame for its error.
-func Serve(ctx context.Context, text json.RawMessage, out *processes.Out) error {
+func Serve(ctx context.Context, text json.RawMessage, out *processes.Encoder) error {
 	var t task
 	if err := json.Unmarshal(text, &t); err != nil {
 		return fmt.Errorf("read the task: %w", err)
@@ -63,8 +63,8 @@ func Serve(ctx context.Context, text json.RawMessage, out *processes.Out) error 
 }
 
 // worker does one task.
-type worker struct{ out *processes.Out }
+type worker struct{ out *processes.Encoder }
 
 func asWorkerError(err error) *workerError { return &workerError{Text: err.Error(), Kind: kindOf(err)} }
 
-func (w *worker) send(ev event) { w.out.Say(ev) }
+func (w *worker) send(ev event) { w.out.Send(ev) }

@@ -65,7 +65,7 @@ func (e *engine) standstills(g *ground, p *process, forOthers bool) (end func(wh
 		return func(string) bool { return false }
 	}
 	completed, idle := measure.Completions(g.Facts.Device.Name), uint64(0)
-	stop := p.Standstill(func() uint64 {
+	stop := p.WatchStalls(func() uint64 {
 		requests, more := completed()
 		if forOthers && !more {
 			idle++
@@ -73,7 +73,7 @@ func (e *engine) standstills(g *ground, p *process, forOthers bool) (end func(wh
 		return requests + idle
 	})
 	return func(when string) bool {
-		const unseen = 2 * processes.LookEvery
+		const unseen = 2 * processes.PollInterval
 		longest, now := stop()
 		if longest+unseen >= standstill {
 			e.incident(results.Waited, "", 0, g.mark(fmt.Errorf("%s stood still for about %.1f s %s", g, (longest+unseen).Seconds(), when)))

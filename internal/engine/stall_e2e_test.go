@@ -2,8 +2,6 @@
 
 package engine
 
-// These tests inject a fault at a point of the run that a black-box test cannot hit.
-
 import (
 	"bytes"
 	"encoding/json"
@@ -122,7 +120,7 @@ func TestStallBetweenRounds(t *testing.T) {
 	const lasts = 2500 * time.Millisecond
 	stall(t, v, lasts)
 	var sent bytes.Buffer
-	w, idle := &worker{out: processes.NewOut(&sent)}, &fakeProbe{run: func(*probes.Env) error { return nil }}
+	w, idle := &worker{out: processes.NewEncoder(&sent)}, &fakeProbe{run: func(*probes.Env) error { return nil }}
 	must(t, w.exercise(t.Context(), roundTask{Scratch: scratch.Place, Name: "round", Canary: map[string]string{"every": "20ms"}}, idle))
 	longest := 0.0
 	for line := range bytes.Lines(sent.Bytes()) {

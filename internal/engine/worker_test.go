@@ -55,7 +55,7 @@ func TestFailuresThatDoNotCount(t *testing.T) {
 	for ends, counts := range map[error]bool{syscall.EMFILE: false, syscall.EFBIG: false, syscall.ENOSPC: false, syscall.ENOENT: false, syscall.EIO: true, syscall.ENOTSUP: true} {
 		probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return fmt.Errorf("19 of 48 groups failed: %w", ends) }}
 		var told strings.Builder
-		w := &worker{out: processes.NewOut(&told)}
+		w := &worker{out: processes.NewEncoder(&told)}
 		if err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round"}, probe); !errors.Is(err, ends) || strings.Contains(told.String(), "election") != counts {
 			t.Errorf("%v: it ended with %v and told %s; want its figures: %v", ends, err, &told, counts)
 		}
@@ -70,7 +70,7 @@ func TestStoppedRound(t *testing.T) {
 	defer func() { stoppedFor = measure.Stopped }()
 	probe := &fakeProbe{gave: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrCut }}
 	var told strings.Builder
-	w := &worker{out: processes.NewOut(&told)}
+	w := &worker{out: processes.NewEncoder(&told)}
 	err := w.exercise(t.Context(), roundTask{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe)
 	if err == nil || kindOf(err) != kindTool || !strings.Contains(err.Error(), "stopped for 5.0 s") || strings.Contains(told.String(), "metric") {
 		t.Errorf("it ended with %v and told %s", err, &told)

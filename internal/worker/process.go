@@ -19,8 +19,8 @@ import (
 	"storebench/internal/sys/reexec"
 )
 
-// Process is a worker as it is seen by who started it. Nothing here waits on a volume: its
-// exit is awaited by a goroutine of its own, which may never end.
+// Process is the parent's handle on a worker. No method blocks on a volume: a separate goroutine,
+// which may never return, waits for the exit.
 type Process[E any] struct {
 	Messages <-chan Message[E] // closed at its last one
 	Exited   <-chan struct{}   // closed when the process is gone
@@ -28,24 +28,24 @@ type Process[E any] struct {
 	name   string
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
-	stderr *tail
+	stderr *prefixBuffer
 	last   atomic.Pointer[Message[E]] // the newest one that ended a task
 }
 
-// startWait bounds the start of a process, which reads the program's file.
-const startWait = 10 * time.Second
+// startTimeout bounds the start of a process, which reads the program's file.
+const startTimeout = 10 * time.Second
 
-// killWait is how long a killed process may take to be gone.
-const killWait = 300 * time.Millisecond
+// killTimeout is how long a killed process may take to be gone.
+const killTimeout = 300 * time.Millisecond
 
-// Handed is the descriptor of the first open file that a worker is handed.
-const Handed = 3
+// InheritedFD is the descriptor of the first open file passed to a worker.
+const InheritedFD = 3
 
-// Start runs the work of that name with its task. Errors name the process as name does. It
-// inherits neither stdout nor stderr nor the process group of the shell, so that a pipe
-// behind this program ends with it and Ctrl-C reaches this program alone; of open files it
-// has those that it is handed (not on Windows).
-func Start[E any](name, work string, task any, handed ...*os.File) (*Process[E], error) {
+// Start starts a worker that runs the named handler on task. Errors refer to the process as name.
+// The worker inherits neither stdout, stderr nor the process group, so a pipe after this program
+// closes when it exits and Ctrl-C reaches only this program. It does inherit files (not on
+// Windows).
+func Start[E any](name, handler string, task any, files ...*os.File) (*Process[E], error) {
 	path, err := reexec.Path()
 	if err != nil {
 		return nil, err
@@ -54,12 +54,12 @@ func Start[E any](name, work string, task any, handed ...*os.File) (*Process[E],
 	if err != nil {
 		return nil, fmt.Errorf("encode the task of %s: %w", name, err)
 	}
-	p := &Process[E]{name: name, stderr: &tail{limit: 16 << 10}}
-	p.cmd = exec.Command(path, Command, work)
-	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.OwnGroup(), handed
+	p := &Process[E]{name: name, stderr: &prefixBuffer{limit: 16 << 10}}
+	p.cmd = exec.Command(path, Command, handler)
+	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.OwnGroup(), files
 	read, write, err := p.pipes()
 	if err == nil {
-		err = startWithin(p.cmd, startWait)
+		err = startWithin(p.cmd, startTimeout)
 		_ = write.Close() // the worker holds its own
 	}
 	if err != nil {
@@ -73,7 +73,7 @@ func Start[E any](name, work string, task any, handed ...*os.File) (*Process[E],
 	return p, nil
 }
 
-// PID is the number of the process.
+// PID returns the process ID.
 func (p *Process[E]) PID() int { return p.cmd.Process.Pid }
 
 // pipes connects the worker. The pipe of its messages is our own and not
@@ -110,7 +110,7 @@ func startWithin(cmd *exec.Cmd, wait time.Duration) error {
 		return err
 	case <-time.After(wait):
 		close(abandoned)
-		return fmt.Errorf("%w within %v", ErrNoAnswer, wait)
+		return fmt.Errorf("%w within %v", ErrTimeout, wait)
 	}
 }
 
@@ -124,7 +124,7 @@ func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 		if err != nil {
 			return
 		}
-		var l line
+		var l frame
 		m := Message[E]{}
 		if err = json.Unmarshal(text, &l); err == nil && l.Event != nil {
 			err = json.Unmarshal(l.Event, &m.Event)
@@ -145,35 +145,35 @@ func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 	}
 }
 
-// Patience is how long a worker is waited for. What is 0 has no bound.
-type Patience struct {
-	Whole   time.Duration // for the end of the task
-	Silence time.Duration // for the next sign of life: a message, a wait for the volume that ended, or work
+// Timeouts bounds the wait for a worker. Zero means no timeout.
+type Timeouts struct {
+	Total time.Duration // for the end of the task
+	Idle  time.Duration // for the next progress: a message, a completed I/O wait, or CPU use
 }
 
-// Waiting is told once of each worker whose silence is bounded and has begun, so that a
-// person hears of it before the bound. It is set before the first worker starts.
-var Waiting = func(string) {}
+// OnIdle is called once per worker that has an idle timeout and has been idle for idleNotice, so
+// that the user is told before the timeout. Set it before the first worker starts.
+var OnIdle = func(string) {}
 
-// computing is which part of the time a worker must use a CPU to count as one that works. Beside a hung
-// volume it uses 3 % at most, to watch the machine.
-const computing = 20
+// busyCPUDivisor defines progress by CPU time: a worker that uses 1/20 of a CPU is busy. On a hung
+// volume it uses at most 3%, to sample the machine.
+const busyCPUDivisor = 20
 
-// waitingAfter is when a worker's silence is told.
-const waitingAfter = 2 * time.Second
+// idleNotice is the idle time after which OnIdle is called.
+const idleNotice = 2 * time.Second
 
-// Await hands each message to each until the last one, the end of the patience, or that of
-// ctx. A message that ends the task leaves the process to end by itself.
-func (p *Process[E]) Await(ctx context.Context, wait Patience, each func(Message[E])) error {
+// Await calls each for every message until the task ends, a timeout expires or ctx is done. It
+// does not stop the process.
+func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message[E])) error {
 	const parts = 20
-	part, partsLeft := time.Tick(wait.Whole/parts), parts // nil for 0
-	look := timer(wait.Silence / 10)
-	defer look.Stop()
-	// Counted in parts and looks, and not by the clock: while this process itself is stopped, as by Ctrl-Z,
-	// it hears nothing.
-	silent, told := time.Duration(0), false
+	part, partsLeft := time.Tick(wait.Total/parts), parts // nil for 0
+	poll := timer(wait.Idle / 10)
+	defer poll.Stop()
+	// Time is counted in ticks rather than by the clock, so that it does not advance while this
+	// process is suspended, as by Ctrl-Z.
+	idle, notified := time.Duration(0), false
 	var before []string
-	worked := time.Duration(math.MaxInt64) // its start is no sign of life
+	worked := time.Duration(math.MaxInt64) // starting up is not progress
 	for {
 		select {
 		case m, ok := <-p.Messages:
@@ -187,25 +187,25 @@ func (p *Process[E]) Await(ctx context.Context, wait Patience, each func(Message
 				return nil
 			}
 			each(m)
-			silent = 0
-		case <-look.C:
-			silent += wait.Silence / 10
-			now, computed := waits(p.PID()), cpuTime(p.PID())
+			idle = 0
+		case <-poll.C:
+			idle += wait.Idle / 10
+			now, computed := kernelWaits(p.PID()), cpuTime(p.PID())
 			answered := slices.ContainsFunc(before, func(wait string) bool { return !slices.Contains(now, wait) })
-			if answered || computed-worked >= wait.Silence/10/computing {
-				silent = 0 // it is slow, or has much to do, and does not hang
+			if answered || computed-worked >= wait.Idle/10/busyCPUDivisor {
+				idle = 0 // slow or busy, not hung
 			}
 			before, worked = now, computed
-			if silent >= wait.Silence {
-				return p.noAnswer(wait.Silence, len(now) > 0)
-			} else if silent >= waitingAfter && !told {
-				told = true
-				Waiting(p.name)
+			if idle >= wait.Idle {
+				return p.timedOut(wait.Idle, len(now) > 0)
+			} else if idle >= idleNotice && !notified {
+				notified = true
+				OnIdle(p.name)
 			}
-			look.Reset(wait.Silence / 10)
+			poll.Reset(wait.Idle / 10)
 		case <-part:
 			if partsLeft--; partsLeft == 0 {
-				return p.noAnswer(wait.Whole, silent >= wait.Silence/2 && len(before) > 0)
+				return p.timedOut(wait.Total, idle >= wait.Idle/2 && len(before) > 0)
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -213,7 +213,7 @@ func (p *Process[E]) Await(ctx context.Context, wait Patience, each func(Message
 	}
 }
 
-// timer is one that never fires for 0.
+// timer returns a timer that never fires if after is 0.
 func timer(after time.Duration) *time.Timer {
 	if after <= 0 {
 		after = math.MaxInt64
@@ -221,11 +221,11 @@ func timer(after time.Duration) *time.Timer {
 	return time.NewTimer(after)
 }
 
-func (p *Process[E]) noAnswer(within time.Duration, blocked bool) error {
-	if wasStopped(p.PID()) && len(waits(p.PID())) == 0 { // its silence says nothing of a volume
+func (p *Process[E]) timedOut(within time.Duration, blocked bool) error {
+	if wasStopped(p.PID()) && len(kernelWaits(p.PID())) == 0 { // the volume is not the cause
 		return &Error{Text: fmt.Sprintf("%s: a signal stopped process %d of storebench, so that it did not end in time", p.name, p.PID())}
 	}
-	t := &timeout{text: fmt.Sprintf("%s: %v within %v", p.name, ErrNoAnswer, within.Round(time.Millisecond))}
+	t := &timeoutError{text: fmt.Sprintf("%s: %v within %v", p.name, ErrTimeout, within.Round(time.Millisecond))}
 	if why := p.Blocked(); why == ErrFrozen {
 		t.text, t.blocked = fmt.Sprintf("%s, %v", t.text, why), why
 	} else if blocked {
@@ -234,7 +234,8 @@ func (p *Process[E]) noAnswer(within time.Duration, blocked bool) error {
 	return t
 }
 
-// Blocked is the error of a worker that waits in the kernel: ErrFrozen where that is so, else ErrBlocked.
+// Blocked returns ErrFrozen if the worker waits for a frozen file system, and ErrBlocked
+// otherwise.
 func (p *Process[E]) Blocked() error {
 	if linux.Running.Frozen(p.PID()) {
 		return ErrFrozen
@@ -242,7 +243,7 @@ func (p *Process[E]) Blocked() error {
 	return ErrBlocked
 }
 
-// Crashed says why a worker's messages ended before its task did.
+// Crashed returns the error of a worker that closed its pipe before finishing its task.
 func (p *Process[E]) Crashed() error {
 	select {
 	case <-p.Exited:
@@ -256,29 +257,29 @@ func (p *Process[E]) Crashed() error {
 	return &Error{Text: text}
 }
 
-// Release tells the worker that nobody waits for it any more: its stdin ends.
+// Release closes the worker's stdin, which cancels its handler.
 func (p *Process[E]) Release() { _ = p.stdin.Close() }
 
-// Stop releases the worker, kills it after grace, and says whether it is gone then. A
-// process that is not is blocked in the kernel; it keeps its locks until the volume lets go.
+// Stop releases the worker, kills it after grace, and reports whether it exited. One that did not
+// is blocked in the kernel and keeps its locks until the volume responds.
 func (p *Process[E]) Stop(grace time.Duration) (gone bool) {
 	p.Release()
 	go p.Drain()
-	if p.gone(grace) {
+	if p.waitExit(grace) {
 		return true
 	}
 	_ = p.cmd.Process.Kill()
-	return p.gone(killWait)
+	return p.waitExit(killTimeout)
 }
 
-// Finish releases the worker and returns how its task ended. One that takes longer than wait
-// is left to itself, to finish what it does at its end.
+// Finish releases the worker and returns the outcome of its task. A worker that takes longer than
+// wait is left running to finish its cleanup.
 func (p *Process[E]) Finish(wait time.Duration) error {
 	p.Release()
 	read := make(chan struct{})
 	go func() { p.Drain(); close(read) }()
-	if !p.gone(wait) {
-		return p.noAnswer(wait, false)
+	if !p.waitExit(wait) {
+		return p.timedOut(wait, false)
 	}
 	<-read
 	switch m := p.last.Load(); {
@@ -290,7 +291,7 @@ func (p *Process[E]) Finish(wait time.Duration) error {
 	return nil
 }
 
-func (p *Process[E]) gone(wait time.Duration) bool {
+func (p *Process[E]) waitExit(wait time.Duration) bool {
 	if wait <= 0 {
 		wait = time.Millisecond
 	}
@@ -302,20 +303,20 @@ func (p *Process[E]) gone(wait time.Duration) bool {
 	}
 }
 
-// Drain lets a worker that still speaks get rid of its words.
+// Drain discards the remaining messages, so that the worker does not block on its pipe.
 func (p *Process[E]) Drain() {
 	for range p.Messages {
 	}
 }
 
-// tail keeps the first bytes written to it: a panic's reason stands first.
-type tail struct {
+// prefixBuffer keeps the first bytes written to it, where the reason for a panic is.
+type prefixBuffer struct {
 	mu    sync.Mutex
 	limit int
 	buf   bytes.Buffer
 }
 
-func (t *tail) Write(b []byte) (int, error) {
+func (t *prefixBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if room := t.limit - t.buf.Len(); room > 0 {
@@ -324,7 +325,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (t *tail) firstLines(n int) string {
+func (t *prefixBuffer) firstLines(n int) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lines := bytes.SplitN(bytes.TrimSpace(t.buf.Bytes()), []byte("\n"), n+1)

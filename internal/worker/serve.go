@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// Work does a task. Its context ends when nobody waits for it any more. An error that is no
-// *Error is the tool's.
-type Work func(ctx context.Context, task json.RawMessage, out *Out) error
+// Handler runs a task in the worker. Its context is canceled when the parent stops waiting. An
+// error other than *Error is reported as an internal error.
+type Handler func(ctx context.Context, task json.RawMessage, out *Encoder) error
 
 // Serve is a worker: it reads one task from stdin, does it, and writes messages to stdout.
-func Serve(work Work, stdin io.Reader, stdout io.Writer) error {
+func Serve(handle Handler, stdin io.Reader, stdout io.Writer) error {
 	in := json.NewDecoder(stdin)
 	var task json.RawMessage
 	if err := in.Decode(&task); err != nil {
@@ -26,56 +26,56 @@ func Serve(work Work, stdin io.Reader, stdout io.Writer) error {
 		_, _ = io.Copy(io.Discard, stdin) // it ends with the process that holds the other end
 		cancel()
 	}()
-	out := NewOut(stdout)
-	err := work(ctx, task, out)
-	end := line{Done: err == nil}
+	out := NewEncoder(stdout)
+	err := handle(ctx, task, out)
+	end := frame{Done: err == nil}
 	if err != nil && !errors.As(err, &end.Err) {
 		end.Err = &Error{Text: err.Error()}
 	}
-	out.send(end, nil)
-	return nil // who waits has the error
+	out.writeFrame(end, nil)
+	return nil // the parent reports the error
 }
 
-// Out is where a worker says what it found. With nobody there to hear it, it is lost.
-type Out struct {
+// Encoder sends a worker's messages to its parent. They are dropped if the parent is gone.
+type Encoder struct {
 	mu sync.Mutex
-	to io.Writer
+	w  io.Writer
 }
 
-// NewOut has it said there.
-func NewOut(to io.Writer) *Out { return &Out{to: to} }
+// NewEncoder returns an Encoder that writes to w.
+func NewEncoder(w io.Writer) *Encoder { return &Encoder{w: w} }
 
-// Say sends an event.
-func (o *Out) Say(event any) {
+// Send sends an event.
+func (e *Encoder) Send(event any) {
 	text, err := json.Marshal(event)
 	if err != nil {
-		o.send(line{Err: &Error{Text: fmt.Sprintf("encode %T: %v", event, err)}}, nil)
+		e.writeFrame(frame{Err: &Error{Text: fmt.Sprintf("encode %T: %v", event, err)}}, nil)
 		return
 	}
-	o.send(line{Event: text}, nil)
+	e.writeFrame(frame{Event: text}, nil)
 }
 
-// Fail says at once why the task has failed. The worker may go on to clean up: how that ends
-// is its last message.
-func (o *Out) Fail(why *Error) { _ = o.send(line{Err: why}, nil) }
+// Fail reports the failure of the task immediately. The worker may go on to clean up; its last
+// message has the outcome of that.
+func (e *Encoder) Fail(why *Error) { _ = e.writeFrame(frame{Err: why}, nil) }
 
 // Write sends data.
-func (o *Out) Write(data []byte) (int, error) {
+func (e *Encoder) Write(data []byte) (int, error) {
 	if len(data) == 0 {
 		return 0, nil
 	}
-	return len(data), o.send(line{Data: len(data)}, data)
+	return len(data), e.writeFrame(frame{Data: len(data)}, data)
 }
 
-func (o *Out) send(l line, data []byte) error {
+func (e *Encoder) writeFrame(l frame, data []byte) error {
 	head, err := json.Marshal(l)
 	if err != nil {
 		return err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if _, err = o.to.Write(append(head, '\n')); err == nil && data != nil {
-		_, err = o.to.Write(data)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if _, err = e.w.Write(append(head, '\n')); err == nil && data != nil {
+		_, err = e.w.Write(data)
 	}
 	return err
 }

@@ -26,8 +26,8 @@ func TestWorkerStopped(t *testing.T) {
 		if continued {
 			_ = syscall.Kill(p.PID(), syscall.SIGCONT)
 		}
-		err = p.Await(t.Context(), worker.Patience{Whole: 10 * step}, func(worker.Message[int]) {})
-		if err == nil || errors.Is(err, worker.ErrNoAnswer) || !strings.Contains(err.Error(), "a signal stopped") {
+		err = p.Await(t.Context(), worker.Timeouts{Total: 10 * step}, func(worker.Message[int]) {})
+		if err == nil || errors.Is(err, worker.ErrTimeout) || !strings.Contains(err.Error(), "a signal stopped") {
 			t.Errorf("continued %v: %v", continued, err)
 		}
 	}

@@ -18,7 +18,7 @@ const suspendTimeout = 2 * time.Second
 
 func init() {
 	// Each prints a line when it begins to wait for a silent worker.
-	wait := func(timeouts worker.Patience) func() error {
+	wait := func(timeouts worker.Timeouts) func() error {
 		return func() error {
 			p, err := worker.Start[int]("it", "sleep", nil)
 			if err != nil {
@@ -34,8 +34,8 @@ func init() {
 		}
 	}
 	parents = map[string]func() error{
-		"deadline":     wait(worker.Patience{Whole: suspendTimeout}),
-		"idle-timeout": wait(worker.Patience{Silence: suspendTimeout}),
+		"deadline":     wait(worker.Timeouts{Total: suspendTimeout}),
+		"idle-timeout": wait(worker.Timeouts{Idle: suspendTimeout}),
 	}
 }
 

@@ -1,9 +1,9 @@
-// Package worker does what may hang in a process of its own.
+// Package worker runs operations that may hang in a child process.
 //
-// A thread that waits for a dead disk ends with no signal, and the process that has it
-// cannot end either. So whatever touches a volume is done by a worker: this program itself,
-// started with a hidden command, its task on stdin and its messages on a pipe. Who started it
-// waits as long as it likes, and can leave it behind.
+// A thread that waits for a dead disk cannot be killed, and its process cannot exit. So everything
+// that touches a volume runs in a worker: this program, started with a hidden command, which reads
+// a task from stdin and writes messages to a pipe. The parent applies a timeout and can abandon
+// the worker.
 package worker
 
 import (
@@ -13,48 +13,47 @@ import (
 	"time"
 )
 
-// Command is the hidden command of this program that runs a worker. Its argument is the
-// name of the Work.
+// Command is the hidden subcommand that runs a worker. Its argument names the Handler.
 const Command = "worker"
 
-// ErrNoAnswer is in the error of a worker that was not waited for any longer.
-var ErrNoAnswer = errors.New("no answer")
+// ErrTimeout is matched by the error of a worker that exceeded its Timeouts.
+var ErrTimeout = errors.New("no answer")
 
-// ErrBlocked is besides in the error of one that waited in the kernel all the time: for a disk, or
-// for who serves a volume. It lacked no CPU.
+// ErrBlocked is matched in addition to ErrTimeout if the worker was waiting in the kernel for a
+// disk or a file server, and not for a CPU.
 var ErrBlocked = errors.New("blocked in the kernel")
 
-// ErrFrozen is ErrBlocked where the kernel tells why.
+// ErrFrozen is ErrBlocked on a frozen file system.
 var ErrFrozen = fmt.Errorf("%w by a frozen file system", ErrBlocked)
 
-// timeout is the error of a worker that gave no answer.
-type timeout struct {
+// timeoutError is the error of a worker that timed out.
+type timeoutError struct {
 	text    string
 	blocked error // ErrBlocked, ErrFrozen or nil
 }
 
-func (e *timeout) Error() string { return e.text }
+func (e *timeoutError) Error() string { return e.text }
 
-// Is says that it is ErrNoAnswer, and what has blocked the worker.
-func (e *timeout) Is(target error) bool {
-	return target == ErrNoAnswer || errors.Is(e.blocked, target)
+// Is matches ErrTimeout and the reason why the worker was blocked.
+func (e *timeoutError) Is(target error) bool {
+	return target == ErrTimeout || errors.Is(e.blocked, target)
 }
 
-// Hangs is how long a worker that looks at a volume is silent before the volume counts as one
-// that hangs. On a slow one each wait for the disk that ends is a sign of life.
-const Hangs = 8 * time.Second
+// IdleTimeout is how long a worker may make no progress before its volume is considered hung. On a
+// slow volume, each completed I/O wait counts as progress.
+const IdleTimeout = 8 * time.Second
 
-// Message is what a worker says at a time. Each one is a sign of life.
+// Message is one message from a worker. Each one resets the idle timeout.
 type Message[E any] struct {
 	Event E
-	Data  []byte // in the place of an event
+	Data  []byte // sent instead of an event
 	// Err or Done end the task.
 	Err  *Error
 	Done bool
 }
 
-// line is a message on the pipe: JSON in one line, and the data after it.
-type line struct {
+// frame is a message on the pipe: JSON in one line, and the data after it.
+type frame struct {
 	Event json.RawMessage `json:"event,omitempty"`
 	Data  int             `json:"data,omitempty"` // how many bytes follow
 	Err   *Error          `json:"error,omitempty"`
@@ -64,7 +63,7 @@ type line struct {
 // Error is an error that crossed the pipe.
 type Error struct {
 	Text string `json:"text"`
-	// Kind says who is to blame, in the words of the work; empty for the tool.
+	// Kind classifies the error in the handler's terms; empty for an internal error.
 	Kind Kind `json:"kind,omitempty"`
 }
 

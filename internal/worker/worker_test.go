@@ -16,7 +16,7 @@ import (
 // TestMain makes the test binary a worker as well.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == worker.Command {
-		if err := worker.Serve(works[os.Args[2]], os.Stdin, os.Stdout); err != nil {
+		if err := worker.Serve(handlers[os.Args[2]], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -34,42 +34,42 @@ func TestMain(m *testing.M) {
 
 const step = 50 * time.Millisecond
 
-// works get a number of steps.
-var works = map[string]worker.Work{
-	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
+// handlers get a number of steps.
+var handlers = map[string]worker.Handler{
+	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
 		for begin := time.Now(); time.Since(begin) < 60*step; {
 		}
 		for i := range 5 {
-			out.Say(i)
+			out.Send(i)
 			fmt.Fprintf(out, "line %d\n", i)
 		}
 		return nil
 	},
-	"speak": func(_ context.Context, task json.RawMessage, out *worker.Out) error {
+	"speak": func(_ context.Context, task json.RawMessage, out *worker.Encoder) error {
 		var steps int
 		err := json.Unmarshal(task, &steps)
 		for i := range steps {
 			time.Sleep(step)
-			out.Say(i)
+			out.Send(i)
 			fmt.Fprintf(out, "line %d\n", i)
 		}
 		return err
 	},
-	"chatter": func(_ context.Context, _ json.RawMessage, out *worker.Out) error {
+	"chatter": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
 		for range time.Minute / step {
 			time.Sleep(step)
-			out.Say(0)
+			out.Send(0)
 		}
 		return nil
 	},
-	"sleep": func(context.Context, json.RawMessage, *worker.Out) error {
+	"sleep": func(context.Context, json.RawMessage, *worker.Encoder) error {
 		time.Sleep(time.Minute)
 		return nil
 	},
-	"fail": func(context.Context, json.RawMessage, *worker.Out) error {
+	"fail": func(context.Context, json.RawMessage, *worker.Encoder) error {
 		return fmt.Errorf("read it: %w", &worker.Error{Text: "as told", Kind: "usage"})
 	},
-	"panic": func(context.Context, json.RawMessage, *worker.Out) error { panic("on purpose") },
+	"panic": func(context.Context, json.RawMessage, *worker.Encoder) error { panic("on purpose") },
 }
 
 // parents turn the test binary into a process that waits for a worker. End-to-end tests set them.
@@ -79,16 +79,16 @@ var parents map[string]func() error
 func TestAwait(t *testing.T) {
 	for _, test := range []struct {
 		name, work string
-		wait       worker.Patience
+		wait       worker.Timeouts
 		want       string // of the error
 	}{
-		{"to the end", "speak", worker.Patience{}, ""},
-		{"signs of life", "speak", worker.Patience{Silence: time.Minute}, ""},
-		{"deadline despite messages", "chatter", worker.Patience{Whole: 2 * step}, "no answer within 100ms"},
-		{"CPU time counts as progress", "compute", worker.Patience{Silence: 40 * step}, ""},
-		{"silence", "sleep", worker.Patience{Silence: step}, "no answer within 50ms"},
-		{"error", "fail", worker.Patience{}, "as told"},
-		{"crash", "panic", worker.Patience{}, "panic: on purpose"},
+		{"to the end", "speak", worker.Timeouts{}, ""},
+		{"signs of life", "speak", worker.Timeouts{Idle: time.Minute}, ""},
+		{"deadline despite messages", "chatter", worker.Timeouts{Total: 2 * step}, "no answer within 100ms"},
+		{"CPU time counts as progress", "compute", worker.Timeouts{Idle: 40 * step}, ""},
+		{"silence", "sleep", worker.Timeouts{Idle: step}, "no answer within 50ms"},
+		{"error", "fail", worker.Timeouts{}, "as told"},
+		{"crash", "panic", worker.Timeouts{}, "panic: on purpose"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -126,7 +126,7 @@ func TestAwaitCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	why := errors.New("enough")
 	cancel(why)
-	if err := p.Await(ctx, worker.Patience{}, func(worker.Message[int]) {}); !errors.Is(err, why) {
+	if err := p.Await(ctx, worker.Timeouts{}, func(worker.Message[int]) {}); !errors.Is(err, why) {
 		t.Errorf("%v, want %v", err, why)
 	}
 	p.Stop(0)

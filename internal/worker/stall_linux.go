@@ -12,27 +12,26 @@ import (
 )
 
 const (
-	// stuckFor is how long a thread of a killed process must have waited in the kernel without
+	// stuckThreshold is how long a thread of a killed process must have waited in the kernel without
 	// running once before the volume counts as what blocks it, on a machine that is short of CPU.
-	stuckFor = time.Second
-	// dying is how long a killed process may take there to come as far as that wait.
-	dying = 3 * time.Second
+	stuckThreshold = time.Second
+	// stuckTimeout is how long a killed process may take there to come as far as that wait.
+	stuckTimeout = 3 * time.Second
 )
 
-// Stuck says whether a killed process waits for something that no signal ends, the same for
-// stuckFor. However few CPUs there are, a thread is no longer in that state once its wait has
-// ended.
+// Stuck reports whether a killed process has been in the same uninterruptible wait for
+// stuckThreshold. CPU contention cannot cause that: a thread leaves the state when its wait ends.
 func (p *Process[E]) Stuck() bool {
-	var seen waiting
-	for end := time.Now().Add(dying); time.Now().Before(end) && !p.gone(LookEvery); {
-		if seen.look(p.PID(), 0) >= stuckFor {
+	var seen waitTracker
+	for end := time.Now().Add(stuckTimeout); time.Now().Before(end) && !p.waitExit(PollInterval); {
+		if seen.poll(p.PID(), 0) >= stuckThreshold {
 			return true
 		}
 	}
 	return false
 }
 
-// wasStopped says whether a signal has stopped a child of this process, now or earlier.
+// wasStopped reports whether a signal has ever stopped the child process.
 func wasStopped(pid int) bool {
 	var info unix.Siginfo
 	err := unix.Waitid(unix.P_PID, pid, &info, unix.WSTOPPED|unix.WCONTINUED|unix.WNOHANG|unix.WNOWAIT, nil)
@@ -41,37 +40,37 @@ func wasStopped(pid int) bool {
 
 // Where a thread waits in the kernel for a server.
 const (
-	forFUSE = "request_wait_answer"   // fs/fuse/dev.c
-	forNFS  = "rpc_wait_bit_killable" // net/sunrpc/sched.c
+	wchanFUSE = "request_wait_answer"   // fs/fuse/dev.c
+	wchanNFS  = "rpc_wait_bit_killable" // net/sunrpc/sched.c
 )
 
-// waits are those of the threads of a process for a disk (state D) or a server. A wait has ended when
-// its text is no longer among them.
-func waits(pid int) (all []string) {
+// kernelWaits returns an identifier for each thread that waits for a disk (state D) or a file
+// server. A wait has ended when its identifier is no longer returned.
+func kernelWaits(pid int) (all []string) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is a good one
 	for _, thread := range threads {
-		if wait := waitOf(thread); wait != "" {
+		if wait := threadWait(thread); wait != "" {
 			all = append(all, thread+wait)
 		}
 	}
 	return all
 }
 
-// waitOf tells a wait of a thread from its next one, by how often it has given up its CPU; empty where it does not wait.
+// threadWait tells a wait of a thread from its next one, by how often it has given up its CPU; empty where it does not wait.
 // One that waits for a dead NFS server runs every few seconds to connect anew, so there its system call tells,
 // and what it has read and written: the syncs of one file are all the same call.
-func waitOf(thread string) string {
+func threadWait(thread string) string {
 	read := func(name string) string {
 		text, _ := os.ReadFile(filepath.Join(thread, name)) // the thread may be gone
 		return string(text)
 	}
 	status, where := read("status"), read("wchan")
-	if where == forNFS {
+	if where == wchanNFS {
 		if call := read("syscall"); call != "" {
 			return call + read("io")
 		}
 	}
-	if !strings.Contains(status, "\nState:\tD") && where != forFUSE {
+	if !strings.Contains(status, "\nState:\tD") && where != wchanFUSE {
 		return ""
 	}
 	_, switches, _ := strings.Cut(status, "\nvoluntary_ctxt_switches:")

@@ -17,7 +17,7 @@ func TestWaitOf(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		return waitOf(thread)
+		return threadWait(thread)
 	}
 	for _, tt := range []struct {
 		name, before, after string
@@ -25,11 +25,11 @@ func TestWaitOf(t *testing.T) {
 	}{
 		{"a dead disk", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "28"), false},
 		{"a slow disk, in one call", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "30"), true},
-		{"a dead FUSE server", wait("S", forFUSE, "0 0x3", "28"), wait("S", forFUSE, "0 0x3", "28"), false},
-		{"a dead NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x10", "30"), false},
-		{"a slow NFS server", wait("D", forNFS, "137 0x10", "28"), wait("D", forNFS, "137 0x20", "30"), true},
-		{"a slow NFS server, in the next sync of a file", wait("D", forNFS, "75 0x3", "28", "syscw: 4"), wait("D", forNFS, "75 0x3", "30", "syscw: 5"), true},
-		{"the same where calls are not shown", wait("D", forNFS, "", "28"), wait("D", forNFS, "", "30"), true},
+		{"a dead FUSE server", wait("S", wchanFUSE, "0 0x3", "28"), wait("S", wchanFUSE, "0 0x3", "28"), false},
+		{"a dead NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x10", "30"), false},
+		{"a slow NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x20", "30"), true},
+		{"a slow NFS server, in the next sync of a file", wait("D", wchanNFS, "75 0x3", "28", "syscw: 4"), wait("D", wchanNFS, "75 0x3", "30", "syscw: 5"), true},
+		{"the same where calls are not shown", wait("D", wchanNFS, "", "28"), wait("D", wchanNFS, "", "30"), true},
 	} {
 		if tt.before == "" || (tt.before != tt.after) != tt.ended {
 			t.Errorf("%s: %q, then %q", tt.name, tt.before, tt.after)

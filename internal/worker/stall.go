@@ -1,0 +1,51 @@
+package worker
+
+import (
+	"fmt"
+	"time"
+)
+
+// PollInterval is how often a worker's kernel waits are sampled. A wait is underestimated by at
+// most twice this.
+const PollInterval = 100 * time.Millisecond
+
+// waitTracker maps each kernel wait to when it was first seen.
+type waitTracker map[string]time.Time
+
+// poll returns the age of the oldest wait of a process. All ages restart when progress changes.
+func (w *waitTracker) poll(pid int, progress uint64) (longest time.Duration) {
+	still, now := waitTracker{}, time.Now()
+	for _, wait := range kernelWaits(pid) {
+		wait = fmt.Sprint(wait, progress)
+		if still[wait] = (*w)[wait]; still[wait].IsZero() {
+			still[wait] = now
+		}
+		longest = max(longest, now.Sub(still[wait]))
+	}
+	*w = still
+	return longest
+}
+
+// WatchStalls samples the worker until stop is called, exactly once. A stall is a time in which a
+// thread waits for a volume without running and progress does not change; CPU contention and
+// SIGSTOP do not count. stop returns the longest stall and the current one.
+func (p *Process[E]) WatchStalls(progress func() uint64) (stop func() (longest, now time.Duration)) {
+	var longest, now time.Duration
+	stopped := make(chan struct{})
+	go func() {
+		for seen := (waitTracker{}); ; {
+			select {
+			case stopped <- struct{}{}:
+				return
+			case <-p.Exited:
+				now = 0
+				close(stopped)
+				return
+			case <-time.After(PollInterval):
+				now = seen.poll(p.PID(), progress())
+				longest = max(longest, now)
+			}
+		}
+	}()
+	return func() (_, _ time.Duration) { <-stopped; return longest, now }
+}
