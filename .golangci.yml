@@ -28,13 +28,13 @@ linters:
         sys:
           list-mode: lax
           files: ["**/internal/sys/**", "!$test"]
-          allow: [storebench/internal/sys]
+          allow: [storebench/internal/sys, storebench/results/system]
           deny:
             - { pkg: storebench, desc: internal/sys is the bottom layer }
         nats:
           list-mode: lax
           files: ["**/internal/nats/**", "!$test"]
-          allow: [storebench/internal/nats, storebench/internal/sys, storebench/internal/safejson]
+          allow: [storebench/internal/nats, storebench/internal/sys, storebench/internal/safejson, storebench/results/system]
           deny:
             - { pkg: storebench, desc: internal/nats depends only on internal/sys }
         profiles:
@@ -46,7 +46,7 @@ linters:
         probes:
           list-mode: lax
           files: ["**/probes/*.go", "!$test"]
-          allow: [storebench/results/measure, storebench/internal/load, storebench/internal/nats, storebench/internal/sys]
+          allow: [storebench/results/measure, storebench/results/system, storebench/internal/load, storebench/internal/nats, storebench/internal/sys]
           deny:
             - { pkg: storebench, desc: "probes know nothing of profiles, thresholds or the runner" }
         results:
@@ -57,11 +57,15 @@ linters:
             - storebench/profiles
             - storebench/internal/page
             - storebench/internal/safejson
-            - storebench/internal/sys
+            - storebench/internal/sys/linux
             - storebench/internal/volumetype
           deny:
             - { pkg: storebench, desc: evaluation and reports need only the result file }
             - { pkg: github.com/nats-io, desc: reading a result file must not link nats-server }
+        system:
+          files: ["**/results/system/*.go", "!$test"]
+          deny:
+            - { pkg: storebench, desc: results/system is plain data }
         result-file:
           files: ["**/results/*.go", "!$test"]
           deny:

@@ -10,10 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Schema is the version of the run document. A reader refuses any other.
@@ -39,7 +38,7 @@ type Run struct {
 	Seed    uint64            `json:"seed"`
 	Labels  map[string]string `json:"labels,omitempty"` // the user's own
 	Host    Host              `json:"host"`
-	Volume  volume.Facts      `json:"volume"`
+	Volume  system.Volume     `json:"volume"`
 	Profile profiles.Profile  `json:"profile"` // as in force
 	Budget  float64           `json:"budget_seconds"`
 	Steps   []Step            `json:"steps"`             // with what each measured
@@ -109,8 +108,8 @@ type Host struct {
 	CPUs   int    `json:"cpus"`
 	Memory int64  `json:"memory_bytes,omitempty"`
 	// Limits are those of the run's own cgroups, as they were at its start.
-	Limits *host.Limits `json:"limits,omitempty"`
-	Clock  *host.Clock  `json:"clock,omitempty"`
+	Limits *system.Limits `json:"limits,omitempty"`
+	Clock  *system.Clock  `json:"clock,omitempty"`
 }
 
 // Slots says whose max_concurrent_io the run is judged at.
@@ -124,10 +123,10 @@ type Slots struct {
 // Raft says what the servers of a run's Raft groups were, where those stood that
 // were not on the volume, and what they took.
 type Raft struct {
-	Server  string         `json:"nats_server"`       // its version
-	Linked  bool           `json:"linked,omitempty"`  // it is the tool's own
-	Targets []volume.Facts `json:"targets,omitempty"` // further volumes, each under one server
-	Peers   *volume.Facts  `json:"peers,omitempty"`   // under the servers without a volume: in memory, where there is one
+	Server  string          `json:"nats_server"`       // its version
+	Linked  bool            `json:"linked,omitempty"`  // it is the tool's own
+	Targets []system.Volume `json:"targets,omitempty"` // further volumes, each under one server
+	Peers   *system.Volume  `json:"peers,omitempty"`   // under the servers without a volume: in memory, where there is one
 	// Seconds is how long Raft groups lived in all: in each round from the start of
 	// the three servers until all was measured. A round that gave no answer is not
 	// in it.
@@ -244,8 +243,8 @@ func (run *Run) Rounds() (all []measure.Round) {
 }
 
 // Volumes are those that a step writes to: with a Raft group, further targets too.
-func (run *Run) Volumes(step Step) []volume.Facts {
-	all := []volume.Facts{run.Volume}
+func (run *Run) Volumes(step Step) []system.Volume {
+	all := []system.Volume{run.Volume}
 	if step.Raft {
 		all = append(all, run.RaftInfo().Targets...)
 	}
@@ -253,7 +252,7 @@ func (run *Run) Volumes(step Step) []volume.Facts {
 }
 
 // Devices are the names of the block devices below volumes, empty where one is not known.
-func Devices(volumes []volume.Facts) []string {
+func Devices(volumes []system.Volume) []string {
 	var names []string
 	for _, v := range volumes {
 		if !slices.Contains(names, v.Device.Name) {
@@ -263,7 +262,7 @@ func Devices(volumes []volume.Facts) []string {
 	return names
 }
 
-func FileSystems(volumes []volume.Facts) []string {
+func FileSystems(volumes []system.Volume) []string {
 	var names []string
 	for _, v := range volumes {
 		names = append(names, v.FileSystem)
@@ -401,7 +400,7 @@ func LabelPairs(labels map[string]string) (all []string) {
 }
 
 // FormatIOLimit is what a cgroup may do on a device, in words.
-func FormatIOLimit(l host.IOLimit) string {
+func FormatIOLimit(l system.IOLimit) string {
 	var words []string
 	for _, one := range []struct {
 		n    int64

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
+	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
 	"storebench/probes"
 	"storebench/results"
@@ -219,17 +220,17 @@ func (f *checkFlags) setLimits(req *engine.Request) (err error) {
 // readConfig is the name of the work.
 const readConfig = "read-config"
 
-func (f *checkFlags) readConfig(ctx context.Context) (*natsfs.Config, error) {
+func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
 	}
-	config, err := askOfFile(ctx, f.natsConfig, readConfig, natsfs.ReadConfig)
+	config, err := askOfFile(ctx, f.natsConfig, readConfig, config.Read)
 	return &config, err
 }
 
 // directories are the one to check, and those on further volumes. The first
 // target is the one to check only where nothing else says which.
-func (f *checkFlags) directories(args []string, config *natsfs.Config) (dir string, further []string, err error) {
+func (f *checkFlags) directories(args []string, config *config.Config) (dir string, further []string, err error) {
 	if len(args) == 0 && len(f.targets) > 0 && (config == nil || config.StoreDir == "") {
 		return f.targets[0], f.targets[1:], nil
 	}
@@ -238,7 +239,7 @@ func (f *checkFlags) directories(args []string, config *natsfs.Config) (dir stri
 }
 
 // targetDir is the directory to check where no --target stands for it.
-func targetDir(args []string, config *natsfs.Config) (string, error) {
+func targetDir(args []string, config *config.Config) (string, error) {
 	switch {
 	case len(args) == 1 && args[0] != "":
 		return args[0], nil
@@ -251,7 +252,7 @@ func targetDir(args []string, config *natsfs.Config) (string, error) {
 }
 
 // slotsOf decides whose I/O slots the run is judged at.
-func (f *checkFlags) slotsOf(req *engine.Request, config *natsfs.Config) error {
+func (f *checkFlags) slotsOf(req *engine.Request, config *config.Config) error {
 	server := cmp.Or(f.serverVersion, req.Server.Version)
 	req.Judged = server
 	switch {
@@ -290,7 +291,7 @@ func defaultSlots(req *engine.Request, version, flag string) error {
 }
 
 // override puts what the flags and the nats.conf say over the profile.
-func (f *checkFlags) override(req *engine.Request, config *natsfs.Config) error {
+func (f *checkFlags) override(req *engine.Request, config *config.Config) error {
 	w := &req.Profile.Workload
 	if config != nil {
 		w.Cipher, w.Sync = string(config.Cipher), "default"

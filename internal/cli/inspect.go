@@ -238,7 +238,7 @@ func serverOn(dir string, servers []host.Server) host.Server {
 // sendStore is the worker's side.
 func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
 	if on, err := volume.Inspect(t.Dir); err == nil && !on.InMemory() {
-		_, _ = on.Ask() // a store can come out of memory while its disk is dead
+		_, _ = volume.DirectRead(on) // a store can come out of memory while its disk is dead
 	}
 	if free, err := volume.FreeSpace(t.Dir); err == nil {
 		t.Volume.Free = &free

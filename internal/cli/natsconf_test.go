@@ -10,11 +10,11 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 	"storebench/results/render"
+	"storebench/results/system"
 )
 
 // TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
@@ -26,7 +26,7 @@ func TestPlanIsNATSConf(t *testing.T) {
 	}
 	run := &results.Run{
 		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Sync: "default"}, Limits: limits},
-		Volume: volume.Facts{AvailableBytes: 100 << 30}, Slots: results.Slots{Judged: []int{64}},
+		Volume: system.Volume{AvailableBytes: 100 << 30}, Slots: results.Slots{Judged: []int{64}},
 		Steps: []results.Step{
 			{Name: "storm", Probe: "term-vote", Measurements: measured("election", 1)},
 			{Name: "write", Probe: "block-write", Measurements: measured("store", 1)},

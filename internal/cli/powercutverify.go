@@ -13,6 +13,7 @@ import (
 	"storebench/internal/powercut"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
+	"storebench/results/system"
 )
 
 func newPowercutVerify() *cobra.Command {
@@ -117,7 +118,7 @@ func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 		return err
 	}
 	here, err := ask[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
-	var shown volume.Persistence
+	var shown system.Persistence
 	if err == nil {
 		shown, err = r.Persistence(here)
 	}

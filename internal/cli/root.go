@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
-	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/config"
 	"storebench/internal/page/html"
 	"storebench/internal/powercut"
 	"storebench/internal/worker"
@@ -120,7 +120,7 @@ var works = map[string]worker.Handler{
 	findNewestRun: looks(sendNewestRun),
 	findDirectory: looks(sendDirectory),
 	readProfile:   answers(profiles.Read),
-	readConfig:    answers(natsfs.ReadConfig),
+	readConfig:    answers(config.Read),
 	askVersion:    looks(sendVersion),
 	followPaths:   looks(sendPaths),
 	findKind:      answers(lookAtKind),

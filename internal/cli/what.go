@@ -17,9 +17,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"storebench/internal/doctor/machine"
+	"storebench/internal/nats/config"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/worker"
 )
@@ -190,31 +190,31 @@ type configMaps struct {
 }
 
 // readSettings reads a nats.conf, or the one in a ConfigMap.
-func readSettings(ctx context.Context, name string) (natsfs.Config, error) {
+func readSettings(ctx context.Context, name string) (config.Config, error) {
 	if filepath.Ext(name) == ".conf" {
-		return askOfFile(ctx, name, readConfig, natsfs.ReadConfig)
+		return askOfFile(ctx, name, readConfig, config.Read)
 	}
 	in, err := openFile(ctx, name, "ConfigMap")
 	if err != nil {
-		return natsfs.Config{}, err
+		return config.Config{}, err
 	}
 	defer in.Close()
 	text, err := io.ReadAll(io.LimitReader(in, maxConfigMap+1))
 	if err != nil {
-		return natsfs.Config{}, err
+		return config.Config{}, err
 	}
 	if len(text) > maxConfigMap {
-		return natsfs.Config{}, usagef("%s is larger than a ConfigMap: name the one with nats.conf alone", name)
+		return config.Config{}, usagef("%s is larger than a ConfigMap: name the one with nats.conf alone", name)
 	}
 	var m configMaps
 	if err := yaml.Unmarshal(text, &m); err != nil { // its words quote the text
-		return natsfs.Config{}, usagef("%s: %snot a ConfigMap as kubectl get configmap NAME -o yaml prints it", name, lineOfError.FindString(err.Error()))
+		return config.Config{}, usagef("%s: %snot a ConfigMap as kubectl get configmap NAME -o yaml prints it", name, lineOfError.FindString(err.Error()))
 	}
 	found := slices.DeleteFunc(append(m.Items, m), func(m configMaps) bool { return m.Data["nats.conf"] == "" })
 	if len(found) != 1 {
-		return natsfs.Config{}, usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
+		return config.Config{}, usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
 	}
-	c, err := natsfs.ConfigSource{Variable: os.LookupEnv, Files: found[0].Data, Most: maxConfigMap}.Read("nats.conf")
+	c, err := config.Source{Variable: os.LookupEnv, Files: found[0].Data, Most: maxConfigMap}.Read("nats.conf")
 	if err != nil {
 		err = usagef("%s: %w", name, err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"storebench/internal/sys/volume"
 	"storebench/probes"
+	"storebench/results/system"
 )
 
 // TestRoom holds what the grounds offer against what is needed of them.
@@ -14,11 +15,11 @@ func TestRoom(t *testing.T) {
 	const mib = 1 << 20
 	disk := func(available int64, device uint64) inspection {
 		return inspection{ID: volume.Identity{Device: device, File: device},
-			Facts: volume.Facts{Path: "/disk", FileSystem: "ext4", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 1000, InodesFree: 500}}
+			Facts: system.Volume{Path: "/disk", FileSystem: "ext4", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 1000, InodesFree: 500}}
 	}
 	memory := func(available, free int64) inspection {
 		return inspection{ID: volume.Identity{Device: 9, File: 9}, FreeMemory: free,
-			Facts: volume.Facts{Path: "/mem", FileSystem: "tmpfs", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 100, InodesFree: 50}}
+			Facts: system.Volume{Path: "/mem", FileSystem: "tmpfs", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 100, InodesFree: 50}}
 	}
 	peer := probes.Need{Bytes: 50 * mib, Files: 20} // two in memory: 100 MiB and 10 MiB more
 	tests := []struct {
@@ -67,7 +68,7 @@ func TestRoom(t *testing.T) {
 // TestDistinct: what two grounds have in common is told.
 func TestDistinct(t *testing.T) {
 	at := func(path string, id volume.Identity, number, disk, fileSystem string) inspection {
-		return inspection{ID: id, Facts: volume.Facts{Path: path, FileSystem: fileSystem, Device: volume.Device{Number: number, Disk: disk}}}
+		return inspection{ID: id, Facts: system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Number: number, Disk: disk}}}
 	}
 	id := func(device, file uint64) volume.Identity { return volume.Identity{Device: device, File: file} }
 	tests := []struct {

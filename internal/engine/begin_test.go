@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/sys/host"
+	"storebench/results/system"
 )
 
 // TestAwaitStart: measuring begins at the moment asked for, and the budget counts from then.
@@ -14,7 +14,7 @@ func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := engineOf(t, Options{}, t.TempDir())
 		at := time.Now().Add(90*time.Second + 300*time.Millisecond)
-		e.req.StartAt, e.req.Host.Clock = at, &host.Clock{Synchronised: new(true), Off: .01}
+		e.req.StartAt, e.req.Host.Clock = at, &system.Clock{Synchronised: new(true), Off: .01}
 		e.awaitStart(t.Context())
 		if now := time.Now(); !now.Equal(at) || !e.run.Started.Equal(at) || !e.deadline.Equal(at.Add(time.Minute)) {
 			t.Errorf("at %v: began at %v, until %v; want to begin at %v", now, e.run.Started, e.deadline, at)

@@ -14,6 +14,7 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // The engine's own times. All of them lie inside the run's budget, but for
@@ -64,7 +65,7 @@ type Request struct {
 	Notes       []string // caveats known before the run
 	Wanted      string   // the workload that the user asks about, in words
 	// PowerCuts is what they have shown of the volume; nil where nothing is known.
-	PowerCuts *volume.Persistence
+	PowerCuts *system.Persistence
 	// Observe is told what happens; it may be nil.
 	Observe func(Progress)
 }

@@ -17,11 +17,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/volume"
 	processes "storebench/internal/worker"
+	"storebench/results/system"
 )
 
 // Bounds of a look that measures nothing: an engineer waits for it.
@@ -40,15 +42,15 @@ const (
 // nothing. Workers ask, so that it ends in time also when the volume hangs: its facts are
 // Silent then, and tell what the mount table has. What else gave no answer is in the
 // machine's Unread.
-func Facts(ctx context.Context, dir string) (volume.Facts, host.Facts, error) {
+func Facts(ctx context.Context, dir string) (system.Volume, host.Facts, error) {
 	_, rest := Machine(ctx, dir)
 	return rest()
 }
 
 // Machine is Facts for who does not want to wait for volumes: rest does that. An empty dir
 // leaves its volume out.
-func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (volume.Facts, host.Facts, error)) {
-	var on volume.Facts
+func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
+	var on system.Volume
 	var err error
 	answered := make(chan struct{})
 	go func() {
@@ -61,7 +63,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 	select {
 	case <-answered:
 		if err != nil {
-			return machine, func() (volume.Facts, host.Facts, error) { return on, machine, err }
+			return machine, func() (system.Volume, host.Facts, error) { return on, machine, err }
 		}
 		devices = on.Devices()
 	case <-time.After(deviceWait):
@@ -77,7 +79,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 	if failed != nil && ctx.Err() == nil {
 		machine.Unread = append(machine.Unread, host.Unread{What: "the machine", Why: failed.Error()})
 	}
-	return machine, func() (volume.Facts, host.Facts, error) {
+	return machine, func() (system.Volume, host.Facts, error) {
 		whole := machine
 		whole.Servers = slices.Clone(machine.Servers)
 		measureStores(ctx, &whole)
@@ -90,7 +92,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 }
 
 // VolumeFacts is the part of Facts that is about the volume. It hears first what the mount table says, then what the volume does.
-func VolumeFacts(ctx context.Context, dir string) (on volume.Facts, err error) {
+func VolumeFacts(ctx context.Context, dir string) (on system.Volume, err error) {
 	slow := errors.New("the volume is slow")
 	within, stop := context.WithTimeoutCause(ctx, lookWait, slow)
 	defer stop()
@@ -172,7 +174,7 @@ func (w *worker) facts(t factsTask) error {
 	if found.InMemory() {
 		return nil
 	}
-	took, err := found.Ask() // all else may have come out of memory
+	took, err := volume.DirectRead(found) // all else may have come out of memory
 	switch {
 	case errors.Is(err, volume.ErrNotSupported):
 		found.Notes = append(found.Notes, "whether its disk answers: there is nothing on it that this user may read past the page cache; run it as root")
@@ -198,7 +200,7 @@ func (w *worker) host(ctx context.Context, t hostTask) {
 
 // configured reads a server's configuration file for the host's facts.
 func configured(file string, most int64, variable func(string) (string, bool)) (host.Settings, error) {
-	config, err := natsfs.ConfigSource{Variable: variable, Open: openAsServer, Most: most}.Read(file)
+	config, err := config.Source{Variable: variable, Open: openAsServer, Most: most}.Read(file)
 	return host.Settings{
 		JetStream: config.JetStream, StoreDir: config.StoreDir, MaxFileStore: config.MaxFileStore, Slots: config.Slots,
 		Monitor: config.Monitor, LogFile: config.LogFile, Name: config.Name, Host: config.Host, BasePath: config.BasePath,

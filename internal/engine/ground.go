@@ -16,6 +16,7 @@ import (
 	"storebench/probes"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // groundKind is what a ground is to the run.
@@ -147,7 +148,7 @@ func (e *engine) describe() {
 			}
 		}
 	}
-	if e.req.PowerCuts != nil && e.run.Volume.Persistence.State != volume.NotPersistent {
+	if e.req.PowerCuts != nil && e.run.Volume.Persistence.State != system.NotPersistent {
 		e.run.Volume.Persistence = *e.req.PowerCuts
 	}
 	if !e.plan.raft() {

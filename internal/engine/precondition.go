@@ -13,6 +13,7 @@ import (
 	"storebench/internal/sys/volume"
 	processes "storebench/internal/worker"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // preconditionRate is the bytes a second below which a volume is given up while
@@ -115,7 +116,7 @@ func (w *worker) writeRandom(ctx context.Context, f *os.File, t touchTask) error
 }
 
 // keepsReserve looks before each piece: another run may write to the same volume.
-func keepsReserve(room func() (volume.Free, error), piece, reserve int64) error {
+func keepsReserve(room func() (system.Free, error), piece, reserve int64) error {
 	free, err := room()
 	if err == nil && free.Bytes-piece < reserve {
 		err = fmt.Errorf("%w: %s are %s, %s are kept", errReserve, size(free.Bytes), free.Available(), size(reserve))

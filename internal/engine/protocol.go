@@ -14,6 +14,7 @@ import (
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // task is what a worker is asked to do; the field that is set says which.
@@ -62,7 +63,7 @@ type inspectTask struct {
 
 // inspection is what inspectTask found.
 type inspection struct {
-	Facts     volume.Facts      `json:"facts"`
+	Facts     system.Volume     `json:"facts"`
 	ID        volume.Identity   `json:"id"`
 	Servers   measure.Servers   `json:"servers"`
 	Leftovers []volume.Leftover `json:"leftovers,omitempty"`
@@ -170,11 +171,11 @@ type event struct {
 	Inspection   *inspection           `json:"inspection,omitempty"`
 	Leftovers    *leftovers            `json:"leftovers,omitempty"`
 	Output       *Output               `json:"output,omitempty"`
-	Facts        *volume.Facts         `json:"facts,omitempty"`
+	Facts        *system.Volume        `json:"facts,omitempty"`
 	Host         *host.Facts           `json:"host,omitempty"`
 	Store        *host.Store           `json:"store,omitempty"`
 	Kept         *kept                 `json:"kept,omitempty"`
-	Space        *volume.Free          `json:"space,omitempty"`
+	Space        *system.Free          `json:"space,omitempty"`
 	Canary       float64               `json:"canary_seconds,omitempty"`
 	Beat         *Beat                 `json:"beat,omitempty"`
 	Lines        map[string]int64      `json:"lines,omitempty"`

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/system"
 )
 
 // A round that ends in an error is recorded with its cause, and no run without data passes.
@@ -35,7 +35,7 @@ func TestRoundErrors(t *testing.T) {
 			req := Request{Options: Options{Profile: loaded(t, "quick"), CPUs: 2}}
 			synctest.Test(t, func(t *testing.T) {
 				rounds := 0
-				run, err := Simulate(t.Context(), req, volume.Facts{}, func(context.Context, Round) error {
+				run, err := Simulate(t.Context(), req, system.Volume{}, func(context.Context, Round) error {
 					rounds++
 					time.Sleep(time.Second)
 					return test.err

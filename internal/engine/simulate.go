@@ -3,10 +3,10 @@ package engine
 import (
 	"context"
 
-	"storebench/internal/sys/volume"
 	"storebench/probes"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Round is one round of a step, for a caller of Simulate to perform. Its functions
@@ -23,7 +23,7 @@ type Round struct {
 
 // Simulate schedules a check as Run does, but calls perform for each round. It starts no
 // process and touches no volume.
-func Simulate(ctx context.Context, req Request, facts volume.Facts, perform func(context.Context, Round) error) (*results.Run, error) {
+func Simulate(ctx context.Context, req Request, facts system.Volume, perform func(context.Context, Round) error) (*results.Run, error) {
 	plan, profile, err := req.prepare()
 	if err != nil {
 		return nil, err

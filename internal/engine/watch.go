@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/sys/volume"
+	"storebench/results/system"
 )
 
 // Canary is a small durable write at a fixed rate, for the life of a volume.
@@ -22,9 +23,9 @@ type Canary struct {
 type Beat struct {
 	// Removed says which directory of a dead run is gone, and whose it was. There is a
 	// beat for each before the first Volume.
-	Removed string        `json:"removed,omitempty"`
-	Volume  *volume.Facts `json:"volume,omitempty"` // when the canary's process begins
-	Free    *volume.Free  `json:"free,omitempty"`
+	Removed string         `json:"removed,omitempty"`
+	Volume  *system.Volume `json:"volume,omitempty"` // when the canary's process begins
+	Free    *system.Free   `json:"free,omitempty"`
 	// Fault is why a turn failed. The canary begins anew.
 	Fault error `json:"-"`
 	// Wrote is nil beside Free where there was no room for a write.

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/sys/volume"
 	"storebench/probes"
+	"storebench/results/system"
 )
 
 // watchTask keeps a canary on a volume until stdin ends.
@@ -82,9 +83,9 @@ const spareInodes = 16
 
 // settle looks at the directory and removes what dead runs left there. One that cannot be
 // removed keeps the canary away: it would leave another one each time that it begins.
-func (w *worker) settle(ctx context.Context, dir string) (volume.Facts, error) {
+func (w *worker) settle(ctx context.Context, dir string) (system.Volume, error) {
 	if err := volume.CheckTarget(dir); err != nil && !full(err) {
-		return volume.Facts{}, err
+		return system.Volume{}, err
 	}
 	facts, err := volume.Inspect(dir)
 	if err != nil {

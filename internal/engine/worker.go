@@ -87,7 +87,7 @@ func look(ctx context.Context, t inspectTask) (found *inspection, err error) {
 	if found.ID, err = volume.Identify(found.Facts.Path); err != nil {
 		return nil, err
 	}
-	found.Servers.Processes, found.Servers.Threads = found.Facts.Servers()
+	found.Servers.Processes, found.Servers.Threads = volume.Servers(found.Facts)
 	if found.Leftovers, err = leftoversIn(ctx, found.Facts.Path); err != nil {
 		return nil, err
 	}

@@ -24,8 +24,8 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/sys/volume"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -52,8 +52,8 @@ func newScene() *scene {
 }
 
 var (
-	healthy = engine.Beat{Free: &volume.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &engine.Write{Whole: .002, Flush: .001}}
-	full    = engine.Beat{Free: &volume.Free{Bytes: 1 << 20, Size: 2 << 30}}
+	healthy = engine.Beat{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &engine.Write{Whole: .002, Flush: .001}}
+	full    = engine.Beat{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
 )
 
 // scrape asks for the metrics in a format.
@@ -94,7 +94,7 @@ var (
 // the dashboard are held against, and has them checked as promtool does.
 func TestMetrics(t *testing.T) {
 	s := newScene()
-	s.canary.beat(engine.Beat{Volume: &volume.Facts{FileSystem: "ext4", MountPoint: "/data", Device: volume.Device{Name: "sda"}}})
+	s.canary.beat(engine.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
 	s.canary.beat(healthy)
 	s.machine.add(measure.Context{Device: &measure.Device{Busy: .5}, Pressure: &measure.Pressure{IO: .1}, CPU: &measure.CPU{}}, time.Second)
 	s.events.count(map[string]int64{"write-error": 2})

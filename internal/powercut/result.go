@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // format is the version of the result's document.
@@ -104,21 +105,21 @@ const maxResult = 64 << 20
 
 // Persistence is what the cuts say of the volume that they were made on. An error says why they say
 // nothing of this one.
-func (r *Result) Persistence(here volume.Fingerprint) (volume.Persistence, error) {
+func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error) {
 	lost, kept := r.Of(Lost), r.Of(Kept)
 	same, known := r.Volume.Same(here)
 	switch {
 	case !known:
-		return volume.Persistence{}, errors.New("whether they were on this volume cannot be told: its file system shows no UUID")
+		return system.Persistence{}, errors.New("whether they were on this volume cannot be told: its file system shows no UUID")
 	case !same:
-		return volume.Persistence{}, errors.New("they were on another file system or disk")
+		return system.Persistence{}, errors.New("they were on another file system or disk")
 	case len(lost)+len(kept) == 0:
-		return volume.Persistence{}, errors.New("none of them tested anything")
+		return system.Persistence{}, errors.New("none of them tested anything")
 	}
-	p := volume.Persistence{State: volume.PersistenceTested, How: measure.Counted(len(kept), "power cut") + " lost nothing"}
+	p := system.Persistence{State: system.PersistenceTested, How: measure.Counted(len(kept), "power cut") + " lost nothing"}
 	tested := append(lost, kept...)
 	if len(lost) > 0 {
-		p = volume.Persistence{State: volume.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Counted(len(tested), "power cut"))}
+		p = system.Persistence{State: system.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Counted(len(tested), "power cut"))}
 	}
 	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/sys/volume"
+	"storebench/results/system"
 )
 
 // TestPersistence: a result counts on the volume that it is of, and says why it does not elsewhere.
@@ -21,14 +22,14 @@ func TestPersistence(t *testing.T) {
 		name  string
 		here  volume.Fingerprint
 		cuts  []Cut
-		state volume.PersistenceState
+		state system.PersistenceState
 		says  string
 	}{
-		{"kept", on, []Cut{cut(Kept, 3), cut(Kept, 22), cut(Untested, 23)}, volume.PersistenceTested, "2 power cuts lost nothing, last on 2026-12-22"},
-		{"one", on, []Cut{cut(Kept, 3)}, volume.PersistenceTested, "1 power cut lost nothing, last on 2026-12-03"},
-		{"a reset", on, []Cut{cut(Kept, 3), {Status: Kept, Cache: "kept"}}, volume.PersistenceTested, "last on 2026-12-03; 1 did not test the device's cache"},
-		{"no date", on, []Cut{{Status: Kept}}, volume.PersistenceTested, "1 power cut lost nothing"},
-		{"lost", on, []Cut{cut(Kept, 22), cut(Lost, 3)}, volume.NotPersistent, "1 of 2 power cuts lost acknowledged data, last on 2026-12-22"},
+		{"kept", on, []Cut{cut(Kept, 3), cut(Kept, 22), cut(Untested, 23)}, system.PersistenceTested, "2 power cuts lost nothing, last on 2026-12-22"},
+		{"one", on, []Cut{cut(Kept, 3)}, system.PersistenceTested, "1 power cut lost nothing, last on 2026-12-03"},
+		{"a reset", on, []Cut{cut(Kept, 3), {Status: Kept, Cache: "kept"}}, system.PersistenceTested, "last on 2026-12-03; 1 did not test the device's cache"},
+		{"no date", on, []Cut{{Status: Kept}}, system.PersistenceTested, "1 power cut lost nothing"},
+		{"lost", on, []Cut{cut(Kept, 22), cut(Lost, 3)}, system.NotPersistent, "1 of 2 power cuts lost acknowledged data, last on 2026-12-22"},
 		{"untested", on, []Cut{cut(Untested, 3)}, "", "none of them tested anything"},
 		{"another file system", volume.Fingerprint{UUID: "two"}, []Cut{cut(Lost, 3)}, "", "on another file system or disk"},
 		{"another disk", volume.Fingerprint{UUID: "one", Serials: []string{"copy"}}, []Cut{cut(Kept, 3)}, "", "on another file system or disk"},

@@ -6,8 +6,8 @@ package cause
 import (
 	"slices"
 
-	"storebench/internal/sys/volume"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Name is one of the causes a finding can have.
@@ -118,9 +118,9 @@ func Find(c Case) Cause {
 		return s.by(Throttle, c)
 	case s.slow(c):
 		return s.by(Device, c)
-	case all(c.FileSystems, volume.OverNetwork): // no block device of this machine can be slow
+	case all(c.FileSystems, system.OverNetwork): // no block device of this machine can be slow
 		return s.by(Network, c)
-	case all(c.FileSystems, volume.ByProcess) && s.pressure && s.io < ioSilent: // nor does anybody wait for one
+	case all(c.FileSystems, system.ByProcess) && s.pressure && s.io < ioSilent: // nor does anybody wait for one
 		return s.by(FileSystem, c)
 	case s.blocked(c) && (cleared || !short):
 		return s.by(Blocked, c)
@@ -187,7 +187,7 @@ func (s seen) throttled(c Case) bool {
 	if c.Held != "" {
 		return (c.HeldBelow || s.busy < DeviceBusy) && (s.io >= IOPressure || !s.pressure)
 	}
-	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, volume.OverNetwork) &&
+	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.OverNetwork) &&
 		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
 }
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // side is a run whose one measurement has a round for each time.
@@ -290,8 +290,8 @@ func TestDifferences(t *testing.T) {
 	}
 	changed.Volume.FileSystem, changed.Host.Kernel, changed.Tool.NATSServer = "xfs", "6.13", "2.16.0"
 	changed.Profile.Name, changed.Slots.Judged = "strict", []int{6}
-	base.Raft = &results.Raft{Server: "2.15.2", Linked: true, Peers: &volume.Facts{FileSystem: "tmpfs"}}
-	changed.Raft = &results.Raft{Server: "2.12.4", Targets: []volume.Facts{{}, {}}}
+	base.Raft = &results.Raft{Server: "2.15.2", Linked: true, Peers: &system.Volume{FileSystem: "tmpfs"}}
+	changed.Raft = &results.Raft{Server: "2.12.4", Targets: []system.Volume{{}, {}}}
 	base.Steps[0].Parameters = map[string]string{"size": "1KiB", "new": "1"}
 	changed.Steps[0].Parameters = map[string]string{"size": "2KiB"}
 	var got []string

@@ -4,11 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // TestRationed: a Raft group that ran into a CPU quota leaves its limits open, with how many
@@ -17,7 +16,7 @@ func TestRationed(t *testing.T) {
 	slow := latencies(ops(1000, 20*ms))
 	slow.Context.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
 	run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
-	run.Host.CPUs, run.Host.Limits = 2, &host.Limits{CPUs: .5}
+	run.Host.CPUs, run.Host.Limits = 2, &system.Limits{CPUs: .5}
 	run.Steps[0].Raft = true
 	v := Run(run)
 	f := v.Findings[0]
@@ -59,12 +58,12 @@ func TestHeldBackBelow(t *testing.T) {
 	slow.Elapsed = 1
 	slow.Context.Device = &measure.Device{Name: "dm-0", Busy: .85, Writes: 30, WriteSeconds: .1}
 	slow.Context.Pressure = &measure.Pressure{IO: .5}
-	for limit, want := range map[host.IOLimit]cause.Name{
+	for limit, want := range map[system.IOLimit]cause.Name{
 		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 50}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
 	} {
 		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
-		run.Volume.Device.Name, run.Volume.Below = "dm-0", []volume.Layer{{Details: &volume.Device{Name: "vda2", Disk: "vda"}}}
-		run.Host.Limits = &host.Limits{IO: []host.IOLimit{limit}}
+		run.Volume.Device.Name, run.Volume.Below = "dm-0", []system.Layer{{Details: &system.Device{Name: "vda2", Disk: "vda"}}}
+		run.Host.Limits = &system.Limits{IO: []system.IOLimit{limit}}
 		if f := Run(run).Findings[0]; f.Cause.Name != want {
 			t.Errorf("%+v: because of %v, want %s", limit, f.Cause, want)
 		}
@@ -81,18 +80,18 @@ func TestHeldBack(t *testing.T) {
 	slow.Context.CPU = &measure.CPU{Steal: .3} // which explains no wait for a limit
 	for _, tt := range []struct {
 		name  string
-		limit host.IOLimit
+		limit system.IOLimit
 		want  cause.Name
 		says  string
 	}{
-		{"by bytes", host.IOLimit{Name: "vda", WriteBytes: 1 << 20}, cause.Throttle, "1.0 MiB written a second"},
-		{"by writes", host.IOLimit{Name: "vda", Writes: 50}, cause.Throttle, "50 writes a second"},
-		{"one that is far", host.IOLimit{Name: "vda", Writes: 5000}, cause.CPU, ""},
-		{"another device's", host.IOLimit{Name: "vdb", Writes: 50}, cause.CPU, ""},
+		{"by bytes", system.IOLimit{Name: "vda", WriteBytes: 1 << 20}, cause.Throttle, "1.0 MiB written a second"},
+		{"by writes", system.IOLimit{Name: "vda", Writes: 50}, cause.Throttle, "50 writes a second"},
+		{"one that is far", system.IOLimit{Name: "vda", Writes: 5000}, cause.CPU, ""},
+		{"another device's", system.IOLimit{Name: "vdb", Writes: 50}, cause.CPU, ""},
 	} {
 		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.Device.Name = "ext4", "vda1"
-		run.Host.Limits = &host.Limits{IO: []host.IOLimit{tt.limit}}
+		run.Host.Limits = &system.Limits{IO: []system.IOLimit{tt.limit}}
 		f := Run(run).Findings[0]
 		if (f.Status == results.Fail) != (tt.want == cause.Throttle) || f.Cause.Name != tt.want || !strings.Contains(strings.Join(f.Cause.Evidence, "; "), tt.says) {
 			t.Errorf("%s: %s because of %v, want %s with %q", tt.name, f.Status, f.Cause, tt.want, tt.says)

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // What no disk does, seen from the file system: a sync of a file, and the sync
@@ -34,7 +34,7 @@ func fakeSync(run *results.Run) []results.Finding {
 	}
 	files, directories := unsentSyncs(run, measure.FileSync, "fdatasync"), unsentSyncs(run, measure.DirSync, "directory sync")
 	switch {
-	case run.Volume.Persistence.State == volume.NotPersistent: // it is known, and fails
+	case run.Volume.Persistence.State == system.NotPersistent: // it is known, and fails
 		return nil
 	case files != "": // and no fail: it may have a way to its storage that the kernel does not count
 		f.Status, f.Change = results.Inconclusive, results.FixFor(cause.FileSystem)+", and let no container suppress syncs"

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // synced is a run whose fdatasync and rename took so long.
@@ -46,7 +46,7 @@ func TestDoubts(t *testing.T) {
 			run := synced(t, tt.fdatasync, tt.rename)
 			run.Host.OS = tt.os
 			if tt.known {
-				run.Volume.Persistence = volume.Persistence{State: volume.NotPersistent, How: "it lives in memory"}
+				run.Volume.Persistence = system.Persistence{State: system.NotPersistent, How: "it lives in memory"}
 			}
 			v := Run(run)
 			told := ""

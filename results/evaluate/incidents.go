@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
+	"storebench/results/system"
 )
 
 // persistence fails volumes that are known not to keep what they acknowledged.
 func persistence(run *results.Run) []results.Finding {
 	var all []results.Finding
-	for i, v := range append([]volume.Facts{run.Volume}, run.RaftInfo().Targets...) {
-		if v.Persistence.State != volume.NotPersistent {
+	for i, v := range append([]system.Volume{run.Volume}, run.RaftInfo().Targets...) {
+		if v.Persistence.State != system.NotPersistent {
 			continue
 		}
 		how, labels := v.Persistence.How, map[string]string(nil)
@@ -101,7 +101,7 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 		return &cause.Cause{Name: cause.Blocked, Evidence: []string{in.Detail}}
 	}
 	volumes := run.Volumes(run.Step(in.Step))
-	if i := slices.IndexFunc(run.RaftInfo().Targets, func(v volume.Facts) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
+	if i := slices.IndexFunc(run.RaftInfo().Targets, func(v system.Volume) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
 		volumes = run.RaftInfo().Targets[i : i+1]
 	}
 	c := cause.Case{FileSystems: results.FileSystems(volumes)}
@@ -112,7 +112,7 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	found := cause.Find(c)
 	if found.Name != cause.Network && found.Name != cause.Throttle {
 		found = cause.Cause{Name: cause.FileSystem}
-		if slices.ContainsFunc(volumes, func(v volume.Facts) bool { return v.Device.Name != "" }) {
+		if slices.ContainsFunc(volumes, func(v system.Volume) bool { return v.Device.Name != "" }) {
 			found.Name = cause.Device
 		}
 	}

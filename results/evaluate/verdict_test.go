@@ -7,11 +7,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // TestJudgeRun changes a run that passes and holds what the verdict becomes.
@@ -54,19 +54,19 @@ func TestJudgeRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(100, ms)))
 		}, results.Inconclusive, false, nil, "not enough data"},
 		{"the volume does not persist", func(_ *testing.T, run *results.Run) {
-			run.Volume.Persistence = volume.Persistence{State: volume.NotPersistent, How: "tmpfs is memory"}
+			run.Volume.Persistence = system.Persistence{State: system.NotPersistent, How: "tmpfs is memory"}
 		}, results.Fail, false, []string{"the volume persists"}, "tmpfs is memory"},
 		{"a further target does not persist", func(_ *testing.T, run *results.Run) {
-			memory := volume.Facts{Path: "/b", Persistence: volume.Persistence{State: volume.NotPersistent, How: "tmpfs is memory"}}
-			run.Raft = &results.Raft{Targets: []volume.Facts{{Path: "/a"}, memory}}
+			memory := system.Volume{Path: "/b", Persistence: system.Persistence{State: system.NotPersistent, How: "tmpfs is memory"}}
+			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
 		}, results.Fail, false, []string{"the volume persists"}, "/b: tmpfs is memory"},
 		{"servers without a volume stand in memory", func(_ *testing.T, run *results.Run) {
-			run.Raft = &results.Raft{Peers: &volume.Facts{Persistence: volume.Persistence{State: volume.NotPersistent}}}
+			run.Raft = &results.Raft{Peers: &system.Volume{Persistence: system.Persistence{State: system.NotPersistent}}}
 		}, results.Pass, false, nil, "met"},
 		{"no limits", func(_ *testing.T, run *results.Run) { run.Profile.Limits = nil }, results.Inconclusive, false, nil, ""},
 		{"no limits, and the volume does not persist", func(_ *testing.T, run *results.Run) {
 			run.Profile.Limits = nil
-			run.Volume.Persistence.State = volume.NotPersistent
+			run.Volume.Persistence.State = system.NotPersistent
 		}, results.Fail, false, []string{"the volume persists"}, ""},
 		{"an empty run", func(_ *testing.T, run *results.Run) { *run = results.Run{} }, results.Inconclusive, false, nil, ""},
 
@@ -241,12 +241,12 @@ func TestJudgeStalledCause(t *testing.T) {
 // TestVolumesOfAStep: what a further target did can explain a Raft group, and nothing
 // else.
 func TestVolumesOfAStep(t *testing.T) {
-	facts := func(path, fileSystem, device string) volume.Facts {
-		return volume.Facts{Path: path, FileSystem: fileSystem, Device: volume.Device{Name: device}}
+	facts := func(path, fileSystem, device string) system.Volume {
+		return system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Name: device}}
 	}
 	run := &results.Run{
 		Volume: facts("/a", "ext4", "sda"),
-		Raft:   &results.Raft{Targets: []volume.Facts{facts("/b", "xfs", "sdb"), facts("/c", "nfs4", "")}},
+		Raft:   &results.Raft{Targets: []system.Volume{facts("/b", "xfs", "sdb"), facts("/c", "nfs4", "")}},
 	}
 	alone, group := results.Step{Name: "fsync"}, results.Step{Name: "raft-stall", Raft: true}
 	for _, tt := range []struct {
@@ -308,7 +308,7 @@ func TestCertain(t *testing.T) {
 		}
 	}
 	run := runOf(t, nil)
-	run.Volume.Persistence.State = volume.NotPersistent
+	run.Volume.Persistence.State = system.NotPersistent
 	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
 		t.Error("a volume that does not persist data may become one that does")
 	}

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"storebench/internal/page"
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // factLines are what was looked at, and what else must be known of a run to read it.
@@ -93,7 +93,7 @@ func targetWords(r *results.Raft) string {
 	return strings.Join(words, "; ")
 }
 
-func volumeWords(v volume.Facts) []string {
+func volumeWords(v system.Volume) []string {
 	if v.FileSystem == "" {
 		return []string{"unknown file system"}
 	}
@@ -108,9 +108,9 @@ func volumeWords(v volume.Facts) []string {
 }
 
 // persistence says whether what was synced is there after a power cut.
-func persistence(p volume.Persistence) string {
-	word, ok := map[volume.PersistenceState]string{
-		volume.PersistenceAssumed: "assumed", volume.PersistenceUnknown: "unknown", volume.PersistenceTested: "tested", volume.NotPersistent: "not durable",
+func persistence(p system.Persistence) string {
+	word, ok := map[system.PersistenceState]string{
+		system.PersistenceAssumed: "assumed", system.PersistenceUnknown: "unknown", system.PersistenceTested: "tested", system.NotPersistent: "not durable",
 	}[p.State]
 	if !ok || p.How == "" {
 		return word
@@ -136,7 +136,7 @@ func header(run *results.Run) page.Lines {
 }
 
 // volumeLine returns the path, file system, device and free space, and the durability unless it is just assumed.
-func volumeLine(v volume.Facts) string {
+func volumeLine(v system.Volume) string {
 	const maxPath = 64
 	path := []rune(v.Path)
 	if len(path) > maxPath {
@@ -149,7 +149,7 @@ func volumeLine(v volume.Facts) string {
 // serverVersion returns the version of nats-server that the run was evaluated for.
 func serverVersion(run *results.Run) string { return cmp.Or(run.Slots.Version, run.Tool.NATSServer) }
 
-func deviceName(v volume.Facts) string { return cmp.Or(v.Device.Source, v.Device.Name) }
+func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 func workload(w profiles.Workload) string {
 	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.Amount(w.Rate, measure.Count), spaced(w.MessageSize), measure.Counted(w.Streams, "stream"),

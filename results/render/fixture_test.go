@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // started is when every fixture began; nothing in a report may ask the clock.
@@ -45,11 +45,11 @@ func healthy(t testing.TB) *results.Run {
 		ID:   "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * time.Millisecond), Seed: 42,
 		Labels: map[string]string{"class": "gp3", "zone": "b"},
 		Host:   results.Host{OS: "linux", Arch: "amd64", Kernel: "6.12.0", CPUs: 8, Memory: 32 << 30},
-		Volume: volume.Facts{
+		Volume: system.Volume{
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,
-			Device:      volume.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
-			Persistence: volume.Persistence{State: volume.PersistenceAssumed, How: "nothing known speaks against it"},
+			Device:      system.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
+			Persistence: system.Persistence{State: system.PersistenceAssumed, How: "nothing known speaks against it"},
 		},
 		Profile: profiles.Profile{
 			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", Budget: profiles.Duration(15 * time.Second), Rounds: 3,
@@ -101,7 +101,7 @@ func sick(t testing.TB) *results.Run {
 func stalled(t testing.TB) *results.Run {
 	run := healthy(t)
 	run.Steps[1].Measurements = nil
-	run.Volume.Persistence = volume.Persistence{State: volume.NotPersistent, How: "the mount option nobarrier turns flushing off"}
+	run.Volume.Persistence = system.Persistence{State: system.NotPersistent, How: "the mount option nobarrier turns flushing off"}
 	run.Incidents = []results.Incident{{
 		Kind: results.Stalled, Step: "election-storm", Round: 1, At: started.Add(9 * time.Second),
 		Detail: "no answer from process 4711, which is blocked in the kernel and was left behind",
@@ -176,11 +176,11 @@ func partial(t testing.TB) *results.Run {
 func servers(t testing.TB) *results.Run {
 	run := healthy(t)
 	second := run.Volume
-	second.Path, second.MountPoint, second.Device = "/data-b/jetstream", "/data-b", volume.Device{Name: "sdb", Disk: "sdb", Source: "/dev/sdb"}
+	second.Path, second.MountPoint, second.Device = "/data-b/jetstream", "/data-b", system.Device{Name: "sdb", Disk: "sdb", Source: "/dev/sdb"}
 	second.Notes = []string{"the disks below the second volume could not be looked at"}
-	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Targets: []volume.Facts{second}, Peers: &volume.Facts{
+	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Targets: []system.Volume{second}, Peers: &system.Volume{
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
-		Persistence: volume.Persistence{State: volume.NotPersistent, How: "tmpfs lives in memory alone"},
+		Persistence: system.Persistence{State: system.NotPersistent, How: "tmpfs lives in memory alone"},
 	}}
 	older := storm("election-storm-older", "8")
 	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16 by its cores"

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // runNotes returns the notes that the summary shows if it has space.
 func runNotes(run *results.Run) (notes []string) {
-	if p := run.Volume.Persistence; p.State == volume.PersistenceTested {
+	if p := run.Volume.Persistence; p.State == system.PersistenceTested {
 		notes = append(notes, "durability "+persistence(p))
 	}
 	if run.Volume.Thin() {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"storebench/internal/page"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // verdictWord returns the verdict in capitals, such as PASS.
@@ -138,7 +138,7 @@ func causeOf(f results.Finding, limit int) string {
 // notTested lists in a few words each what the run cannot show.
 func notTested(run *results.Run) string {
 	var all []string
-	if run.Volume.Persistence.State != volume.PersistenceTested {
+	if run.Volume.Persistence.State != system.PersistenceTested {
 		all = append(all, "power loss")
 	}
 	if !run.Profile.Steady {

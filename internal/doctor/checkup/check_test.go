@@ -19,8 +19,8 @@ import (
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/system"
 )
 
 // checkups has bundles of real clusters with known faults, which its README.md describes.
@@ -351,17 +351,17 @@ func TestEveryCheckup(t *testing.T) {
 func TestFullVolume(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		free volume.Free
+		free system.Free
 		full bool
 	}{
-		{"2 of 100 MiB", volume.Free{Bytes: 22 << 20 / 10, Size: 100 << 20}, true},
-		{"2 % of a large one", volume.Free{Bytes: 20 << 30, Size: 1 << 40}, true},
-		{"4 %", volume.Free{Bytes: 41 << 30, Size: 1 << 40}, false},
-		{"no inodes", volume.Free{Bytes: 1 << 39, Size: 1 << 40, InodesKnown: true, Inodes: 9}, true},
-		{"inodes of which no number is known", volume.Free{Bytes: 1 << 39, Size: 1 << 40}, false},
+		{"2 of 100 MiB", system.Free{Bytes: 22 << 20 / 10, Size: 100 << 20}, true},
+		{"2 % of a large one", system.Free{Bytes: 20 << 30, Size: 1 << 40}, true},
+		{"4 %", system.Free{Bytes: 41 << 30, Size: 1 << 40}, false},
+		{"no inodes", system.Free{Bytes: 1 << 39, Size: 1 << 40, InodesKnown: true, Inodes: 9}, true},
+		{"inodes of which no number is known", system.Free{Bytes: 1 << 39, Size: 1 << 40}, false},
 	} {
 		small := &storedir.Store{Bytes: 977 << 10}
-		on := volume.Facts{Path: "/data", MountPoint: "/data", FileSystem: "xfs"}
+		on := system.Volume{Path: "/data", MountPoint: "/data", FileSystem: "xfs"}
 		on.SizeBytes, on.AvailableBytes, on.FreeBytes = test.free.Size, test.free.Bytes, test.free.Bytes
 		on.Inodes, on.InodesFree = 0, 0
 		if test.free.InodesKnown {

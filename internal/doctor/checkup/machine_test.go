@@ -11,18 +11,18 @@ import (
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // TestFullPool: a full thin pool comes before the hang that it causes. A full file system causes none.
 func TestFullPool(t *testing.T) {
-	for pool, want := range map[string]string{volume.ThinPool: "thin pool", "": "no answer"} {
+	for pool, want := range map[string]string{system.ThinPool: "thin pool", "": "no answer"} {
 		for _, process := range []*host.Server{nil, {Store: &host.Store{VolumeSize: 1 << 30, Pool: pool}}} {
 			seen := threeServers(3, says("", "{}"))
 			seen.Servers[0].Process, seen.Missed = process, []Missed{{What: "the store /data", Why: "no answer", Hangs: true}}
-			seen.Facts = machine.Examine(volume.Facts{Path: "/data", Silent: true, SizeBytes: 1 << 30, Pool: pool}, host.Facts{})
+			seen.Facts = machine.Examine(system.Volume{Path: "/data", Silent: true, SizeBytes: 1 << 30, Pool: pool}, host.Facts{})
 			for _, first := range []string{Check(seen).Page().Lines[0].Value, seen.Facts.Page().Lines[0].Value} {
 				if !strings.Contains(first, want) {
 					t.Errorf("pool %q: %s", pool, first)
@@ -37,11 +37,11 @@ func TestKernelTimes(t *testing.T) {
 	seen := threeServers(3, says("", "{}"))
 	at := seen.At.Add(-10 * time.Minute)
 	kill := host.Message{Kind: host.OutOfMemory, First: at, Last: at, Count: 1, Text: "Out of memory: Killed process 7 (nats-server)"}
-	seen.Facts = machine.Examine(volume.Facts{}, host.Facts{At: seen.At, Messages: []host.Message{kill}})
+	seen.Facts = machine.Examine(system.Volume{}, host.Facts{At: seen.At, Messages: []host.Message{kill}})
 	if text := strings.Join(Check(seen).Page().Lines.Text(), "\n"); !strings.Contains(text, "since     2026-11-30 23:50:00 UTC") {
 		t.Error(text)
 	}
-	seen.Facts = machine.Examine(volume.Facts{}, host.Facts{At: seen.At, Messages: []host.Message{kill}, Limits: &host.Limits{OOMKills: 1}})
+	seen.Facts = machine.Examine(system.Volume{}, host.Facts{At: seen.At, Messages: []host.Message{kill}, Limits: &system.Limits{OOMKills: 1}})
 	if f := Check(seen).Findings[0]; !f.Since.Equal(at) {
 		t.Errorf("counted by its cgroup too: %+v", f)
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"storebench/internal/page"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Thresholds of a volume and its machine. The kernel's are those by which a latency is explained.
@@ -156,7 +156,7 @@ var (
 )
 
 // Full is the finding of a volume that has no room left, nil of one that has, whoever looks: facts, inspect or doctor.
-func Full(free volume.Free) *Finding {
+func Full(free system.Free) *Finding {
 	if float64(free.Bytes) >= FullShare.Value*float64(free.Size) && (!free.InodesKnown || float64(free.Inodes) >= FewestInodes.Value) {
 		return nil
 	}
@@ -166,12 +166,12 @@ func Full(free volume.Free) *Finding {
 	}
 	f := VolumeFull.Says("the volume is nearly full: %s", what)
 	switch free.Pool {
-	case volume.ThinPool:
+	case system.ThinPool:
 		f.Leads = true // a full one makes writes wait
 		f.After = []string{"a larger thin pool (lvs shows it, lvextend enlarges it); deleted files give nothing back to it before fstrim"}
-	case volume.QuotaPool:
+	case system.QuotaPool:
 		f.After = []string{"a higher limit for the subvolume (btrfs qgroup show -re shows it, btrfs qgroup limit sets it)"}
-	case volume.LoopPool:
+	case system.LoopPool:
 		f.After = []string{"more room on the volume that holds the loop file (losetup names it); deleted files give nothing back to it before fstrim"}
 	}
 	return f

@@ -12,8 +12,8 @@ import (
 	"storebench/internal/doctor/finding"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/system"
 )
 
 // Examination is what is known of a volume and its machine, and what of that JetStream
@@ -23,7 +23,7 @@ type Examination struct {
 	Status   results.Status     `json:"status"`
 	Findings []*finding.Finding `json:"findings"` // the worst first
 	Fine     []Fine             `json:"fine"`
-	Volume   volume.Facts       `json:"volume"`
+	Volume   system.Volume      `json:"volume"`
 	Machine  host.Facts         `json:"machine"`
 	// Verbose is for text and Markdown: with what is fine too.
 	Verbose bool `json:"-"`
@@ -37,7 +37,7 @@ type Fine struct {
 
 // examining is a look at a volume and its machine under way.
 type examining struct {
-	on      volume.Facts
+	on      system.Volume
 	machine host.Facts
 	found   []*finding.Finding
 	fine    []fineFact // of the rule that is asked
@@ -109,7 +109,7 @@ var factRules = []struct {
 }
 
 // Examine judges a volume and its machine.
-func Examine(on volume.Facts, machine host.Facts) *Examination {
+func Examine(on system.Volume, machine host.Facts) *Examination {
 	e := &Examination{Status: results.Pass, Volume: on, Machine: machine}
 	look := examining{on: on, machine: machine, found: []*finding.Finding{}}
 	for _, rule := range factRules {
@@ -171,7 +171,7 @@ func (e *Examination) Lines() page.Lines {
 }
 
 // ground is a file system and what it stands on, down to the disks.
-func ground(on volume.Facts) string {
+func ground(on system.Volume) string {
 	var text strings.Builder
 	text.WriteString(on.FileSystem)
 	if on.FileSystem != "overlay" && on.Device.Name != "" {

@@ -13,6 +13,7 @@ import (
 	"storebench/internal/sys/host"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // kernelFindings are what the kernel's messages of a kind mean.
@@ -87,7 +88,7 @@ func pressure(e *examining) {
 	}
 	for _, p := range []struct {
 		of    string
-		stall host.Stall
+		stall system.Stall
 		bound finding.Threshold
 		about *finding.About
 	}{
@@ -124,7 +125,7 @@ func clockSource(e *examining) {
 // limited is who has these limits.
 type limited struct {
 	who, short string
-	host.Limits
+	system.Limits
 }
 
 // limits are those of the servers, or of this process where none is seen.

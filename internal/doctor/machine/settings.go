@@ -4,11 +4,11 @@ import (
 	"strings"
 
 	"storebench/internal/doctor/finding"
-	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/config"
 )
 
 // Settings judges what a nats.conf says about the disk, wherever its server is.
-func Settings(name string, c natsfs.Config) (found []*finding.Finding) {
+func Settings(name string, c config.Config) (found []*finding.Finding) {
 	if !c.JetStream {
 		return nil
 	}

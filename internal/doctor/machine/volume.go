@@ -10,8 +10,8 @@ import (
 	"storebench/internal/doctor/finding"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 func frozen(e *examining, s host.Server, _ string) {
@@ -43,9 +43,9 @@ func silentVolume(e *examining) {
 
 func notDurable(e *examining) {
 	switch how := e.on.Persistence.How; {
-	case e.on.Persistence.State == volume.NotPersistent:
+	case e.on.Persistence.State == system.NotPersistent:
 		e.find(finding.NotDurable.Says("%s", how))
-	case e.on.Persistence.State == volume.PersistenceAssumed:
+	case e.on.Persistence.State == system.PersistenceAssumed:
 		e.isFine("assumed: " + how)
 	case how != "":
 		e.isFine("unknown: " + how)
@@ -58,7 +58,7 @@ var copying = []string{"btrfs", "zfs", "bcachefs"}
 func fileSystemKind(e *examining) {
 	switch kind := e.on.FileSystem; {
 	case kind == "":
-	case volume.OverNetwork(kind):
+	case system.OverNetwork(kind):
 		e.find(finding.NetworkFileSystem.Says("%s is a network file system", kind))
 	case strings.HasPrefix(kind, "fuse"):
 		e.find(finding.FUSE.Says("%s is served by a process of its own (FUSE)", kind))
@@ -107,13 +107,13 @@ func littleSpace(e *examining) {
 }
 
 // devices are all that are known below a volume, from the top down.
-func devices(on volume.Facts) []volume.Device {
-	var all []volume.Device
+func devices(on system.Volume) []system.Device {
+	var all []system.Device
 	if on.Device.Name != "" {
 		all = append(all, on.Device)
 	}
 	for _, l := range on.Below {
-		known := func(d volume.Device) bool { return l.Details.Number == d.Number }
+		known := func(d system.Device) bool { return l.Details.Number == d.Number }
 		if l.Details != nil && !slices.ContainsFunc(all, known) {
 			all = append(all, *l.Details)
 		}
@@ -163,7 +163,7 @@ func deviceKinds(e *examining) {
 }
 
 // cloudDisk says what a model of a cloud's stands for; empty of any other.
-func cloudDisk(d volume.Device) (what string, local bool) {
+func cloudDisk(d system.Device) (what string, local bool) {
 	for _, c := range clouds {
 		if c.model.MatchString(d.Model) {
 			return c.what, c.local
@@ -173,24 +173,24 @@ func cloudDisk(d volume.Device) (what string, local bool) {
 }
 
 // deviceName is a device as the first lines have it: its name, and what it is.
-func deviceName(d volume.Device) string {
+func deviceName(d system.Device) string {
 	what := page.List(page.If(d.Disk != d.Name && d.Disk != "", "a partition of %s", d.Disk), strings.TrimSpace(d.Kind+" "+d.Model))
 	return d.Name + page.If(what != "", " (%s)", what)
 }
 
 // deviceWords tells all of a device in one line.
-func deviceWords(d volume.Device) string {
+func deviceWords(d system.Device) string {
 	cloud, _ := cloudDisk(d)
 	return page.List(deviceName(d), cloud, page.If(d.WriteCache != "", "cache %s", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"), page.If(d.Scheduler != "", "scheduler %s", d.Scheduler),
 		page.If(d.QueueDepth > 0, "queue of %d", d.QueueDepth), page.If(d.LogicalBlock > 0, "blocks of %d/%d bytes", d.LogicalBlock, d.PhysicalBlock),
 		page.If(rotates(d) && !hardDisk(d), "reports that it rotates, which means nothing for a virtual disk"))
 }
 
-func rotates(d volume.Device) bool { return d.Rotational != nil && *d.Rotational }
+func rotates(d system.Device) bool { return d.Rotational != nil && *d.Rotational }
 
 // hardDisk says whether a disk that claims to rotate can be believed: virtual disks say so
 // without a thought, and a mapped device repeats what those below it say.
-func hardDisk(d volume.Device) bool {
+func hardDisk(d system.Device) bool {
 	return rotates(d) && hardware.MatchString(d.Kind) && !virtual.MatchString(d.Kind+" "+d.Model)
 }
 

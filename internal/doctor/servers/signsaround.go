@@ -10,11 +10,10 @@ import (
 	"storebench/internal/doctor/finding"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
-	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Signs of servers that run on this machine.
@@ -56,7 +55,7 @@ func frozen(s *server) string {
 }
 
 // ioLimit is what its cgroup may do on the device below its store; nil for no limit.
-func (s *server) ioLimit() *host.IOLimit {
+func (s *server) ioLimit() *system.IOLimit {
 	d, _ := s.device()
 	if s.Process == nil || d.Name == "" {
 		return nil
@@ -114,7 +113,7 @@ func littleRoom(s *server) string {
 		return ""
 	}
 	room := s.Process.Store
-	full := finding.Full(volume.Free{
+	full := finding.Full(system.Free{
 		Bytes: room.Available, Size: cmp.Or(room.VolumeSize, room.Used+room.Available), // older bundles do not tell it
 		Pool: room.Pool, Inodes: room.Inodes, InodesKnown: room.InodesKnown,
 	})

@@ -12,9 +12,9 @@ import (
 	"storebench/internal/nats/rehearsal"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/page"
-	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Inspection is what a store directory is made of, what that will cost, and what is to be
@@ -24,7 +24,7 @@ type Inspection struct {
 	Status   results.Status     `json:"status"`
 	Findings []*finding.Finding `json:"findings"` // the worst first
 	Costs    []Cost             `json:"costs"`
-	Free     *volume.Free       `json:"free,omitempty"` // nil when it is not known
+	Free     *system.Free       `json:"free,omitempty"` // nil when it is not known
 	Slots    int                `json:"max_concurrent_io,omitempty"`
 	Store    *storedir.Store    `json:"store"`
 	Server   Server             `json:"server,omitzero"`
@@ -41,7 +41,7 @@ const mostWhere = 10
 
 // Volume is what is known beside the store.
 type Volume struct {
-	Free *volume.Free // nil when it is not known
+	Free *system.Free // nil when it is not known
 	// Slots is max_concurrent_io, 0 when it is not known.
 	Slots int
 	Run   Figures

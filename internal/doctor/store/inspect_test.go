@@ -13,8 +13,8 @@ import (
 
 	"storebench/internal/nats/storedir"
 	"storebench/internal/page"
-	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/system"
 )
 
 // storeOf is a store with one stream, which changes make, read at a set time.
@@ -32,7 +32,7 @@ func storeOf(change func(*storedir.Store, *storedir.Stream)) *storedir.Store {
 func groups(n int) []storedir.Group { return make([]storedir.Group, n) }
 
 func TestStoreRules(t *testing.T) {
-	plenty := Volume{Free: &volume.Free{Bytes: 1 << 40}}
+	plenty := Volume{Free: &system.Free{Bytes: 1 << 40}}
 	for _, test := range []struct {
 		name   string
 		on     Volume
@@ -45,8 +45,8 @@ func TestStoreRules(t *testing.T) {
 		{"801 groups, slots not known", plenty, func(s *storedir.Store, _ *storedir.Stream) { s.Groups = groups(801) }, []string{"groups-for-slots"}, results.Warn},
 		{"801 groups, 4 slots", Volume{Slots: 4}, func(s *storedir.Store, _ *storedir.Stream) { s.Groups = groups(801) }, []string{"groups-for-slots"}, results.Fail},
 		{"1,900 groups, 16 slots", Volume{Slots: 16}, func(s *storedir.Store, _ *storedir.Stream) { s.Groups = groups(1900) }, []string{"many-consumers"}, results.Warn},
-		{"a full volume", Volume{Free: &volume.Free{Bytes: 1 << 20, Size: 1 << 30}}, func(*storedir.Store, *storedir.Stream) {}, []string{"volume-full", "max-file-store"}, results.Fail},
-		{"no inodes", Volume{Free: &volume.Free{Bytes: 1 << 40, InodesKnown: true, Inodes: 9}}, func(*storedir.Store, *storedir.Stream) {}, []string{"volume-full"}, results.Fail},
+		{"a full volume", Volume{Free: &system.Free{Bytes: 1 << 20, Size: 1 << 30}}, func(*storedir.Store, *storedir.Stream) {}, []string{"volume-full", "max-file-store"}, results.Fail},
+		{"no inodes", Volume{Free: &system.Free{Bytes: 1 << 40, InodesKnown: true, Inodes: 9}}, func(*storedir.Store, *storedir.Stream) {}, []string{"volume-full"}, results.Fail},
 		{"a million deletes", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State.Deleted = 1_000_001 }, []string{"state-too-big"}, results.Warn},
 		{"a million subjects, not more", plenty, func(_ *storedir.Store, s *storedir.Stream) { s.Log.State.Subjects = 1_000_000 }, nil, results.Pass},
 		{"too many subjects to count, after a kill", plenty, func(_ *storedir.Store, s *storedir.Stream) {

@@ -17,12 +17,13 @@ import (
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
+	"storebench/results/system"
 )
 
 // info is the part of the JSON output of storebench info that these tests read.
 type info struct {
 	Hints   []struct{ Name, What string } `json:"findings"`
-	Volume  volume.Facts
+	Volume  system.Volume
 	Machine host.Facts
 }
 
@@ -138,7 +139,7 @@ func TestInfoOnHungVolume(t *testing.T) {
 func TestVolumeServers(t *testing.T) {
 	facts, err := volume.Inspect(clitest.Target(t))
 	must(t, err)
-	if processes, threads := facts.Servers(); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
+	if processes, threads := volume.Servers(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
 		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
 	}
 	run := runCheck(t, fuse(t, "fsync burn 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))

@@ -180,20 +180,20 @@ type confItem struct {
 //
 //nats:const itemType
 const (
-	itemError        = 0
-	itemEOF          = 2
-	itemKey          = 3
-	itemText         = 4
-	itemString       = 5
-	itemBool         = 6
-	itemInteger      = 7
-	itemFloat        = 8
-	itemDatetime     = 9
-	itemArrayStart   = 10
-	itemArrayEnd     = 11
-	itemMapStart     = 12
-	itemMapEnd       = 13
-	itemCommentStart = 14
-	itemVariable     = 15
-	itemInclude      = 16
+	ItemError        = 0
+	ItemEOF          = 2
+	ItemKey          = 3
+	ItemText         = 4
+	ItemString       = 5
+	ItemBool         = 6
+	ItemInteger      = 7
+	ItemFloat        = 8
+	ItemDatetime     = 9
+	ItemArrayStart   = 10
+	ItemArrayEnd     = 11
+	ItemMapStart     = 12
+	ItemMapEnd       = 13
+	ItemCommentStart = 14
+	ItemVariable     = 15
+	ItemInclude      = 16
 )

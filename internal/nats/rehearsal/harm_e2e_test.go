@@ -186,7 +186,7 @@ func closed(c <-chan struct{}) bool {
 // TestSecret: the key stands in no command line, no environment, no report and no file that is left.
 func TestSecret(t *testing.T) {
 	store := aloneAES.make(t)
-	conf := config(t, secret)
+	conf := writeConfig(t, secret)
 	cmd, said := process(t, store, conf, 0)
 	looked := 0
 	var whole strings.Builder

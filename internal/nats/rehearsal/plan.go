@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/config"
 	"storebench/internal/nats/storedir"
 )
 
@@ -39,7 +39,7 @@ type step struct {
 }
 
 // plan returns the starts of each view.
-func plan(store *storedir.Store, opts Options, settings natsfs.StoreSettings) [][]step {
+func plan(store *storedir.Store, opts Options, settings config.StoreSettings) [][]step {
 	config := configOf(store, settings, false)
 	start := func(kind Kind) step {
 		return step{Kind: kind, Version: opts.Server.Version, Linked: opts.Server.Program == "", Config: config}
@@ -60,13 +60,13 @@ func plan(store *storedir.Store, opts Options, settings natsfs.StoreSettings) []
 //
 // The accounts are named, since a server leaves out what is not configured. In operator mode
 // they are called by their keys, which are names like others here.
-func configOf(store *storedir.Store, settings natsfs.StoreSettings, alone bool) string {
+func configOf(store *storedir.Store, settings config.StoreSettings, alone bool) string {
 	var top strings.Builder
-	fmt.Fprintf(&top, "server_name: %s\nlisten: %q\nhttp: %q\n", natsfs.Quoted(cmp.Or(settings.ServerName(), "rehearsal")), clients, monitors)
+	fmt.Fprintf(&top, "server_name: %s\nlisten: %q\nhttp: %q\n", config.Quoted(cmp.Or(settings.ServerName(), "rehearsal")), clients, monitors)
 	accounts := map[string]string{}
 	for _, s := range store.Streams {
 		if s.Account != globalAccount {
-			name := natsfs.Quoted(s.Account)
+			name := config.Quoted(s.Account)
 			accounts[s.Account] = fmt.Sprintf("jetstream: enabled, users: [ { user: %s, password: %s } ]", name, name)
 		}
 	}
@@ -76,7 +76,7 @@ func configOf(store *storedir.Store, settings natsfs.StoreSettings, alone bool) 
 		}
 		if g.Account != systemAccount {
 			accounts[g.Account] = ""
-			fmt.Fprintf(&top, "system_account: %s\n", natsfs.Quoted(g.Account))
+			fmt.Fprintf(&top, "system_account: %s\n", config.Quoted(g.Account))
 		}
 		if !alone {
 			fmt.Fprintf(&top, "cluster { name: rehearsal, listen: %q, routes: [ %s ] }\n", routes, peers)

@@ -19,8 +19,8 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/nats/config"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/storedir"
 )
 
@@ -134,10 +134,10 @@ var ErrKey = errors.New("the store is encrypted: name the server's nats.conf wit
 // life. Where it takes too long, or a view fails, it returns the starts that it has, unless there is none.
 func Run(ctx context.Context, dir string, opts Options, tell func(string)) (*Report, error) {
 	reading := storedir.Options{Progress: func(files, _ int64) { tell(fmt.Sprintf("%d files seen", files)) }}
-	var settings natsfs.StoreSettings
+	var settings config.StoreSettings
 	var err error
 	if opts.Config != "" {
-		if settings, err = natsfs.ReadStoreSettings(opts.Config); err == nil {
+		if settings, err = config.ReadStoreSettings(opts.Config); err == nil {
 			reading.Decrypt, err = settings.Decrypter()
 		}
 	}

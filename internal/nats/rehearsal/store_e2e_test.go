@@ -180,8 +180,8 @@ func messages(store string) string {
 	return filepath.Join(store, "jetstream", "$G", "streams", "ORDERS", "msgs")
 }
 
-// config is a nats.conf with a key.
-func config(t *testing.T, key string) string {
+// writeConfig is a nats.conf with a key.
+func writeConfig(t *testing.T, key string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "nats.conf")
 	text := fmt.Sprintf("port: 4222\njetstream { store_dir: /data, key: %q, cipher: aes }\n", key)

@@ -19,7 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/config"
 )
 
 // serverKey is of the servers of the tests; the reader never gets it.
@@ -261,7 +261,7 @@ func requireDecrypted(t *testing.T, dir, cipher string, wanted []want) {
 	if err := os.WriteFile(conf, fmt.Appendf(nil, "jetstream { key: %q, cipher: %s }", serverKey, cipher), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	settings, err := natsfs.ReadStoreSettings(conf)
+	settings, err := config.ReadStoreSettings(conf)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,9 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/sim"
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/system"
 )
 
 // SyncAlways names the profile raft with --sync always --rate 200.
@@ -91,7 +91,7 @@ func (s Scenario) Run(t *testing.T) (run *results.Run) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		x := &simulation{disk: &sim.Disk{Volume: s.Volume, Machine: s.Machine}, began: time.Now()}
-		facts := volume.Facts{FileSystem: "ext4", Device: volume.Device{Name: "virtual"}}
+		facts := system.Volume{FileSystem: "ext4", Device: system.Device{Name: "virtual"}}
 		if run, err = engine.Simulate(t.Context(), req, facts, x.perform); err != nil {
 			t.Fatal(err)
 		}

@@ -12,9 +12,9 @@ package host
 import (
 	"fmt"
 	"hash/crc32"
-	"slices"
-	"strings"
 	"time"
+
+	"storebench/results/system"
 )
 
 // Question is what to look at besides the machine itself.
@@ -50,12 +50,12 @@ type Facts struct {
 	Pressure *Pressure `json:"pressure,omitempty"`
 	Memory   *Memory   `json:"memory,omitempty"`
 	// Limits are those of this process's own cgroups; a server's stand with it.
-	Limits   *Limits   `json:"limits,omitempty"`
-	Clock    *Clock    `json:"clock,omitempty"`
-	Messages []Message `json:"kernel_messages,omitempty"` // the oldest first
-	Disks    []Disk    `json:"disks,omitempty"`
-	Servers  []Server  `json:"nats_servers,omitempty"`
-	Unread   []Unread  `json:"unread,omitempty"`
+	Limits   *system.Limits `json:"limits,omitempty"`
+	Clock    *system.Clock  `json:"clock,omitempty"`
+	Messages []Message      `json:"kernel_messages,omitempty"` // the oldest first
+	Disks    []Disk         `json:"disks,omitempty"`
+	Servers  []Server       `json:"nats_servers,omitempty"`
+	Unread   []Unread       `json:"unread,omitempty"`
 }
 
 // Processes is what Unread names where this container does not see those of the machine.
@@ -73,20 +73,9 @@ type Unread struct {
 
 // Pressure is PSI: the share of time in which tasks stood still for want of something.
 type Pressure struct {
-	CPU    Stall `json:"cpu"`
-	Memory Stall `json:"memory"`
-	IO     Stall `json:"io"`
-}
-
-// Stall is one line pair of /proc/pressure. Shares are from 0 to 1, over the last 10, 60 and
-// 300 seconds; Some is at least one task, Full all of them.
-type Stall struct {
-	Some10  float64 `json:"some_10s"`
-	Some60  float64 `json:"some_60s"`
-	Some300 float64 `json:"some_300s"`
-	Full10  float64 `json:"full_10s"`
-	Full60  float64 `json:"full_60s"`
-	Full300 float64 `json:"full_300s"`
+	CPU    system.Stall `json:"cpu"`
+	Memory system.Stall `json:"memory"`
+	IO     system.Stall `json:"io"`
 }
 
 // Memory is the machine's, in bytes.
@@ -100,90 +89,6 @@ type Memory struct {
 	// much before it holds writers back; 0 is unknown. Both follow free memory.
 	Background int64 `json:"dirty_background_threshold,omitempty"`
 	Throttle   int64 `json:"dirty_threshold,omitempty"`
-}
-
-// Limits are what cgroups, from a process's own up to the topmost that can be seen, grant
-// and took away. 0 is no limit.
-type Limits struct {
-	Version int `json:"cgroup_version"` // 1 or 2
-	// CPUs is the lowest quota, in processors.
-	CPUs float64 `json:"cpus,omitempty"`
-	// Periods, Throttled and ThrottledSeconds are since the cgroup was made, of the one that
-	// was held back longest: enforcement periods, those in which the quota ran out, and the
-	// time lost in them, of all processors together.
-	Periods          int64   `json:"cpu_periods,omitempty"`
-	Throttled        int64   `json:"cpu_throttled_periods,omitempty"`
-	ThrottledSeconds float64 `json:"cpu_throttled_seconds,omitempty"`
-
-	// Memory is the lowest limit in bytes, MemoryHigh the lowest above which the kernel slows
-	// processes down to take memory back, MemoryUsed what the process's own cgroup takes, with
-	// its page cache.
-	Memory     int64 `json:"memory,omitempty"`
-	MemoryHigh int64 `json:"memory_high,omitempty"`
-	MemoryUsed int64 `json:"memory_used,omitempty"`
-	OOMKills   int64 `json:"oom_kills,omitempty"` // since the cgroup was made
-
-	IO       []IOLimit `json:"io,omitempty"`
-	IOWeight int64     `json:"io_weight,omitempty"`
-	// IOPressure is the cgroup's own, which cgroup v1 does not have.
-	IOPressure *Stall `json:"io_pressure,omitempty"`
-}
-
-// IOLimit is what a cgroup may do on a device, each second. 0 is no limit.
-type IOLimit struct {
-	Device     string `json:"device"` // major:minor of a whole disk
-	Name       string `json:"name,omitempty"`
-	ReadBytes  int64  `json:"read_bytes,omitempty"`
-	WriteBytes int64  `json:"write_bytes,omitempty"`
-	Reads      int64  `json:"reads,omitempty"`
-	Writes     int64  `json:"writes,omitempty"`
-}
-
-// On is the limit on a block device, whose partitions share it; nil where there is none.
-func (l *Limits) On(device string) *IOLimit {
-	if l == nil {
-		return nil
-	}
-	i := slices.IndexFunc(l.IO, func(one IOLimit) bool { return PartOf(device, one.Name) })
-	if i < 0 {
-		return nil
-	}
-	return &l.IO[i]
-}
-
-// PartOf says whether a device is a disk or one of its partitions, which the kernel numbers: sda1 of
-// sda, and with a p before the number where the disk's name ends in one: nvme0n1p2 of nvme0n1.
-func PartOf(device, disk string) bool {
-	const digits = "0123456789"
-	number, same := strings.CutPrefix(device, disk)
-	if same && number != "" && strings.TrimRight(disk, digits) != disk {
-		number, same = strings.CutPrefix(number, "p")
-	}
-	return disk != "" && same && strings.Trim(number, digits) == ""
-}
-
-// String is the limit as io.max of cgroup v2 has it.
-func (l IOLimit) String() string {
-	text := l.Device
-	for _, one := range []struct {
-		key string
-		n   int64
-	}{{"rbps", l.ReadBytes}, {"wbps", l.WriteBytes}, {"riops", l.Reads}, {"wiops", l.Writes}} {
-		if one.n > 0 {
-			text += fmt.Sprintf(" %s=%d", one.key, one.n)
-		}
-	}
-	return text
-}
-
-// Clock is where the machine's time comes from.
-type Clock struct {
-	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
-	// Synchronised says whether something such as chrony keeps it right; nil is unknown.
-	Synchronised *bool `json:"synchronised,omitempty"`
-	// Off is how many seconds it may be off at most, by the kernel's estimate; 0 where it is
-	// not synchronised.
-	Off float64 `json:"off_seconds,omitempty"`
 }
 
 // MessageKind is what a kernel message tells.
@@ -255,10 +160,10 @@ type Server struct {
 	MaxProcs string `json:"gomaxprocs,omitempty"`
 	GC       string `json:"gogc,omitempty"`
 	// CPUs is how many processors it may use, by affinity and quota.
-	CPUs   float64 `json:"cpus,omitempty"`
-	Limits *Limits `json:"limits,omitempty"`
-	Store  *Store  `json:"store,omitempty"`
-	Pod    *Pod    `json:"pod,omitempty"` // nil where Kubernetes does not run it, or that is hidden
+	CPUs   float64        `json:"cpus,omitempty"`
+	Limits *system.Limits `json:"limits,omitempty"`
+	Store  *Store         `json:"store,omitempty"`
+	Pod    *Pod           `json:"pod,omitempty"` // nil where Kubernetes does not run it, or that is hidden
 }
 
 // Pod is a pod of Kubernetes as kubectl knows it.

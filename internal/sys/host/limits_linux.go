@@ -6,16 +6,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"storebench/results/system"
 )
 
 // limits reads the cgroups of a process: its number, or "self". Of a limit the lowest counts,
 // since each cgroup on the way up holds its tasks back.
-func (m machine) limits(process string) (*Limits, error) {
+func (m machine) limits(process string) (*system.Limits, error) {
 	groups, err := m.Cgroups(process)
 	if err != nil {
 		return nil, err
 	}
-	l := &Limits{Version: groups.Version}
+	l := &system.Limits{Version: groups.Version}
 	for _, g := range groups.CPU {
 		if cpus := g.CPUs(); l.CPUs == 0 || cpus > 0 && cpus < l.CPUs {
 			l.CPUs = cpus
@@ -34,7 +36,7 @@ func (m machine) limits(process string) (*Limits, error) {
 	}
 	for i, g := range groups.IO {
 		for _, line := range g.IOLimits() {
-			l.device(strings.Fields(line))
+			addIOLimit(l, strings.Fields(line))
 		}
 		if i == 0 {
 			l.IOWeight = g.IOWeight()
@@ -58,13 +60,13 @@ func (m machine) deviceName(number string) string {
 	return strings.ReplaceAll(filepath.Base(target), "!", "/")
 }
 
-// device takes a line of io.max: a device's number, and limits such as wiops=100.
-func (l *Limits) device(fields []string) {
+// addIOLimit takes a line of io.max: a device's number, and limits such as wiops=100.
+func addIOLimit(l *system.Limits, fields []string) {
 	if len(fields) < 2 {
 		return
 	}
-	i := slices.IndexFunc(l.IO, func(known IOLimit) bool { return known.Device == fields[0] })
-	limit := IOLimit{Device: fields[0]}
+	i := slices.IndexFunc(l.IO, func(known system.IOLimit) bool { return known.Device == fields[0] })
+	limit := system.IOLimit{Device: fields[0]}
 	if i >= 0 {
 		limit = l.IO[i]
 	}
@@ -79,7 +81,7 @@ func (l *Limits) device(fields []string) {
 	switch {
 	case i >= 0:
 		l.IO[i] = limit
-	case limit != IOLimit{Device: fields[0]}:
+	case limit != system.IOLimit{Device: fields[0]}:
 		l.IO = append(l.IO, limit)
 	}
 }

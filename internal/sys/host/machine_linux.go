@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/sys/linux"
+	"storebench/results/system"
 )
 
 // readMachine reads what is the same for every process.
@@ -42,7 +43,7 @@ func plainly(err error) error {
 
 func (m machine) pressure() (*Pressure, error) {
 	p := &Pressure{}
-	for name, stall := range map[string]*Stall{"cpu": &p.CPU, "memory": &p.Memory, "io": &p.IO} {
+	for name, stall := range map[string]*system.Stall{"cpu": &p.CPU, "memory": &p.Memory, "io": &p.IO} {
 		text, err := os.ReadFile(filepath.Join(m.Proc, "pressure", name))
 		if err != nil {
 			return nil, err
@@ -53,7 +54,7 @@ func (m machine) pressure() (*Pressure, error) {
 }
 
 // parseStall reads the lines "some" and "full", whose shares are percentages.
-func parseStall(text string) (s Stall) {
+func parseStall(text string) (s system.Stall) {
 	var total uint64
 	for line := range strings.Lines(text) {
 		var ten, sixty, long float64
@@ -92,8 +93,8 @@ func (m machine) memory(fs procfs.FS) (*Memory, error) {
 }
 
 // clock asks the kernel, which answers for the whole machine also in a container.
-func (m machine) clock() *Clock {
-	c := &Clock{Source: linux.Text(filepath.Join(m.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
+func (m machine) clock() *system.Clock {
+	c := &system.Clock{Source: linux.Text(filepath.Join(m.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
 	var state unix.Timex
 	if _, err := unix.Adjtimex(&state); err == nil {
 		c.Synchronised = new(state.Status&unix.STA_UNSYNC == 0)

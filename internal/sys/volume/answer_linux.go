@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
 
 const (
@@ -19,11 +21,11 @@ const (
 	mostLooked = 5000
 )
 
-// Ask reads a block of the volume past the page cache, writes nothing, and says how long that
+// DirectRead reads a block of the volume past the page cache, writes nothing, and says how long that
 // took. Everything else that is known of a volume may come out of memory while its disk is
 // dead. It reads a file below Path, or one elsewhere on the volume, or, if it may, the device.
 // An error is the volume's; ErrNotSupported says that there is no such way.
-func (f Facts) Ask() (time.Duration, error) {
+func DirectRead(f system.Volume) (time.Duration, error) {
 	buffer, err := unix.Mmap(-1, 0, directRead, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return 0, fmt.Errorf("make room for a block: %w", err)

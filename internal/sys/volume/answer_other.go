@@ -5,9 +5,11 @@ package volume
 import (
 	"fmt"
 	"time"
+
+	"storebench/results/system"
 )
 
-// Ask is not known here.
-func (f Facts) Ask() (time.Duration, error) {
+// DirectRead is not known here.
+func DirectRead(f system.Volume) (time.Duration, error) {
 	return 0, fmt.Errorf("read past the page cache: %w", ErrNotSupported)
 }

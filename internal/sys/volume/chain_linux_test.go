@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"storebench/results/system"
 )
 
 // plantDevice makes a device of a kernel: its directory below /sys/devices, and the links
@@ -51,25 +53,25 @@ func TestChain(t *testing.T) {
 	k.plantDevice(t, "8:0", "platform/host3/session1/target3:0:0/3:0:0:0/block/sda", "device/vendor", "IBM", "device/model", "2145", "queue/rotational", "1")
 
 	g := descent{nil, k}.diskGround(k.describe(deviceNumber{252, 1}), 0)
-	disk := Device{
+	disk := system.Device{
 		Name: "nvme0n1p2", Disk: "nvme0n1", Number: "259:2", Kind: "NVMe", Model: "Amazon Elastic Block Store", Rotational: new(false), FUA: new(true),
 		WriteCache: "write back", Scheduler: "none", QueueDepth: 127, LogicalBlock: 512, PhysicalBlock: 4096,
 	}
-	want := []Device{
+	want := []system.Device{
 		{Name: "dm-1", Disk: "dm-1", Number: "252:1", Kind: "LVM volume"},
 		{Name: "dm-0", Disk: "dm-0", Number: "252:0", Kind: "dm-crypt"},
 		{Name: "md0", Disk: "md0", Number: "9:0", Kind: "software RAID (raid1)", MissingDisks: 1, Syncing: "recover"},
 		disk,
 		{Name: "sda", Disk: "sda", Number: "8:0", Kind: "iSCSI disk", Model: "IBM 2145", Rotational: new(true)},
 	}
-	got := []Device{g.device}
+	got := []system.Device{g.device}
 	for _, l := range g.below {
 		got = append(got, *l.Details)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	names := Facts{Device: g.device, Below: g.below}.Devices()
+	names := system.Volume{Device: g.device, Below: g.below}.Devices()
 	if want := "dm-1 dm-0 md0 nvme0n1p2 nvme0n1 sda"; strings.Join(names, " ") != want {
 		t.Errorf("devices %v, want %s", names, want)
 	}
@@ -121,10 +123,10 @@ func TestThinPool(t *testing.T) {
 		plantDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
 		number, _ := k.numberOf(tt.disk)
 		g := descent{nil, k}.diskGround(k.describe(number), 0)
-		f := Facts{Below: g.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
-		f.addPools(g.pools)
+		f := system.Volume{Below: g.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
+		addPools(&f, g.pools)
 		notes := strings.Join(f.Notes, "")
-		if f.AvailableBytes != tt.want || (f.Pool == ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
+		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
 		}
 	}
@@ -167,7 +169,7 @@ func TestDmsetupThatHangs(t *testing.T) {
 func TestRAMDiskIsNotPersistent(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
 	k.plantDevice(t, "251:0", "virtual/block/zram0")
-	if got := (descent{nil, k}).diskGround(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != NotPersistent {
-		t.Errorf("got %+v, want %s", got, NotPersistent)
+	if got := (descent{nil, k}).diskGround(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != system.NotPersistent {
+		t.Errorf("got %+v, want %s", got, system.NotPersistent)
 	}
 }

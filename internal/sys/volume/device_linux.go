@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"storebench/internal/sys/linux"
+	"storebench/results/system"
 )
 
 // deviceNumber is a block device's major and minor number.
@@ -23,8 +24,8 @@ var thisKernel = kernel{"/proc", "/sys"}
 
 // describe reads what the kernel tells of a block device. In a container parts
 // of it may be hidden; they stay empty.
-func (k kernel) describe(n deviceNumber) Device {
-	device := Device{Number: n.String(), Name: k.diskstatsName(n)}
+func (k kernel) describe(n deviceNumber) system.Device {
+	device := system.Device{Number: n.String(), Name: k.diskstatsName(n)}
 	dir, err := filepath.EvalSymlinks(filepath.Join(k.sys, "dev/block", n.String()))
 	if err != nil {
 		device.Disk = device.Name
@@ -39,7 +40,7 @@ func (k kernel) describe(n deviceNumber) Device {
 	}
 	device.Disk = kernelName(dir)
 	device.Kind, device.Model = kindOf(dir), modelOf(dir)
-	device.addQueue(filepath.Join(dir, "queue"))
+	addQueue(&device, filepath.Join(dir, "queue"))
 	device.MissingDisks = readNumber(filepath.Join(dir, "md/degraded"))
 	if action := linux.Text(filepath.Join(dir, "md/sync_action")); action != "idle" {
 		device.Syncing = action
@@ -47,7 +48,7 @@ func (k kernel) describe(n deviceNumber) Device {
 	return device
 }
 
-func (d *Device) addQueue(dir string) {
+func addQueue(d *system.Device, dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))
 	d.WriteCache = linux.Text(filepath.Join(dir, "write_cache"))

@@ -7,28 +7,30 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
 
 // Inspect finds out what is known of the volume that dir lies on. It writes
 // nothing. What cannot be seen, for example from inside a container, is left
 // empty and told in Notes; an error means that dir itself cannot be read.
-func Inspect(dir string) (Facts, error) {
+func Inspect(dir string) (system.Volume, error) {
 	path, mounts, err := locate(dir)
 	if path == "" {
-		return Facts{}, err
+		return system.Volume{}, err
 	}
-	facts := Facts{
+	facts := system.Volume{
 		Path:        path,
-		Persistence: Persistence{PersistenceUnknown, "the file system below could not be found out"},
+		Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the file system below could not be found out"},
 	}
-	if err := facts.addSpace(path); err != nil {
-		return Facts{}, err
+	if err := addSpace(&facts, path); err != nil {
+		return system.Volume{}, err
 	}
 	if err != nil {
 		facts.Notes = append(facts.Notes, err.Error())
 		return facts, nil
 	}
-	facts.addMount(mounts)
+	addMount(&facts, mounts)
 	return facts, nil
 }
 
@@ -47,19 +49,19 @@ func locate(dir string) (path string, mounts mountTable, err error) {
 
 // Glance tells what the mount table has of dir, by its name alone: it makes no system call
 // on the volume, so that a dead one cannot hold it back. A link in the name leads it astray.
-func Glance(dir string) (Facts, error) {
+func Glance(dir string) (system.Volume, error) {
 	path := filepath.Clean(dir)
 	if !filepath.IsAbs(path) {
 		here, err := os.Readlink("/proc/self/cwd") // os.Getwd asks the directory itself
 		if err != nil {
-			return Facts{}, fmt.Errorf("make %s absolute: %w", dir, err)
+			return system.Volume{}, fmt.Errorf("make %s absolute: %w", dir, err)
 		}
 		path = filepath.Join(here, path)
 	}
 	process, inner := seenBy(path)
 	mounts, err := readMounts(process)
 	if err != nil {
-		return Facts{}, err
+		return system.Volume{}, err
 	}
 	var on *mountinfo.Info
 	for _, m := range mounts {
@@ -68,10 +70,10 @@ func Glance(dir string) (Facts, error) {
 		}
 	}
 	if on == nil {
-		return Facts{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
+		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}
-	f := Facts{Path: path, Persistence: Persistence{PersistenceUnknown, "the volume was not asked"}}
-	f.setMount(on)
+	f := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the volume was not asked"}}
+	setMount(&f, on)
 	if on.Major != 0 {
 		f.Device = thisKernel.describe(deviceNumber{uint32(on.Major), uint32(on.Minor)})
 		f.Device.Source = localSource(on)
@@ -79,7 +81,7 @@ func Glance(dir string) (Facts, error) {
 	return f, nil
 }
 
-func (f *Facts) setMount(m *mountinfo.Info) {
+func setMount(f *system.Volume, m *mountinfo.Info) {
 	f.MountPoint = m.Mountpoint
 	f.FileSystem = m.FSType
 	f.Number = numberOf(m)
@@ -91,7 +93,7 @@ func numberOf(m *mountinfo.Info) string {
 	return deviceNumber{uint32(m.Major), uint32(m.Minor)}.String()
 }
 
-func (f *Facts) addSpace(path string) error {
+func addSpace(f *system.Volume, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return fmt.Errorf("ask %s for its free space: %w", path, err)
@@ -107,17 +109,17 @@ func (f *Facts) addSpace(path string) error {
 	return nil
 }
 
-func (f *Facts) addMount(mounts mountTable) {
+func addMount(f *system.Volume, mounts mountTable) {
 	m, err := mounts.of(f.Path)
 	if err != nil {
 		f.Notes = append(f.Notes, err.Error())
 		return
 	}
-	f.setMount(m)
+	setMount(f, m)
 	ground := descent{mounts, thisKernel}.ground(m, 0)
 	f.Device = ground.device
 	f.Below = ground.below
 	f.Persistence = ground.persistence
 	f.Notes = append(f.Notes, ground.notes...)
-	f.addPools(append(ground.pools, quotaPools(f.Path, f.Device)...))
+	addPools(f, append(ground.pools, quotaPools(f.Path, f.Device)...))
 }

@@ -13,9 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
 
-func inspect(t *testing.T, dir string) Facts {
+func inspect(t *testing.T, dir string) system.Volume {
 	t.Helper()
 	facts, err := Inspect(dir)
 	if err != nil {
@@ -163,7 +165,7 @@ func TestInodesThatAreNotTold(t *testing.T) {
 // the rest of the path is not the same directory as here.
 func TestThroughAProcess(t *testing.T) {
 	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
-	for name, look := range map[string]func(string) (Facts, error){"Glance": Glance, "Inspect": Inspect} {
+	for name, look := range map[string]func(string) (system.Volume, error){"Glance": Glance, "Inspect": Inspect} {
 		if f, err := look(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
 			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
 		}
@@ -178,12 +180,12 @@ func TestQuotaGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var got []Free
+	var got []system.Free
 	for _, pool := range qgroupPools(group) {
 		free, _ := pool()
 		got = append(got, free)
 	}
-	if diff := cmp.Diff([]Free{{Bytes: 1200, Size: 2000, Pool: QuotaPool}, {Bytes: math.MaxInt64}}, got); diff != "" {
+	if diff := cmp.Diff([]system.Free{{Bytes: 1200, Size: 2000, Pool: system.QuotaPool}, {Bytes: math.MaxInt64}}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -4,12 +4,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
+
+var loopDevice = regexp.MustCompile(`^loop\d+$`)
 
 // maxLayers bounds how far down an overlay, loop device or device mapper is
 // followed; deeper stacks are not built on purpose.
@@ -17,15 +22,15 @@ const maxLayers = 8
 
 // ground is what a mount stands on.
 type ground struct {
-	device      Device
-	below       []Layer
-	persistence Persistence
+	device      system.Device
+	below       []system.Layer
+	persistence system.Persistence
 	notes       []string
 	pools       []pool
 }
 
 func unknownGround(note string) ground {
-	return ground{persistence: Persistence{PersistenceUnknown, note}, notes: []string{note}}
+	return ground{persistence: system.Persistence{State: system.PersistenceUnknown, How: note}, notes: []string{note}}
 }
 
 // diskTypes are file systems that are known to flush the device at an fsync.
@@ -43,8 +48,8 @@ func (t descent) ground(m *mountinfo.Info, depth int) ground {
 	if depth > maxLayers {
 		return unknownGround("too many layers below the file system to follow")
 	}
-	if slices.Contains(memoryTypes, m.FSType) {
-		return ground{persistence: Persistence{NotPersistent, m.FSType + " lives in memory alone"}}
+	if (system.Volume{FileSystem: m.FSType}).InMemory() {
+		return ground{persistence: system.Persistence{State: system.NotPersistent, How: m.FSType + " lives in memory alone"}}
 	}
 	var g ground
 	if m.FSType == "overlay" {
@@ -54,7 +59,7 @@ func (t descent) ground(m *mountinfo.Info, depth int) ground {
 	}
 	if option := noBarrier(m.FSType, listedOptions(m.Options, m.VFSOptions)); option != "" {
 		how := fmt.Sprintf("%s is mounted with %s: an fsync does not wait for the disk", m.FSType, option)
-		g.persistence = Persistence{NotPersistent, how}
+		g.persistence = system.Persistence{State: system.NotPersistent, How: how}
 	}
 	return g
 }
@@ -71,9 +76,9 @@ func (t descent) overlayGround(m *mountinfo.Info, depth int) ground {
 		return unknownGround("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
 	}
 	g := t.ground(under, depth+1)
-	layer := Layer{Via: "overlay upper directory", FileSystem: under.FSType, Number: numberOf(under)}
-	layer.setDevice(g.device)
-	g.below = append([]Layer{layer}, g.below...)
+	layer := system.Layer{Via: "overlay upper directory", FileSystem: under.FSType, Number: numberOf(under)}
+	setDevice(&layer, g.device)
+	g.below = append([]system.Layer{layer}, g.below...)
 	g.persistence.How = "the overlay's upper directory: " + g.persistence.How
 	return g
 }
@@ -87,9 +92,9 @@ func (t descent) deviceGround(m *mountinfo.Info, depth int) ground {
 	device := t.describe(number)
 	device.Source = localSource(m)
 	g := t.diskGround(device, depth)
-	if g.persistence.State == PersistenceAssumed && !slices.Contains(diskTypes, m.FSType) {
+	if g.persistence.State == system.PersistenceAssumed && !slices.Contains(diskTypes, m.FSType) {
 		how := fmt.Sprintf("whether %s waits for the disk at an fsync is not known here", m.FSType)
-		g.persistence = Persistence{PersistenceUnknown, how}
+		g.persistence = system.Persistence{State: system.PersistenceUnknown, How: how}
 	}
 	return g
 }
@@ -120,25 +125,23 @@ func localSource(m *mountinfo.Info) string {
 }
 
 // diskGround judges a block device, and what it stands on in its turn.
-func (t descent) diskGround(device Device, depth int) ground {
+func (t descent) diskGround(device system.Device, depth int) ground {
 	g := ground{device: device}
-	for _, driver := range memoryDisks {
-		if numbered(device.Disk, driver) {
-			g.persistence = Persistence{NotPersistent, device.Disk + " is a disk in memory"}
-			return g
-		}
+	if (system.Volume{Device: device}).InMemory() {
+		g.persistence = system.Persistence{State: system.NotPersistent, How: device.Disk + " is a disk in memory"}
+		return g
 	}
 	if device.Name == "" {
 		note := "the device below is not shown in /proc/diskstats or /sys"
-		g.persistence, g.notes = Persistence{PersistenceUnknown, note}, []string{note}
+		g.persistence, g.notes = system.Persistence{State: system.PersistenceUnknown, How: note}, []string{note}
 		return g
 	}
 	how := fmt.Sprintf("nothing known turns flushing of %s off; only a power cut can show that it keeps what it acknowledged", device.Name)
-	g.persistence = Persistence{PersistenceAssumed, how}
-	if device.Kind == ThinPool {
+	g.persistence = system.Persistence{State: system.PersistenceAssumed, How: how}
+	if device.Kind == system.ThinPool {
 		g.pools = []pool{thinPool(t.sysName(device.Disk))}
 	}
-	if numbered(device.Disk, "loop") {
+	if loopDevice.MatchString(device.Disk) {
 		t.addLoopFile(&g, depth)
 	}
 	t.addSlaves(&g, depth)
@@ -155,13 +158,13 @@ func (t descent) addLoopFile(g *ground, depth int) {
 	}
 	if err != nil {
 		note := fmt.Sprintf("the file behind %s cannot be seen from here", g.device.Disk)
-		g.persistence = g.persistence.worse(Persistence{PersistenceUnknown, note})
+		g.persistence = worse(g.persistence, system.Persistence{State: system.PersistenceUnknown, How: note})
 		g.notes = append(g.notes, note)
 		return
 	}
 	g.pools = append(g.pools, loopPool(file))
 	next := t.ground(under, depth+1)
-	g.addBelow(Layer{Via: "loop file of " + g.device.Disk, FileSystem: under.FSType, Number: numberOf(under)}, next)
+	g.addBelow(system.Layer{Via: "loop file of " + g.device.Disk, FileSystem: under.FSType, Number: numberOf(under)}, next)
 }
 
 // addSlaves goes on with the devices that a mapped device or a software RAID is
@@ -177,22 +180,22 @@ func (t descent) addSlaves(g *ground, depth int) {
 			continue
 		}
 		next := t.diskGround(t.describe(number), depth+1)
-		g.addBelow(Layer{Via: "part of " + g.device.Disk}, next)
+		g.addBelow(system.Layer{Via: "part of " + g.device.Disk}, next)
 	}
 }
 
-func (g *ground) addBelow(layer Layer, next ground) {
-	layer.setDevice(next.device)
+func (g *ground) addBelow(layer system.Layer, next ground) {
+	setDevice(&layer, next.device)
 	g.below = append(append(g.below, layer), next.below...)
 	g.notes = append(g.notes, next.notes...)
 	g.pools = append(g.pools, next.pools...)
 	next.persistence.How = layer.Via + ": " + next.persistence.How
-	g.persistence = g.persistence.worse(next.persistence)
+	g.persistence = worse(g.persistence, next.persistence)
 }
 
 // setDevice leaves a device out of which nothing is known.
-func (l *Layer) setDevice(d Device) {
-	if d != (Device{}) {
+func setDevice(l *system.Layer, d system.Device) {
+	if d != (system.Device{}) {
 		l.Device, l.Details = d.Name, &d
 	}
 }

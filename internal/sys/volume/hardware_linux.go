@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"storebench/internal/sys/linux"
+	"storebench/results/system"
 )
 
 // mapped are kinds of device mapper by the beginning of their UUID, which whoever made
@@ -43,7 +44,7 @@ func kindOf(dir string) string {
 	if uuid, err := os.ReadFile(filepath.Join(dir, "dm/uuid")); err == nil {
 		maker, _, _ := strings.Cut(string(uuid), "-")
 		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") {
-			return ThinPool
+			return system.ThinPool
 		}
 		return cmp.Or(mapped[maker], "device mapper")
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"storebench/results/system"
 )
 
 func identified(t *testing.T, dir string) Identity {
@@ -47,14 +49,14 @@ func TestUnknownIdentity(t *testing.T) {
 func TestInMemory(t *testing.T) {
 	tests := []struct {
 		name  string
-		facts Facts
+		facts system.Volume
 		want  bool
 	}{
-		{"tmpfs", Facts{FileSystem: "tmpfs"}, true},
-		{"a disk", Facts{FileSystem: "ext4", Device: Device{Disk: "sda"}}, false},
-		{"a disk in memory", Facts{FileSystem: "ext4", Device: Device{Disk: "zram0"}}, true},
-		{"a disk with such a name", Facts{FileSystem: "ext4", Device: Device{Disk: "ramjet"}}, false},
-		{"nothing is known", Facts{}, false},
+		{"tmpfs", system.Volume{FileSystem: "tmpfs"}, true},
+		{"a disk", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "sda"}}, false},
+		{"a disk in memory", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "zram0"}}, true},
+		{"a disk with such a name", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "ramjet"}}, false},
+		{"nothing is known", system.Volume{}, false},
 	}
 	for _, test := range tests {
 		if got := test.facts.InMemory(); got != test.want {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
 
 func TestInspectExt4OnLoop(t *testing.T) {
@@ -41,7 +43,7 @@ func TestInspectExt4OnLoop(t *testing.T) {
 	}
 }
 
-func checkLoopDevice(t *testing.T, facts Facts) {
+func checkLoopDevice(t *testing.T, facts system.Volume) {
 	t.Helper()
 	d := facts.Device
 	if !strings.HasPrefix(d.Name, "loop") || d.Disk != d.Name || d.Source != "/dev/"+d.Name {
@@ -65,7 +67,7 @@ func TestSparseLoopFile(t *testing.T) {
 	image := ext4Image(t, ground)
 	dir := mountAt(t, t.TempDir(), "-o", "loop", image)
 	dirs := []string{dir, mountOverlay(t, dir, "")}
-	gauges := []func() (Free, error){Gauge(dirs[0]), Gauge(dirs[1])}
+	gauges := []func() (system.Free, error){Gauge(dirs[0]), Gauge(dirs[1])}
 	require := func(when, pool string, least, most int64) {
 		t.Helper()
 		for i, room := range gauges {
@@ -78,7 +80,7 @@ func TestSparseLoopFile(t *testing.T) {
 	require("with room for all holes", "", 8<<20, 16<<20)
 	neighbour := filepath.Join(ground, "neighbour")
 	command(t, "fallocate", "-l", "57M", neighbour)
-	require("beside a neighbour that has grown", LoopPool, 1<<20, 7<<20)
+	require("beside a neighbour that has grown", system.LoopPool, 1<<20, 7<<20)
 	command(t, "truncate", "-s", "45M", neighbour)
 	command(t, "fallocate", "-l", "16M", image)
 	require("without holes", "", 8<<20, 16<<20)
@@ -118,9 +120,9 @@ func TestPersistence(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := inspect(t, test.mount(t)).Persistence
-			want := PersistenceAssumed
+			want := system.PersistenceAssumed
 			if test.not {
-				want = NotPersistent
+				want = system.NotPersistent
 			}
 			if got.State != want || !strings.Contains(got.How, test.how) || got.How == "" {
 				t.Errorf("got %+v, want %s because of %q", got, want, test.how)

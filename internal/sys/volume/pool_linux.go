@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/sys/linux"
+	"storebench/results/system"
 )
 
 // poolsBelow are those from which the volume of dir takes its blocks, as far as they can be seen.
@@ -34,7 +35,7 @@ func poolsBelow(dir string) []pool {
 // quotaPools has the quota group of the btrfs subvolume of dir, which statfs does not tell of; nothing where there is none.
 // Linux shows it from 5.9 on, but not which higher groups it is a member of. What is used is that of the last commit.
 // What is reserved since (rsv_*) does not count: it grows with each write, also of files that are gone, and is taken back at the limit.
-func quotaPools(dir string, device Device) []pool {
+func quotaPools(dir string, device system.Device) []pool {
 	const subvolumeAt = 8 // root_objectid of struct btrfs_fid, in fs/btrfs/export.h
 	found, _ := filepath.Glob(filepath.Join(thisKernel.sys, "fs/btrfs/*/devices", device.Name))
 	if device.Name == "" || len(found) == 0 {
@@ -54,12 +55,12 @@ func qgroupPools(group string) []pool {
 		return bytes
 	}
 	limitOn := func(used string) pool {
-		return func() (Free, bool) {
+		return func() (system.Free, bool) {
 			limit := figure("max_" + used)
 			if limit <= 0 || limit == math.MaxInt64 {
-				return Free{Bytes: math.MaxInt64}, true
+				return system.Free{Bytes: math.MaxInt64}, true
 			}
-			return Free{Bytes: max(0, limit-figure(used)), Size: limit, Pool: QuotaPool}, true
+			return system.Free{Bytes: max(0, limit-figure(used)), Size: limit, Pool: system.QuotaPool}, true
 		}
 	}
 	return []pool{limitOn("referenced"), limitOn("exclusive")}
@@ -68,16 +69,16 @@ func qgroupPools(group string) []pool {
 // loopPool is the file system that holds the file of a loop device. It sets no bound while it has twice
 // the room that the file's holes can take, or tells no size.
 func loopPool(file string) pool {
-	return func() (Free, bool) {
+	return func() (system.Free, bool) {
 		var st unix.Stat_t
 		room, err := ownSpace(file)
 		if err != nil || unix.Stat(file, &st) != nil {
-			return Free{}, false
+			return system.Free{}, false
 		}
 		if holes := st.Size - 512*st.Blocks; holes <= room.Bytes/2 || room.Size == 0 {
 			room.Bytes = math.MaxInt64
 		}
-		room.Pool = LoopPool
+		room.Pool = system.LoopPool
 		return room, true
 	}
 }
@@ -123,20 +124,20 @@ func statusOf(name string) string {
 
 // thinPool is the one with a directory in /sys. Only root is told its room.
 func thinPool(dir string) pool {
-	return func() (Free, bool) {
+	return func() (system.Free, bool) {
 		// The kernel's Documentation/admin-guide/device-mapper/thin-provisioning.rst has the fields.
 		var sectors, used, blocks, other uint64
 		status := statusOf(linux.Text(filepath.Join(dir, "dm/name")))
 		if _, err := fmt.Sscanf(status, "0 %d thin-pool %d %d/%d %d/%d", &sectors, &other, &other, &other, &used, &blocks); err != nil || blocks == 0 {
-			return Free{}, false
+			return system.Free{}, false
 		}
-		return Free{Bytes: times(blocks-min(used, blocks), sectors/blocks*512), Size: times(sectors, 512), Pool: ThinPool}, true
+		return system.Free{Bytes: times(blocks-min(used, blocks), sectors/blocks*512), Size: times(sectors, 512), Pool: system.ThinPool}, true
 	}
 }
 
 // addPools lets the room of pools count where it is less than the file system's.
-func (f *Facts) addPools(pools []pool) {
-	room, known := f.Room().within(pools)
+func addPools(f *system.Volume, pools []pool) {
+	room, known := withinPools(f.Room(), pools)
 	if room.Pool != "" {
 		f.SizeBytes, f.FreeBytes, f.AvailableBytes, f.Pool = room.Size, room.Bytes, room.Bytes, room.Pool
 	}

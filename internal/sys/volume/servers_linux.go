@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"storebench/results/system"
 )
 
 // threadsOf are parts of the names of a file system's own kernel threads that name no
@@ -19,8 +21,8 @@ var threadsOf = map[string][]string{
 // serve it by FUSE, and parts of the names of the kernel's threads for its devices and file
 // systems. Those of another PID namespace are not seen. It makes no system call on the
 // volume.
-func (f Facts) Servers() (processes []int, threads []string) {
-	layers := append([]Layer{{FileSystem: f.FileSystem, Number: f.Number, Details: &f.Device}}, f.Below...)
+func Servers(f system.Volume) (processes []int, threads []string) {
+	layers := append([]system.Layer{{FileSystem: f.FileSystem, Number: f.Number, Details: &f.Device}}, f.Below...)
 	var connections []string
 	for _, l := range layers {
 		threads = append(threads, threadsOf[l.FileSystem]...)

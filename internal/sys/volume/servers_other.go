@@ -2,5 +2,7 @@
 
 package volume
 
+import "storebench/results/system"
+
 // Servers finds nobody: only Linux shows who serves a volume.
-func (f Facts) Servers() (processes []int, threads []string) { return nil, nil }
+func Servers(f system.Volume) (processes []int, threads []string) { return nil, nil }

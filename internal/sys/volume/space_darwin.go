@@ -20,7 +20,7 @@ func ownSpace(dir string) (Free, error) {
 	}, nil
 }
 
-func (f *Facts) addSpace(path string) error {
+func addSpace(f *Facts, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return fmt.Errorf("ask %s for its free space: %w", path, err)

@@ -12,7 +12,7 @@ func ownSpace(dir string) (Free, error) {
 	return Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
 }
 
-func (f *Facts) addSpace(string) error {
+func addSpace(*Facts, string) error {
 	f.Notes = append(f.Notes, "free space is not looked at on "+runtime.GOOS)
 	return nil
 }

@@ -4,16 +4,18 @@ import (
 	"fmt"
 
 	"golang.org/x/sys/windows"
+
+	"storebench/results/system"
 )
 
 // ownSpace is the room that the file system of dir tells. NTFS has no fixed
 // number of files, so Inodes is unknown.
-func ownSpace(dir string) (Free, error) {
+func ownSpace(dir string) (system.Free, error) {
 	available, total, _, err := diskSpace(dir)
-	return Free{Bytes: times(available, 1), Size: times(total, 1)}, err
+	return system.Free{Bytes: times(available, 1), Size: times(total, 1)}, err
 }
 
-func (f *Facts) addSpace(path string) error {
+func addSpace(f *system.Volume, path string) error {
 	available, total, free, err := diskSpace(path)
 	f.AvailableBytes = times(available, 1)
 	f.SizeBytes = times(total, 1)

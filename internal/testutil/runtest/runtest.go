@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/sys/volume"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 const ms = time.Millisecond
@@ -34,7 +34,7 @@ func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1",
 		Started: Started, Ended: Started.Add(time.Minute), Budget: 60,
-		Volume: volume.Facts{Path: "/data", FileSystem: "ext4", Persistence: volume.Persistence{State: volume.PersistenceAssumed}},
+		Volume: system.Volume{Path: "/data", FileSystem: "ext4", Persistence: system.Persistence{State: system.PersistenceAssumed}},
 		Profile: profiles.Profile{Name: "test", Steps: []profiles.Step{
 			{Name: "disk", Probe: "disk"},
 		}},

@@ -1,4 +1,7 @@
-package natsfs
+// Package config reads the storage settings of a nats.conf. It uses nats-server's own lexer, but
+// tolerates unset variables and missing includes where they do not affect those settings, and its
+// errors never quote the file, which may contain secrets.
+package config
 
 import (
 	"cmp"
@@ -15,6 +18,8 @@ import (
 	"unicode"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"storebench/internal/nats/natsfs"
 )
 
 // Config is what a nats.conf says about the disk.
@@ -39,7 +44,7 @@ type Config struct {
 	Host, BasePath string
 	// Cipher is the one in force: a cipher without a key encrypts nothing, and a
 	// key without a cipher means chacha.
-	Cipher Cipher
+	Cipher natsfs.Cipher
 	// Assumed says what Cipher was taken for, and why, where it hangs on a variable that is not
 	// set here.
 	Assumed []string
@@ -47,7 +52,7 @@ type Config struct {
 	Notes []string
 }
 
-// ReadConfig reads a nats-server configuration file as nats-server does: included files,
+// Read reads a nats-server configuration file as nats-server does: included files,
 // variables and the environment work as there. Only what stands in Config is looked at, so
 // that certificates and the like need not be here. A variable that is not set, or an included
 // file that cannot be read, is an error where a value of Config hangs on it, and else a note.
@@ -57,12 +62,12 @@ type Config struct {
 // No error and no note holds a value of the file, nor the name of a variable or
 // of a file that could not be read: any of them may be a secret. They name the
 // file, the line and the position instead.
-func ReadConfig(path string) (Config, error) {
+func Read(path string) (Config, error) {
 	return namedByUser.Read(path)
 }
 
-// ConfigSource is where a configuration comes from.
-type ConfigSource struct {
+// Source is where a configuration comes from.
+type Source struct {
 	// Variable is one of the environment, such as that of the nats-server whose file it is.
 	Variable func(name string) (value string, set bool)
 	// Open opens the file and all that it includes, and refuses what is no regular file.
@@ -72,9 +77,9 @@ type ConfigSource struct {
 	Files map[string]string
 }
 
-// Read is ReadConfig from there.
-func (s ConfigSource) Read(path string) (Config, error) {
-	tree := configTree{ConfigSource: s}
+// Read is Read from there.
+func (s Source) Read(path string) (Config, error) {
+	tree := syntaxTree{Source: s}
 	whole, err := tree.file(path)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
 		return Config{}, fmt.Errorf("%s: %w", path, unreadable)
@@ -82,7 +87,7 @@ func (s ConfigSource) Read(path string) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	var r configReader
+	var r reader
 	err = r.readTop(whole)
 	cipher, cipherErr := r.cipherInForce()
 	r.cfg.Cipher = cipher
@@ -90,26 +95,26 @@ func (s ConfigSource) Read(path string) (Config, error) {
 	return r.cfg, cmp.Or(err, cipherErr)
 }
 
-// configReader gathers the values while the keys are walked.
-type configReader struct {
+// reader gathers the values while the keys are walked.
+type reader struct {
 	cfg        Config
 	jetStream  string // the position of the setting that turns it on or off
 	encryption encryption
 	assumed    []hole // what they hide is taken for something, and a note says so
 }
 
-func (r *configReader) note(format string, args ...any) {
+func (r *reader) note(format string, args ...any) {
 	r.cfg.Notes = append(r.cfg.Notes, fmt.Sprintf(format, args...))
 }
 
 // assume notes what the value of a setting is taken for that is not known here.
-func (r *configReader) assume(s setting, h hole, what string) {
+func (r *reader) assume(s setting, h hole, what string) {
 	r.assumed = append(r.assumed, h)
 	r.cfg.Assumed = append(r.cfg.Assumed, fmt.Sprintf("%s: %s is %s: %s", s.position, s.key, h.reason, what))
 }
 
 // noteHoles says what could not be read and did not matter.
-func (r *configReader) noteHoles(holes []hole) {
+func (r *reader) noteHoles(holes []hole) {
 	byReason := map[string][]string{}
 	var reasons []string
 	for _, h := range holes {
@@ -161,7 +166,7 @@ func (s setting) bool() (bool, error) {
 // byteOrderMark begins a file that some editors of Windows write.
 const byteOrderMark = "\ufeff"
 
-func (r *configReader) readTop(whole *block) error {
+func (r *reader) readTop(whole *block) error {
 	var failed error // the first one; what comes after it is read as well
 	for _, s := range whole.sorted() {
 		var err error
@@ -227,7 +232,7 @@ func monitorAddress(s setting) string {
 }
 
 // noteKey warns of keys beside JetStream's that are not what somebody meant by them.
-func (r *configReader) noteKey(s setting) {
+func (r *reader) noteKey(s setting) {
 	switch {
 	case strings.HasPrefix(s.key, byteOrderMark):
 		r.note("%s: the file begins with a byte-order mark, which nats-server takes for a part of the first key: save it without", s.position)
@@ -236,7 +241,7 @@ func (r *configReader) noteKey(s setting) {
 	}
 }
 
-func (r *configReader) readStoreDir(s setting) error {
+func (r *reader) readStoreDir(s setting) error {
 	if r.cfg.StoreDir != "" {
 		return fmt.Errorf("%s: %s is set twice; nats-server refuses that", s.position, s.key)
 	}
@@ -248,7 +253,7 @@ func (r *configReader) readStoreDir(s setting) error {
 	return err
 }
 
-func (r *configReader) readJetStream(s setting) error {
+func (r *reader) readJetStream(s setting) error {
 	switch v := s.value.(type) {
 	case bool:
 		r.cfg.JetStream = v
@@ -269,7 +274,7 @@ func (r *configReader) readJetStream(s setting) error {
 	return s.wants("true, false, enabled, disabled or a block in braces")
 }
 
-func (r *configReader) readJetStreamBlock(b *block) error {
+func (r *reader) readJetStreamBlock(b *block) error {
 	var failed error
 	if len(b.holes) > 0 {
 		failed = fmt.Errorf("%s: %s, and it belongs to the jetstream block", b.holes[0].position, b.holes[0].reason)
@@ -289,7 +294,7 @@ var jetStreamKeys = []string{
 	"meta_compact", "meta_compact_size", "meta_compact_sync",
 }
 
-func (r *configReader) readJetStreamKey(s setting) (err error) {
+func (r *reader) readJetStreamKey(s setting) (err error) {
 	switch s.key {
 	case "store", "store_dir", "storedir":
 		return r.readStoreDir(s)
@@ -314,7 +319,7 @@ func (r *configReader) readJetStreamKey(s setting) (err error) {
 }
 
 // noteJetStreamKey warns of keys that nats-server refuses.
-func (r *configReader) noteJetStreamKey(s setting) {
+func (r *reader) noteJetStreamKey(s setting) {
 	switch {
 	case slices.Contains(jetStreamKeys, s.key):
 	case s.key == "sync_always":
@@ -328,7 +333,7 @@ func (r *configReader) noteJetStreamKey(s setting) {
 
 // readSync follows nats-server: a string is "always" or a duration, a number is
 // seconds.
-func (r *configReader) readSync(s setting) error {
+func (r *reader) readSync(s setting) error {
 	const wanted = `"always" or a positive duration such as "2m", in quotes`
 	switch v := s.value.(type) {
 	case string:
@@ -352,10 +357,10 @@ func (r *configReader) readSync(s setting) error {
 	return nil
 }
 
-func (r *configReader) readSlots(s setting) error {
+func (r *reader) readSlots(s setting) error {
 	n, ok := s.value.(int64)
-	if !ok || n < MinSlots || n > MaxSlots {
-		return s.wants(fmt.Sprintf("a whole number from %d to %d", MinSlots, MaxSlots))
+	if !ok || n < natsfs.MinSlots || n > natsfs.MaxSlots {
+		return s.wants(fmt.Sprintf("a whole number from %d to %d", natsfs.MinSlots, natsfs.MaxSlots))
 	}
 	r.cfg.Slots = int(n)
 	return nil
@@ -363,7 +368,7 @@ func (r *configReader) readSlots(s setting) error {
 
 // readMaxFile follows nats-server: a number, or one in quotes that ends in K, M, G or T
 // (getStorageSize in its opts.go).
-func (r *configReader) readMaxFile(s setting) error {
+func (r *reader) readMaxFile(s setting) error {
 	switch v := s.value.(type) {
 	case hole: // nothing that is measured hangs on it
 		return nil

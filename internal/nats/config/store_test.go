@@ -1,4 +1,4 @@
-package natsfs
+package config
 
 import (
 	"fmt"

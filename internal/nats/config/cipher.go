@@ -1,6 +1,10 @@
-package natsfs
+package config
 
-import "strings"
+import (
+	"strings"
+
+	"storebench/internal/nats/natsfs"
+)
 
 // encryption is what a nats.conf says about it: the settings that hold a key or name a
 // file with one, and those of the cipher.
@@ -26,12 +30,12 @@ func (e *encryption) readTPM(s setting) error {
 // cipherInForce follows nats-server: a key decides whether it encrypts (jsKeyGen in its
 // jetstream.go), and chacha is the zero value of its cipher. Of a cipher without a key it
 // does not even log a word.
-func (r *configReader) cipherInForce() (Cipher, error) {
+func (r *reader) cipherInForce() (natsfs.Cipher, error) {
 	keyed, err := r.keyed()
 	if err != nil {
 		return "", err
 	}
-	cipher := CipherChaCha
+	cipher := natsfs.CipherChaCha
 	for _, s := range r.encryption.ciphers {
 		h, unknown := s.value.(hole)
 		if !unknown {
@@ -52,11 +56,11 @@ func (r *configReader) cipherInForce() (Cipher, error) {
 	} else if len(ciphers) > 0 {
 		r.note("%s: cipher is set and no key is, %s", ciphers[0].position, nothing)
 	}
-	return CipherNone, nil
+	return natsfs.CipherNone, nil
 }
 
 // keyed says whether there is a key. One that is empty is none.
-func (r *configReader) keyed() (keyed bool, err error) {
+func (r *reader) keyed() (keyed bool, err error) {
 	for _, s := range r.encryption.keys {
 		if h, unknown := s.value.(hole); unknown {
 			r.assume(s, h, "a server does not start without it, so the store is taken as encrypted; --cipher none says otherwise")
@@ -72,16 +76,16 @@ func (r *configReader) keyed() (keyed bool, err error) {
 	return keyed, nil
 }
 
-func (s setting) cipher() (Cipher, error) {
+func (s setting) cipher() (natsfs.Cipher, error) {
 	name, err := s.text()
 	if err != nil {
 		return "", err
 	}
 	switch strings.ToLower(name) {
 	case "chacha", "chachapoly":
-		return CipherChaCha, nil
+		return natsfs.CipherChaCha, nil
 	case "aes":
-		return CipherAES, nil
+		return natsfs.CipherAES, nil
 	}
 	return "", s.wants("chacha or aes")
 }

@@ -1,9 +1,12 @@
-package natsfs
+package config
 
 import (
 	"errors"
 	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/conf"
+
+	"storebench/internal/nats/natsfs"
 )
 
 // write puts files into a new directory and returns the path of nats.conf.
@@ -31,18 +36,18 @@ func TestReadConfig(t *testing.T) {
 		name, text string
 		want       Config
 	}{
-		{"empty", "", Config{Cipher: CipherNone}},
-		{"no jetstream", "port: 4222\n", Config{Cipher: CipherNone}},
-		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: CipherNone}},
-		{"listen and a path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: CipherNone}},
-		{"host", "host: 10.0.0.1", Config{Host: "10.0.0.1", Cipher: CipherNone}},
-		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: CipherNone}},
-		{"monitoring at any port", "http_port: -1", Config{Cipher: CipherNone}},
-		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: CipherNone}},
-		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", Cipher: CipherNone}},
-		{"disabled", "jetstream: Disabled", Config{Cipher: CipherNone}},
-		{"empty block", "jetstream {}", Config{JetStream: true, Cipher: CipherNone}},
-		{"switched off", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", Cipher: CipherNone}},
+		{"empty", "", Config{Cipher: natsfs.CipherNone}},
+		{"no jetstream", "port: 4222\n", Config{Cipher: natsfs.CipherNone}},
+		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: natsfs.CipherNone}},
+		{"listen and a path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: natsfs.CipherNone}},
+		{"host", "host: 10.0.0.1", Config{Host: "10.0.0.1", Cipher: natsfs.CipherNone}},
+		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: natsfs.CipherNone}},
+		{"monitoring at any port", "http_port: -1", Config{Cipher: natsfs.CipherNone}},
+		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", Cipher: natsfs.CipherNone}},
+		{"disabled", "jetstream: Disabled", Config{Cipher: natsfs.CipherNone}},
+		{"empty block", "jetstream {}", Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"switched off", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", Cipher: natsfs.CipherNone}},
 		{"all", `jetstream {
 			store_dir: "/data/nats"
 			sync_interval: "30s"
@@ -50,21 +55,21 @@ func TestReadConfig(t *testing.T) {
 			cipher: aes
 			key: "k"
 			max_file_store: 10GB
-		}`, Config{JetStream: true, StoreDir: "/data/nats", Slots: 16, MaxFileStore: 10 << 30, Cipher: CipherAES}},
+		}`, Config{JetStream: true, StoreDir: "/data/nats", Slots: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
 		{"other case and names", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
-			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, Slots: 4, Cipher: CipherNone}},
-		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: CipherChaCha}},
-		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: CipherChaCha}},
-		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: CipherNone}},
-		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, Cipher: CipherNone}},
-		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, Cipher: CipherAES}},
-		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, Cipher: CipherNone}},
-		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, Slots: 32, Cipher: CipherNone}},
-		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", Slots: 8, Cipher: CipherNone}},
+			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, Slots: 4, Cipher: natsfs.CipherNone}},
+		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
+		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
+		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, Cipher: natsfs.CipherAES}},
+		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, Slots: 32, Cipher: natsfs.CipherNone}},
+		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", Slots: 8, Cipher: natsfs.CipherNone}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := ReadConfig(write(t, map[string]string{"nats.conf": tt.text}))
+			got, err := Read(write(t, map[string]string{"nats.conf": tt.text}))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +84,7 @@ func TestReadConfig(t *testing.T) {
 // nats-server takes an unquoted 2m for two million seconds.
 func TestReadConfigNumberOfSeconds(t *testing.T) {
 	for _, text := range []string{"5", "2m"} {
-		got, err := ReadConfig(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
+		got, err := Read(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +100,7 @@ func TestReadConfigIncludes(t *testing.T) {
 		"js.conf":   "# include nats.conf\njetstream {\n  include \"slots.conf\"\n  note: \"include nats.conf\"\n}\n",
 		"auth.conf": "user: a, password: b\n", "slots.conf": "max_concurrent_io: 64\n",
 	})
-	got, err := ReadConfig(path)
+	got, err := Read(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +144,7 @@ func TestReadConfigErrors(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := ReadConfig(write(t, tt.files))
+			_, err := Read(write(t, tt.files))
 			if err == nil {
 				t.Fatal("no error")
 			}
@@ -159,7 +164,7 @@ func TestReadConfigNotes(t *testing.T) {
 	const on = "jetstream { store_dir: /d }\n"
 	t.Setenv("STOREBENCH_TEST_BAD", `"`+secret)
 	t.Setenv("STOREBENCH_TEST_EMPTY", "")
-	plain := Config{JetStream: true, StoreDir: "/d", Cipher: CipherNone}
+	plain := Config{JetStream: true, StoreDir: "/d", Cipher: natsfs.CipherNone}
 	tests := []struct {
 		name  string
 		files map[string]string
@@ -180,19 +185,19 @@ func TestReadConfigNotes(t *testing.T) {
 		{"sync_always beside the block", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "sync_always is no key"},
 		{"another key that is refused", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "does not know the key here, and refuses the jetstream block"},
 		{"every other key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
-		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: CipherNone}, "nats.conf:1:1: this turns JetStream off"},
+		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: natsfs.CipherNone}, "nats.conf:1:1: this turns JetStream off"},
 		{"a second block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
 		{"a byte-order mark", map[string]string{"nats.conf": "\ufeffport: 4222\n" + on}, plain, "byte-order mark"},
 		{"an empty key", map[string]string{"nats.conf": "jetstream { store_dir: /d, key: $STOREBENCH_TEST_EMPTY, cipher: aes }"}, plain, "key is empty, so nats-server encrypts nothing"},
 		{"a cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, cipher: aes }"}, plain, "nats.conf:1:28: cipher is set and no key is, so nats-server encrypts nothing"},
 		{"a TPM's cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, tpm { cipher: aes } }"}, plain, "nats.conf:1:34: cipher is set and no key is"},
-		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: CipherNone}, "below the temporary directory"},
-		{"a template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: CipherNone}, "a template that was not rendered"},
+		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "below the temporary directory"},
+		{"a template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "a template that was not rendered"},
 		{"bcrypt", map[string]string{"nats.conf": on + "password: $2a$11$W2zko751KUvVy59mUTWmpOdWjpEm5qhcCZRd05GjI/sSOT.xtiHyG"}, plain, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := ReadConfig(write(t, tt.files))
+			got, err := Read(write(t, tt.files))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -217,20 +222,20 @@ func TestReadConfigServersVariables(t *testing.T) {
 	const aKey, aCipher = "taken as encrypted", "taken as chacha"
 	for _, tt := range []struct {
 		name, text string
-		want       Cipher
+		want       natsfs.Cipher
 		notes      []string // each in one of its own
 	}{
-		{"key", "key: $" + secret, CipherChaCha, []string{aKey}},
-		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", CipherAES, []string{aKey}},
-		{"key of another variable", "a: $" + secret + ", key: $a", CipherChaCha, []string{aKey, "does not know the key here"}},
-		{"key that cannot be read here", "key: $STOREBENCH_TEST_BAD", CipherChaCha, []string{aKey}},
-		{"key of a TPM", "tpm { keys_file: $" + secret + ", cipher: aes }", CipherAES, []string{aKey}},
-		{"cipher", "key: k, cipher: $" + secret, CipherChaCha, []string{aCipher}},
-		{"all", "key: $" + secret + ", cipher: $" + secret + "2", CipherChaCha, []string{aKey, aCipher}},
-		{"cipher without a key", "cipher: $" + secret, CipherNone, []string{"cipher is set and no key is", "not needed here"}},
+		{"key", "key: $" + secret, natsfs.CipherChaCha, []string{aKey}},
+		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", natsfs.CipherAES, []string{aKey}},
+		{"key of another variable", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{aKey, "does not know the key here"}},
+		{"key that cannot be read here", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{aKey}},
+		{"key of a TPM", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{aKey}},
+		{"cipher", "key: k, cipher: $" + secret, natsfs.CipherChaCha, []string{aCipher}},
+		{"all", "key: $" + secret + ", cipher: $" + secret + "2", natsfs.CipherChaCha, []string{aKey, aCipher}},
+		{"cipher without a key", "cipher: $" + secret, natsfs.CipherNone, []string{"cipher is set and no key is", "not needed here"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := ReadConfig(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, " + tt.text + " }"}))
+			got, err := Read(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, " + tt.text + " }"}))
 			notes := slices.Concat(got.Notes, got.Assumed)
 			if err != nil || got.Cipher != tt.want || len(notes) != len(tt.notes) {
 				t.Fatalf("%+v, %v; want %s and %d notes", got, err, tt.want, len(tt.notes))
@@ -266,7 +271,7 @@ func TestReadConfigNeeded(t *testing.T) {
 		{"a ConfigMap", "apiVersion: v1\nkind: ConfigMap\ndata:\n  nats.conf: |\n    port: 4222\n", "kubectl get configmap NAME"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := ReadConfig(write(t, map[string]string{"nats.conf": tt.text}))
+			_, err := Read(write(t, map[string]string{"nats.conf": tt.text}))
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q in it", err, tt.want)
 			}
@@ -276,7 +281,7 @@ func TestReadConfigNeeded(t *testing.T) {
 
 // TestReadConfigRest: one value that is not known here does not take the others along.
 func TestReadConfigRest(t *testing.T) {
-	got, err := ReadConfig(write(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
+	got, err := Read(write(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
 	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is needed") {
 		t.Errorf("error %v", err)
 	}
@@ -285,16 +290,23 @@ func TestReadConfigRest(t *testing.T) {
 	}
 }
 
-// TestJetStreamKeys holds the keys that are known here against nats-server's source.
+// TestJetStreamKeys compares the known keys with those in nats-server's source.
 func TestJetStreamKeys(t *testing.T) {
-	nats, err := natsSource()
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	opts, err := parser.ParseFile(token.NewFileSet(), filepath.Join(strings.TrimSpace(string(dir)), "server", "opts.go"), nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	known := append(slices.Clone(jetStreamKeys), "store", "store_dir", "storedir", "enable", "enabled", "sync", "sync_interval",
 		"max_concurrent_io", "max_file_store", "max_file", "key", "ek", "encryption_key", "cipher", "tpm")
 	var got []string
-	ast.Inspect(nats.function("server", "parseJetStream"), func(n ast.Node) bool {
+	ast.Inspect(opts, func(n ast.Node) bool {
+		if fn, ok := n.(*ast.FuncDecl); ok {
+			return fn.Name.Name == "parseJetStream"
+		}
 		if clause, ok := n.(*ast.CaseClause); ok {
 			for _, label := range clause.List {
 				if l, ok := label.(*ast.BasicLit); ok {
@@ -317,7 +329,7 @@ func TestJetStreamKeys(t *testing.T) {
 func TestReadConfigNoFile(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{filepath.Join(dir, "none.conf"), dir} {
-		if _, err := ReadConfig(path); err == nil || !strings.Contains(err.Error(), path) {
+		if _, err := Read(path); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -327,7 +339,7 @@ func TestReadConfigNoFile(t *testing.T) {
 func TestConfigSource(t *testing.T) {
 	t.Setenv("STORE", "/ours")
 	path := write(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
-	got, err := ConfigSource{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
+	got, err := Source{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
 	if err == nil || got.StoreDir != "" || got.LogFile != "/log" {
 		t.Errorf("%+v, %v; the store is not known", got, err)
 	}
@@ -347,7 +359,7 @@ func FuzzReadConfig(f *testing.F) {
 		if err := os.WriteFile(path, []byte(before+secret+after), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		cfg, err := ReadConfig(path)
+		cfg, err := Read(path)
 		if err != nil && strings.Contains(err.Error(), secret) {
 			t.Errorf("the error shows a value: %v", err)
 		}
@@ -375,7 +387,7 @@ func FuzzConfigTree(f *testing.F) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		tree := configTree{ConfigSource: ConfigSource{os.LookupEnv, os.Open, maxConfigBytes, nil}}
+		tree := syntaxTree{Source: Source{os.LookupEnv, os.Open, maxConfigBytes, nil}}
 		got, err := tree.file(path)
 		want, natsErr := natsParse(text)
 		switch {

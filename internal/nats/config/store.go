@@ -1,12 +1,11 @@
-package natsfs
+package config
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"storebench/internal/nats/natsfs"
 )
 
 // StoreSettings are what a nats.conf says of how a store is read: its encryption keys, the
@@ -40,36 +39,19 @@ func (s StoreSettings) Config(top, jetStream string) string {
 // Decrypter returns what opens the files beside a stream's blocks with these keys, as a server does: its
 // configuration and its state file without the checksum. key is what stands in the stream's meta.key.
 func (s StoreSettings) Decrypter() (func(account, stream string, key, sealed []byte) ([]byte, error), error) {
-	opts := &server.Options{}
-	if err := opts.ProcessConfigString(s.Config("", "")); err != nil {
-		return nil, errors.New("nats-server does not take the keys of the configuration") // its error may show them
-	}
-	ns, err := server.NewServer(opts)
-	if err != nil {
-		return nil, fmt.Errorf("make nats-server: %w", err)
-	}
-	return func(account, stream string, key, sealed []byte) ([]byte, error) {
-		if len(sealed) < longestNonce {
-			return nil, errors.New("too short to be encrypted")
-		}
-		plain, _, err := serverDecryptMeta(ns, opts.JetStreamCipher, key, sealed, account, stream)
-		return plain, err
-	}, nil
+	return natsfs.Decrypter(s.Config("", ""))
 }
-
-// longestNonce is that of chacha, which stands before what is encrypted.
-const longestNonce = 24
 
 // storeKeys are the settings of the jetstream block that a store is decrypted with, as they
 // stand in parseJetStream of nats-server's opts.go: first the names of the present key.
 var storeKeys = []string{"key", "ek", "encryption_key", "prev_key", "prev_ek", "prev_encryption_key", "cipher"}
 
-// ReadStoreSettings reads them from a nats-server configuration file as ReadConfig does. What
-// ReadConfig may leave open is an error here: a variable that is not set, or a key that only a
+// ReadStoreSettings reads them from a nats-server configuration file as Read does. What
+// Read may leave open is an error here: a variable that is not set, or a key that only a
 // trusted platform module has. Errors hold no value of the file.
 func ReadStoreSettings(path string) (StoreSettings, error) {
 	var s StoreSettings
-	tree := configTree{ConfigSource: namedByUser}
+	tree := syntaxTree{Source: namedByUser}
 	whole, err := tree.file(path)
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)

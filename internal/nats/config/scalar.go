@@ -1,31 +1,33 @@
-package natsfs
+package config
 
 import (
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"storebench/internal/nats/natsfs"
 )
 
 // scalar converts an item as nats-server's parser does.
-func scalar(it confItem) (value any, ok bool) {
+func scalar(it natsfs.Token) (value any, ok bool) {
 	var err error
-	switch it.typ {
-	case itemString:
-		value = it.val
-	case itemBool:
-		switch strings.ToLower(it.val) {
+	switch it.Type {
+	case natsfs.ItemString:
+		value = it.Value
+	case natsfs.ItemBool:
+		switch strings.ToLower(it.Value) {
 		case "true", "yes", "on":
 			value = true
 		default:
 			value = false
 		}
-	case itemInteger:
-		value, err = integer(it.val)
-	case itemFloat:
-		value, err = strconv.ParseFloat(it.val, 64)
-	case itemDatetime:
-		value, err = time.Parse("2006-01-02T15:04:05Z", it.val)
+	case natsfs.ItemInteger:
+		value, err = integer(it.Value)
+	case natsfs.ItemFloat:
+		value, err = strconv.ParseFloat(it.Value, 64)
+	case natsfs.ItemDatetime:
+		value, err = time.Parse("2006-01-02T15:04:05Z", it.Value)
 	default:
 		return nil, false
 	}

@@ -1,4 +1,4 @@
-package natsfs
+package config
 
 import (
 	"errors"
@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/conf"
+
+	"storebench/internal/nats/natsfs"
 )
 
 // block is what stands between two braces, or in a whole file.
@@ -43,11 +45,11 @@ const (
 	maxConfigDepth = 100     // blocks and lists within each other
 )
 
-// configTree reads configuration files by the items of nats-server's lexer, as its parser
+// syntaxTree reads configuration files by the items of nats-server's lexer, as its parser
 // does (conf/parse.go), and goes on where that would stop: where a variable is not set or
 // an included file cannot be read there is a hole. Errors hold positions, and no value.
-type configTree struct {
-	ConfigSource
+type syntaxTree struct {
+	Source
 
 	reading []string // the files under way, the outermost first
 	files   int      // that were included
@@ -57,7 +59,7 @@ type configTree struct {
 }
 
 // file reads a file and all that it includes.
-func (t *configTree) file(path string) (*block, error) {
+func (t *syntaxTree) file(path string) (*block, error) {
 	data, err := t.text(path)
 	if err != nil {
 		return nil, unreadableError{err}
@@ -79,7 +81,7 @@ func (e unreadableError) Error() string { return "read configuration: " + e.reas
 func (e unreadableError) Unwrap() error { return e.reason }
 
 // namedByUser is the source of a configuration that the user names.
-var namedByUser = ConfigSource{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
+var namedByUser = Source{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
 
 // openRegular opens a file that the user names, and no pipe, which may never end.
 func openRegular(path string) (*os.File, error) {
@@ -91,7 +93,7 @@ func openRegular(path string) (*os.File, error) {
 
 // text reads a file, and of one that is longer than it may be a byte more than that; its errors do
 // not name it.
-func (t *configTree) text(path string) (data []byte, err error) {
+func (t *syntaxTree) text(path string) (data []byte, err error) {
 	if text, has := t.Files[path]; has {
 		return []byte(text), nil
 	} else if t.Files != nil {
@@ -117,7 +119,7 @@ type unclosed struct {
 
 // fileReader reads one file.
 type fileReader struct {
-	tree  *configTree
+	tree  *syntaxTree
 	path  string
 	whole *block
 	open  []*unclosed // the innermost last
@@ -125,27 +127,27 @@ type fileReader struct {
 
 func (f *fileReader) top() *unclosed { return f.open[len(f.open)-1] }
 
-func (f *fileReader) position(it confItem) string { return positionOf(f.path, it.line, it.pos) }
+func (f *fileReader) position(it natsfs.Token) string { return positionOf(f.path, it.Line, it.Pos) }
 
 // read walks over the items of a file's text. nats-server's lexer panics on some texts.
 func (f *fileReader) read(text string) (err error) {
-	var it confItem
+	var it natsfs.Token
 	defer func() {
 		if recover() != nil {
 			err = f.invalid(it, text, "")
 		}
 	}()
-	lexer := confLex(text)
+	next := natsfs.Lex(text)
 	for {
-		it = confNextItem(lexer)
-		switch it.typ {
-		case itemEOF:
+		it = next()
+		switch it.Type {
+		case natsfs.ItemEOF:
 			if key := f.top().key; key != nil && key.key != "}" { // JSON ends so
 				return f.invalid(it, text, "a key has no value")
 			}
 			return nil
-		case itemError:
-			return f.invalid(it, text, lexerReason(it.val))
+		case natsfs.ItemError:
+			return f.invalid(it, text, lexerReason(it.Value))
 		}
 		if err := f.item(it); err != nil {
 			return err
@@ -157,8 +159,8 @@ func (f *fileReader) read(text string) (err error) {
 var errConfigInvalid = errors.New("not valid as a nats-server configuration")
 
 // invalid says where a file is not valid, why, and what it may be instead.
-func (f *fileReader) invalid(it confItem, text, reason string) error {
-	parts := []string{positionOf(f.path, max(it.line, 1), it.pos), errConfigInvalid.Error()}
+func (f *fileReader) invalid(it natsfs.Token, text, reason string) error {
+	parts := []string{positionOf(f.path, max(it.Line, 1), it.Pos), errConfigInvalid.Error()}
 	if reason != "" {
 		parts = append(parts, reason)
 	}
@@ -174,29 +176,29 @@ func (e invalidError) Error() string        { return string(e) }
 func (e invalidError) Is(target error) bool { return target == errConfigInvalid }
 
 // item takes one item of the file.
-func (f *fileReader) item(it confItem) error {
+func (f *fileReader) item(it natsfs.Token) error {
 	if len(f.open) > maxConfigDepth {
 		return fmt.Errorf("%s: over %d blocks and lists within each other", f.position(it), maxConfigDepth)
 	}
-	switch it.typ {
-	case itemText, itemCommentStart:
-	case itemKey:
+	switch it.Type {
+	case natsfs.ItemText, natsfs.ItemCommentStart:
+	case natsfs.ItemKey:
 		if f.top().key != nil {
 			return noValue(*f.top().key)
 		}
-		f.top().key = &setting{key: it.val, position: f.position(it)}
-	case itemMapStart:
+		f.top().key = &setting{key: it.Value, position: f.position(it)}
+	case natsfs.ItemMapStart:
 		f.open = append(f.open, &unclosed{block: &block{settings: map[string]setting{}}})
-	case itemArrayStart:
+	case natsfs.ItemArrayStart:
 		f.open = append(f.open, &unclosed{list: []any{}})
-	case itemMapEnd, itemArrayEnd:
+	case natsfs.ItemMapEnd, natsfs.ItemArrayEnd:
 		return f.close(it)
-	case itemInclude:
+	case natsfs.ItemInclude:
 		return f.include(it)
-	case itemVariable:
+	case natsfs.ItemVariable:
 		return f.set(it, f.variable(it))
 	default:
-		if it.typ == itemInteger && unknownUnit.MatchString(it.val) {
+		if it.Type == natsfs.ItemInteger && unknownUnit.MatchString(it.Value) {
 			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", f.position(it))
 		}
 		value, ok := scalar(it)
@@ -209,10 +211,10 @@ func (f *fileReader) item(it confItem) error {
 }
 
 // close ends a block or a list and makes it the value of what it stands in.
-func (f *fileReader) close(it confItem) error {
+func (f *fileReader) close(it natsfs.Token) error {
 	ended := f.top()
 	switch {
-	case len(f.open) == 1 || (ended.block != nil) != (it.typ == itemMapEnd):
+	case len(f.open) == 1 || (ended.block != nil) != (it.Type == natsfs.ItemMapEnd):
 		return f.invalid(it, "", "a brace or bracket too many")
 	case ended.key != nil:
 		return noValue(*ended.key)
@@ -246,7 +248,7 @@ func foreign(text string) string {
 var configMap = regexp.MustCompile(`(?m)^kind:\s*ConfigMap\s*$`)
 
 // set gives a value to the key before it, or adds it to the list.
-func (f *fileReader) set(it confItem, value any) error {
+func (f *fileReader) set(it natsfs.Token, value any) error {
 	at := f.top()
 	switch {
 	case at.block == nil:
@@ -271,10 +273,10 @@ func (b *block) put(s setting) {
 }
 
 // include reads a file into the block in which it is included.
-func (f *fileReader) include(it confItem) error {
+func (f *fileReader) include(it natsfs.Token) error {
 	at := f.position(it)
 	// nats-server joins, so that even an absolute name is below the directory.
-	file := filepath.Join(filepath.Dir(f.path), it.val)
+	file := filepath.Join(filepath.Dir(f.path), it.Value)
 	if slices.Contains(f.tree.reading, file) {
 		return fmt.Errorf("%s: this file includes itself; remove one of the includes", at)
 	}
@@ -287,7 +289,7 @@ func (f *fileReader) include(it confItem) error {
 	included, err := f.tree.file(file)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
 		reason := "the file included here cannot be read: " + unreadable.reason.Error()
-		if filepath.IsAbs(it.val) {
+		if filepath.IsAbs(it.Value) {
 			reason += "; nats-server looks for it below the directory of the file that includes it, even when its name is absolute"
 		}
 		f.top().block.holes = append(f.top().block.holes, f.hole(hole{at, reason}))
@@ -315,23 +317,23 @@ const bcryptPrefix = "2a$"
 
 // variable is the value of a variable: of the nearest block that has a key of that name
 // before this place, else of the environment.
-func (f *fileReader) variable(it confItem) any {
-	if strings.HasPrefix(it.val, bcryptPrefix) {
-		return "$" + it.val
+func (f *fileReader) variable(it natsfs.Token) any {
+	if strings.HasPrefix(it.Value, bcryptPrefix) {
+		return "$" + it.Value
 	}
 	for _, c := range slices.Backward(f.open) {
 		if c.block == nil {
 			continue
 		}
-		if s, found := c.block.settings[it.val]; found {
+		if s, found := c.block.settings[it.Value]; found {
 			return s.value
 		}
 	}
 	reason := "a variable that is not set here"
-	if strings.ContainsAny(it.val, "/{}") {
+	if strings.ContainsAny(it.Value, "/{}") {
 		reason += " (nats-server takes all that follows the $ for its name, slashes and braces too: write the value out, in quotes)"
 	}
-	text, set := f.tree.Variable(it.val)
+	text, set := f.tree.Variable(it.Value)
 	if !set {
 		return f.hole(hole{f.position(it), reason})
 	}

@@ -1,0 +1,102 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Stall is one line pair of /proc/pressure. Shares are from 0 to 1, over the last 10, 60 and
+// 300 seconds; Some is at least one task, Full all of them.
+type Stall struct {
+	Some10  float64 `json:"some_10s"`
+	Some60  float64 `json:"some_60s"`
+	Some300 float64 `json:"some_300s"`
+	Full10  float64 `json:"full_10s"`
+	Full60  float64 `json:"full_60s"`
+	Full300 float64 `json:"full_300s"`
+}
+
+// Limits are the effective limits and throttling counters of a process's cgroup and its visible
+// ancestors. Zero means no limit.
+type Limits struct {
+	Version int `json:"cgroup_version"` // 1 or 2
+	// CPUs is the lowest quota, in processors.
+	CPUs float64 `json:"cpus,omitempty"`
+	// Periods, Throttled and ThrottledSeconds are since the cgroup was made, of the one that
+	// was held back longest: enforcement periods, those in which the quota ran out, and the
+	// time lost in them, of all processors together.
+	Periods          int64   `json:"cpu_periods,omitempty"`
+	Throttled        int64   `json:"cpu_throttled_periods,omitempty"`
+	ThrottledSeconds float64 `json:"cpu_throttled_seconds,omitempty"`
+
+	// Memory is the lowest limit in bytes, MemoryHigh the lowest above which the kernel slows
+	// processes down to take memory back, MemoryUsed what the process's own cgroup takes, with
+	// its page cache.
+	Memory     int64 `json:"memory,omitempty"`
+	MemoryHigh int64 `json:"memory_high,omitempty"`
+	MemoryUsed int64 `json:"memory_used,omitempty"`
+	OOMKills   int64 `json:"oom_kills,omitempty"` // since the cgroup was made
+
+	IO       []IOLimit `json:"io,omitempty"`
+	IOWeight int64     `json:"io_weight,omitempty"`
+	// IOPressure is the cgroup's own, which cgroup v1 does not have.
+	IOPressure *Stall `json:"io_pressure,omitempty"`
+}
+
+// IOLimit is a cgroup's IOPS and bytes-per-second limit on a device. Zero means no limit.
+type IOLimit struct {
+	Device     string `json:"device"` // major:minor of a whole disk
+	Name       string `json:"name,omitempty"`
+	ReadBytes  int64  `json:"read_bytes,omitempty"`
+	WriteBytes int64  `json:"write_bytes,omitempty"`
+	Reads      int64  `json:"reads,omitempty"`
+	Writes     int64  `json:"writes,omitempty"`
+}
+
+// On returns the limit on a block device or partition, or nil if there is none.
+func (l *Limits) On(device string) *IOLimit {
+	if l == nil {
+		return nil
+	}
+	i := slices.IndexFunc(l.IO, func(one IOLimit) bool { return PartOf(device, one.Name) })
+	if i < 0 {
+		return nil
+	}
+	return &l.IO[i]
+}
+
+// PartOf reports whether device is disk or one of its partitions, such as sda1 of sda or nvme0n1p2
+// of nvme0n1.
+func PartOf(device, disk string) bool {
+	const digits = "0123456789"
+	number, same := strings.CutPrefix(device, disk)
+	if same && number != "" && strings.TrimRight(disk, digits) != disk {
+		number, same = strings.CutPrefix(number, "p")
+	}
+	return disk != "" && same && strings.Trim(number, digits) == ""
+}
+
+// String formats the limit like io.max of cgroup v2.
+func (l IOLimit) String() string {
+	text := l.Device
+	for _, one := range []struct {
+		key string
+		n   int64
+	}{{"rbps", l.ReadBytes}, {"wbps", l.WriteBytes}, {"riops", l.Reads}, {"wiops", l.Writes}} {
+		if one.n > 0 {
+			text += fmt.Sprintf(" %s=%d", one.key, one.n)
+		}
+	}
+	return text
+}
+
+// Clock describes the machine's time source.
+type Clock struct {
+	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
+	// Synchronised says whether something such as chrony keeps it right; nil is unknown.
+	Synchronised *bool `json:"synchronised,omitempty"`
+	// Off is how many seconds it may be off at most, by the kernel's estimate; 0 where it is
+	// not synchronised.
+	Off float64 `json:"off_seconds,omitempty"`
+}

@@ -1,0 +1,204 @@
+// Package system defines the description of the volume and the machine that a result file records:
+// file system, block devices, persistence, cgroup limits and clock. It is plain data and makes no
+// system calls.
+package system
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// memoryTypes are file systems that live in memory alone.
+var memoryTypes = []string{"tmpfs", "ramfs", "devtmpfs", "rootfs", "hugetlbfs"}
+
+// memoryDisks are the drivers whose devices live in memory alone.
+var memoryDisks = []string{"zram", "ram", "nullb"}
+
+// InMemory reports whether the volume lives in memory, so that no disk is waited
+// for there. Where nothing is known of the file system it is false.
+func (v Volume) InMemory() bool {
+	return slices.Contains(memoryTypes, v.FileSystem) ||
+		slices.ContainsFunc(memoryDisks, func(driver string) bool { return numbered(v.Device.Disk, driver) })
+}
+
+// numbered reports whether a device name is the driver's name and a number.
+func numbered(name, driver string) bool {
+	rest, ok := strings.CutPrefix(name, driver)
+	if !ok {
+		return false
+	}
+	_, err := strconv.ParseUint(rest, 10, 32)
+	return err == nil
+}
+
+// Volume describes the file system of a directory and the devices below it. It contains no host
+// name, no user name and only allow-listed mount options, so that it can be shared.
+type Volume struct {
+	// Path is absolute, with symbolic links resolved.
+	Path string `json:"path"`
+	// MountPoint is where the file system, or the part of it that is
+	// bind-mounted, hangs in the tree. Empty when unknown.
+	MountPoint string `json:"mount_point,omitempty"`
+	// FileSystem is the type as the kernel names it, such as ext4.
+	FileSystem string `json:"file_system,omitempty"`
+	// Number is the file system's as mount tables have it, major:minor. Of one without a
+	// block device, and of btrfs, it is not that of Device.
+	Number string `json:"number,omitempty"`
+	// MountOptions are those that change what is measured.
+	MountOptions []string `json:"mount_options,omitempty"`
+	ReadOnly     bool     `json:"read_only"`
+
+	SizeBytes int64 `json:"size_bytes"`
+	// FreeBytes counts root's reserve, AvailableBytes does not.
+	FreeBytes      int64 `json:"free_bytes"`
+	AvailableBytes int64 `json:"available_bytes"`
+	BlockSizeBytes int64 `json:"block_size_bytes"`
+	// Pool is Free.Pool.
+	Pool string `json:"pool,omitempty"`
+	// Inodes is 0 when the file system has no fixed number of them (btrfs).
+	Inodes     int64 `json:"inodes"`
+	InodesFree int64 `json:"inodes_free"`
+
+	// Device is the block device whose counters show the volume's work: for an
+	// overlay the one below its upper directory.
+	Device Device `json:"device"`
+	// Below is what the volume stands on, from the top down, when that is more
+	// than one device.
+	Below       []Layer     `json:"below,omitempty"`
+	Persistence Persistence `json:"persistence"`
+	// Silent: the volume gave no answer, so all that is told is what the mount table has.
+	Silent bool `json:"silent,omitempty"`
+	// Answer is how long a read took that went past the page cache, in seconds; 0 where none
+	// was made.
+	Answer float64 `json:"answer_seconds,omitempty"`
+	// Fault is the error of that read.
+	Fault string `json:"fault,omitempty"`
+	// Notes say what could not be found out, and why.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// Devices returns the names of the block devices, from the file system's own down to the disks.
+func (v Volume) Devices() (names []string) {
+	add := func(all ...string) {
+		for _, name := range all {
+			if name != "" && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	add(v.Device.Name, v.Device.Disk)
+	for _, l := range v.Below {
+		if l.Details != nil {
+			add(l.Details.Name, l.Details.Disk)
+		}
+	}
+	return names
+}
+
+// Room returns the free space at the time of inspection.
+func (v Volume) Room() Free {
+	return Free{Bytes: v.AvailableBytes, Size: v.SizeBytes, Pool: v.Pool, Inodes: v.InodesFree, InodesKnown: v.Inodes > 0}
+}
+
+// Thin reports whether the volume is on an LVM thin pool.
+func (v Volume) Thin() bool {
+	return slices.ContainsFunc(v.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == ThinPool })
+}
+
+// simulated is the type of file system of internal/faultfs, which serves storebench simulate.
+const simulated = "fuse.faultfs"
+
+// Simulated reports whether the volume or its disk was made by storebench simulate. It may be
+// false inside a container, which cannot see the disk's backing file.
+func (v Volume) Simulated() bool {
+	return v.FileSystem == simulated || slices.ContainsFunc(v.Below, func(l Layer) bool { return l.FileSystem == simulated })
+}
+
+// Device is a block device. Empty fields are unknown.
+type Device struct {
+	// Name is the one in /proc/diskstats: a whole disk or a partition.
+	Name string `json:"name,omitempty"`
+	// Disk is the whole disk that Name is part of; the same as Name for a
+	// whole disk.
+	Disk string `json:"disk,omitempty"`
+	// Number is major:minor.
+	Number string `json:"number,omitempty"`
+	// Source is the device as the mount names it. Sources that are not local
+	// devices are left out: they hold host names and sometimes passwords.
+	Source string `json:"source,omitempty"`
+	// Kind says what the disk is, such as NVMe, LVM volume or iSCSI disk.
+	Kind string `json:"kind,omitempty"`
+	// Model is what the disk calls itself: in a cloud, the kind of volume.
+	Model string `json:"model,omitempty"`
+	// Rotational is what the device claims; virtual disks often claim wrongly.
+	Rotational *bool `json:"rotational,omitempty"`
+	// WriteCache is "write back" (a flush is sent) or "write through".
+	WriteCache string `json:"write_cache,omitempty"`
+	// FUA says whether a single write can be made durable without a flush of the whole cache.
+	FUA       *bool  `json:"fua,omitempty"`
+	Scheduler string `json:"scheduler,omitempty"`
+	// QueueDepth is how many requests the kernel lets wait for the device.
+	QueueDepth int64 `json:"queue_depth,omitempty"`
+	// LogicalBlock is the smallest write in bytes, PhysicalBlock the smallest that the disk
+	// does without reading first.
+	LogicalBlock  int64 `json:"logical_block_size,omitempty"`
+	PhysicalBlock int64 `json:"physical_block_size,omitempty"`
+	// MissingDisks are those that a software RAID does without, and Syncing is what it does
+	// beside its work (check, resync, recover); empty for nothing.
+	MissingDisks int64  `json:"missing_disks,omitempty"`
+	Syncing      string `json:"syncing,omitempty"`
+}
+
+// Layer is one step further down from the mounted file system.
+type Layer struct {
+	// Via says how the layer above uses this one.
+	Via        string `json:"via"`
+	FileSystem string `json:"file_system,omitempty"`
+	Number     string `json:"number,omitempty"` // of the file system, as in Facts
+	Device     string `json:"device,omitempty"`
+	// Details is what is known of Device; nil for nothing.
+	Details *Device `json:"details,omitempty"`
+}
+
+// Persistence states whether synced data survives a power cut.
+type Persistence struct {
+	State PersistenceState `json:"state"`
+	// How says how that is known.
+	How string `json:"how"`
+}
+
+// PersistenceState is one of four. No state claims that data is safe: power cuts are evidence
+// of it, and no proof.
+type PersistenceState string
+
+// The states of persistence.
+const (
+	// PersistenceUnknown: what is below cannot be seen from here.
+	PersistenceUnknown PersistenceState = "unknown"
+	// PersistenceAssumed: nothing is known that speaks against it.
+	PersistenceAssumed PersistenceState = "assumed"
+	// PersistenceTested: power cuts of this volume have lost nothing.
+	PersistenceTested PersistenceState = "tested"
+	// NotPersistent: an acknowledged sync is known not to survive.
+	NotPersistent PersistenceState = "not_persistent"
+)
+
+// networks are how the names of file systems begin whose calls wait for another machine, behind
+// the "fuse." of some.
+var networks = []string{
+	"nfs", "cifs", "smb", "ceph", "gluster", "lustre", "gpfs", "beegfs", "juicefs", "sshfs", "9p", "afs",
+	"s3fs", "mount-s3", "gcsfuse", "blobfuse", "rclone", "seaweedfs", "mfs",
+}
+
+// OverNetwork reports whether a file system type, as the kernel names it, is a network file
+// system.
+func OverNetwork(fileSystem string) bool {
+	kind := strings.TrimPrefix(fileSystem, "fuse.")
+	return slices.ContainsFunc(networks, func(name string) bool { return strings.HasPrefix(kind, name) })
+}
+
+// ByProcess reports whether a file system type is served by a process on this machine or its host.
+func ByProcess(fileSystem string) bool {
+	return strings.HasPrefix(fileSystem, "fuse") || strings.HasPrefix(fileSystem, "virtiofs")
+}
