@@ -92,7 +92,7 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if f.from.where != "" {
+	if f.from.Location != "" {
 		req.Notes = append(req.Notes, "--workload-from does not set the rate or the streams of bench: use --rate and --streams")
 	}
 	req.Bench, req.Only, req.Wanted = bench, nil, ""

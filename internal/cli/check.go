@@ -15,6 +15,8 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/worker"
+	"storebench/internal/workload"
 	"storebench/probes"
 	"storebench/results"
 )
@@ -23,7 +25,7 @@ import (
 type checkFlags struct {
 	profile, natsConfig, serverVersion string
 	workload                           map[string]string // values of the workload flags, by dimension
-	from                               place             // of a workload
+	from                               workload.Source   // of a workload
 	only, skip, set, limits            []string
 	targets                            []string
 	place                              string
@@ -164,7 +166,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.raft.apply(cmd, &req.Options); err != nil {
 		return nil, err
 	}
-	found, err := f.fill(cmd)
+	found, err := f.discoverWorkload(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +226,7 @@ func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
 	}
-	config, err := askOfFile(ctx, f.natsConfig, readConfig, config.Read)
+	config, err := worker.CallOnFile(ctx, f.natsConfig, readConfig, config.Read)
 	return &config, err
 }
 

@@ -31,7 +31,7 @@ it is mounted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			out := cmd.OutOrStdout()
-			some, err := takeDownKilled(out)
+			some, err := removeAbandoned(out)
 			if err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/input"
 	"storebench/internal/page/html"
 	"storebench/internal/worker"
 	"storebench/results"
@@ -32,7 +33,7 @@ Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no ru
   storebench k8s collect --dir runs gp3.log premium.log
   storebench compare runs`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := ask[any](cmd.Context(), dir, findDirectory, dir); err != nil {
+			if _, err := worker.Call[any](cmd.Context(), dir, findDirectory, dir); err != nil {
 				return err
 			}
 			found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
@@ -66,7 +67,7 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	}
 	var all []results.Collected
 	for _, path := range paths {
-		f, err := openFile(ctx, path, "log")
+		f, err := input.Open(ctx, path, "log")
 		if err != nil {
 			return nil, err
 		}

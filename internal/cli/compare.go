@@ -147,7 +147,7 @@ func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int
 	return c.write(cmd.Context(), cmd.OutOrStdout(), tellComparison(compared))
 }
 
-func tellComparison(c *compare.Comparison) teller {
+func tellComparison(c *compare.Comparison) renderer {
 	return func(f render.Format, w io.Writer) error { return f.Compare(w, render.Comparison{Comparison: c}) }
 }
 

@@ -5,18 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"runtime"
 	"strconv"
 	"time"
 
 	"storebench/internal/engine"
+	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
 
-// answerWait bounds the look at where an output goes, which may lie on a dead
+// openTimeout bounds the look at where an output goes, which may lie on a dead
 // volume, and the opening of a pipe, which may have no reader.
-const answerWait = worker.IdleTimeout
+const openTimeout = worker.IdleTimeout
 
 // destination is where an output goes; the zero value is stdout.
 type destination struct {
@@ -47,41 +46,21 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 	if file == "" || file == "-" {
 		return destination{}, nil
 	}
-	if number, ok := descriptor(file); ok {
+	if number, ok := userfile.Descriptor(file); ok {
 		return inherited(number, file)
 	}
-	found, err := engine.FindOutput(ctx, file, answerWait)
+	found, err := engine.FindOutput(ctx, file, openTimeout)
 	if ctx.Err() != nil {
 		return destination{}, codeError(exitInterrupted)
 	}
 	if err != nil || found.Regular {
 		return destination{file: found.Path}, err
 	}
-	f, err := openWithin(found.Path, answerWait)
+	f, err := openWithin(found.Path, openTimeout)
 	if err != nil {
 		return destination{}, usagef("-o %s: %w", file, err)
 	}
 	return destination{found.Path, f}, nil
-}
-
-// descriptor returns the number of the shell's descriptor that a path names. A
-// worker that opened such a path would find a descriptor of its own there.
-func descriptor(file string) (number int, ok bool) {
-	if runtime.GOOS == "windows" {
-		return 0, false
-	}
-	path := filepath.Clean(file)
-	for i, name := range []string{"/dev/stdin", "/dev/stdout", "/dev/stderr"} {
-		if path == name {
-			return i, true
-		}
-	}
-	dir, name := filepath.Split(path)
-	if dir != "/dev/fd/" && dir != "/proc/self/fd/" {
-		return 0, false
-	}
-	number, err := strconv.Atoi(name)
-	return number, err == nil && number >= 0
 }
 
 // inherited is the destination behind a descriptor of the shell's.

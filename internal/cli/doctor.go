@@ -9,29 +9,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/checkup"
 	"storebench/internal/doctor/servers"
-	"storebench/internal/nats/monitor"
 )
 
-// doctorFlags say where to look.
+// doctorFlags are the flags of doctor.
 type doctorFlags struct {
-	store                  string
-	logs, monitors         []string
-	configs                []string
-	archived               []*monitor.Server // of an archive
-	volume                 bool              // the store is a volume without one
-	given                  bool              // what to look at stands in arguments: nothing else is looked at
-	server, creds, context string
-	probe, interval        time.Duration
-	bundle                 string
-	redact                 bool
-	to                     destination // of the bundle
+	doctor.Options
+	bundle string
+	redact bool
+	to     destination // of the bundle
 }
 
 func newDoctor() *cobra.Command {
 	out := outputs{private: true, doing: "looking at servers, logs and stores, twice"}
-	var f doctorFlags
+	f := doctorFlags{Options: doctor.Options{Tool: tool(), Waiting: workerIdle}}
 	cmd := &cobra.Command{
 		Use:   "doctor [WHAT...]",
 		Short: "Look at running nats-servers and say what is wrong, why, and what to do",
@@ -63,7 +57,7 @@ failed, 2 usage, 130 Ctrl-C.`,
   storebench doctor bundle.tar.zst -o markdown=incident.md`,
 		SuggestFor: []string{"diagnose", "status", "health", "audit"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			alone, err := f.take(cmd.Context(), args)
+			alone, err := f.AddArgs(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -76,17 +70,17 @@ failed, 2 usage, 130 Ctrl-C.`,
 			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}
-			if alone == aProfile {
+			if alone == doctor.KindProfile {
 				return showHeap(cmd, &out, &servers.Heap{}, args[0], false, nil)
 			}
 			// What large clusters answer stays in memory: half as much garbage is enough beside it.
 			defer debug.SetGCPercent(debug.SetGCPercent(50))
 			var seen *checkup.Seen
-			err = interruptible(cmd.Context(), func() (err error) {
-				if alone == aBundle {
-					seen, err = readBundle(cmd.Context(), args[0])
+			err = cmderr.Interruptible(cmd.Context(), func() (err error) {
+				if alone == doctor.KindBundle {
+					seen, err = doctor.ReadBundle(cmd.Context(), args[0])
 				} else {
-					seen, err = f.look(cmd.Context())
+					seen, err = f.Collect(cmd.Context())
 				}
 				return err
 			})
@@ -94,7 +88,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 				return err
 			}
 			c := checkup.Check(seen)
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), tells(c))
+			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(c))
 			if f.bundle != "" {
 				unwritten = errors.Join(unwritten, f.writeBundle(cmd.Context(), c))
 			}
@@ -103,41 +97,36 @@ failed, 2 usage, 130 Ctrl-C.`,
 	}
 	out.addTo(cmd, pageFormats)
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.monitors, "monitor", nil, "a server's monitoring port, such as http://nats-0:8222 (repeatable)")
-	flags.StringVar(&f.context, "context", "", "a context of the nats CLI that logs in to the system account")
-	flags.StringVar(&f.server, "server", "", "a server's address for clients, such as nats://nats-0:4222, to log in to the system account")
-	flags.StringVar(&f.creds, "creds", "", "the credentials file for --server")
-	flags.StringArrayVar(&f.logs, "log", nil, "a log of a server (repeatable), as storebench logs takes it")
-	flags.StringVar(&f.store, "store", "", "a store directory on this machine, as storebench inspect takes it")
-	flags.DurationVar(&f.probe, "probe", 0, "flush small writes beside the --store for so long; it stops when that hurts")
-	flags.DurationVar(&f.interval, "interval", 5*time.Second, "how long after the first look the second one is")
+	flags.StringArrayVar(&f.Monitors, "monitor", nil, "a server's monitoring port, such as http://nats-0:8222 (repeatable)")
+	flags.StringVar(&f.Context, "context", "", "a context of the nats CLI that logs in to the system account")
+	flags.StringVar(&f.Server, "server", "", "a server's address for clients, such as nats://nats-0:4222, to log in to the system account")
+	flags.StringVar(&f.Creds, "creds", "", "the credentials file for --server")
+	flags.StringArrayVar(&f.Logs, "log", nil, "a log of a server (repeatable), as storebench logs takes it")
+	flags.StringVar(&f.Store, "store", "", "a store directory on this machine, as storebench inspect takes it")
+	flags.DurationVar(&f.Probe, "probe", 0, "flush small writes beside the --store for so long; it stops when that hurts")
+	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "how long after the first look the second one is")
 	flags.StringVar(&f.bundle, "out", "", "keep what was looked at in this file, such as bundle.tar.zst")
 	flags.BoolVar(&f.redact, "redact", false, "in the file of --out, put numbers in the place of the names of accounts, streams and consumers")
 	out.addFailOn(cmd)
 	return cmd
 }
 
-// named says whether the user says which servers to look at.
-func (f *doctorFlags) named() bool {
-	return f.given || f.server != "" || f.context != "" || len(f.logs)+len(f.monitors)+len(f.archived)+len(f.configs) > 0
-}
-
 // check finds every mistake before anything is looked at.
-func (f *doctorFlags) check(cmd *cobra.Command, alone kind, args []string) error {
-	live := f.store != "" || f.server != "" || f.context != "" || len(f.logs)+len(f.monitors) > 0
+func (f *doctorFlags) check(cmd *cobra.Command, alone doctor.Kind, args []string) error {
+	live := f.Store != "" || f.Server != "" || f.Context != "" || len(f.Logs)+len(f.Monitors) > 0
 	switch {
 	case alone != "" && live:
 		return usagef("%s is diagnosed alone: leave out --monitor, --server, --context, --log and --store", args[0])
-	case f.server != "" && f.context != "":
+	case f.Server != "" && f.Context != "":
 		return usagef("--server and --context both say how to log in: give one")
-	case f.creds != "" && f.server == "":
+	case f.Creds != "" && f.Server == "":
 		return usagef("--creds goes with --server")
-	case f.probe != 0 && f.store == "":
+	case f.Probe != 0 && f.Store == "":
 		return usagef("--probe writes beside a store: say which with --store")
-	case f.probe != 0 && f.probe < 3*time.Second:
-		return usagef("--probe %v: it takes at least 3s", f.probe)
-	case f.interval < 0:
-		return usagef("--interval %v: it takes a time such as 5s", f.interval)
+	case f.Probe != 0 && f.Probe < 3*time.Second:
+		return usagef("--probe %v: it takes at least 3s", f.Probe)
+	case f.Interval < 0:
+		return usagef("--interval %v: it takes a time such as 5s", f.Interval)
 	case f.redact && f.bundle == "":
 		return usagef("--redact is about the file of --out")
 	case f.bundle == "":
@@ -150,27 +139,10 @@ func (f *doctorFlags) check(cmd *cobra.Command, alone kind, args []string) error
 	return err
 }
 
-func readBundle(ctx context.Context, name string) (*checkup.Seen, error) {
-	file, err := openFile(ctx, name, "bundle")
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	in, err := unpack(file)
-	if err != nil {
-		return nil, usagef("%s: %w", name, err)
-	}
-	seen, err := checkup.ReadBundle(in)
-	if err != nil {
-		return nil, usagef("%s is no bundle of storebench doctor --out: %w", name, err)
-	}
-	return seen, nil
-}
-
 // writeBundle keeps what was looked at. It names streams and has lines of logs, so a new file
 // is for its owner alone.
 func (f *doctorFlags) writeBundle(ctx context.Context, c *checkup.Checkup) error {
-	data, err := packed(f.to.file, func(w io.Writer) error { return checkup.WriteBundle(w, c, f.redact) })
+	data, err := encodeFile(f.to.file, func(w io.Writer) error { return checkup.WriteBundle(w, c, f.redact) })
 	switch {
 	case err != nil:
 		return err

@@ -18,6 +18,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/input"
 )
 
 // askDoctor runs storebench doctor with hardly any time between its looks.
@@ -164,7 +166,7 @@ func unpacked(t *testing.T, file string) string {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	in, err := unpack(f)
+	in, err := input.Decompress(f)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"sync"
 
+	"storebench/internal/input"
+	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 	"storebench/results"
 	"storebench/results/measure"
@@ -35,7 +37,7 @@ const readDocuments = "read-documents"
 func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) error {
 	for _, name := range t.Names {
 		out.Send(documentEvent{})
-		f, err := fileTask{Name: name, Kind: "run document"}.find(func() { out.Send(nil) })
+		f, err := input.File{Name: name, Kind: "run document"}.OpenDirect(func() { out.Send(nil) })
 		if err == nil {
 			_, err = io.Copy(out, io.LimitReader(f, results.MaxDocument+1)) // one that is larger is refused
 			err = errors.Join(err, f.Close())
@@ -51,15 +53,15 @@ func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) erro
 
 // readRuns reads documents, and says of each why it cannot be read.
 func readRuns(ctx context.Context, paths []string) ([]*results.Run, []error) {
-	silent.begin(os.Stderr, "reading and judging "+measure.Counted(len(paths), "run"))
+	statusLine.begin(os.Stderr, "reading and judging "+measure.Counted(len(paths), "run"))
 	read := documents{paths, make([]*results.Run, len(paths)), make([]error, len(paths))}
 	shares := make([][]int, min(len(paths), runtime.GOMAXPROCS(0)))
 	for i, path := range paths {
-		if _, open := descriptor(path); !open {
+		if _, open := userfile.Descriptor(path); !open {
 			shares[i%len(shares)] = append(shares[i%len(shares)], i)
 			continue
 		}
-		f, err := openFile(ctx, path, "run document")
+		f, err := input.Open(ctx, path, "run document")
 		if read.errs[i] = err; err == nil {
 			read.take(i, f)
 			_ = f.Close()
@@ -133,7 +135,7 @@ func (d documents) share(ctx context.Context, share []int) {
 			}
 		})
 		p.Stop(0)
-		err = ofWorker(ctx, err)
+		err = worker.CommandError(ctx, err)
 	}
 	for err != nil && len(share) > 0 {
 		end(fmt.Errorf("%s: %w", d.paths[share[0]], err))
@@ -160,7 +162,7 @@ func sendFiles(_ context.Context, args []string, out *worker.Encoder) error {
 func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	var open, named []string
 	for _, arg := range args {
-		if _, ok := descriptor(arg); ok {
+		if _, ok := userfile.Descriptor(arg); ok {
 			open = append(open, arg) // the worker has none of them
 		} else {
 			named = append(named, arg)
@@ -169,6 +171,6 @@ func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	if named == nil {
 		return open, nil
 	}
-	paths, err = ask[[]string](ctx, named[0], findDocuments, named)
+	paths, err = worker.Call[[]string](ctx, named[0], findDocuments, named)
 	return append(open, paths...), err
 }

@@ -66,8 +66,8 @@ func (f *checkFlags) addWorkloadFlags(cmd *cobra.Command) {
 		})
 		normalizeFlag(cmd, flag.name, flag.normalize)
 	}
-	flags.StringVar(&f.from.where, "workload-from", "", "read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), a nats CLI context, nats://HOST or a store directory; other flags override it")
-	flags.StringVar(&f.from.creds, "creds", "", "credentials `FILE` for --workload-from nats://HOST")
+	flags.StringVar(&f.from.Location, "workload-from", "", "read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), a nats CLI context, nats://HOST or a store directory; other flags override it")
+	flags.StringVar(&f.from.Creds, "creds", "", "credentials `FILE` for --workload-from nats://HOST")
 }
 
 // addServerFlags adds the flags that describe the configuration of nats-server.

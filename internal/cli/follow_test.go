@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/logs"
-	"storebench/internal/nats/serverlog"
 	"storebench/results/render"
 )
 
@@ -107,7 +108,7 @@ func TestFollow(t *testing.T) {
 	for second := range 5 {
 		added(t, first, slowAt(3+second)) // more of the same
 	}
-	time.Sleep(2 * followEvery)
+	time.Sleep(2 * doctor.FollowEvery)
 	if n := strings.Count(out.String(), "FAILING"); n != told {
 		t.Errorf("told %d times, want %d: more of the same is no change", n, told)
 	}
@@ -205,20 +206,19 @@ func TestFollowUnwritten(t *testing.T) {
 	added(t, log, quietLine)
 	// A format that cannot tell a diagnosis fails before its file is touched.
 	outs := &outputs{parsed: []output{{format: render.Format{Name: "text"}}, {format: render.Format{Name: "junit"}, destination: destination{file: log}}}}
-	f := &following{cmd: newLogs(), out: outs, logs: &logs.Lines{}}
 	var out, complaints written
-	f.cmd.SetOut(&out)
-	f.cmd.SetErr(&complaints)
-	f.cmd.SetContext(t.Context())
-	source := f.logs.Source("nats-0")
-	caughtUp, ended := make(chan struct{}), make(chan error, 1)
-	source.Add(serverlog.Parse(strings.TrimSpace(slowAt(1))))
-	close(caughtUp)
+	stdin, pipe := io.Pipe()
+	cmd := newLogs()
+	cmd.SetIn(stdin)
+	cmd.SetOut(&out)
+	cmd.SetErr(&complaints)
+	cmd.SetContext(t.Context())
 	go func() {
-		defer close(ended)
+		defer pipe.Close()
+		_, _ = io.WriteString(pipe, slowAt(1)+quietLine)
 		says(t, &complaints, "junit", 1)
 	}()
-	if err := f.watch(t.Context(), caughtUp, ended); err != nil {
+	if err := followLogs(cmd, &logs.Lines{}, []string{"-"}, outs); exitCode(err) != exitFail {
 		t.Errorf("it ended with %v", err)
 	}
 	if !strings.Contains(out.String(), "FAILING") || !strings.Contains(complaints.String(), "junit") {

@@ -11,14 +11,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/servers"
+	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
 	"storebench/results/measure"
 )
 
-// fetchWait bounds a request to a server, which may stand still.
-const fetchWait = 30 * time.Second
+// fetchTimeout bounds a request to a server, which may stand still.
+const fetchTimeout = 30 * time.Second
 
 func newHeap() *cobra.Command {
 	var out outputs
@@ -79,10 +82,10 @@ profile of a nats-server.`,
 
 // showHeap reads a profile into h, with what a server says of itself where there is one, and shows it.
 func showHeap(cmd *cobra.Command, out *outputs, h *servers.Heap, name string, collect bool, server *monitor.Server) error {
-	err := interruptible(cmd.Context(), func() error {
+	err := cmderr.Interruptible(cmd.Context(), func() error {
 		err := readHeap(cmd.Context(), h, name, collect)
 		if err == nil && server != nil {
-			err = askVarz(cmd.Context(), h, server)
+			err = fetchVarz(cmd.Context(), h, server)
 		}
 		return err
 	})
@@ -90,18 +93,18 @@ func showHeap(cmd *cobra.Command, out *outputs, h *servers.Heap, name string, co
 		return err
 	}
 	h.Parts = h.Profile.Resident(h.Resident, h.Stats)
-	return out.write(cmd.Context(), cmd.OutOrStdout(), tells(h))
+	return out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(h))
 }
 
 // readHeap reads a profile from a file or a server.
 func readHeap(ctx context.Context, h *servers.Heap, name string, collect bool) error {
-	if at, ok := serverURL(name); ok {
+	if at, ok := doctor.ServerURL(name); ok {
 		return fetchHeap(ctx, h, at, collect)
 	}
 	if collect {
 		return usagef("--gc is of a server: give its profiling port in place of %s", name)
 	}
-	f, err := openFile(ctx, name, "profile")
+	f, err := input.Open(ctx, name, "profile")
 	if err != nil {
 		return err
 	}
@@ -110,12 +113,6 @@ func readHeap(ctx context.Context, h *servers.Heap, name string, collect bool) e
 		return notHeap(name, err)
 	}
 	return nil
-}
-
-// serverURL is what names a server by its address.
-func serverURL(name string) (*url.URL, bool) {
-	at, err := url.Parse(name)
-	return at, err == nil && (at.Scheme == "http" || at.Scheme == "https") && at.Host != ""
 }
 
 func notHeap(name string, err error) error {
@@ -136,7 +133,7 @@ func fetchHeap(ctx context.Context, h *servers.Heap, at *url.URL, collect bool) 
 		query.Set("gc", "1")
 	}
 	at.RawQuery = query.Encode()
-	ctx, cancel := context.WithTimeout(ctx, fetchWait)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	err := monitor.Fetch(ctx, at, func(body io.Reader) (err error) {
 		if h.Profile, err = heap.Read(body); err != nil {
@@ -162,9 +159,9 @@ func fetchHeap(ctx context.Context, h *servers.Heap, at *url.URL, collect bool) 
 	return nil
 }
 
-// askVarz asks a monitoring port for the resident memory and the version.
-func askVarz(ctx context.Context, h *servers.Heap, server *monitor.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, fetchWait)
+// fetchVarz asks a monitoring port for the resident memory and the version.
+func fetchVarz(ctx context.Context, h *servers.Heap, server *monitor.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	varz, err := server.Varz(ctx)
 	if err != nil {

@@ -5,22 +5,19 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
 	"os"
 	"path"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/store"
 	"storebench/internal/engine"
 	"storebench/internal/nats/defect"
 	"storebench/internal/nats/rehearsal"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/page"
-	"storebench/internal/sys/host"
-	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/results"
 	"storebench/results/measure"
@@ -84,7 +81,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
 			here, _ := engine.Machine(cmd.Context(), "")
-			i, err := storeTask{args[0], flags.Options, on, here.Servers}.inspect(cmd.Context(), show.say)
+			i, err := doctor.StoreTask{Dir: args[0], Options: flags.Options, Volume: on, Servers: here.Servers}.Inspect(cmd.Context(), show.say)
 			show.end()
 			if err == nil {
 				err = flags.rehearse(cmd.Context(), i, rehearse)
@@ -149,127 +146,11 @@ func (f *inspectFlags) check(ctx context.Context) (store.Volume, error) {
 		if err != nil {
 			return on, err
 		}
-		if on.Run = figuresOf(run); on.Run == (store.Figures{}) {
+		if on.Run = doctor.FiguresOf(run); on.Run == (store.Figures{}) {
 			return on, usagef("--run %s: the run has none of the figures that the costs are computed from (the profiles raft and full have all)", f.run)
 		}
 	}
 	return on, nil
-}
-
-// figuresOf are the figures of a run that costs are told by: medians over its rounds.
-func figuresOf(run *results.Run) store.Figures {
-	value := func(_ results.Step, r measure.Round) float64 {
-		if r.Value == nil {
-			return 0
-		}
-		return *r.Value
-	}
-	return store.Figures{
-		Recovery: medianOf(run, "recovery", "throughput", value),
-		Write:    medianOf(run, "fsync", "throughput", value),
-		Flush: medianOf(run, "fsync", "fdatasync", func(s results.Step, r measure.Round) float64 {
-			if s.Labels["pattern"] == "sequential" || r.Distribution == nil || r.Distribution.Count() == 0 {
-				return 0 // those are the flushes of large writes
-			}
-			return r.Distribution.Mean()
-		}),
-		Elections: medianOf(run, "term-vote", "groups_elected", value) / bound(run),
-	}
-}
-
-// medianOf is the median of a figure above 0 over the rounds of a probe's metric, of all
-// steps with one writer that count for the verdict; 0 where there is none.
-func medianOf(run *results.Run, probe, metric string, of func(results.Step, measure.Round) float64) float64 {
-	var values []float64
-	for step, m := range run.Measurements() {
-		writers := step.Labels["concurrency"]
-		if step.Probe != probe || m.Metric != metric || step.Informative || writers != "" && writers != "1" {
-			continue
-		}
-		for _, r := range m.Rounds {
-			if x := of(step, r); x > 0 {
-				values = append(values, x)
-			}
-		}
-	}
-	if len(values) == 0 {
-		return 0
-	}
-	return measure.Median(values)
-}
-
-// bound is the time within which the groups of a run's election storms were counted, in
-// seconds.
-func bound(run *results.Run) float64 {
-	for step, m := range run.Measurements() {
-		if d, err := time.ParseDuration(step.Labels["bound"]); err == nil && m.Metric == "groups_elected" && d > 0 {
-			return d.Seconds()
-		}
-	}
-	return math.Inf(1)
-}
-
-// storeTask asks for the inspection of a store.
-type storeTask struct {
-	Dir     string           `json:"dir"`
-	Options storedir.Options `json:"options"`
-	Volume  store.Volume     `json:"volume"`
-	Servers []host.Server    `json:"servers"` // of this machine
-}
-
-// inspectStore is the name of the work.
-const inspectStore = "inspect"
-
-// inspect has a worker read the store, and says how far it is.
-func (t storeTask) inspect(ctx context.Context, say func(string, ...any)) (*store.Inspection, error) {
-	return askAtLength[store.Inspection](ctx, t.Dir, inspectStore, t, 0, say)
-}
-
-// serverOn is the server that runs on a store; the zero one where none is seen.
-func serverOn(dir string, servers []host.Server) host.Server {
-	for i, its := range (pathsTask{dir, servers}).follow() {
-		if its.OnDir && servers[i].User != nil {
-			return servers[i]
-		}
-	}
-	return host.Server{}
-}
-
-// sendStore is the worker's side.
-func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
-	if on, err := volume.Inspect(t.Dir); err == nil && !on.InMemory() {
-		_, _ = volume.DirectRead(on) // a store can come out of memory while its disk is dead
-	}
-	if free, err := volume.FreeSpace(t.Dir); err == nil {
-		t.Volume.Free = &free
-	}
-	server := serverOn(t.Dir, t.Servers)
-	t.Options.Progress, t.Options.User = (&reporter{out: out}).seen, server.User
-	found, err := readStore(ctx, t.Dir, t.Options)
-	if err != nil {
-		return err
-	}
-	go func() { // what follows does not touch the volume, and may take its time
-		for range time.Tick(time.Second) {
-			out.Send(news[any]{Progress: "all of it is read"})
-		}
-	}()
-	i := store.Inspect(found, t.Volume)
-	i.Server = store.Server{Version: server.Version, Started: server.Started}
-	out.Send(news[store.Inspection]{Found: i})
-	return nil
-}
-
-func readStore(ctx context.Context, dir string, opts storedir.Options) (*storedir.Store, error) {
-	found, err := storedir.Find(dir)
-	if err != nil {
-		return nil, asUsage(err)
-	}
-	store, err := storedir.Read(ctx, found, opts)
-	if err == nil && len(store.Streams) == 0 && (opts.Account != "" || opts.Stream != "") {
-		return nil, usagef("%s has no stream that fits --account %q and --stream %q", found, opts.Account, opts.Stream)
-	}
-	return store, err
 }
 
 // inspectionCode is the exit code of an inspection.

@@ -98,7 +98,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	case err != nil:
 		return err
 	case len(f.pods.Classes) == 0:
-		return f.out.write(cmd.Context(), cmd.OutOrStdout(), tells(classList{classes, client.Flags}))
+		return f.out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(classList{classes, client.Flags}))
 	default:
 		if f.pods.Classes, err = chosen(f.pods.Classes, classes); err != nil {
 			return err

@@ -74,7 +74,7 @@ func (c *classCheck) run(cmd *cobra.Command) error {
 		return ending(c.left, codeError(exitInterrupted))
 	}
 	a := c.answer()
-	unwritten := c.out.write(cmd.Context(), cmd.OutOrStdout(), tells(a))
+	unwritten := c.out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(a))
 	if cmd.Context().Err() != nil {
 		return ending(unwritten, codeError(exitInterrupted))
 	}

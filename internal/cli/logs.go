@@ -1,31 +1,18 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
-	"path/filepath"
-	"regexp"
-	"runtime"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 	"github.com/spf13/cobra"
 
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/logs"
-	"storebench/internal/nats/serverlog"
 	"storebench/internal/page"
-	"storebench/internal/worker"
-	"storebench/results/measure"
+	"storebench/results/render"
 )
 
 func newLogs() *cobra.Command {
@@ -59,7 +46,7 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
   storebench logs n0.log n1.log n2.log.gz --node n1 -o markdown=incident.md -o json=incident.json`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			lines, err := boundLogs(since, until, node, time.Now())
+			lines, err := newLogFilter(since, until, node, time.Now())
 			if err != nil {
 				return err
 			}
@@ -69,7 +56,7 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 			if follow {
 				return followLogs(cmd, lines, args, &out)
 			}
-			if err := readLogs(cmd.Context(), lines, args, cmd.InOrStdin()); err != nil {
+			if err := doctor.ReadLogs(cmd.Context(), lines, args, cmd.InOrStdin()); err != nil {
 				return err
 			}
 			d := lines.Diagnose()
@@ -86,14 +73,14 @@ hold a warning that nobody knows; 1 the tool failed, 2 usage, or no line is nats
 	return cmd
 }
 
-// boundLogs makes the logs of a time and of nodes.
-func boundLogs(since, until, node string, now time.Time) (*logs.Lines, error) {
+// newLogFilter makes the logs of a time and of nodes.
+func newLogFilter(since, until, node string, now time.Time) (*logs.Lines, error) {
 	lines := &logs.Lines{}
 	for _, bound := range []struct {
 		flag, text string
 		at         *time.Time
 	}{{"--since", since, &lines.Since}, {"--until", until, &lines.Until}} {
-		at, err := parseMoment(bound.text, now)
+		at, err := parseTime(bound.text, now)
 		if err != nil {
 			return nil, usagef("%s %q: it takes a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), or how long ago, such as 2h", bound.flag, bound.text)
 		}
@@ -115,8 +102,8 @@ func boundLogs(since, until, node string, now time.Time) (*logs.Lines, error) {
 	return lines, nil
 }
 
-// parseMoment reads a time, or a duration before now.
-func parseMoment(text string, now time.Time) (time.Time, error) {
+// parseTime reads a time, or a duration before now.
+func parseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -131,179 +118,37 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, errors.New("no time")
 }
 
-// readLogs reads every file until the user ends it. One that hangs is a finding.
-func readLogs(ctx context.Context, lines *logs.Lines, names []string, stdin io.Reader) error {
-	files := logFiles{names: names, stdin: stdin, hung: func(err error) { lines.Hung(err.Error()) }}
-	if err := files.read(ctx, lines); err != nil {
-		return err
+// followLogs runs logs --follow. The terminal shows the whole diagnosis the first and the last
+// time, and only its first lines in between.
+func followLogs(cmd *cobra.Command, lines *logs.Lines, names []string, out *outputs) error {
+	for _, o := range out.parsed {
+		if o.open != nil {
+			return usagef("-o %s=%s: --follow writes the diagnosis anew each time, which needs a file", o.format.Name, o.destination)
+		}
 	}
-	return recognised(lines, names)
-}
-
-// logFiles are logs to be read one after another.
-type logFiles struct {
-	names []string
-	stdin io.Reader
-	// hung is told of each whose volume gives no answer.
-	hung func(error)
-}
-
-// read reads every file. After one that hangs the others, which may lie beside it, have to
-// answer soon.
-func (l logFiles) read(ctx context.Context, lines *logs.Lines) error {
-	labels, wait := logLabels(l.names), worker.IdleTimeout
-	return interruptible(ctx, func() error {
-		told := map[string]bool{} // by node: the newest of its files may be empty
-		for i, name := range l.names {
-			of := logFile{name: name, stdin: l.stdin, wait: wait}
-			before, _ := lines.Recognised()
-			err := of.read(ctx, lines.Source(labels[i]).Add)
-			ours, _ := lines.Recognised()
-			told[labels[i]] = told[labels[i]] || ours > before || err != nil
-			if errors.Is(err, worker.ErrTimeout) {
-				l.hung(err)
-				wait = time.Second
-			} else if err != nil {
-				return err
+	stdout := cmd.OutOrStdout()
+	write := func(d *logs.Diagnosis, again, final bool) (err, fatal error) {
+		err = out.write(cmd.Context(), stdout, func(format render.Format, w io.Writer) (err error) {
+			if w != stdout {
+				return page.Write(w, format.Name, d)
 			}
-		}
-		for i, name := range l.names {
-			if !told[labels[i]] {
-				lines.Unread = append(lines.Unread, name)
+			defer func() { fatal = errors.Join(fatal, err) }()
+			if again && format.Name == "text" {
+				if _, err := fmt.Fprintf(w, "\n── %s UTC ──\n", time.Now().UTC().Format(time.DateTime)); err != nil {
+					return err
+				}
+				if !final {
+					return page.Page{Lines: d.Page().Lines}.Text(w)
+				}
 			}
-		}
-		return nil
-	})
-}
-
-// recognised is the user's mistake when none of the lines is nats-server's.
-func recognised(lines *logs.Lines, names []string) error {
-	ours, all := lines.Recognised()
-	switch {
-	case all == 0 && lines.Hangs() > 0:
-		return nil
-	case all == 0:
-		return usagef("%s: no line in it; name the log that nats-server writes", strings.Join(names, ", "))
-	case ours == 0 && !lines.Answered():
-		return usagef("%s: %s read, and none is nats-server's%s; how the server is, and why a client meets an error, stands in the server's log, "+
-			"with lines such as \"[7] 2026/11/22 06:31:08.123456 [INF] Server is ready\": kubectl logs POD -c nats, docker logs NAME, or journalctl -u nats-server", strings.Join(names, ", "), measure.Counted(all, "line"), page.If(lines.Strangers() != "", ": %s", lines.Strangers()))
+			return page.Write(w, format.Name, d)
+		})
+		return err, fatal
 	}
-	return nil
-}
-
-// logFile is a log as the user names it.
-type logFile struct {
-	name  string
-	stdin io.Reader
-	wait  time.Duration // for a sign of life
-}
-
-func (l logFile) read(ctx context.Context, add func(serverlog.Event)) error {
-	in, err := l.open(ctx, false, func() {})
+	warn := func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "storebench: %s\n", errorText(err)) }
+	d, unwritten, err := doctor.Follow(cmd.Context(), lines, names, cmd.InOrStdin(), doctor.FollowOutput{Write: write, Warn: warn})
 	if err != nil {
-		return err
+		return errors.Join(err, unwritten)
 	}
-	defer in.Close()
-	return parseLog(l.name, in, add)
-}
-
-// open has a file read by a worker, stdin as well where it is one, and reads a pipe of the
-// shell's itself. A file that is followed calls atEnd at its end.
-func (l logFile) open(ctx context.Context, follow bool, atEnd func()) (io.ReadCloser, error) {
-	t := fileTask{Name: l.name, Kind: "log", Follow: follow}
-	tell := func(e fileEvent) {
-		if e == fileAtEnd {
-			atEnd()
-		}
-	}
-	number, open := descriptor(l.name)
-	if l.name != "-" && !open {
-		return t.open(ctx, l.wait, tell)
-	}
-	f, isFile := l.stdin.(*os.File)
-	if number == 0 && isFile && isRegular(f) && runtime.GOOS != "windows" {
-		t.Name, t.Handed = "stdin", f
-		return t.open(ctx, l.wait, tell)
-	}
-	atEnd()
-	if l.name == "-" {
-		return io.NopCloser(l.stdin), nil
-	}
-	return os.Open(l.name)
-}
-
-func isRegular(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode().IsRegular()
-}
-
-func parseLog(name string, in io.Reader, add func(serverlog.Event)) error {
-	in, err := unpack(in)
-	if err == nil {
-		err = serverlog.Parser{Now: time.Now()}.Read(in, add)
-	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%s is packed, and its end is missing: copy it again, or unpack what there is (gzip -dc, zstd -dc) and name that", name)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
-}
-
-// unpack reads what gzip or zstd packed, told by its first bytes.
-func unpack(in io.Reader) (io.Reader, error) {
-	const maxWindow = 64 << 20 // the memory that a file may ask for
-	buffered := bufio.NewReader(in)
-	magic, err := buffered.Peek(4)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	switch {
-	case bytes.HasPrefix(magic, []byte{0x1f, 0x8b}):
-		return gzip.NewReader(buffered)
-	case bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		unpacked, err := zstd.NewReader(buffered, zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return nil, err
-		}
-		return unpacked.IOReadCloser(), nil
-	}
-	return buffered, nil
-}
-
-// rotation is what rotating and packing add to the name of a log.
-var rotation = regexp.MustCompile(`(?:\.(?:\d{1,3}|\d{4}(?:[.-]\d+)+|\d{8,}|gz|zst|zstd|log|txt|out|old)|-\d{8,14})+$`)
-
-// ofPod finds the namespace and the pod in the path of a container's log, as kubelet makes it:
-// /var/log/pods/NAMESPACE_POD_UID/CONTAINER/0.log.
-var ofPod = regexp.MustCompile(`([^/_]+)_([^/_]+)_[0-9a-f-]+/[^/]+/\d+\.log[^/]*$`)
-
-// logLabels name the nodes of the files: rotated files are one node's, and files of
-// the same name in several directories are those of several.
-func logLabels(names []string) []string {
-	labels := make([]string, len(names))
-	dirs := map[string]map[string]bool{}
-	names = slices.Clone(names)
-	for i, name := range names {
-		if pod := ofPod.FindStringSubmatch(filepath.ToSlash(name)); pod != nil {
-			name = filepath.Join(pod[1], pod[2])
-			names[i] = name
-		}
-		base := filepath.Base(name)
-		labels[i] = cmp.Or(rotation.ReplaceAllString(base, ""), base)
-		if name == "-" {
-			labels[i] = "stdin"
-		}
-		if dirs[labels[i]] == nil {
-			dirs[labels[i]] = map[string]bool{}
-		}
-		dirs[labels[i]][filepath.Dir(name)] = true
-	}
-	for i, name := range names {
-		if len(dirs[labels[i]]) > 1 {
-			labels[i] = filepath.Base(filepath.Dir(name)) + "/" + labels[i]
-		}
-	}
-	return labels
+	return ending(unwritten, diagnosisCode(d.Verdict, out.failOn == failWarn))
 }

@@ -11,45 +11,32 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/logs"
 )
-
-func TestLogLabels(t *testing.T) {
-	got := logLabels([]string{
-		"/v/nats-0.log", "/v/nats-0.log.1.gz", "/v/nats-0.log.2026.11.22.06.31.08.123456789", "/v/nats-1.log-20261122.zst", "-",
-		"n0/server.log", "n1/server.log", "/v/2.log",
-		"/var/log/pods/prod_nats-2_0b1c2d3e-4f50-4a6b-8c7d-9e0f1a2b3c4d/nats/0.log", "/var/log/pods/prod_nats-2_0b1c2d3e-4f50-4a6b-8c7d-9e0f1a2b3c4d/reloader/3.log.20261222-110000.gz",
-		"prod_js-0_0b1c/nats/0.log", "test_js-0_0b1c/nats/0.log",
-	})
-	want := []string{"nats-0", "nats-0", "nats-0", "nats-1", "stdin", "n0/server", "n1/server", "2", "nats-2", "nats-2", "prod/js-0", "test/js-0"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
 
 func TestParseMoment(t *testing.T) {
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]string{
 		"2h": "2026-11-22T10:00:00Z", "2026-11-22 06:30": "2026-11-22T06:30:00Z", "2026-11-22T07:30:00+01:00": "2026-11-22T06:30:00Z",
 	} {
-		at, err := parseMoment(text, now)
+		at, err := parseTime(text, now)
 		if err != nil || at.UTC().Format(time.RFC3339) != want {
 			t.Errorf("%s: %v, %v", text, at, err)
 		}
 	}
 	for _, text := range []string{"yesterday", "-2h", "25:00"} {
-		if _, err := parseMoment(text, now); err == nil {
+		if _, err := parseTime(text, now); err == nil {
 			t.Errorf("%q is taken", text)
 		}
 	}
-	if _, err := boundLogs("1h", "2h", "", now); exitCode(err) != exitUsage {
+	if _, err := newLogFilter("1h", "2h", "", now); exitCode(err) != exitUsage {
 		t.Errorf("an end before the beginning: %v", err)
 	}
-	if _, err := boundLogs("", "", "[", now); exitCode(err) != exitUsage {
+	if _, err := newLogFilter("", "", "[", now); exitCode(err) != exitUsage {
 		t.Errorf("a broken pattern: %v", err)
 	}
 }
@@ -76,14 +63,14 @@ func TestPacked(t *testing.T) {
 			t.Fatal(err)
 		}
 		var logs logs.Lines
-		if err := readLogs(context.Background(), &logs, []string{file}, nil); err != nil {
+		if err := doctor.ReadLogs(context.Background(), &logs, []string{file}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if d := logs.Diagnose(); len(d.Findings) != 1 || d.Findings[0].Name != "slow-storage" {
 			t.Errorf("%s: %+v", name, d.Findings)
 		}
 	}
-	if err := readLogs(context.Background(), &logs.Lines{}, []string{"-"}, bytes.NewReader(zipped.Bytes()[:20])); exitCode(err) != exitTool || !strings.Contains(err.Error(), "its end is missing: copy it again") {
+	if err := doctor.ReadLogs(context.Background(), &logs.Lines{}, []string{"-"}, bytes.NewReader(zipped.Bytes()[:20])); exitCode(err) != exitTool || !strings.Contains(err.Error(), "its end is missing: copy it again") {
 		t.Errorf("a log that is cut: %v", err)
 	}
 }
@@ -95,14 +82,14 @@ func TestBadLogs(t *testing.T) {
 		"binary": "\x7fELF\x00\x01\n\x00\xff", "NUL": strings.Repeat("\x00", 5000), "another program": "GET / 200\n", "one long line": strings.Repeat("x", 3<<20),
 		"empty": "", "blank": "\n\n",
 	} {
-		err := readLogs(context.Background(), &logs.Lines{}, []string{"-"}, strings.NewReader(text))
+		err := doctor.ReadLogs(context.Background(), &logs.Lines{}, []string{"-"}, strings.NewReader(text))
 		if exitCode(err) != exitUsage || strings.ContainsAny(err.Error(), "\x00\x7f") || len(err.Error()) > 1000 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	var logs logs.Lines
 	text := "\x00\xff\n" + strings.Repeat("y", 2<<20) + "\n" + slowLine
-	if err := readLogs(context.Background(), &logs, []string{"-"}, strings.NewReader(text)); err != nil {
+	if err := doctor.ReadLogs(context.Background(), &logs, []string{"-"}, strings.NewReader(text)); err != nil {
 		t.Fatal(err)
 	}
 	if d := logs.Diagnose(); d.Foreign != 2 || d.Lines != 3 || len(d.Findings) != 1 {
@@ -116,7 +103,7 @@ func TestLogsInterrupted(t *testing.T) {
 	defer writer.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := readLogs(ctx, &logs.Lines{}, []string{"-"}, open); exitCode(err) != exitInterrupted {
+	if err := doctor.ReadLogs(ctx, &logs.Lines{}, []string{"-"}, open); exitCode(err) != exitInterrupted {
 		t.Errorf("%v, want the exit code of an interrupted run", err)
 	}
 }

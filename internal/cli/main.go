@@ -18,10 +18,10 @@ func Main() int {
 	// A shell's name for the working directory may have links in it. With that name, ../FILE would be
 	// another file here than for every other program.
 	_ = os.Unsetenv("PWD")
-	worker.OnIdle = tellWaiting
-	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
+	worker.OnIdle = printWaiting
+	ctx, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)
 	err := newRoot().ExecuteContext(ctx)
-	silent.end()
+	statusLine.end()
 	code := exitCode(err)
 	if message := errorText(err); message != "" {
 		fmt.Fprintln(os.Stderr, "storebench: "+message)
@@ -30,10 +30,9 @@ func Main() int {
 	return code
 }
 
-// endings are the signals that end a run. A hang-up that nohup has the program ignore
-// stays ignored; an interrupt does not, which shells have every job in the background
-// ignore.
-func endings() []os.Signal {
+// shutdownSignals returns the signals that end a run. SIGHUP stays ignored under nohup. SIGINT is
+// always handled, although shells ignore it for background jobs.
+func shutdownSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
 		signals = append(signals, syscall.SIGHUP)

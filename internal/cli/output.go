@@ -43,14 +43,14 @@ type output struct {
 	destination
 }
 
-// teller writes what there is to tell in a format.
-type teller func(f render.Format, w io.Writer) error
+// renderer writes a command's report in a format.
+type renderer func(f render.Format, w io.Writer) error
 
 // pageFormats are those in which a document is told.
 var pageFormats = []string{"text", "json", "html", "markdown"}
 
-// tells is the teller of a document.
-func tells(d page.Document) teller {
+// pageRenderer returns the renderer of a document.
+func pageRenderer(d page.Document) renderer {
 	return func(f render.Format, w io.Writer) error { return page.Write(w, f.Name, d) }
 }
 
@@ -124,7 +124,7 @@ func (o *outputs) checkFailOn() error {
 // check finds every mistake before anything is measured. Plain text goes to
 // stdout unless something else does.
 func (o *outputs) check(ctx context.Context) error {
-	silent.begin(os.Stderr, cmp.Or(o.doing, "reading"))
+	statusLine.begin(os.Stderr, cmp.Or(o.doing, "reading"))
 	if o.quiet && o.verbose {
 		return usagef("--quiet and --verbose are opposites: give one")
 	}
@@ -204,11 +204,11 @@ func (o *outputs) saves() bool {
 
 // diagnose writes a diagnosis; its error is the exit code of the status.
 func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.Status) error {
-	return ending(o.write(cmd.Context(), cmd.OutOrStdout(), tells(d)), diagnosisCode(status, o.failOn == failWarn))
+	return ending(o.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(d)), diagnosisCode(status, o.failOn == failWarn))
 }
 
 // report tells a report in as much detail as the user wants, and by what --fail-on says.
-func (o *outputs) report(r render.Report) teller {
+func (o *outputs) report(r render.Report) renderer {
 	r.WarningsFail = o.failOn == failWarn
 	r.Histogram = o.histogram
 	switch {
@@ -222,8 +222,8 @@ func (o *outputs) report(r render.Report) teller {
 
 // write tells it in every format: what goes to stdout first, because a file may
 // lie on the dead volume. Files are saved at the same time, so that it is waited for once.
-func (o *outputs) write(ctx context.Context, stdout io.Writer, tell teller) error {
-	silent.end()
+func (o *outputs) write(ctx context.Context, stdout io.Writer, tell renderer) error {
+	statusLine.end()
 	failed := make([]error, len(o.parsed))
 	for i, out := range o.parsed {
 		if out.file == "" {
@@ -239,7 +239,7 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, tell teller) erro
 		if out.file == "" {
 			continue
 		}
-		data, err := packed(out.file, func(w io.Writer) error { return tell(out.format, w) })
+		data, err := encodeFile(out.file, func(w io.Writer) error { return tell(out.format, w) })
 		switch {
 		case err != nil:
 			failed[i] = err
@@ -255,7 +255,7 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, tell teller) erro
 
 // annotate shows on the page of a job in GitHub Actions what is not met, unless an output does so already. It goes
 // to stderr, where Actions looks as well: whoever takes stdout gets what was asked for.
-func (o *outputs) annotate(tell teller) error {
+func (o *outputs) annotate(tell renderer) error {
 	const name = "github"
 	asked := func(out output) bool { return out.format.Name == name }
 	if os.Getenv("GITHUB_ACTIONS") != "true" || !slices.Contains(o.names, name) || slices.ContainsFunc(o.parsed, asked) {

@@ -68,7 +68,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	switch {
 	case f.needs:
 		request = f.count
-	case (len(f.workload) > 0 || f.from.where != "") && len(f.dimensions) == 0:
+	case (len(f.workload) > 0 || f.from.Location != "") && len(f.dimensions) == 0:
 		request = f.wish
 	}
 	req, err := request(cmd, args)

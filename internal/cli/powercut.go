@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,10 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine"
+	"storebench/internal/input"
 	"storebench/internal/page/html"
 	"storebench/internal/powercut"
+	"storebench/internal/powercut/report"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
+	"storebench/results/system"
 )
 
 func newPowercut() *cobra.Command {
@@ -63,7 +69,7 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 			if every < time.Second {
 				return usagef("--sync-interval %v: it takes at least 1s", every)
 			}
-			if err := checkWitness(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
+			if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 			task := powercut.Task{Dir: args[0], Version: tool().Version, SyncInterval: every}
@@ -74,8 +80,8 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 	return cmd
 }
 
-// checkWitness refuses a log that nobody keeps, and warns of one that loses its power as well.
-func checkWitness(stdout, stderr io.Writer) error {
+// checkLogOutput refuses a log that nobody keeps, and warns of one that loses its power as well.
+func checkLogOutput(stdout, stderr io.Writer) error {
 	f, isFile := stdout.(*os.File)
 	if !isFile {
 		return nil
@@ -95,8 +101,8 @@ func checkWitness(stdout, stderr io.Writer) error {
 // powercutWrite is the name of the work.
 const powercutWrite = "powercut-write"
 
-// witnessWait is how long the reader of the log may take for a line: ssh may first ask for a password.
-const witnessWait = time.Minute
+// logTimeout is how long the reader of the log may take for a line: ssh may first ask for a password.
+const logTimeout = time.Minute
 
 // writeUntilCut has a worker write, and hands on what it tells.
 func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
@@ -111,29 +117,29 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 	var last powercut.Line
 	err = p.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[powercut.Line]) {
 		if last = m.Event; last.Begin != nil {
-			tellBegin(stderr, t.Dir, last)
+			printBegin(stderr, t.Dir, last)
 		}
-		if err := tellWitness(log, last); err != nil {
+		if err := writeLogLine(log, last); err != nil {
 			stop(err)
 		}
 	})
 	p.Stop(0)
 	if last.Test == "" { // it never began
-		return ofWorker(ctx, err)
+		return worker.CommandError(ctx, err)
 	}
-	if broken := (witnessError{}); !errors.As(err, &broken) {
-		err = ofWorker(ctx, err)
+	if broken := (logError{}); !errors.As(err, &broken) {
+		err = worker.CommandError(ctx, err)
 		end := errorText(err)
 		if ctx.Err() != nil {
 			end = "interrupted"
 		}
-		_ = tellWitness(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // it may have gone with the power
+		_ = writeLogLine(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // it may have gone with the power
 	}
 	fmt.Fprintln(stderr, "the test has ended before the power was cut; what the log has can be verified all the same once it was")
 	return err
 }
 
-func tellBegin(stderr io.Writer, dir string, l powercut.Line) {
+func printBegin(stderr io.Writer, dir string, l powercut.Line) {
 	for _, where := range l.Begin.Unseen {
 		fmt.Fprintf(stderr, "warning: JetStream data may lie on this volume: %s\n", html.Visible(where))
 	}
@@ -142,12 +148,12 @@ cut the power after 10 s or more; then start the machine, and: storebench powerc
 `, html.Visible(filepath.Join(dir, volume.ScratchName(l.Test))), html.Visible(dir))
 }
 
-// witnessError is that of a log that is no longer kept.
-type witnessError struct{ error }
+// logError is that of a log that is no longer kept.
+type logError struct{ error }
 
-// tellWitness writes a line to the log. A reader that takes none any more would stop the test
+// writeLogLine writes a line to the log. A reader that takes none any more would stop the test
 // unseen.
-func tellWitness(log io.Writer, l powercut.Line) error {
+func writeLogLine(log io.Writer, l powercut.Line) error {
 	text, err := l.Encode()
 	if err != nil {
 		return err
@@ -159,11 +165,11 @@ func tellWitness(log io.Writer, l powercut.Line) error {
 	}()
 	select {
 	case err = <-written:
-	case <-time.After(witnessWait):
-		err = fmt.Errorf("its reader has taken nothing for %v", witnessWait)
+	case <-time.After(logTimeout):
+		err = fmt.Errorf("its reader has taken nothing for %v", logTimeout)
 	}
 	if err != nil {
-		return witnessError{fmt.Errorf("the log is not kept any more: %w", err)}
+		return logError{fmt.Errorf("the log is not kept any more: %w", err)}
 	}
 	return nil
 }
@@ -174,5 +180,126 @@ func sendPowercut(ctx context.Context, t powercut.Task, out *worker.Encoder) err
 	if errors.Is(err, volume.ErrUnusable) {
 		return asUsage(err)
 	}
+	return err
+}
+
+func newPowercutVerify() *cobra.Command {
+	out := outputs{private: true}
+	cmd := &cobra.Command{
+		Use:   "verify DIR LOG...",
+		Short: "Look on a volume for all that it acknowledged before its power was cut",
+		Long: `Look on the volume of DIR for all that the log has of storebench powercut write, and say what is
+missing, damaged or out of order. LOG is a file, or - for stdin. The cuts of one or several logs are
+added up: one that lost something is proof, and those that lost nothing are evidence.
+
+Run it before anything else is started on the volume. It changes nothing but a copy of its own.
+
+Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the tool failed, 2 usage.`,
+		Example: `  ssh other cat acknowledged.log | storebench powercut verify /data -
+  storebench powercut verify /data acknowledged.log -o json=powercut.json
+  storebench check /data --powercut powercut.json`,
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(needLinux(), out.check(cmd.Context())); err != nil {
+				return err
+			}
+			log, err := readAcknowledged(cmd.Context(), cmd.InOrStdin(), args[1:])
+			if err != nil {
+				return err
+			}
+			r, err := worker.Call[*powercut.Result](cmd.Context(), "the volume of "+args[0], powercutVerify, verifyTask{args[0], log})
+			if err != nil {
+				return err
+			}
+			v := report.Verification{Result: r, Dir: args[0]}
+			return out.diagnose(cmd, v, v.Verdict())
+		},
+	}
+	out.addTo(cmd, pageFormats)
+	return cmd
+}
+
+// readAcknowledged reads the logs.
+func readAcknowledged(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
+	for _, name := range names {
+		if err := readOneLog(ctx, input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}, &log); err != nil {
+			return log, err
+		}
+	}
+	if len(log.Tests) == 0 {
+		return log, usagef("%s: no line is from storebench powercut write", names[0])
+	}
+	return log, nil
+}
+
+func readOneLog(ctx context.Context, file input.Log, log *powercut.Log) error {
+	f, err := file.Open(ctx, false, func() {})
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	in, err := input.Decompress(f)
+	if err == nil {
+		err = cmderr.Interruptible(ctx, func() error { return log.Read(in) })
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", file.Name, err)
+	}
+	return nil
+}
+
+// powercutVerify is the name of the work.
+const powercutVerify = "powercut-verify"
+
+type verifyTask struct {
+	Dir string       `json:"dir"`
+	Log powercut.Log `json:"log"`
+}
+
+// sendVerified is the worker's side.
+func sendVerified(ctx context.Context, t verifyTask, out *worker.Encoder) error {
+	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
+		return usagef("%s is no directory: name the one that the test was made in", t.Dir)
+	}
+	r, err := powercut.Verify(ctx, t.Dir, t.Log)
+	if err == nil {
+		out.Send(r)
+	}
+	return err
+}
+
+// The names of the works of addPowerCuts.
+const (
+	readPowercut    = "read-powercut"
+	findFingerprint = "find-fingerprint"
+)
+
+// addPowerCuts gives a run what the power cuts of a file have shown of its volume, or says why they
+// count for nothing there. A volume that gives no answer is the run's to judge.
+func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
+	if file == "" {
+		return nil
+	}
+	r, err := worker.CallOnFile(ctx, file, readPowercut, powercut.ReadResult)
+	if err != nil {
+		return err
+	}
+	here, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
+	var shown system.Persistence
+	if err == nil {
+		shown, err = r.Persistence(here)
+	}
+	if err != nil {
+		req.Notes = append(req.Notes, fmt.Sprintf("the power cuts of %s do not count here: %v", file, err))
+		return nil
+	}
+	req.PowerCuts = &shown
+	return nil
+}
+
+// sendFingerprint is the worker's side.
+func sendFingerprint(_ context.Context, dir string, out *worker.Encoder) error {
+	found, err := volume.FingerprintOf(dir)
+	out.Send(found)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/worker"
 	"storebench/profiles"
 )
 
@@ -80,7 +81,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	if _, err := f.fill(cmd); err != nil {
+	if _, err := f.discoverWorkload(cmd); err != nil {
 		return nil, err
 	}
 	written := *p
@@ -119,7 +120,7 @@ func readSource(ctx context.Context, name string) (profiles.Source, error) {
 	if slices.Contains(profiles.Names(), name) {
 		return profiles.Read(name)
 	}
-	return askOfFile(ctx, name, readProfile, profiles.Read)
+	return worker.CallOnFile(ctx, name, readProfile, profiles.Read)
 }
 
 // loadProfile returns the profile that --profile names. Only plan leaves the flag empty by

@@ -43,7 +43,7 @@ type progressView struct {
 
 // newProgress begins with a message on what comes first.
 func newProgress(out *os.File, quiet bool, message string) *progressView {
-	silent.end()
+	statusLine.end()
 	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
 	if quiet || !page.IsScreen(out) {
 		return v
@@ -81,16 +81,16 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	return v
 }
 
-// waiting is closed once a worker has given no answer for a while.
-var waiting = make(chan struct{})
+// workerIdle is closed once a worker has given no answer for a while.
+var workerIdle = make(chan struct{})
 
-var firstWait = sync.OnceFunc(func() { close(waiting) })
+var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 
-// tellWaiting says what is waited for, unless a bar shows that something is under way.
-func tellWaiting(name string) {
-	firstWait()
+// printWaiting says what is waited for, unless a bar shows that something is under way.
+func printWaiting(name string) {
+	markWorkerIdle()
 	if !barShown.Load() {
-		silent.end() // this says more
+		statusLine.end() // this says more
 		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.Visible(name))
 	}
 }

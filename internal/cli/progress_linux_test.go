@@ -93,7 +93,7 @@ func TestAtWork(t *testing.T) {
 	for took, told := range map[time.Duration]bool{time.Second: false, 5 * time.Second: true} {
 		term := scripttest.OpenTerminal(t)
 		synctest.Test(t, func(t *testing.T) {
-			var line atWork
+			var line spinner
 			line.begin(term.TTY, "reading")
 			time.Sleep(took)
 			line.end()

@@ -48,7 +48,7 @@ func findProgram(ctx context.Context, program string) (path, version string, err
 	if path, err = filepath.Abs(program); err != nil {
 		return "", "", usagef("--nats-server %s: %w", program, err)
 	}
-	version, err = ask[string](ctx, path, askVersion, path)
+	version, err = worker.Call[string](ctx, path, askVersion, path)
 	return path, version, err
 }
 

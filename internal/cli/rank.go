@@ -55,7 +55,7 @@ func (r *ranking) rank(cmd *cobra.Command, paths []string, out *outputs) error {
 	return ending(unwritten, failed)
 }
 
-func tellSurvey(survey *compare.Survey, link string) teller {
+func tellSurvey(survey *compare.Survey, link string) renderer {
 	s := render.Survey{Survey: survey}
 	if link != "" {
 		s.Link = func(run compare.RankedRun) string {

@@ -10,11 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/doctor"
 	"storebench/internal/engine"
+	"storebench/internal/input"
 	"storebench/internal/nats/config"
 	"storebench/internal/page/html"
 	"storebench/internal/powercut"
 	"storebench/internal/worker"
+	"storebench/internal/workload"
 	"storebench/profiles"
 )
 
@@ -49,7 +52,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetHelpCommandGroupID("For experts:")
 	root.SetCompletionCommandGroupID("For experts:")
 	root.AddCommand(newWorker(), newRaftServer(), newRehearsal())
-	usageOfArgs(root)
+	wrapArgErrors(root)
 	normalizeDurations(root)
 	return root
 }
@@ -70,24 +73,24 @@ func parent(name, short string, commands ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// usageOfArgs makes every command's complaint about its arguments a usage
+// wrapArgErrors makes every command's complaint about its arguments a usage
 // error that says where the right ones are.
-func usageOfArgs(cmd *cobra.Command) {
+func wrapArgErrors(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
-				return usagef("%w%s (see: %s --help)", err, meantCommand(cmd, args), cmd.CommandPath())
+				return usagef("%w%s (see: %s --help)", err, suggestCommand(cmd, args), cmd.CommandPath())
 			}
 			return nil
 		}
 	}
 	for _, sub := range cmd.Commands() {
-		usageOfArgs(sub)
+		wrapArgErrors(sub)
 	}
 }
 
-// meantCommand names the subcommand that other tools have by that name, or that a mistyped one is nearest to.
-func meantCommand(cmd *cobra.Command, args []string) string {
+// suggestCommand names the subcommand that other tools have by that name, or that a mistyped one is nearest to.
+func suggestCommand(cmd *cobra.Command, args []string) string {
 	var names []string
 	for _, sub := range cmd.Commands() {
 		if len(args) > 0 && slices.Contains(sub.SuggestFor, args[0]) {
@@ -109,38 +112,37 @@ func meantCommand(cmd *cobra.Command, args []string) string {
 	return ""
 }
 
-// works are what a worker can be asked for.
-var works = map[string]worker.Handler{
+// handlers are the worker handlers of this package, by name.
+var handlers = map[string]worker.Handler{
 	engine.Work:   engine.Serve,
-	readFile:      looks(sendFile),
-	inspectStore:  looks(sendStore),
-	storeWorkload: looks(sendStoreWorkload),
-	findDocuments: looks(sendFiles),
-	readDocuments: looks(sendDocuments),
-	findNewestRun: looks(sendNewestRun),
-	findDirectory: looks(sendDirectory),
-	readProfile:   answers(profiles.Read),
-	readConfig:    answers(config.Read),
-	askVersion:    looks(sendVersion),
-	followPaths:   looks(sendPaths),
-	findKind:      answers(lookAtKind),
+	findDocuments: worker.Handle(sendFiles),
+	readDocuments: worker.Handle(sendDocuments),
+	findNewestRun: worker.Handle(sendNewestRun),
+	findDirectory: worker.Handle(sendDirectory),
+	readProfile:   worker.FileHandler(profiles.Read),
+	readConfig:    worker.FileHandler(config.Read),
+	askVersion:    worker.Handle(sendVersion),
 
-	rehearseRestart: looks(sendRehearsal),
-	powercutWrite:   looks(sendPowercut),
-	powercutVerify:  looks(sendVerified),
-	readPowercut:    answers(powercut.ReadResult),
-	findFingerprint: looks(sendFingerprint),
+	rehearseRestart: worker.Handle(sendRehearsal),
+	powercutWrite:   worker.Handle(sendPowercut),
+	powercutVerify:  worker.Handle(sendVerified),
+	readPowercut:    worker.FileHandler(powercut.ReadResult),
+	findFingerprint: worker.Handle(sendFingerprint),
 }
 
-// newWorker is the hidden command that does what may hang, in a process of its own.
+// newWorker returns the hidden command that runs a worker.
 func newWorker() *cobra.Command {
+	all := maps.Clone(handlers)
+	maps.Copy(all, input.Handlers)
+	maps.Copy(all, doctor.Handlers)
+	maps.Copy(all, workload.Handlers)
 	return &cobra.Command{
 		Use:       worker.Command + " WORK",
 		Hidden:    true,
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: slices.Collect(maps.Keys(works)),
+		ValidArgs: slices.Collect(maps.Keys(all)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			return worker.Serve(works[args[0]], os.Stdin, os.Stdout)
+			return worker.Serve(all[args[0]], os.Stdin, os.Stdout)
 		},
 	}
 }

@@ -20,7 +20,7 @@ const (
 
 // save writes a file, also when the user has ended the run; once more ends that, too.
 func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error {
-	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), endings()...)
+	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
 	defer stop()
 	return engine.Save(ctx, file, data, mode)
 }
@@ -37,8 +37,8 @@ func saveRun(ctx context.Context, file string, d results.Document) error {
 	return save(ctx, file, data, forAll)
 }
 
-// packed is what write writes, compressed where the file's name says so.
-func packed(file string, write func(io.Writer) error) ([]byte, error) {
+// encodeFile is what write writes, compressed where the file's name says so.
+func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
 	var data bytes.Buffer
 	to, err := results.Compressor(file, &data)
 	if err == nil {

@@ -17,12 +17,13 @@ import (
 	"storebench/internal/faultfs"
 	"storebench/internal/page/html"
 	"storebench/internal/sys/userfile"
+	"storebench/internal/volumetype"
 	"storebench/results/measure"
 )
 
 func newSimulate() *cobra.Command {
 	var faults []string
-	var model volumeModel
+	var model modelFlags
 	var fs string
 	size := measure.Size(1 << 30)
 	every := time.Second
@@ -42,7 +43,7 @@ deleting frees none. The disk has one queue: during a slow flush, reads and writ
 --model gives the disk what a vendor publishes for a type of volume: operations and bytes a
 second, and the burst credit. They follow from --volume-size, the size that you would buy;
 --size stays that of the disk in memory. The faults that it uses are printed. Types:
-  ` + strings.Join(models(), ", ") + `
+  ` + strings.Join(volumetype.ModelNames(), ", ") + `
 Latency is not in the model, since vendors publish no more than a bound. So what has too few
 operations or bytes a second here has too few on the real volume; a pass does not promise one there.
 
@@ -65,7 +66,7 @@ Faults:
 			if err := config.Check(); err != nil {
 				return asUsage(err)
 			}
-			if _, err := takeDownKilled(cmd.ErrOrStderr()); err != nil {
+			if _, err := removeAbandoned(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 			if err := enterMountPoint(args[0]); err != nil {
@@ -82,15 +83,15 @@ Faults:
 		},
 	}
 	cmd.Flags().StringArrayVar(&faults, "fault", nil, "a fault of the disk (repeatable); the list is above")
-	model.flags(cmd)
+	model.addTo(cmd)
 	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system: ext4, xfs or btrfs")
 	cmd.Flags().TextVar(&size, "size", size, "size of the disk (xfs from 300MiB, btrfs from 110MiB); only what is written takes memory, twice until it is flushed")
 	cmd.Flags().DurationVar(&every, "every", every, "how often to show reads, writes and flushes")
 	return cmd
 }
 
-// takeDownKilled takes down what killed programs have left mounted, and says so.
-func takeDownKilled(out io.Writer) (any bool, err error) {
+// removeAbandoned takes down what killed programs have left mounted, and says so.
+func removeAbandoned(out io.Writer) (any bool, err error) {
 	were, err := faultfs.TakeDownKilled()
 	for _, dir := range were {
 		fmt.Fprintf(out, "took down the simulated volume on %s, whose processes were killed\n", html.Visible(dir))
@@ -129,7 +130,7 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 	lines := make(chan string)
 	signal.Ignore(ttin)
 	go func() {
-		for ctx.Err() == nil && errors.Is(typed(ctx, in, lines), syscall.EIO) {
+		for ctx.Err() == nil && errors.Is(readCommands(ctx, in, lines), syscall.EIO) {
 			time.Sleep(time.Second)
 		}
 	}()
@@ -167,8 +168,8 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 // the program is in the foreground.
 const ttin = syscall.Signal(21)
 
-// typed hands on lines until in or ctx ends.
-func typed(ctx context.Context, in io.Reader, lines chan<- string) error {
+// readCommands hands on lines until in or ctx ends.
+func readCommands(ctx context.Context, in io.Reader, lines chan<- string) error {
 	scan := bufio.NewScanner(in)
 	for scan.Scan() {
 		select {
@@ -232,4 +233,59 @@ func show(out io.Writer, c faultfs.Counts) {
 	}
 	fmt.Fprintf(out, "%s  reads %d (%s)  writes %d (%s)  flushes %d  errors %d\n", time.Now().Format("15:04:05"),
 		c.Reads, measure.Size(c.ReadBytes).Human(), c.Writes, measure.Size(c.WrittenBytes).Human(), c.Flushes, c.Errors)
+}
+
+// modelFlags is a type of volume that simulate imitates by its published limits.
+type modelFlags struct {
+	name    string
+	size    measure.Size // the one that is bought; the simulated disk has its own
+	balance int          // how full its burst credit is at first, in per cent
+}
+
+func (m *modelFlags) addTo(cmd *cobra.Command) {
+	m.size, m.balance = 100<<30, 100
+	cmd.Flags().StringVar(&m.name, "model", "", "the limits that a vendor publishes for a type of volume, such as gp2")
+	cmd.Flags().TextVar(&m.size, "volume-size", m.size, "with --model: the size that is bought, from which the limits follow")
+	cmd.Flags().IntVar(&m.balance, "burst-balance", m.balance, "with --model: how full the burst credit is at first, in per cent; 0 is the day on which it has run out")
+}
+
+// faults returns the model as texts of faults, and what they rest on; nothing without --model.
+func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, about string, err error) {
+	if !cmd.Flags().Changed("model") {
+		for _, name := range []string{"volume-size", "burst-balance"} {
+			if cmd.Flags().Changed(name) {
+				return nil, "", fmt.Errorf("--%s belongs to --model, such as --model gp2", name)
+			}
+		}
+		return nil, "", nil
+	}
+	if m.balance < 0 || m.balance > 100 {
+		return nil, "", fmt.Errorf("--burst-balance %d: it takes per cent, from 0 to 100", m.balance)
+	}
+	kind, err := volumetype.Find(m.name)
+	if err != nil {
+		return nil, "", fmt.Errorf("--model: %w", err)
+	}
+	limits, err := kind.At(int64(m.size))
+	if err == nil {
+		err = volumetype.CheckModel(kind, limits)
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("--model %s --volume-size %v: %w", kind.Name, m.size, err)
+	}
+	return volumetype.Faults(limits, m.balance), m.describe(kind, limits), nil
+}
+
+// describe tells what of the model is published and what is not.
+func (m *modelFlags) describe(kind volumetype.Type, l volumetype.Limits) string {
+	name := kind.Title
+	if l.Name != "" {
+		name += " " + l.Name
+	}
+	source := kind.Sources[0]
+	text := fmt.Sprintf("%s, bought with %v: operations and bytes a second as published (%s, %s)\n", name, m.size, source.URL, source.Dated)
+	if kind.Note != "" {
+		text += strings.TrimSuffix(kind.Note, ".") + "\n"
+	}
+	return text + "Not in the model: latency, of which vendors publish no more than a bound. Add one, such as --fault \"write 1ms\"\n"
 }

@@ -1,6 +1,8 @@
 package cli
 
-import "time"
+import (
+	"time"
+)
 
 // longestWait is how far ahead a run may begin: what is further is a mistake.
 const longestWait = 24 * time.Hour

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -157,4 +158,18 @@ func perSecond(x float64) string {
 		return strconv.FormatFloat(math.Round(x*100)/100, 'f', -1, 64) + "/s"
 	}
 	return measure.Grouped(int64(rounded(x))) + "/s"
+}
+
+// Merge returns the workload that was found, overridden by the user's values. The Raft group
+// count that was found applies only to the streams, consumers and replicas that were found.
+func Merge(found []Want, given map[string]string) map[string]string {
+	all := map[string]string{}
+	for _, want := range found {
+		all[want.Name] = want.Value
+	}
+	if given["streams"]+given["consumers"]+given["replicas"] != "" {
+		delete(all, "groups")
+	}
+	maps.Copy(all, given)
+	return all
 }

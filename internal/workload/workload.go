@@ -1,6 +1,6 @@
-// Package workload turns what running nats-servers, or a store, tell of themselves into the workload
-// that the volume below one server carries: its own streams and consumers, whatever account they are
-// of, and the messages that these take.
+// Package workload discovers the JetStream workload of one server, from its monitoring port, a
+// NATS account or its store directory: streams and consumers of all accounts, message rate and
+// message size.
 package workload
 
 import (

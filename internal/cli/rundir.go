@@ -45,7 +45,7 @@ func savedRun(ctx context.Context, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return ask[string](ctx, dir, findNewestRun, dir)
+	return worker.Call[string](ctx, dir, findNewestRun, dir)
 }
 
 // findNewestRun is the name of the work.

@@ -27,8 +27,8 @@ type rehearseFlags struct {
 	time    time.Duration
 }
 
-// mostRehearsed is what a rehearsed server may take of the memory, unless somebody says otherwise.
-const mostRehearsed = 2 << 30
+// defaultRehearsalMemory is what a rehearsed server may take of the memory, unless somebody says otherwise.
+const defaultRehearsalMemory = 2 << 30
 
 func (f *rehearseFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -80,9 +80,9 @@ func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehe
 func (f *rehearseFlags) bytes() (int64, error) {
 	if f.memory == "" {
 		if free := linux.Running.AvailableMemory(); free > 0 {
-			return min(mostRehearsed, free/2), nil
+			return min(defaultRehearsalMemory, free/2), nil
 		}
-		return mostRehearsed, nil
+		return defaultRehearsalMemory, nil
 	}
 	var size measure.Size
 	if err := size.UnmarshalText([]byte(f.memory)); err != nil {
@@ -105,12 +105,12 @@ const rehearseRestart = "rehearse"
 
 // sendRehearsal is the worker's side.
 func sendRehearsal(ctx context.Context, t rehearsalTask, out *worker.Encoder) error {
-	report, err := rehearsal.Run(ctx, t.Dir, t.Options, (&reporter{out: out}).say)
+	report, err := rehearsal.Run(ctx, t.Dir, t.Options, (&worker.Progress{Out: out}).Report)
 	if errors.Is(err, rehearsal.ErrKey) {
 		return usagef("%w", err)
 	}
 	if err == nil {
-		out.Send(news[rehearsal.Report]{Found: report})
+		out.Send(worker.ProgressEvent[rehearsal.Report]{Result: report})
 	}
 	return err
 }
@@ -121,8 +121,8 @@ func (f *inspectFlags) rehearse(ctx context.Context, i *store.Inspection, opts r
 		return nil
 	}
 	show := newProgress(os.Stderr, false, "rehearsing a restart")
-	const grace = 2 * endsWithin // its view goes with the worker
-	report, err := askAtLength[rehearsal.Report](ctx, i.Store.Dir, rehearseRestart, rehearsalTask{i.Store.Dir, opts}, grace, show.say)
+	const grace = 2 * worker.ExitGrace // its view goes with the worker
+	report, err := worker.CallWithProgress[rehearsal.Report](ctx, i.Store.Dir, rehearseRestart, rehearsalTask{i.Store.Dir, opts}, grace, show.say)
 	show.end()
 	if err != nil {
 		return err

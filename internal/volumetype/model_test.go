@@ -1,11 +1,11 @@
-package cli
+package volumetype
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"storebench/internal/faultfs"
-	"storebench/internal/volumetype"
 	"storebench/results/measure"
 )
 
@@ -26,7 +26,7 @@ func TestLimitFaults(t *testing.T) {
 		{"premium-ssd", 128 << 30, 0, "iops 3500 per 256KiB after 3500; iops 500 per 256KiB after 5400000 from 0; " +
 			"bandwidth 170MB/s after 170MB; bandwidth 100MB/s after 126GB from 0"},
 	} {
-		kind, err := volumetype.Find(tc.name)
+		kind, err := Find(tc.name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,11 +34,11 @@ func TestLimitFaults(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		faults, err := faultfs.ParseBlockFaults(limitFaults(limits, tc.balance)...)
+		faults, err := faultfs.ParseBlockFaults(Faults(limits, tc.balance)...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := faultText(faults); got != tc.want {
+		if got := fmt.Sprint(faults); got != "["+strings.ReplaceAll(tc.want, ";", "")+"]" {
 			t.Errorf("%s of %v, credit at %d %%:\n got %s\nwant %s", tc.name, tc.size, tc.balance, got, tc.want)
 		}
 	}
@@ -47,8 +47,8 @@ func TestLimitFaults(t *testing.T) {
 // TestModelsParse: each type that the help names has a model of at least one size, and what a model
 // prints can be typed.
 func TestModelsParse(t *testing.T) {
-	for _, name := range models() {
-		kind, err := volumetype.Find(name)
+	for _, name := range ModelNames() {
+		kind, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,17 +59,17 @@ func TestModelsParse(t *testing.T) {
 				break
 			}
 			for balance := range 101 {
-				if _, err := faultfs.ParseBlockFaults(limitFaults(limits, balance)...); err != nil {
+				if _, err := faultfs.ParseBlockFaults(Faults(limits, balance)...); err != nil {
 					t.Fatalf("%s of %v: %v", name, measure.Size(size), err)
 				}
 			}
-			some = some || canModel(kind, limits) == nil
+			some = some || CheckModel(kind, limits) == nil
 		}
 		if !some {
 			t.Errorf("%s has no model in any size", name)
 		}
 	}
-	if all := strings.Join(models(), " "); !strings.Contains(all, "gp2") || strings.Contains(all, "st1") {
+	if all := strings.Join(ModelNames(), " "); !strings.Contains(all, "gp2") || strings.Contains(all, "st1") {
 		t.Errorf("models are %s", all)
 	}
 }

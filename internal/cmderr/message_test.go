@@ -1,4 +1,4 @@
-package cli
+package cmderr
 
 import (
 	"errors"
@@ -6,23 +6,23 @@ import (
 	"testing"
 )
 
-// TestErrorText: each error has its line, and a name in one cannot begin another, which GitHub Actions might take for
+// TestMessage: each error has its line, and a name in one cannot begin another, which GitHub Actions might take for
 // a command.
-func TestErrorText(t *testing.T) {
+func TestMessage(t *testing.T) {
 	err := errors.Join(errors.New("open a\n ::add-mask::b\x1b: no such file"), errors.New("open c: no such file"))
-	if got, want := errorText(err), "open a\\n ::add-mask::b\\x1b: no such file\nopen c: no such file"; got != want {
+	if got, want := Message(err), "open a\\n ::add-mask::b\\x1b: no such file\nopen c: no such file"; got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 }
 
-// TestWithoutLogins: an error repeats no password, token or query of an argument, and all of a file's name.
-func TestWithoutLogins(t *testing.T) {
+// TestRedactCredentials: an error repeats no password, token or query of an argument, and all of a file's name.
+func TestRedactCredentials(t *testing.T) {
 	for arg, want := range map[string]string{
 		"nats://me:a@b/c d@h:4222": "nats://…@h:4222", "me:pw@h": "…@h", "token@h:8222": "…@h:8222", "--context=me:pw@h": "--context=…@h",
 		"https://token@h/a?sig=1": "https://…@h/a?…", "log/@4000.s": "log/@4000.s", "nats@1.log": "nats@1.log", "h:8222": "h:8222",
 		"10:00@gp3.json": "10:00@gp3.json", `C:\logs\nats@1`: `C:\logs\nats@1`, `me:a"b\c@h`: "…@h", "https://me:pw@h/a.json": "https://…@h/a.json",
 	} {
-		if got := withoutLogins(fmt.Sprintf("open %s: %[1]q", arg), []string{arg}); got != fmt.Sprintf("open %s: %[1]q", want) {
+		if got := redactCredentials(fmt.Sprintf("open %s: %[1]q", arg), []string{arg}); got != fmt.Sprintf("open %s: %[1]q", want) {
 			t.Errorf("%s: %s", arg, got)
 		}
 	}

@@ -1,4 +1,5 @@
-package cli
+// Package report renders the result of power-cut tests and derives their verdict.
+package report
 
 import (
 	"fmt"
@@ -14,13 +15,14 @@ import (
 	"storebench/results/measure"
 )
 
-// verified is what power cuts have shown of the volume of a directory.
-type verified struct {
+// Verification is the result of the power-cut tests on the volume of Dir.
+type Verification struct {
 	*powercut.Result
-	dir string
+	Dir string
 }
 
-func (v verified) status() results.Status {
+// Verdict fails if any cut lost data, and is inconclusive if no cut was verified.
+func (v Verification) Verdict() results.Status {
 	switch {
 	case len(v.Of(powercut.Lost)) > 0:
 		return results.Fail
@@ -31,28 +33,28 @@ func (v verified) status() results.Status {
 }
 
 // Page has the answer, each cut, what was lost, and how to remove what the tests have left.
-func (v verified) Page() page.Page {
+func (v Verification) Page() page.Page {
 	cuts := page.Part{Title: "Power cuts"}
 	var clean []string
 	for _, c := range v.Cuts {
 		cuts.Lines.Add("", fmt.Sprintf("%s, written for %s: %s", begun(c), seconds(c.Seconds), c.Status)+page.If(c.Why != "", ": %s", c.Why))
 		if c.Kinds != nil {
-			clean = append(clean, "storebench clean "+html.Visible(filepath.Join(v.dir, volume.ScratchName(c.Test))))
+			clean = append(clean, "storebench clean "+html.Visible(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
 		}
 	}
 	notes := page.Items("Notes", v.unsynced(),
 		page.If(v.Broken > 0, "%s of the log did not count: cut off, or of something else.", measure.Counted(v.Broken, "line")))
 	files := page.Part{Title: "The files of a test stay until you remove them", Code: strings.Join(clean, "\n")}
 	return page.Page{
-		Command: "powercut verify", Status: v.status().String(), Lines: v.answer(),
+		Command: "powercut verify", Status: v.Verdict().String(), Lines: v.answer(),
 		Parts: slices.Concat([]page.Part{cuts, v.kinds()}, v.losses(), []page.Part{notes, files}),
 	}
 }
 
 // answer says what the cuts have shown, how much they prove, and what no cut shows.
-func (v verified) answer() (lines page.Lines) {
+func (v Verification) answer() (lines page.Lines) {
 	lost, kept := len(v.Of(powercut.Lost)), len(v.Of(powercut.Kept))
-	switch v.status() {
+	switch v.Verdict() {
 	case results.Fail:
 		lines.Add("LOST", fmt.Sprintf("this volume lost acknowledged data in %d of %s", lost, measure.Counted(lost+kept, "power cut")))
 		lines.Add("to do", "One cut that loses something is proof: do not keep JetStream data on this volume as it is.")
@@ -79,7 +81,7 @@ func number(n uint64) string { return measure.Grouped(int64(n)) }
 func seconds(s float64) string { return measure.Figure(s, measure.Seconds) }
 
 // kinds adds up the cuts for each kind of operation.
-func (v verified) kinds() page.Part {
+func (v Verification) kinds() page.Part {
 	var all []powercut.Outcome
 	for _, c := range v.Cuts {
 		for _, o := range c.Kinds {
@@ -103,7 +105,7 @@ func (v verified) kinds() page.Part {
 }
 
 // losses say when what is lost was acknowledged.
-func (v verified) losses() (parts []page.Part) {
+func (v Verification) losses() (parts []page.Part) {
 	for _, c := range v.Of(powercut.Lost) {
 		p := page.Part{Title: "Lost in the test of " + begun(c) + ", by when it was acknowledged"}
 		for _, o := range c.Kinds {
@@ -117,7 +119,7 @@ func (v verified) losses() (parts []page.Part) {
 }
 
 // unsynced says what a server in default mode loses, which is no fault of the volume.
-func (v verified) unsynced() string {
+func (v Verification) unsynced() string {
 	longest := 0.0
 	for _, c := range v.Cuts {
 		for _, o := range c.Kinds {
@@ -130,7 +132,7 @@ func (v verified) unsynced() string {
 }
 
 // onlyServers says whether nothing was lost but what nats-server's code had stored.
-func (v verified) onlyServers() bool {
+func (v Verification) onlyServers() bool {
 	some := false
 	for _, c := range v.Of(powercut.Lost) {
 		for _, o := range c.Kinds {

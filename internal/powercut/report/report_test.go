@@ -1,10 +1,8 @@
-package cli
+package report
 
 import (
-	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"storebench/internal/powercut"
@@ -29,10 +27,10 @@ func TestPowercutPage(t *testing.T) {
 			"term and vote 1,500 7 0 0", "3.00 s to 1.00 s before the end of the log: 7 of", `cannot be read: torn\x1b`, "storebench-b",
 		}},
 	} {
-		v := verified{&powercut.Result{Cuts: tt.cuts}, "data"}
+		v := Verification{&powercut.Result{Cuts: tt.cuts}, "data"}
 		var out strings.Builder
-		if err := v.Page().Text(&out); err != nil || v.status() != status {
-			t.Errorf("%s, want %s: %v", v.status(), status, err)
+		if err := v.Page().Text(&out); err != nil || v.Verdict() != status {
+			t.Errorf("%s, want %s: %v", v.Verdict(), status, err)
 		}
 		for _, want := range tt.want {
 			if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
@@ -40,16 +38,4 @@ func TestPowercutPage(t *testing.T) {
 			}
 		}
 	}
-}
-
-// TestPowercutLogTimeout checks that the test ends when nothing reads its log.
-func TestPowercutLogTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		unread, log := io.Pipe()
-		defer unread.Close()
-		began := time.Now()
-		if err := tellWitness(log, powercut.Line{Test: "a"}); err == nil || time.Since(began) != witnessWait {
-			t.Errorf("after %v: %v", time.Since(began), err)
-		}
-	})
 }

@@ -11,21 +11,21 @@ import (
 	"storebench/internal/page"
 )
 
-// patience is how long a command may be silent on a terminal before it says what it does.
-const patience = 2 * time.Second
+// spinnerDelay is how long a command runs before the spinner appears.
+const spinnerDelay = 2 * time.Second
 
-// atWork is the line on stderr that says what takes long. Its zero value shows none.
-type atWork struct {
+// spinner is a status line on a terminal. Its zero value shows nothing.
+type spinner struct {
 	mu   sync.Mutex
 	stop chan struct{} // nil where nothing is said
 	gone chan struct{}
 }
 
-// silent is the line of this process.
-var silent atWork
+// statusLine is the spinner of this process.
+var statusLine spinner
 
-// begin says on a terminal what is under way once that takes long, until end is called.
-func (a *atWork) begin(out *os.File, what string) {
+// begin shows what and the elapsed time after spinnerDelay, until end is called.
+func (a *spinner) begin(out *os.File, what string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.clear()
@@ -41,12 +41,12 @@ func (a *atWork) begin(out *os.File, what string) {
 		for {
 			select {
 			case <-stop:
-				if time.Since(began) >= patience {
+				if time.Since(began) >= spinnerDelay {
 					fmt.Fprint(out, "\r"+text.EraseLine.Sprint())
 				}
 				return
 			case <-tick.C:
-				if took := time.Since(began); took >= patience {
+				if took := time.Since(began); took >= spinnerDelay {
 					fmt.Fprintf(out, "\r%s%s, %v", text.EraseLine.Sprint(), what, took.Round(time.Second))
 				}
 			}
@@ -54,14 +54,14 @@ func (a *atWork) begin(out *os.File, what string) {
 	}()
 }
 
-// end takes the line away. Nothing is drawn afterwards.
-func (a *atWork) end() {
+// end erases the line.
+func (a *spinner) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.clear()
 }
 
-func (a *atWork) clear() {
+func (a *spinner) clear() {
 	if a.stop != nil {
 		close(a.stop)
 		<-a.gone

@@ -2,63 +2,53 @@ package cli
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/cmderr"
 	"storebench/internal/engine"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/page/html"
 	"storebench/internal/workload"
 )
 
-// fill turns what --workload-from finds into the flags that say the same, but for those that the user gave. It
-// shows them, and asks for what was not seen. notes are for the run's document.
-func (f *checkFlags) fill(cmd *cobra.Command) (notes []string, err error) {
+// discoverWorkload sets the flags that the user omitted from --workload-from, prints them, and
+// fails if some are still unknown. The notes go into the result file.
+func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err error) {
 	if err := checkNamed(cmd, "workload-from", "creds"); err != nil {
 		return nil, err
 	}
-	if f.from.creds != "" && !strings.Contains(f.from.where, "://") {
+	if f.from.Creds != "" && !strings.Contains(f.from.Location, "://") {
 		return nil, usagef("--creds goes with --workload-from nats://HOST")
 	}
-	if f.from.where == "" {
+	if f.from.Location == "" {
 		return nil, nil
 	}
-	show := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.name()))
+	show := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.Name()))
 	var found workload.Found
-	err = interruptible(cmd.Context(), func() (err error) {
-		found, err = f.from.look(cmd.Context(), show.say)
+	err = cmderr.Interruptible(cmd.Context(), func() (err error) {
+		found, err = f.from.Find(cmd.Context(), show.say)
 		return err
 	})
 	show.end()
 	if err != nil {
-		return nil, f.from.failed(err)
+		return nil, f.from.Explain(err)
 	}
-	f.take(found)
+	f.applyDiscovered(found)
 	notes = found.Lines()
 	for _, line := range append(notes, f.asFlags()) {
 		fmt.Fprintln(cmd.ErrOrStderr(), html.Visible(line))
 	}
-	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.unseen()
+	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.requireMissing()
 }
 
-// failed is the error of a cluster that could not be looked at.
-func (p place) failed(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%s gives no answer in time: name another server, see what is wrong with this one (storebench doctor), or give the workload with --rate, --size and --streams", p.name())
-	}
-	return fmt.Errorf("--workload-from: %w", err)
-}
-
-// take sets the flags that the user left out. What a nats.conf says wins over what was found, too.
-func (f *checkFlags) take(found workload.Found) {
-	f.workload = merged(found.Wants(), f.workload)
+// applyDiscovered sets the flags that the user omitted. A nats.conf also takes precedence.
+func (f *checkFlags) applyDiscovered(found workload.Found) {
+	f.workload = workload.Merge(found.Wants(), f.workload)
 	if f.compression == "" && found.Compression() != "none" {
 		f.compression = found.Compression()
 	}
@@ -72,20 +62,6 @@ func (f *checkFlags) take(found workload.Found) {
 	if found.Slots > 0 && found.Slots != natsfs.DefaultSlots && f.natsConfig == "" {
 		f.slots = strconv.Itoa(found.Slots)
 	}
-}
-
-// merged returns the workload that was found, overridden by the user's values. The Raft group
-// count that was found applies only to the streams, consumers and replicas that were found.
-func merged(found []workload.Want, given map[string]string) map[string]string {
-	all := map[string]string{}
-	for _, want := range found {
-		all[want.Name] = want.Value
-	}
-	if given["streams"]+given["consumers"]+given["replicas"] != "" {
-		delete(all, "groups")
-	}
-	maps.Copy(all, given)
-	return all
 }
 
 // asFlags returns the flags that reproduce the workload and the server settings.
@@ -102,8 +78,9 @@ func (f *checkFlags) asFlags() string {
 	return line
 }
 
-// unseen asks for what was not seen, and nobody said.
-func (f *checkFlags) unseen() error {
+// requireMissing returns a usage error that lists the flags that were neither discovered nor
+// given.
+func (f *checkFlags) requireMissing() error {
 	var ask []string
 	for _, part := range []struct {
 		known bool
@@ -122,5 +99,5 @@ func (f *checkFlags) unseen() error {
 	if ask == nil {
 		return nil
 	}
-	return usagef("%s does not tell everything; add %s", f.from.name(), strings.Join(ask, ", and "))
+	return usagef("%s does not tell everything; add %s", f.from.Name(), strings.Join(ask, ", and "))
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"storebench/internal/doctor"
 )
 
 // TestDoctorWhat: doctor finds out what it is given.
@@ -93,13 +95,13 @@ func TestConfigMapKeepsSecrets(t *testing.T) {
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "cm.yaml")
 	for data, says := range map[string]string{
-		"nats.conf: *" + canary:                            "not a ConfigMap",
-		"nats.conf: !!int " + canary:                       "not a ConfigMap",
-		"nats.conf: x\n  pw: {{ " + canary + " }}":         "line 4: not a ConfigMap",
-		"nats.conf: 'jetstream { key: a," + canary + " }'": "cm.yaml: nats.conf:1:",
-		"nats.conf: include ../../../../../../.." + name:   "cannot be read",
-		"nats.conf: include ./a\n  a: 'jetstream: on'":     "temporary directory",
-		"nats.conf: " + strings.Repeat("x", maxConfigMap):  "larger than a ConfigMap",
+		"nats.conf: *" + canary:                                  "not a ConfigMap",
+		"nats.conf: !!int " + canary:                             "not a ConfigMap",
+		"nats.conf: x\n  pw: {{ " + canary + " }}":               "line 4: not a ConfigMap",
+		"nats.conf: 'jetstream { key: a," + canary + " }'":       "cm.yaml: nats.conf:1:",
+		"nats.conf: include ../../../../../../.." + name:         "cannot be read",
+		"nats.conf: include ./a\n  a: 'jetstream: on'":           "temporary directory",
+		"nats.conf: " + strings.Repeat("x", doctor.MaxConfigMap): "larger than a ConfigMap",
 	} {
 		if err := os.WriteFile(name, []byte("kind: ConfigMap\ndata:\n  "+data), 0o600); err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func (t pathsTask) written() (all []paths) {
 func (t pathsTask) ask(ctx context.Context) []paths {
 	ctx, stop := context.WithTimeout(ctx, 3*pathsWait)
 	defer stop()
-	if all, _ := ask[[]paths](ctx, "the paths of nats-server", followPaths, t); all != nil {
+	if all, _ := worker.Call[[]paths](ctx, "the paths of nats-server", followPaths, t); all != nil {
 		return all
 	}
 	return t.written()

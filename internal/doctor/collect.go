@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/cmderr"
 	"storebench/internal/doctor/checkup"
 	"storebench/internal/doctor/logs"
 	"storebench/internal/doctor/servers"
@@ -30,9 +31,9 @@ const (
 	storeWait    = 30 * time.Second // for a store that is large, or slow
 )
 
-// looking is a look under way.
-type looking struct {
-	*doctorFlags
+// collector is a look under way.
+type collector struct {
+	*Options
 	seen      *checkup.Seen
 	processes []host.Server // nats-servers on this machine
 	paths     []paths       // of each
@@ -44,27 +45,27 @@ type looking struct {
 	late   []func() error      // ends of the parts that were not waited for
 }
 
-// look looks at all that was asked for, or at the servers of this machine. What fails is
+// Collect looks at all that was asked for, or at the servers of this machine. What fails is
 // named in the answer; it is an error when nothing is left.
-func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
-	l := looking{doctorFlags: f, seen: &checkup.Seen{At: time.Now().UTC()}, stores: map[int]*host.Store{}}
+func (f *Options) Collect(ctx context.Context) (*checkup.Seen, error) {
+	l := collector{Options: f, seen: &checkup.Seen{At: time.Now().UTC()}, stores: map[int]*host.Store{}}
 	asked, err := l.servers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	parts := []func(*looking) error{
+	parts := []func(*collector) error{
 		l.machine(ctx),
-		func(l *looking) error { return l.read(ctx, len(asked) > 0) },
-		func(l *looking) error { return l.watch(ctx, asked) },
-		func(l *looking) error { return l.inspect(ctx) },
-		func(l *looking) error { return l.settings(ctx) },
+		func(l *collector) error { return l.read(ctx, len(asked) > 0) },
+		func(l *collector) error { return l.watch(ctx, asked) },
+		func(l *collector) error { return l.inspect(ctx) },
+		func(l *collector) error { return l.settings(ctx) },
 	}
 	if !f.named() || f.storeAlone() {
 		asked = l.local()
 	}
 	past := len(asked) > 0 && len(asked) == len(f.archived) // an archive does not change
 	if past {
-		f.interval = 0
+		f.Interval = 0
 	}
 	for _, do := range parts {
 		if err := l.begin(do); err != nil {
@@ -80,7 +81,7 @@ func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
 	if past && len(l.seen.Servers) > 0 && l.seen.Servers[0].After.Varz != nil {
 		l.seen.At = l.seen.Servers[0].After.Varz.Now
 	}
-	if f.probe > 0 {
+	if f.Probe > 0 {
 		l.flush(ctx)
 	}
 	if ctx.Err() != nil {
@@ -92,7 +93,7 @@ func (f *doctorFlags) look(ctx context.Context) (*checkup.Seen, error) {
 // begin does a part of the look, and returns when it is done, so that no part is a load that
 // the next one sees. Once something has given no answer for a while it does not wait: an
 // engineer who waits for a volume that hangs gets the other parts meanwhile.
-func (l *looking) begin(do func(*looking) error) error {
+func (l *collector) begin(do func(*collector) error) error {
 	part := *l
 	part.seen = &checkup.Seen{At: l.seen.At}
 	ended := make(chan error, 1)
@@ -104,7 +105,7 @@ func (l *looking) begin(do func(*looking) error) error {
 	select {
 	case err := <-ended:
 		return join(err)
-	case <-waiting:
+	case <-l.Waiting:
 		l.late = append(l.late, func() error { return join(<-ended) })
 		return nil
 	}
@@ -112,24 +113,23 @@ func (l *looking) begin(do func(*looking) error) error {
 
 // read reads the logs that are named, or the last day of those that were found, of which none
 // need have a line.
-func (l *looking) read(ctx context.Context, besideServers bool) error {
-	lines := &logs.Lines{Discreet: true, Whole: besideServers || len(l.logs) == 0}
-	if len(l.logs) > 0 {
+func (l *collector) read(ctx context.Context, besideServers bool) error {
+	lines := &logs.Lines{Discreet: true, Whole: besideServers || len(l.Logs) == 0}
+	if len(l.Logs) > 0 {
 		silent := false
-		files := logFiles{names: l.logs, stdin: os.Stdin, hung: func(err error) {
+		files := logFiles{names: l.Logs, stdin: os.Stdin, hung: func(err error) {
 			silent = true
 			l.miss("a log", err, true)
 		}}
 		err := files.read(ctx, lines)
 		if err == nil && !silent {
-			err = recognised(lines, l.logs)
+			err = recognised(lines, l.Logs)
 		}
-		switch exitCode(err) {
-		case exitPass:
-		case exitTool:
-			l.miss("a log", err, true)
-		default: // the user's mistake, or Ctrl-C
+		if cmderr.IsUsage(err) || errors.Is(err, cmderr.ErrInterrupted) {
 			return err
+		}
+		if err != nil {
+			l.miss("a log", err, true)
 		}
 	} else {
 		lines.Since = l.seen.At.Add(-24 * time.Hour)
@@ -142,7 +142,7 @@ func (l *looking) read(ctx context.Context, besideServers bool) error {
 }
 
 // empty is the error of a look that found nothing.
-func (l *looking) empty() error {
+func (l *collector) empty() error {
 	hangs := func(m checkup.Missed) bool { return m.Hangs }
 	if s := l.seen; slices.ContainsFunc(s.Missed, hangs) || len(s.Servers) > 0 || s.Logs != nil || s.Store != nil || s.Flushes != nil || s.Facts != nil || s.Configured != nil {
 		return nil
@@ -152,7 +152,7 @@ func (l *looking) empty() error {
 		why = append(why, m.What+": "+m.Why)
 	}
 	if why == nil {
-		return usagef("there is nothing to look at: name servers with --monitor, --context or --server, or --log, or --store")
+		return cmderr.Usagef("there is nothing to look at: name servers with --monitor, --context or --server, or --log, or --store")
 	}
 	if !l.named() {
 		why = append(why, "or name servers with --monitor, --context or --server")
@@ -161,9 +161,9 @@ func (l *looking) empty() error {
 }
 
 // miss keeps what could not be looked at; named says that somebody asked for it.
-func (l *looking) miss(what string, err error, named bool) {
+func (l *collector) miss(what string, err error, named bool) {
 	as := func(text string) string { return strings.ReplaceAll(text, l.root+"/", "/") } // a server sees it
-	why := errorText(err)
+	why := cmderr.Message(err)
 	if name, rest, has := strings.Cut(why, ": "); has && strings.HasSuffix(what, " "+name) { // it is said once
 		why = rest
 	}
@@ -171,19 +171,19 @@ func (l *looking) miss(what string, err error, named bool) {
 }
 
 // servers are those to be asked.
-func (l *looking) servers(ctx context.Context) (asked []*monitor.Server, err error) {
+func (l *collector) servers(ctx context.Context) (asked []*monitor.Server, err error) {
 	asked = l.archived
-	for _, address := range l.monitors {
+	for _, address := range l.Monitors {
 		s, err := monitor.At(address)
 		if err != nil {
-			return nil, usagef("--monitor: %w", err)
+			return nil, cmderr.Usagef("--monitor: %w", err)
 		}
 		asked = append(asked, s)
 	}
-	if l.server == "" && l.context == "" {
+	if l.Server == "" && l.Context == "" {
 		return asked, nil
 	}
-	system, err := monitor.Connect(monitor.Login{Context: l.context, URL: l.server, Creds: l.creds})
+	system, err := monitor.Connect(monitor.Login{Context: l.Context, URL: l.Server, Creds: l.Creds})
 	if err != nil {
 		l.miss("the servers of the system account", err, true)
 		return asked, nil
@@ -199,12 +199,12 @@ func (l *looking) servers(ctx context.Context) (asked []*monitor.Server, err err
 }
 
 // watch asks all servers, and names those that gave no answer.
-func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
+func (l *collector) watch(ctx context.Context, asked []*monitor.Server) error {
 	samplers := make([]*measure.ContextSampler, len(l.processes))
 	for i, p := range l.processes {
 		samplers[i] = measure.StartContext([]string{deviceBelow(p)}, p.PID)
 	}
-	answers := monitor.Watch(ctx, asked, l.interval, endpointWait)
+	answers := monitor.Watch(ctx, asked, l.Interval, endpointWait)
 	around := make([]measure.Context, len(samplers))
 	for i, s := range samplers {
 		all := s.Stop()
@@ -239,7 +239,7 @@ func (l *looking) watch(ctx context.Context, asked []*monitor.Server) error {
 
 // refused names what a server that answers did not tell of its health, its streams and its groups: a
 // proxy may let only some requests through. Only /raftz is missing by itself: before 2.10.18, and without groups.
-func (l *looking) refused(w servers.Watched) {
+func (l *collector) refused(w servers.Watched) {
 	if w.Before.Answered() && !w.After.Answered() && !w.After.Timings[0].Hung {
 		l.miss(w.Name(), errors.New("it answered the first look and is gone in the second: it has ended, or restarts"), true)
 		return
@@ -261,17 +261,17 @@ func (l *looking) refused(w servers.Watched) {
 }
 
 // inspect reads the store, for no longer than an engineer waits.
-func (l *looking) inspect(ctx context.Context) error {
+func (l *collector) inspect(ctx context.Context) error {
 	if l.dir == "" || l.volume {
 		return nil
 	}
 	large := fmt.Errorf("it was not read within %v: it is large, or its volume is slow; storebench inspect takes its time", storeWait)
 	within, stop := context.WithTimeoutCause(ctx, storeWait, large)
 	defer stop()
-	task := storeTask{Dir: l.dir, Servers: l.processes}
-	store, err := task.inspect(within, func(string, ...any) {})
+	task := StoreTask{Dir: l.dir, Servers: l.processes}
+	store, err := task.Inspect(within, func(string, ...any) {})
 	if err != nil {
-		l.miss("the store "+l.dir, err, l.store != "")
+		l.miss("the store "+l.dir, err, l.Store != "")
 		return nil
 	}
 	store.Store.Dir = strings.TrimPrefix(store.Store.Dir, l.root)
@@ -281,17 +281,17 @@ func (l *looking) inspect(ctx context.Context) error {
 
 // flush has small writes flushed beside the store, at a low rate; the engine stops them
 // when that hurts.
-func (l *looking) flush(ctx context.Context) {
+func (l *collector) flush(ctx context.Context) {
 	profile, err := profiles.Load("quick")
 	if err == nil {
 		profile.Resolve(false)
-		req := engine.Request{Dir: l.store, Tool: tool(), Host: engine.Host(), Seed: 1, Reserve: engine.Reserve{Share: 0.05}}
-		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"fsync"}, l.probe, true, runtime.NumCPU()
+		req := engine.Request{Dir: l.Store, Tool: l.Tool, Host: engine.Host(), Seed: 1, Reserve: engine.Reserve{Share: 0.05}}
+		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"fsync"}, l.Probe, true, runtime.NumCPU()
 		l.seen.Flushes, err = engine.Run(ctx, req)
 	}
 	if err != nil {
 		l.miss("flushes beside the store", err, true)
 		return
 	}
-	l.seen.Flushes.Volume.Path = l.store // by the name that the rest of the checkup uses
+	l.seen.Flushes.Volume.Path = l.Store // by the name that the rest of the checkup uses
 }

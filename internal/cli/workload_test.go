@@ -14,6 +14,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/workload"
 )
 
 // busy is a server with two streams of 30 messages of 500 bytes each, and three consumers. Its own word for everything
@@ -76,8 +78,8 @@ func refusing(t *testing.T, s *server.Server, endpoint string) string {
 // TestWorkloadFrom checks that each source provides what it knows of the workload, that check
 // asks for the rest, and that flags take precedence. No password is printed.
 func TestWorkloadFrom(t *testing.T) {
-	defer func(before time.Duration) { presentTime = before }(presentTime)
-	presentTime = 10 * time.Millisecond
+	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
+	workload.SampleInterval = 10 * time.Millisecond
 	plain, store := busy(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Addr()) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
@@ -128,7 +130,7 @@ func TestWorkloadFrom(t *testing.T) {
 
 // TestWorkloadFromSilent: a server that gives no answer is named, with what to do.
 func TestWorkloadFromSilent(t *testing.T) {
-	err := place{where: "nats-0:8222"}.failed(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
+	err := workload.Source{Location: "nats-0:8222"}.Explain(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 gives no answer in time: name another server") {
 		t.Error(err)
 	}

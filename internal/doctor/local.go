@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -17,24 +17,24 @@ import (
 
 // machine looks at this machine: what runs on it, and, where nobody names other servers, what
 // JetStream suffers from here. What it returns does the part that waits for volumes.
-func (l *looking) machine(ctx context.Context) func(*looking) error {
-	l.dir = l.store
-	around, rest := engine.Machine(ctx, l.store)
+func (l *collector) machine(ctx context.Context) func(*collector) error {
+	l.dir = l.Store
+	around, rest := engine.Machine(ctx, l.Store)
 	l.processes = around.Servers
 	l.hidden(around)
 	if len(l.processes) > 0 && (!l.named() || l.storeAlone()) {
-		l.paths = pathsTask{l.store, l.processes}.ask(ctx)
+		l.paths = pathsTask{l.Store, l.processes}.ask(ctx)
 	}
-	only := l.store == "" && len(l.processes) == 1 && l.processes[0].StoreDir != ""
+	only := l.Store == "" && len(l.processes) == 1 && l.processes[0].StoreDir != ""
 	if only && !l.named() {
 		l.dir, l.root = l.paths[0].Store, l.processes[0].Reach("")
 	}
-	return func(l *looking) error {
+	return func(l *collector) error {
 		on, around, err := rest()
 		for _, s := range around.Servers {
 			l.stores[s.PID] = s.Store
 		}
-		if err != nil || l.store == "" && (l.named() || len(l.processes) == 0) {
+		if err != nil || l.Store == "" && (l.named() || len(l.processes) == 0) {
 			return err
 		}
 		if only {
@@ -49,8 +49,8 @@ func (l *looking) machine(ctx context.Context) func(*looking) error {
 }
 
 // hidden says that a container does not see the servers of its machine, where they are asked.
-func (l *looking) hidden(around host.Facts) {
-	if l.store != "" || l.named() && !slices.ContainsFunc(l.monitors, loopback.MatchString) {
+func (l *collector) hidden(around host.Facts) {
+	if l.Store != "" || l.named() && !slices.ContainsFunc(l.Monitors, loopback.MatchString) {
 		return // the facts tell it, or the servers are elsewhere
 	}
 	for _, u := range around.Unread {
@@ -64,12 +64,12 @@ func (l *looking) hidden(around host.Facts) {
 var loopback = regexp.MustCompile(`^(https?://)?([^/@]*@)?(localhost|127\.|\[::1\])`)
 
 // storeAlone says that a store is named, and no server.
-func (f *doctorFlags) storeAlone() bool {
-	return f.store != "" && f.server == "" && f.context == "" && len(f.monitors)+len(f.archived) == 0
+func (f *Options) storeAlone() bool {
+	return f.Store != "" && f.Server == "" && f.Context == "" && len(f.Monitors)+len(f.archived) == 0
 }
 
 // local are the servers of this machine, or the one that runs on the store that is given, with their logs in found.
-func (l *looking) local() (asked []*monitor.Server) {
+func (l *collector) local() (asked []*monitor.Server) {
 	for i, p := range l.processes {
 		if l.named() && !l.paths[i].OnDir {
 			continue

@@ -1,0 +1,188 @@
+// Package input reads the files that a user names: logs, result files, profiles and archives. They
+// may be on a hung volume, so a worker process reads them under a timeout.
+package input
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"time"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/sys/userfile"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+)
+
+// File describes a file to read.
+type File struct {
+	Name      string `json:"name"`
+	Kind      string `json:"kind"`             // what it should be, such as log
+	Inherited bool   `json:"open,omitempty"`   // the worker is handed it
+	Last      int64  `json:"last,omitempty"`   // of a file that nobody named: only a regular one is read, and of it so many bytes
+	Follow    bool   `json:"follow,omitempty"` // read on at its end
+
+	Handle *os.File `json:"-"` // it is open already
+}
+
+// Event is a status message of the worker that reads a file.
+type Event string
+
+const (
+	eventOpened    Event = "opened"
+	eventAtEnd     Event = "at its end" // of one that is followed
+	eventWaiting   Event = "waits"      // of a pipe, whose writer may take its time
+	EventTruncated Event = "long"       // its beginning is left out
+)
+
+// readFile is the name of the worker handler.
+const readFile = "read-file"
+
+// Open starts a worker that reads the file, and calls onEvent with its status messages. Reading
+// ends when ctx is done or the worker is idle for wait.
+func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event)) (io.ReadCloser, error) {
+	var handed []*os.File
+	if t.Handle != nil {
+		t.Inherited, handed = true, []*os.File{t.Handle}
+	}
+	p, err := worker.Start[Event](t.Name, readFile, t, handed...)
+	if err != nil {
+		return nil, err
+	}
+	reading, cancel := context.WithCancel(ctx)
+	in, out := io.Pipe()
+	began := make(chan error, 1) // gets nil, or why it could not be opened
+	go func() {
+		err := p.Await(reading, worker.Timeouts{Idle: wait}, func(m worker.Message[Event]) {
+			switch {
+			case m.Event == eventOpened:
+				began <- nil
+			case len(m.Data) > 0:
+				if _, err := out.Write(m.Data); err != nil {
+					cancel() // nobody reads it any more
+				}
+			default:
+				onEvent(m.Event)
+			}
+		})
+		err = worker.CommandError(ctx, err)
+		select {
+		case began <- err:
+		default:
+		}
+		out.CloseWithError(err) // io.EOF for none
+		p.Stop(0)
+	}()
+	if err := <-began; err != nil {
+		cancel()
+		return nil, err
+	}
+	return pipeReader{in, cancel}, nil
+}
+
+type pipeReader struct {
+	*io.PipeReader
+	cancel func()
+}
+
+func (o pipeReader) Close() error {
+	o.cancel()
+	return o.PipeReader.Close()
+}
+
+// Open opens a file through a worker; kind describes it in errors. A descriptor inherited from the
+// shell is read in this process.
+func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
+	if _, open := userfile.Descriptor(name); open {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, cmderr.Usagef("open the %s: %w", kind, err)
+		}
+		context.AfterFunc(ctx, func() { _ = f.Close() }) // whoever writes to it may never end
+		return f, nil
+	}
+	return File{Name: name, Kind: kind}.Open(ctx, worker.IdleTimeout, func(Event) {})
+}
+
+// sendFile is the worker's side of Open.
+func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
+	f, err := t.OpenDirect(func() { out.Send(eventWaiting) })
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	out.Send(eventOpened)
+	var in io.Reader = f
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && t.Follow {
+		in = serverlog.Follow(ctx, f, func() { out.Send(eventAtEnd) })
+	} else if err == nil && t.Last > 0 {
+		if info.Size() > t.Last {
+			out.Send(EventTruncated)
+		}
+		if in, err = lastLines(f, info.Size(), t.Last); err != nil {
+			return err
+		}
+	}
+	_, err = io.Copy(out, in)
+	return err
+}
+
+// lastLines reads what a file of this size has in its last bytes, from the beginning of a line.
+func lastLines(f *os.File, size, last int64) (io.Reader, error) {
+	in := bufio.NewReader(io.LimitReader(f, last)) // it may grow as fast as it is read
+	if size <= last {
+		return in, nil
+	}
+	_, err := f.Seek(size-last, io.SeekStart)
+	for err == nil {
+		if _, err = in.ReadSlice('\n'); err == nil || errors.Is(err, io.EOF) {
+			return in, nil
+		}
+		if errors.Is(err, bufio.ErrBufferFull) {
+			err = nil
+		}
+	}
+	return nil, err
+}
+
+// OpenDirect opens the file in this process, which should be a worker. For a pipe it calls waits
+// every second, so that a slow writer is not taken for a hang.
+func (t File) OpenDirect(waits func()) (*os.File, error) {
+	if t.Inherited {
+		return os.NewFile(worker.InheritedFD, t.Name), nil
+	}
+	if t.Last > 0 {
+		f, err := volume.OpenRegular(t.Name)
+		if err != nil {
+			return nil, fmt.Errorf("open the %s: %w", t.Kind, err)
+		}
+		return f, nil
+	}
+	switch info, err := os.Stat(t.Name); {
+	case err != nil: // as to open it
+	case info.IsDir():
+		return nil, cmderr.Usagef("%s is a directory; name a %s in it", t.Name, t.Kind)
+	case !info.Mode().IsRegular():
+		go func() {
+			for range time.Tick(time.Second) {
+				waits()
+			}
+		}()
+	}
+	f, err := os.Open(t.Name)
+	if err != nil {
+		err = fmt.Errorf("open the %s: %w", t.Kind, err)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, cmderr.AsUsage(err)
+	}
+	return f, err
+}
+
+// Handlers are the worker handlers that a program using this package must serve.
+var Handlers = map[string]worker.Handler{readFile: worker.Handle(sendFile)}

@@ -1,0 +1,102 @@
+package input
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/sys/userfile"
+)
+
+// Log is a log file, or "-" for stdin.
+type Log struct {
+	Name        string
+	Stdin       io.Reader
+	IdleTimeout time.Duration
+}
+
+// Read calls add for each event of the log.
+func (l Log) Read(ctx context.Context, add func(serverlog.Event)) error {
+	in, err := l.Open(ctx, false, func() {})
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return ParseLog(l.Name, in, add)
+}
+
+// Open opens the log. A worker reads regular files, including a redirected stdin. With follow,
+// reading continues at the end of the file, and atEnd is called there.
+func (l Log) Open(ctx context.Context, follow bool, atEnd func()) (io.ReadCloser, error) {
+	t := File{Name: l.Name, Kind: "log", Follow: follow}
+	onEvent := func(e Event) {
+		if e == eventAtEnd {
+			atEnd()
+		}
+	}
+	number, open := userfile.Descriptor(l.Name)
+	if l.Name != "-" && !open {
+		return t.Open(ctx, l.IdleTimeout, onEvent)
+	}
+	f, isFile := l.Stdin.(*os.File)
+	if number == 0 && isFile && isRegular(f) && runtime.GOOS != "windows" {
+		t.Name, t.Handle = "stdin", f
+		return t.Open(ctx, l.IdleTimeout, onEvent)
+	}
+	atEnd()
+	if l.Name == "-" {
+		return io.NopCloser(l.Stdin), nil
+	}
+	return os.Open(l.Name)
+}
+
+func isRegular(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// ParseLog calls add for each event of a nats-server log, which may be compressed.
+func ParseLog(name string, in io.Reader, add func(serverlog.Event)) error {
+	in, err := Decompress(in)
+	if err == nil {
+		err = serverlog.Parser{Now: time.Now()}.Read(in, add)
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%s is packed, and its end is missing: copy it again, or unpack what there is (gzip -dc, zstd -dc) and name that", name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// Decompress detects gzip and zstd by their magic numbers, and passes other data through.
+func Decompress(in io.Reader) (io.Reader, error) {
+	const maxWindow = 64 << 20 // the memory that a file may ask for
+	buffered := bufio.NewReader(in)
+	magic, err := buffered.Peek(4)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	switch {
+	case bytes.HasPrefix(magic, []byte{0x1f, 0x8b}):
+		return gzip.NewReader(buffered)
+	case bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}):
+		unpacked, err := zstd.NewReader(buffered, zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return nil, err
+		}
+		return unpacked.IOReadCloser(), nil
+	}
+	return buffered, nil
+}

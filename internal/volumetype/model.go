@@ -1,0 +1,81 @@
+package volumetype
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+
+	"storebench/results/measure"
+)
+
+// What the simulated disk keeps up with in each second, on 2 CPUs that others use as well. With a limit of 16,000
+// operations single runs of fio were 44 % short.
+const (
+	maxModelIOPS       = 10_000
+	maxModelThroughput = 500 << 20
+)
+
+// ModelNames returns the types that can be simulated.
+func ModelNames() (names []string) {
+	for _, kind := range All() {
+		if kind.NoModel == "" && !kind.Provisioned {
+			names = append(names, kind.Name)
+		}
+	}
+	return names
+}
+
+// CheckModel returns an error if a simulated disk cannot imitate the type at these limits.
+func CheckModel(kind Type, l Limits) error {
+	operations := max(l.Reads.Sustained, l.Reads.Burst, l.Writes.Sustained, l.Writes.Burst)
+	bytes := max(l.Bytes.Sustained, l.Bytes.Burst)
+	switch {
+	case kind.NoModel != "":
+		return fmt.Errorf("there is no model: %s", kind.NoModel)
+	case kind.Provisioned:
+		return fmt.Errorf(`its limits are those that you buy: give them as faults, such as --fault "iops 6000 after 6000" --fault "bandwidth 250MiB/s after 250MiB"`)
+	case operations > maxModelIOPS || bytes > maxModelThroughput:
+		return fmt.Errorf("it does %.0f operations and %s a second; the simulated disk keeps up with %d and %s",
+			operations, measure.Size(bytes).Human(), maxModelIOPS, measure.Size(maxModelThroughput).Human())
+	}
+	return nil
+}
+
+// Faults returns the limits as faults of a simulated disk whose burst credit is balance percent
+// full. Limits apply per second, as vendors publish them.
+func Faults(l Limits, balance int) []string {
+	count := func(n float64) string { return strconv.FormatFloat(math.Round(n), 'f', 0, 64) }
+	bytes := func(n float64) string { return measure.Size(math.Round(n)).String() }
+	per := ""
+	if l.OperationSize > 0 {
+		per = " per " + measure.Size(l.OperationSize).String()
+	}
+	operations := func(on string) func(float64) string {
+		return func(rate float64) string { return "iops " + count(rate) + on + per }
+	}
+	var texts []string
+	if l.Reads == l.Writes {
+		texts = rateFaults(l.Writes, balance, operations(""), count)
+	} else {
+		texts = append(rateFaults(l.Reads, balance, operations(" on read"), count), rateFaults(l.Writes, balance, operations(" on write"), count)...)
+	}
+	return append(texts, rateFaults(l.Bytes, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
+}
+
+// rateFaults are one limit: what it does at most, and below that its burst credit.
+func rateFaults(r Rate, balance int, limit, amount func(float64) string) []string {
+	most := cmp.Or(r.Burst, r.Sustained)
+	texts := []string{limit(most) + " after " + amount(most)}
+	if r.Credit == 0 {
+		return texts
+	}
+	from := ""
+	switch {
+	case balance == 0:
+		from = " from 0"
+	case balance < 100:
+		from = " from " + amount(r.Credit*float64(balance)/100)
+	}
+	return append(texts, limit(r.Sustained)+" after "+amount(r.Credit)+from)
+}
