@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -82,6 +83,9 @@ func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
 	if err := checkSizes(file, root); err != nil {
 		return nil, nil, err
 	}
+	if err := checkIntegers(file, root); err != nil {
+		return nil, nil, err
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	var f profileFile
@@ -110,6 +114,29 @@ func checkSizes(file string, root *yaml.Node) error {
 		}
 	}
 	return nil
+}
+
+// checkIntegers rejects a fraction for an int field, which the decoder would truncate.
+func checkIntegers(file string, root *yaml.Node) error {
+	var errs []error
+	check := func(section *yaml.Node, t reflect.Type) {
+		for field := range t.Fields() {
+			key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+			n := child(section, key)
+			var x float64
+			if n != nil && field.Type.Kind() == reflect.Int && n.Decode(&x) == nil && x != math.Trunc(x) {
+				errs = append(errs, &fileError{file, n.Line, errors.New("expected a whole number")})
+			}
+		}
+	}
+	check(root, reflect.TypeFor[profileFile]())
+	check(child(root, "workload"), reflect.TypeFor[Workload]())
+	if steps := child(root, "steps"); steps != nil {
+		for _, step := range steps.Content {
+			check(step, reflect.TypeFor[Step]())
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // child returns the value of a key in a mapping or the item at an index in a list, or nil.
