@@ -102,6 +102,7 @@ func TestWorkloadFrom(t *testing.T) {
 		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},
 		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
 		{"flags override a store", []string{store, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"a store has the message size", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
 		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
 		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
 		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},

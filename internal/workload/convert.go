@@ -110,11 +110,30 @@ func stores(c *monitor.Cluster, alone string) (names []string) {
 	return names
 }
 
-// ReadStore returns the server that the store in dir belongs to.
+// maxCountedBytes is the size of the largest store whose blocks are read to count its messages.
+const maxCountedBytes = 256 << 20
+
+// ReadStore returns the server that the store in dir belongs to. Message counts come from each
+// stream's index.db. A running server writes that only every few minutes, so if one is missing
+// and the store is small, the messages are counted in the blocks.
 func ReadStore(ctx context.Context, dir string, progress func(files, bytes int64)) (Server, error) {
 	store, err := storedir.Read(ctx, dir, storedir.Options{Progress: progress})
 	if err != nil {
 		return Server{}, err
+	}
+	uncounted, bytes := false, int64(0)
+	for _, s := range store.Streams {
+		held := s.Log.Holds()
+		uncounted = uncounted || s.Log.BlockBytes > 0 && (held == nil || held.Msgs == 0)
+		bytes += s.Log.BlockBytes
+	}
+	for _, g := range store.Groups {
+		bytes += g.Log.BlockBytes
+	}
+	if uncounted && bytes <= maxCountedBytes {
+		if store, err = storedir.Read(ctx, dir, storedir.Options{Progress: progress, Deep: true}); err != nil {
+			return Server{}, err
+		}
 	}
 	return ofStore(store), nil
 }
