@@ -128,7 +128,7 @@ type storeMsg struct {
 }
 
 // fileStoreType is the type descriptor of *fileStore. It gives reflection a
-// grip on the type before a store exists (see layout.go), and turns the pointer
+// grip on the type before a store exists (see fields.go), and turns the pointer
 // of a store without a server into an interface value.
 //
 //nats:type *fileStore

@@ -1,8 +1,6 @@
 package measure
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestServersNameThreads(t *testing.T) {
 	s := Servers{Threads: []string{"loop1", "253:0", "md0", "btrfs", "z_wr_iss"}}
