@@ -21,7 +21,7 @@ const Schema = 2
 // Rules is the version of the judging rules. It is raised by a change after which some run may get
 // another verdict or headroom, so that who compares quoted figures knows. What a profile asks has a
 // version of its own.
-const Rules = 9
+const Rules = 10
 
 // Run is the document that a check, a benchmark or a plan writes: all that was measured, and
 // what must be known to read it. The verdict is derived from it by evaluate.Run.

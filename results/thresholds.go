@@ -14,7 +14,7 @@ import (
 func BySeverity(a, b Finding) int {
 	rank := func(f Finding) int {
 		switch {
-		case f.Limit == nil && (f.Status != Inconclusive || f.OwnAdvice()):
+		case f.Limit == nil && (f.Status != Inconclusive || f.Change != ""):
 			return 0
 		case f.Status == Warn && f.Undecided:
 			return 2

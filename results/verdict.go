@@ -82,7 +82,9 @@ type Finding struct {
 	// rests on; it is 0 for statistics over rounds.
 	Effective float64      `json:"effective,omitempty"`
 	Cause     *cause.Cause `json:"cause,omitempty"`
-	// Change is what makes the part that is to blame smaller, where something does.
+	// Confounders names the rules that changed the result of the comparison, in order.
+	Confounders []string `json:"confounders,omitempty"`
+	// Change is a fix specific to this finding. See Advice.
 	Change string `json:"change,omitempty"`
 	// Log are lines that nats-servers logged meanwhile, the gravest first.
 	Log []string `json:"log,omitempty"`
@@ -91,11 +93,6 @@ type Finding struct {
 	Reasons []string `json:"reasons"`
 	// Meaning is what it means for NATS.
 	Meaning string `json:"meaning,omitempty"`
-
-	// ByCanary reports that the status comes from the canary, so more rounds of Step cannot change it.
-	ByCanary bool `json:"-"`
-	// Canary is the title of the canary step if it should run longer.
-	Canary string `json:"-"`
 }
 
 // Reason is all reasons in one line.
@@ -134,8 +131,8 @@ type Verdict struct {
 	// FirstTouch is what was slower in the first round than later. It changes no
 	// status.
 	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
-	// Cliff is from when on the volume was slower for good, in a steady run.
-	Cliff *Cliff `json:"cliff,omitempty"`
+	// ChangePoint is set if the volume got slower and stayed so.
+	ChangePoint *ChangePoint `json:"change_point,omitempty"`
 }
 
 // Tightest is the limit that says in one number how far the volume is from the verdict fail, or
@@ -187,15 +184,15 @@ type KeyMetric struct {
 	Asked   *float64 `json:"asked,omitempty"` // by the workload, or the bound of a limit; absent where there is neither
 }
 
-// Cliff is the moment from which on a volume was slower until the end of a steady run.
-type Cliff struct {
-	At     float64 `json:"at_seconds"` // of the run
-	Step   string  `json:"step"`       // its title, of the metric that changed most
+// ChangePoint is the time from which a volume stayed slower until the end of the run.
+type ChangePoint struct {
+	At     float64 `json:"at_seconds"` // since the start of the run
+	Step   string  `json:"step"`       // title of the step whose latency rose most
 	Metric string  `json:"metric"`
-	Before float64 `json:"before_seconds"` // median of the rounds' medians
+	Before float64 `json:"before_seconds"` // median latency
 	After  float64 `json:"after_seconds"`
-	// Spent is what the device had done until then, the size of a credit that nothing
-	// refills; nil where the device is not seen.
+	// Spent is the device's I/O until then, which estimates the size of a burst credit.
+	// It is nil if unknown.
 	Spent *Traffic `json:"spent,omitempty"`
 }
 
@@ -214,26 +211,20 @@ type FirstTouch struct {
 	Most float64 `json:"later_most_seconds"`
 }
 
-// Names of the findings that are about the run as a whole.
+// Names of the findings about the run as a whole that other packages look for.
 const (
 	RuleAllCells    = "every cell was measured"
 	RuleCounted     = "the workload was counted"
-	RulePersistence = "the volume persists"
-	RuleFakeSync    = "the volume may not persist"
-	RulePace        = "the volume keeps its pace"
-	RuleCliff       = "the volume keeps its pace for hours"
-	RuleHang        = "the volume answers"
-	RuleIOError     = "the volume gives no error"
-	RuleToolError   = "the step ran"
-	RuleFreeSpace   = "free space stays above the reserve"
-	RuleLiveImpact  = "live data is not slowed down"
-	RuleStall       = "the volume answers at once"
+	RuleNoopSync    = "the volume may not persist"
 	RuleBaseline    = "no worse than the baseline"
 	RuleInterrupted = "the run was not interrupted"
 )
 
+// GrowingBacklog is the confounder of a threshold that was met while the backlog grew.
+const GrowingBacklog = "growing backlog"
+
 // DoubtsDurability says whether the finding is that the volume may not persist data, which says nothing of its speed.
-func (f Finding) DoubtsDurability() bool { return f.Name == RuleFakeSync }
+func (f Finding) DoubtsDurability() bool { return f.Name == RuleNoopSync }
 
 // SlowerThanBaseline says whether nothing fails but the comparison with the baseline.
 func (v Verdict) SlowerThanBaseline() bool {

@@ -74,7 +74,7 @@ func TestAdvice(t *testing.T) {
 	}{
 		{"a slow flush", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
 		{"few bytes a second", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
-		{"no answer", results.Finding{Status: results.Fail, Name: results.RuleHang, Cause: device}, "I/O hung"},
+		{"a specific fix", results.Finding{Status: results.Fail, Change: "its own fix", Cause: device}, "its own fix"},
 		{"too few slots", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
 		{"undecided", results.Finding{Undecided: true}, "longer --duration"},
 	} {

@@ -149,8 +149,8 @@ func (s Search) explainBottleneck(f *results.Finding, edge Edge, by results.Find
 	case by.Cause != nil && by.Cause.OfHost():
 		f.High = nil
 		setReason(f, "at %s: %s; %s", at, what, by.Cause.Caveat())
-	case slices.Contains(by.Reasons, BacklogReason):
-		setReason(f, "at %s: %s", at, backlogText)
+	case slices.Contains(by.Confounders, results.GrowingBacklog):
+		setReason(f, "at %s: operations arrived faster than they completed, so the backlog grew", at)
 	case by.Status == results.Fail || grows && by.Status == results.Pass:
 		setReason(f, "at %s: %s", at, what)
 	default:
@@ -170,11 +170,6 @@ func setReason(f *results.Finding, format string, args ...any) {
 func addReason(f *results.Finding, format string, args ...any) {
 	f.Reasons = append(f.Reasons, fmt.Sprintf(format, args...))
 }
-
-// BacklogReason is the reason of a finding that met its threshold while its backlog grew.
-const BacklogReason = "met only because rounds are short: " + backlogText
-
-const backlogText = "operations came faster than they were done, and waited longer and longer"
 
 // StepEvaluator returns the worst finding of a step's fail-level thresholds.
 type StepEvaluator func(run *results.Run, title string, confidence measure.Confidence) results.Finding

@@ -1,7 +1,6 @@
 package evaluate
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,139 +9,143 @@ import (
 	"storebench/results/measure"
 )
 
-// tail is from which quantile on a limit is about spells that a step may miss.
-const tail = 0.9
+// The canary makes small durable writes between the steps. It sees slow periods that an
+// fsync step misses: a blocked writer takes few samples, and none while another step runs.
 
-// withCanary holds a limit on flushes, which f is about, against those between the measurements as well. A writer
-// that waits sends few flushes into a slow spell, and none where nobody measures just then. So a limit is not met
-// by its step's flushes alone. By the others it is a warning at most, and an undecided one unless the volume was
-// slow for too much of the whole run even if it was fast in all of the time that nobody watched, and no lack of CPU
-// can explain that.
-func withCanary(run *results.Run, f results.Finding, m measure.Measurement, confidence measure.Confidence) results.Finding {
-	switch {
-	case m.Kind != measure.FileSync || f.Limit.Stat.Name != profiles.StatQuantile:
-		return f
-	case f.Limit.Stat.Quantile < tail:
-		return withCanaryMedian(run, f, confidence)
-	case f.Status != results.Pass && !(f.Status == results.Warn && f.Undecided):
-		return f
+// tailQuantile is the lowest quantile that counts as a tail latency.
+const tailQuantile = 0.9
+
+// canaryOf returns the same threshold as a check on the canary's writes. ok is false unless c
+// is a quantile of fsync latency in a run with a canary.
+func canaryOf(c check) (canary check, ok bool) {
+	if c.m.Kind != measure.FileSync || c.limit.Stat.Name != profiles.StatQuantile || c.step.Informative {
+		return c, false
 	}
-	for beside, watch := range run.Measurements() {
-		if watch.Kind != measure.Watch {
-			continue
+	for step, m := range c.run.Measurements() {
+		if m.Kind == measure.Watch {
+			c.step, c.m = step, m
+			return c, true
 		}
-		watch.Rounds = settled(watch.Rounds, f.Limit.Bound)
-		if tooFew(f.Limit, m.Rounds, watch.Rounds) {
-			f.Canary = beside.Title()
-		}
-		watched := *f.Limit
-		watched.Level = profiles.LevelWarn
-		other := evaluateMeasurement(run, &watched, watch, beside, confidence)
-		if other.Status != results.Warn || other.Observed == nil || watched.Holds(*other.Observed) || explainedByCPU(&other, &watched, watch.Rounds, confidence) {
-			continue
-		}
-		whole := watched
-		whole.Stat.Quantile = 1 - (1-watched.Stat.Quantile)/watchedShare(watch.Rounds)
-		certain := whole.Stat.Quantile > 0 && reevaluate(&other, &whole, watch.Rounds, measure.Early).Status == results.Fail
-		other.Undecided, other.ByCanary = other.Undecided || !certain, true
-		if other.Undecided {
-			f.Canary, other.Canary = beside.Title(), beside.Title()
-		}
-		if other.Undecided && f.Status == results.Warn {
-			continue
-		}
-		other.Limit, other.ID, other.Name, other.Step = f.Limit, f.ID, f.Name, f.Step
-		other.Title = "durable write between steps, " + f.Limit.Stat.String()
-		other.Reasons[0] += fmt.Sprintf(", by the small durable writes between the measurements (by this step's own flushes: %s)", f.Reasons[0])
-		return other
 	}
-	return f
+	return c, false
 }
 
-// tooFew says whether the canary has made too few writes for a quantile, although one of them or of a step's own flushes was
-// beyond the limit. That may be a spell which comes again.
-func tooFew(limit *profiles.Limit, own, watched []measure.Round) bool {
-	writes := measure.MergedRounds(watched)
-	slow := !limit.Holds(max(writes.Max(), measure.MergedRounds(own).Max()))
-	return slow && writes.Count() < int64(measure.EffectiveNeeded(limit.Stat.Quantile))
+// canaryTail warns if the canary violates a threshold on tail fsync latency that the step's
+// own fsyncs do not. The warning is undecided unless it would stand even if the volume had
+// been fast whenever the canary was paused.
+func canaryTail(o outcome) outcome {
+	canary, ok := canaryOf(o.check)
+	status, undecided := o.reported()
+	openWarning := status == results.Warn && undecided
+	if !ok || o.limit.Stat.Quantile < tailQuantile || status != results.Pass && !openWarning {
+		return o
+	}
+	limit := *o.limit
+	limit.Level = profiles.LevelWarn
+	canary.limit, canary.m.Rounds = &limit, skipSlowStart(canary.m.Rounds, limit.Bound)
+	if needsMoreWrites(canary, o.m.Rounds) {
+		o.canary = canary.step.Title()
+	}
+	seen := decide(canary)
+	if seen.status == results.Pass || !seen.violates() || explainedByCPU(canary) {
+		return o
+	}
+	if seen.status != results.Fail || !failsOverWholeRun(canary) {
+		seen.undecided, o.canary = true, canary.step.Title()
+		if openWarning {
+			return o
+		}
+	}
+	seen.origin = &o.check
+	return seen.withNote("measured by the canary between the steps (the step's own fsyncs: %s)", o.reasons()[0])
 }
 
-// explainedByCPU says whether what is left of the canary's writes keeps a limit, once those are set aside that the machine
-// disturbed while the device was seen not to be slow. They need not prove it: the step's own flushes have to.
-// Nobody knows which those are where it was not seen when CPUs were missing.
-func explainedByCPU(f *results.Finding, limit *profiles.Limit, rounds []measure.Round, confidence measure.Confidence) bool {
-	if slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Device == nil || r.Context.Withheld == nil }) {
+// needsMoreWrites reports whether a write of the canary or the step was slow, while the canary
+// has too few writes to estimate the quantile. The slow period may recur.
+func needsMoreWrites(canary check, own []measure.Round) bool {
+	writes := measure.MergedRounds(canary.m.Rounds)
+	slow := !canary.limit.Holds(max(writes.Max(), measure.MergedRounds(own).Max()))
+	return slow && writes.Count() < int64(measure.EffectiveNeeded(canary.limit.Stat.Quantile))
+}
+
+// explainedByCPU reports whether the canary's point estimate meets the threshold without the
+// writes that CPU contention affected while the device was fast. That needs device statistics
+// and timed CPU waits for every round.
+func explainedByCPU(canary check) bool {
+	rounds := canary.m.Rounds
+	if !cpuWaitsTimed(rounds) || slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Device == nil }) {
 		return false
 	}
-	kept, _ := excludeCPUWait(limit, rounds)
-	rest := reevaluate(f, limit, doubtful(limit, rounds, kept), confidence)
-	return rest.Observed != nil && limit.Holds(*rest.Observed)
+	rest := canary.estimateOn(withSlowDevice(canary.limit, rounds, nil))
+	return rest.value != nil && canary.limit.Holds(*rest.value)
 }
 
-// withCanaryMedian lets the canary decide a limit on the usual flush that the step's own flushes break, but are too few for: the
-// slower a volume is, the fewer of them fit into a round. For the same reason they may keep it on a volume that is slow
-// for most of the time; then the canary takes the pass away.
-func withCanaryMedian(run *results.Run, f results.Finding, confidence measure.Confidence) results.Finding {
-	broken := f.Undecided && f.Observed != nil && !f.Limit.Holds(*f.Observed)
-	if !broken && (f.Status != results.Pass || f.Limit.Level == profiles.LevelWarn) {
-		return f
-	}
-	for beside, watch := range run.Measurements() {
-		if watch.Kind != measure.Watch {
-			continue
-		}
-		if !broken {
-			watch.Rounds = settled(watch.Rounds, f.Limit.Bound)
-		}
-		switch other := evaluateMeasurement(run, f.Limit, watch, beside, confidence); {
-		case other.Status != results.Fail && !other.Warned():
-		case broken:
-			f.Status, f.Undecided, f.Cause = other.Status, false, other.Cause
-			setReason(&f, "above the threshold, and so are the small durable writes between the measurements")
-		case mostly(f.Limit, watch.Rounds):
-			f.Status, f.Undecided, f.Cause = results.Inconclusive, true, other.Cause
-			setReason(&f, "met by this step's own flushes, but not by the small durable writes between the measurements")
-		}
-	}
-	return f
+// failsOverWholeRun reports whether the threshold fails at measure.Early confidence, assuming
+// that the volume was fast whenever the canary was paused.
+func failsOverWholeRun(canary check) bool {
+	limit := *canary.limit
+	limit.Stat.Quantile = 1 - (1-limit.Stat.Quantile)/coverage(canary.m.Rounds)
+	canary.limit, canary.confidence = &limit, measure.Early
+	return limit.Stat.Quantile > 0 && canary.compareOn(canary.m.Rounds).status == results.Fail
 }
 
-// mostly says whether the canary's rounds that break a limit are half of all, or more. Each stands for a second at least, however
-// little it looked. Its writes alone make too much of stalls: it looks at all of each, and at little else while steps measure.
-func mostly(limit *profiles.Limit, rounds []measure.Round) bool {
-	seconds := func(rounds []measure.Round) (all float64) {
-		for _, r := range rounds {
-			all += max(1, r.Elapsed)
-		}
-		return all
-	}
-	return 2*seconds(breaking(limit, rounds)) >= seconds(rounds)
-}
-
-// watchedShare is for how much of the time from the first of some rounds to the end of the last one
-// these looked at the volume, from 0 to 1. A clock that was set meanwhile makes it too small, and not too large.
-func watchedShare(rounds []measure.Round) float64 {
-	if len(rounds) == 0 {
-		return 0
-	}
-	first, last := rounds[0].Start, rounds[0].Start
-	for _, r := range rounds {
-		if r.Start.Before(first) {
+// coverage returns the share of the time from the first round's start to the last one's end
+// that rounds cover. A clock change can only make it smaller.
+func coverage(rounds []measure.Round) float64 {
+	var first, last time.Time
+	for i, r := range rounds {
+		if i == 0 || r.Start.Before(first) {
 			first = r.Start
 		}
-		if end := r.Start.Add(time.Duration(r.Elapsed * float64(time.Second))); end.After(last) {
+		if end := r.Start.Add(duration(r.Elapsed)); end.After(last) {
 			last = end
 		}
 	}
 	return min(1, measure.Elapsed(rounds)/last.Sub(first).Seconds())
 }
 
-// settled are the rounds without those at the beginning of which a tenth is beyond a bound in seconds: blocks are
-// slow when they are used for the first time, and a spell comes again. But half of the rounds must be left: what is
-// slow for most of the time is no first use.
-func settled(rounds []measure.Round, bound float64) []measure.Round {
+// canaryMedian consults the canary about typical fsync latency. The slower a volume is, the
+// fewer fsyncs fit into a round, so the canary may confirm a violation that has too few
+// samples. It also withholds a pass if the volume was slow most of the time.
+func canaryMedian(o outcome) outcome {
+	canary, ok := canaryOf(o.check)
+	if !ok || o.limit.Stat.Quantile >= tailQuantile {
+		return o
+	}
+	switch _, undecided := o.reported(); {
+	case undecided && o.violates():
+		if seen := decide(canary); seen.status == results.Fail {
+			o.status, o.undecided, o.cause = results.Fail, false, new(findCause(seen))
+			return o.withReason("above the threshold, and so are the canary's writes between the steps")
+		}
+	case o.status == results.Pass && o.limit.Level != profiles.LevelWarn:
+		canary.m.Rounds = skipSlowStart(canary.m.Rounds, o.limit.Bound)
+		if seen := decide(canary); seen.status == results.Fail && mostlySlow(canary) {
+			o.status, o.undecided, o.cause = results.Inconclusive, true, new(findCause(seen))
+			return o.withReason("met by the step's own fsyncs, but not by the canary's writes between the steps")
+		}
+	}
+	return o
+}
+
+// mostlySlow reports whether the canary's violating rounds make up half of its time. Each round
+// counts for at least a second: the canary sees all of a stall but little else while a step
+// runs, so its writes alone overweight stalls.
+func mostlySlow(canary check) bool {
+	seconds := func(rounds []measure.Round) (total float64) {
+		for _, r := range rounds {
+			total += max(1, r.Elapsed)
+		}
+		return total
+	}
+	return 2*seconds(canary.violatingRounds()) >= seconds(canary.m.Rounds)
+}
+
+// skipSlowStart drops the leading rounds whose p90 exceeds bound, since blocks may be slow on
+// first use. It drops nothing if those are more than half of the rounds.
+func skipSlowStart(rounds []measure.Round, bound float64) []measure.Round {
 	slow := 0
-	for slow < len(rounds) && rounds[slow].Distribution != nil && rounds[slow].Distribution.AtLeast().Quantile(tail) > bound {
+	for slow < len(rounds) && rounds[slow].Distribution != nil && rounds[slow].Distribution.AtLeast().Quantile(tailQuantile) > bound {
 		slow++
 	}
 	if 2*slow > len(rounds) {

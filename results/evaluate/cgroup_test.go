@@ -10,9 +10,9 @@ import (
 	"storebench/results/system"
 )
 
-// TestRationed: a Raft group that ran into a CPU quota leaves its limits open, with how many
+// TestCPUQuota: a Raft group that ran into a CPU quota leaves its limits open, with how many
 // CPUs they need.
-func TestRationed(t *testing.T) {
+func TestCPUQuota(t *testing.T) {
 	slow := latencies(ops(1000, 20*ms))
 	slow.Context.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
 	run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
@@ -53,7 +53,7 @@ func TestShareOfCPUs(t *testing.T) {
 }
 
 // A logical volume is busy while the disk below it holds requests back.
-func TestHeldBackBelow(t *testing.T) {
+func TestIOLimitBelow(t *testing.T) {
 	slow := latencies(ops(100, 100*ms))
 	slow.Elapsed = 1
 	slow.Context.Device = &measure.Device{Name: "dm-0", Busy: .85, Writes: 30, WriteSeconds: .1}
@@ -70,9 +70,9 @@ func TestHeldBackBelow(t *testing.T) {
 	}
 }
 
-// TestHeldBack: a cgroup's limit on the volume's device is named as the cause, with its value, where the
+// TestIOLimit: a cgroup's limit on the volume's device is named as the cause, with its value, where the
 // requests came near to it.
-func TestHeldBack(t *testing.T) {
+func TestIOLimit(t *testing.T) {
 	slow := latencies(ops(100, 100*ms))
 	slow.Elapsed = 1
 	slow.Context.Device = &measure.Device{Name: "vda1", Busy: .12, Writes: 50, WrittenBytes: 1 << 20, WriteSeconds: .02}

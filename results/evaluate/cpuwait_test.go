@@ -46,9 +46,9 @@ func starved(share float64, r measure.Round) measure.Round {
 	return r
 }
 
-// TestJudgeDisturbed: what the machine disturbed is set aside, so that neither a volume
+// TestDisturbed: what the machine disturbed is set aside, so that neither a volume
 // that is quick otherwise is blamed for it, nor one that is slow otherwise excused by it.
-func TestJudgeDisturbed(t *testing.T) {
+func TestDisturbed(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
 		round     measure.Round
@@ -57,7 +57,7 @@ func TestJudgeDisturbed(t *testing.T) {
 		reason    string // a part of it
 	}{
 		{"slow while it was disturbed", disturbedRound(5, 10, 20*ms, 0, 0), results.Pass, false,
-			"met; 900 of 3,000 operations are not counted: this process had no CPU for 0.45 s; with them p99 is 20 ms"},
+			"met; 900 of 3,000 operations are excluded: this process waited 0.45 s for a CPU; including them, p99 is 20 ms"},
 		{"slow at other times, too", disturbedRound(5, 10, 20*ms, 20*ms, 10), results.Fail, false, "above the threshold"},
 		{"slow throughout, on a machine that disturbs throughout", disturbedRound(0, 20, 100*ms, 100*ms, 1), results.Fail, false, "above the threshold"},
 		{"disturbed throughout", disturbedRound(0, 20, 20*ms, 0, 0), results.Inconclusive, true, "cannot say whether the volume or the CPU"},
@@ -77,9 +77,9 @@ func TestJudgeDisturbed(t *testing.T) {
 	}
 }
 
-// TestJudgeBacklog: messages at a rate that are slow just after the CPUs were missing wait for those before them. That
+// TestBacklog: messages at a rate that are slow just after the CPUs were missing wait for those before them. That
 // explains nothing of a later moment, of a writer without a queue, or of a longest operation.
-func TestJudgeBacklog(t *testing.T) {
+func TestBacklog(t *testing.T) {
 	for _, tt := range []struct {
 		name, limit string
 		atRate      bool
@@ -117,9 +117,9 @@ func TestJudgeBacklog(t *testing.T) {
 	}
 }
 
-// TestJudgeSlowInStep: a volume whose device is slow in just the moments that lack CPU never passes.
+// TestSlowInStep: a volume whose device is slow in just the moments that lack CPU never passes.
 // Where the device has hardware of its own, no CPU slowed it, and the volume fails.
-func TestJudgeSlowInStep(t *testing.T) {
+func TestSlowInStep(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		request time.Duration
@@ -142,16 +142,16 @@ func TestJudgeSlowInStep(t *testing.T) {
 			if f.Status != tt.want {
 				t.Errorf("%s: %s; want %s", f.Status, f.Reason(), tt.want)
 			}
-			if told := f.Cause != nil && strings.Contains(strings.Join(f.Cause.Evidence, "; "), "against the volume: its device was slow at the same moments"); told != (f.Status == results.Inconclusive) {
+			if told := f.Cause != nil && strings.Contains(strings.Join(f.Cause.Evidence, "; "), "against the volume: its device was slow at the same time"); told != (f.Status == results.Inconclusive) {
 				t.Errorf("cause %v", f.Cause)
 			}
 		})
 	}
 }
 
-// TestJudgeRateDisturbed: a rate is judged by the time in which the machine disturbed nothing,
+// TestRateDisturbed: a rate is judged by the time in which the machine disturbed nothing,
 // if that is at least half of it.
-func TestJudgeRateDisturbed(t *testing.T) {
+func TestRateDisturbed(t *testing.T) {
 	round := func(disturbed int, otherwise int64) measure.Round { // 2 s, with 10 operations in each disturbed slice
 		recorder := measure.NewRecorder(1, 2*time.Second)
 		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
@@ -175,7 +175,7 @@ func TestJudgeRateDisturbed(t *testing.T) {
 		want   results.Status
 		reason string // a part of it
 	}{
-		{"slow while it was disturbed", round(8, 120), results.Pass, "met; 240 of 4,560 operations are not counted: this process had no CPU for 1.92 s; with them rate is 760/s"},
+		{"slow while it was disturbed", round(8, 120), results.Pass, "met; 240 of 4,560 operations are excluded: this process waited 1.92 s for a CPU; including them, rate is 760/s"},
 		{"slow at other times, too", round(8, 80), results.Fail, "below the threshold"},
 		{"disturbed for more than half of the time", round(12, 120), results.Inconclusive, "cannot say whether the volume or the CPU"},
 	} {
@@ -188,10 +188,10 @@ func TestJudgeRateDisturbed(t *testing.T) {
 	}
 }
 
-// TestJudgeLongestDisturbed: a longest operation is the machine's doing where it would have kept
+// TestLongestDisturbed: a longest operation is the machine's doing where it would have kept
 // its bound with the time that was withheld while it was under way: not that of other seconds, and
 // not of one that never ended.
-func TestJudgeLongestDisturbed(t *testing.T) {
+func TestLongestDisturbed(t *testing.T) {
 	during := measure.WithheldSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
 	for _, tt := range []struct {
 		name     string
@@ -226,9 +226,9 @@ func TestJudgeLongestDisturbed(t *testing.T) {
 	}
 }
 
-// TestJudgeStandstillOnABusyMachine: the mean share of lost CPUs does not excuse a write of the canary that lost little
+// TestStandstillOnABusyMachine: the mean share of lost CPUs does not excuse a write of the canary that lost little
 // itself. It does excuse an operation of many steps, and one beside which nobody saw when CPUs were missing.
-func TestJudgeStandstillOnABusyMachine(t *testing.T) {
+func TestStandstillOnABusyMachine(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		kind       measure.Kind
@@ -266,9 +266,9 @@ func TestJudgeStandstillOnABusyMachine(t *testing.T) {
 	}
 }
 
-// TestUnseenWithheld: a run that does not know when the machine withheld its CPUs
+// TestCaveatWithheld: a run that does not know when the machine withheld its CPUs
 // says so.
-func TestUnseenWithheld(t *testing.T) {
+func TestCaveatWithheld(t *testing.T) {
 	for _, withheld := range []*measure.Withheld{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
 		r := latencies(ops(1000, ms))
 		r.Context.Withheld = withheld
@@ -279,9 +279,9 @@ func TestUnseenWithheld(t *testing.T) {
 	}
 }
 
-// TestJudgeExcusesNothingByNothing: where nothing was withheld no machine is to blame for an
+// TestExcusesNothingByNothing: where nothing was withheld no machine is to blame for an
 // operation that took just as long as the bound.
-func TestJudgeExcusesNothingByNothing(t *testing.T) {
+func TestExcusesNothingByNothing(t *testing.T) {
 	fast := latencies(ops(1000, ms))
 	fast.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
 	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
@@ -289,9 +289,9 @@ func TestJudgeExcusesNothingByNothing(t *testing.T) {
 	}
 }
 
-// TestJudgeOpenOnABusyMachine: what has too few operations on a machine that keeps a
+// TestOpenOnABusyMachine: what has too few operations on a machine that keeps a
 // fifth of its CPUs has the CPU as its cause.
-func TestJudgeOpenOnABusyMachine(t *testing.T) {
+func TestOpenOnABusyMachine(t *testing.T) {
 	few, late := ops(20, ms), ops(1, 50*ms)
 	for _, c := range []struct {
 		name   string
@@ -321,9 +321,9 @@ func TestJudgeOpenOnABusyMachine(t *testing.T) {
 	}
 }
 
-// TestJudgeWhatNeverEnded: a volume that stands still for a whole round, in which a CPU was missing for a moment,
+// TestWhatNeverEnded: a volume that stands still for a whole round, in which a CPU was missing for a moment,
 // does not reach its rate. Nor does a round without figures keep a run from being judged.
-func TestJudgeWhatNeverEnded(t *testing.T) {
+func TestWhatNeverEnded(t *testing.T) {
 	held := measure.Context{CPU: &measure.CPU{Steal: .05}, Withheld: &measure.Withheld{
 		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.WithheldSlice{{Index: 3, Steal: .05}},
 	}}
@@ -342,8 +342,8 @@ func TestJudgeWhatNeverEnded(t *testing.T) {
 	}
 }
 
-// TestUnseenCache: the bytes of a round count once, whatever its metrics and whoever watched.
-func TestUnseenCache(t *testing.T) {
+// TestCaveatCache: the bytes of a round count once, whatever its metrics and whoever watched.
+func TestCaveatCache(t *testing.T) {
 	r := latencies(ops(100, ms))
 	r.Context.Device = &measure.Device{Name: "vdb", WrittenBytes: 64 << 20}
 	later := r
@@ -356,9 +356,9 @@ func TestUnseenCache(t *testing.T) {
 	}
 }
 
-// TestJudgeWaitOfOwnThreads: a thread that only sleeps is not late at each moment at which the run's own
+// TestWaitOfOwnThreads: a thread that only sleeps is not late at each moment at which the run's own
 // ones wait. What these can have lost blames no volume.
-func TestJudgeWaitOfOwnThreads(t *testing.T) {
+func TestWaitOfOwnThreads(t *testing.T) {
 	r := disturbedRound(5, 10, 20*ms, 0, 0)
 	for i := range r.Context.Withheld.Slices[1:] {
 		s := &r.Context.Withheld.Slices[1+i]
@@ -369,9 +369,9 @@ func TestJudgeWaitOfOwnThreads(t *testing.T) {
 	}
 }
 
-// TestCertainWithDelaysElsewhere: what another step showed of this machine excuses a step before its run ends
+// TestEarlyFailureWithDelaysElsewhere: what another step showed of this machine excuses a step before its run ends
 // early, too.
-func TestCertainWithDelaysElsewhere(t *testing.T) {
+func TestEarlyFailureWithDelaysElsewhere(t *testing.T) {
 	delayed := disturbedRound(5, 10, 20*ms, 0, 0)
 	r := delayed
 	w := *delayed.Context.Withheld
@@ -395,9 +395,9 @@ func TestCertainWithDelaysElsewhere(t *testing.T) {
 	}
 }
 
-// TestJudgeRateWithoutCPU: a rate is judged by the time in which there was a CPU, whether or not an operation ended
+// TestRateWithoutCPU: a rate is judged by the time in which there was a CPU, whether or not an operation ended
 // in the rest. Where the device was slow in the rest as well, that does not pass.
-func TestJudgeRateWithoutCPU(t *testing.T) {
+func TestRateWithoutCPU(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		ended   int // in each tenth of a second without a CPU
@@ -429,9 +429,9 @@ func TestJudgeRateWithoutCPU(t *testing.T) {
 	}
 }
 
-// TestJudgeFlushesOnABusyMachine: flushes of one writer are excused by what each can have waited, and by no mean share of
+// TestFlushesOnABusyMachine: flushes of one writer are excused by what each can have waited, and by no mean share of
 // the CPUs. Where nobody saw the waits, a device that is quick on average is not blamed for the tail.
-func TestJudgeFlushesOnABusyMachine(t *testing.T) {
+func TestFlushesOnABusyMachine(t *testing.T) {
 	served := starved(.9, disturbedRound(5, 10, 200*ms, 0, 0))
 	served.Context.Withheld.Served = true
 	unseen := func(flush time.Duration) measure.Round {

@@ -1,150 +1,159 @@
 package evaluate
 
 import (
-	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// What is known of an operation is an interval: one that ended took its latency, one
-// that failed is beyond every bound, and one that was given up took at least as long as
-// it had been under way. So a statistic is an interval too, and either it keeps a bound
-// at both ends, or it breaks it at both, or it straddles it.
+// estimate is a statistic with its uncertainty.
+//
+// An operation that failed exceeds every threshold, and one that timed out took at least
+// as long as it had been running. So even a maximum may be known only as a lower bound.
+type estimate struct {
+	rounds   int              // that have the statistic
+	value    *float64         // nil if unknown
+	atLeast  bool             // value is a lower bound
+	interval measure.Interval // of value; NaN if there is none
+	lost     *measure.Distribution
 
-// evaluateStat holds a limit's statistic against rounds, as sure as it is to be.
-func evaluateStat(f *results.Finding, limit *profiles.Limit, rounds []measure.Round, confidence measure.Confidence) {
-	var values []float64
-	for _, r := range rounds {
-		if x, ok := results.StatOf(limit.Stat, r); ok {
-			values = append(values, x)
-		}
-	}
-	if len(values) == 0 {
-		f.NoData = true
-		setReason(f, "no data: no round measured this")
-		return
-	}
-	lost := &measure.Distribution{}
-	if limit.Stat.Name != profiles.StatRate { // which counts those that ended
-		lost = measure.LostIn(rounds)
-	}
-	beyond, open := lost.Failed+lost.Missed+lost.Clamped > 0, lost.Unfinished > 0
-	switch {
-	case limit.Stat.Name == profiles.StatQuantile:
-		evaluateQuantile(f, limit, rounds, confidence)
-	case mustHoldInEachRound(limit.Stat, f.Unit):
-		known, worst := slices.DeleteFunc(slices.Clone(values), math.IsNaN), math.NaN() // of what did not finish maybe no time is
-		switch {
-		case len(known) > 0 && limit.Op.Upward():
-			worst = slices.Min(known)
-		case len(known) > 0:
-			worst = slices.Max(known)
-		}
-		f.Observed, f.AtLeast = results.Finite(worst), beyond || open
-		broken := beyond || len(known) > 0 && (!limit.Holds(worst) || open && worst >= limit.Bound)
-		setStatus(f, !broken && !open, broken, "the longest operation did not finish")
-		setReason(f, "%s in the worst of %s", f.Reason(), measure.Counted(len(values), "round"))
-	default: // each round has one
-		before := 0.0
-		if limit.Op.Upward() {
-			values, before = afterwards(limit, values)
-		}
-		interval := measure.MeanInterval(values, confidence)
-		interval.Low = max(0, interval.Low) // nothing that is measured is below 0
-		if limit.Op.Upward() {
-			interval.Low = max(interval.Low, measure.LeastMean(values, confidence))
-		}
-		if beyond || open {
-			interval.High = math.Inf(1)
-		}
-		f.Observed, f.Low, f.High, f.AtLeast = results.Finite(measure.Mean(values)), results.Finite(interval.Low), results.Finite(interval.High), beyond || open
-		low, high := limit.Holds(interval.Low), limit.Holds(interval.High)
-		setStatus(f, low && high, beyond || !low && !high, fmt.Sprintf("not enough data: the threshold lies within the 95%% CI over %s", measure.Counted(len(values), "round")))
-		if before > 0 {
-			addReason(f, "it was %s until a cache was full or a burst credit spent, and what came after that counts", measure.Amount(before, f.Unit))
-		}
-	}
-	if told := lost.LostWords(); told != "" {
-		addReason(f, "%s, which counts against the limit", told)
-	}
-	if f.Status != results.Pass && limit.Stat.Name == profiles.StatMax {
-		describeStalls(f, rounds)
-	}
+	// For a quantile: the share of operations above the threshold, its confidence interval
+	// and the effective sample size.
+	share, effective float64
+	shareInterval    measure.Interval
+
+	// beforeDrop is the mean rate of the early rounds that were left out; see sustained.
+	beforeDrop float64
 }
 
-// mustHoldInEachRound says of a statistic whether one round that breaks a limit decides it: a
-// longest operation, and a single value, unless that is so much a second. What a volume did in
-// a third of a second says little of what it sustains.
-func mustHoldInEachRound(stat profiles.Stat, unit measure.Unit) bool {
+// failed reports whether an operation is known to exceed every threshold.
+func (e estimate) failed() bool { return e.lost.Failed+e.lost.Missed+e.lost.Clamped > 0 }
+
+// censored reports whether an operation was still running when its round ended.
+func (e estimate) censored() bool { return e.lost.Unfinished > 0 }
+
+// perRound reports whether a single round decides a threshold on stat: a maximum, or a value
+// other than a rate. One short round says little about the rate that a volume sustains.
+func perRound(stat profiles.Stat, unit measure.Unit) bool {
 	return stat.Name == profiles.StatMax || stat.Name == profiles.StatValue && unit != measure.PerSecond && unit != measure.BytesPerSecond
 }
 
-// evaluateQuantile judges p99 < B as: the share of operations beyond B is at most 1 %.
-func evaluateQuantile(f *results.Finding, limit *profiles.Limit, rounds []measure.Round, confidence measure.Confidence) {
-	ds, q := measure.Distributions(rounds), limit.Stat.Quantile
-	shareBeyond := measure.ShareBeyond
-	if f.Watched {
-		shareBeyond = measure.ShareOfTime
-	}
-	share, effective, observed := shareBeyond(ds, limit.Bound, confidence)
-	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
-	f.Observed, f.AtLeast, f.Effective = results.Finite(value), atLeast, effective
-	if confidence == measure.Final { // no report shows a look before the last
-		interval := measure.QuantileInterval(ds, q)
-		f.Low, f.High = results.Finite(interval.Low), results.Finite(interval.High)
-	}
-	setStatus(f, share.High <= 1-q, share.Low > 1-q, fmt.Sprintf(
-		"not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%), which allows %.2f%%; effective sample size %.0f",
-		100*observed, 100*share.Low, 100*share.High, 100*(1-q), effective))
-}
-
-// setStatus sets the status from what is certain about a bound.
-func setStatus(f *results.Finding, holds, broken bool, undecided string) {
-	switch {
-	case holds:
-		f.Status = results.Pass
-		setReason(f, "met")
-	case broken && f.Limit != nil && f.Limit.Op.Upward():
-		f.Status = results.Fail
-		setReason(f, "below the threshold")
-	case broken:
-		f.Status = results.Fail
-		setReason(f, "above the threshold")
-	default:
-		f.Status, f.Undecided, f.Reasons = results.Inconclusive, true, []string{undecided}
-	}
-}
-
-// explainCensored says why a limit is not decided that would be met had the operations that were given
-// up ended then: no second look can tell, unless it lasts longer.
-func explainCensored(f *results.Finding, limit *profiles.Limit, m measure.Measurement, step results.Step, confidence measure.Confidence) {
-	if f.Status != results.Inconclusive {
-		return
-	}
-	all := measure.MergedRounds(m.Rounds)
-	if len(all.GivenUp) == 0 {
-		return
-	}
-	var ended []measure.Round
-	for _, r := range m.Rounds {
-		if r.Distribution != nil {
-			r.Distribution = r.Distribution.AtLeast()
+// estimateOn is stage 1: it estimates the threshold's statistic from rounds.
+func (c check) estimateOn(rounds []measure.Round) estimate {
+	var values []float64
+	for _, r := range rounds {
+		if x, ok := results.StatOf(c.limit.Stat, r); ok {
+			values = append(values, x)
 		}
-		ended = append(ended, r)
 	}
-	then := results.Finding{Limit: limit, Unit: f.Unit}
-	if evaluateStat(&then, limit, ended, confidence); then.Status != results.Pass {
-		return
+	e := estimate{rounds: len(values), interval: measure.Interval{Low: math.NaN(), High: math.NaN()}, lost: &measure.Distribution{}}
+	if len(values) == 0 {
+		return e
 	}
-	f.Undecided = false
-	after := time.Duration(all.GivenUp[len(all.GivenUp)-1].Seconds * float64(time.Second)).Round(100 * time.Millisecond)
-	setReason(f, "%s within %s and were given up, but the limit is longer", all.LostWords(), after)
-	if m.Until != "" {
-		addReason(f, "check --set %s.%s=%v lets them go on", step.Probe, m.Until, time.Duration(math.Round(limit.Bound*float64(time.Second))))
+	if c.limit.Stat.Name != profiles.StatRate { // a rate counts completed operations only
+		e.lost = measure.LostIn(rounds)
 	}
+	e.atLeast = e.failed() || e.censored()
+	switch {
+	case c.limit.Stat.Name == profiles.StatQuantile:
+		return c.estimateQuantile(e, rounds)
+	case c.perRound():
+		e.value = c.worst(values)
+		return e
+	}
+	return c.estimateMean(e, values)
+}
+
+// estimateQuantile treats p99 < B as: at most 1% of operations exceed B.
+func (c check) estimateQuantile(e estimate, rounds []measure.Round) estimate {
+	ds, q := measure.Distributions(rounds), c.limit.Stat.Quantile
+	shareOf := measure.ShareBeyond
+	if c.m.Kind == measure.Watch {
+		shareOf = measure.ShareOfTime
+	}
+	e.shareInterval, e.effective, e.share = shareOf(ds, c.limit.Bound, c.confidence)
+	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
+	e.value, e.atLeast = results.Finite(value), atLeast
+	if c.confidence == measure.Final { // only reports show this interval, and it is expensive
+		e.interval = measure.QuantileInterval(ds, q)
+	}
+	return e
+}
+
+// worst returns the worst of the rounds' values, or nil if none is known.
+func (c check) worst(values []float64) *float64 {
+	values = slices.DeleteFunc(slices.Clone(values), math.IsNaN)
+	switch {
+	case len(values) == 0:
+		return nil
+	case c.limit.Op.Upward():
+		return results.Finite(slices.Min(values))
+	}
+	return results.Finite(slices.Max(values))
+}
+
+// estimateMean treats the value of each round as one sample.
+func (c check) estimateMean(e estimate, values []float64) estimate {
+	floor := 0.0
+	if c.limit.Op.Upward() {
+		values, e.beforeDrop = sustained(c.limit, values)
+		floor = max(0, measure.LeastMean(values, c.confidence))
+	}
+	e.value, e.interval = results.Finite(measure.Mean(values)), measure.MeanInterval(values, c.confidence)
+	e.interval.Low = max(e.interval.Low, floor)
+	if e.atLeast {
+		e.interval.High = math.Inf(1)
+	}
+	return e
+}
+
+// sustained returns the rates after a lasting drop, such as when a cache is full, and the
+// mean of those before it. Without a drop it returns all rates and 0. A drop in the last
+// round alone counts only if it violates the threshold.
+func sustained(limit *profiles.Limit, rates []float64) (after []float64, before float64) {
+	for i := 1; i < len(rates) && limit.Holds(slices.Min(rates[:i])); i++ {
+		if slices.Min(rates[:i]) > minSlowdown*slices.Max(rates[i:]) && (i < len(rates)-1 || !limit.Holds(rates[i])) {
+			return rates[i:], measure.Mean(rates[:i])
+		}
+	}
+	return rates, 0
+}
+
+// compare is stage 2. It returns Inconclusive unless the whole range of plausible values
+// is on one side of the threshold.
+func (c check) compare(e estimate) results.Status {
+	var met, violated bool
+	switch {
+	case e.rounds == 0:
+	case c.limit.Stat.Name == profiles.StatQuantile:
+		allowed := 1 - c.limit.Stat.Quantile
+		met, violated = e.shareInterval.High <= allowed, e.shareInterval.Low > allowed
+	case c.perRound():
+		violated = e.failed() || e.value != nil && (!c.limit.Holds(*e.value) || e.censored() && *e.value >= c.limit.Bound)
+		met = !violated && !e.censored()
+	default:
+		low, high := c.limit.Holds(e.interval.Low), c.limit.Holds(e.interval.High)
+		met, violated = low && high, e.failed() || !low && !high
+	}
+	return statusOf(met, violated)
+}
+
+func statusOf(met, violated bool) results.Status {
+	switch {
+	case met:
+		return results.Pass
+	case violated:
+		return results.Fail
+	}
+	return results.Inconclusive
+}
+
+// compareOn runs stages 1 and 2. Confounders call it with modified rounds.
+func (c check) compareOn(rounds []measure.Round) outcome {
+	e := c.estimateOn(rounds)
+	status := c.compare(e)
+	return outcome{check: c, estimate: e, compared: status, status: status, undecided: status == results.Inconclusive && e.rounds > 0}
 }

@@ -10,8 +10,8 @@ import (
 	"storebench/results/measure"
 )
 
-// TestJudgeStatistics holds one limit against rounds, for every statistic.
-func TestJudgeStatistics(t *testing.T) {
+// TestStatistics holds one limit against rounds, for every statistic.
+func TestStatistics(t *testing.T) {
 	fast := latencies(ops(1000, 1*ms))
 	slow := latencies(ops(1000, 50*ms))
 	tests := []struct {
@@ -33,7 +33,7 @@ func TestJudgeStatistics(t *testing.T) {
 		{"median with few operations", "disk.write p50 < 10ms", times(3, latencies(ops(100, ms))), results.Pass, false, "met"},
 
 		{"max kept", "disk.write max < 2s", times(3, fast), results.Pass, false, "met in the worst of 3 rounds"},
-		{"max broken in one round", "disk.write max < 2s", append(times(2, fast), latencies(ops(999, ms), ops(1, 3*time.Second))), results.Fail, false, "stalled 33 % of the time: 1.0 s"},
+		{"max broken in one round", "disk.write max < 2s", append(times(2, fast), latencies(ops(999, ms), ops(1, 3*time.Second))), results.Fail, false, "stalled 33% of the time: 1.0 s"},
 		{"max broken in the first round", "disk.write max < 2s", append([]measure.Round{latencies(ops(999, ms), ops(1, 3*time.Second))}, fast), results.Fail, false, "in the worst of 2 rounds"},
 		{"max at the bound", "disk.write max < 1ms", times(3, fast), results.Fail, false, "above the threshold"},
 		{"max at most the bound", "disk.write max <= 1ms", times(3, fast), results.Pass, false, "met"},
@@ -86,9 +86,9 @@ func TestJudgeStatistics(t *testing.T) {
 	}
 }
 
-// TestJudgeThroughput: what a volume takes a second is judged by all rounds together. One in
+// TestThroughput: what a volume takes a second is judged by all rounds together. One in
 // which it stood still does not show that it takes too little.
-func TestJudgeThroughput(t *testing.T) {
+func TestThroughput(t *testing.T) {
 	for name, tt := range map[string]struct {
 		rounds []measure.Round
 		want   results.Status
@@ -108,9 +108,9 @@ func TestJudgeThroughput(t *testing.T) {
 	}
 }
 
-// TestJudgeColdReads: what the page cache answered does not make a volume fast
+// TestColdReads: what the page cache answered does not make a volume fast
 // enough; but what is too slow even so is too slow.
-func TestJudgeColdReads(t *testing.T) {
+func TestColdReads(t *testing.T) {
 	fast, slow := latencies(ops(1000, 1*ms)), latencies(ops(1000, 50*ms))
 	tests := []struct {
 		name   string
@@ -141,9 +141,9 @@ func TestJudgeColdReads(t *testing.T) {
 	}
 }
 
-// TestJudgeFilesInMetadata: btrfs keeps small files where they cannot be forgotten. Where reads are slow, a quick
+// TestFilesInMetadata: btrfs keeps small files where they cannot be forgotten. Where reads are slow, a quick
 // restart says nothing then of one after a reboot.
-func TestJudgeFilesInMetadata(t *testing.T) {
+func TestFilesInMetadata(t *testing.T) {
 	for read, want := range map[float64]results.Status{.2e-3: results.Pass, .5: results.Inconclusive} {
 		restarts := around(latencies(ops(2, 900*ms)), measure.Context{
 			Cache: &measure.Cache{Pages: 100, InMetadata: 2 * 300}, Device: &measure.Device{Reads: 32, ReadSeconds: read},
@@ -154,9 +154,9 @@ func TestJudgeFilesInMetadata(t *testing.T) {
 	}
 }
 
-// TestJudgeLostOperations shows that an operation without a latency counts as
+// TestLostOperations shows that an operation without a latency counts as
 // slower than every bound.
-func TestJudgeLostOperations(t *testing.T) {
+func TestLostOperations(t *testing.T) {
 	failed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Failed = n } }
 	missed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Missed = n } }
 	unfinished := func(n int64) func(*measure.Distribution) {
@@ -171,7 +171,7 @@ func TestJudgeLostOperations(t *testing.T) {
 		atLeast bool
 		reason  string
 	}{
-		{"one failed of many, quantile", "disk.write p99 < 10ms", failed(1), results.Pass, false, "3 operations failed, which counts against the limit"},
+		{"one failed of many, quantile", "disk.write p99 < 10ms", failed(1), results.Pass, false, "3 operations failed, which counts against the threshold"},
 		{"many failed, quantile", "disk.write p99 < 10ms", failed(100), results.Fail, true, "300 operations failed"},
 		{"many missed, quantile", "disk.write p99 < 10ms", missed(100), results.Fail, true, "300 operations could not be sent"},
 		{"many unfinished, quantile", "disk.write p99 < 10ms", unfinished(1500), results.Fail, true, "4,500 operations did not finish"},
@@ -200,8 +200,8 @@ func TestJudgeLostOperations(t *testing.T) {
 	}
 }
 
-// TestJudgeNothingButLost is a round in which no operation came to an end.
-func TestJudgeNothingButLost(t *testing.T) {
+// TestNothingButLost is a round in which no operation came to an end.
+func TestNothingButLost(t *testing.T) {
 	for text, want := range map[string]results.Status{
 		"disk.write p99 < 10ms": results.Fail, "disk.write max < 10ms": results.Fail, "disk.write mean < 10ms": results.Fail,
 		"disk.write min < 10ms": results.Fail, "disk.write rate > 1/s": results.Fail,
@@ -219,8 +219,8 @@ func TestJudgeNothingButLost(t *testing.T) {
 	}
 }
 
-// TestJudgeFigures checks the numbers that a finding shows.
-func TestJudgeFigures(t *testing.T) {
+// TestFigures checks the numbers that a finding shows.
+func TestFigures(t *testing.T) {
 	tests := []struct {
 		name                          string
 		limit                         string
@@ -258,7 +258,7 @@ func show(x *float64) any {
 
 // A variant that no round of the budget reached is no pass, however well its
 // sisters did.
-func TestJudgeUnmeasuredVariant(t *testing.T) {
+func TestUnmeasuredVariant(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 	sister := run.Steps[0]
 	sister.Variant, sister.Labels, sister.Measurements = "size=1GiB", map[string]string{"size": "1GiB"}, nil
@@ -274,7 +274,7 @@ func TestJudgeUnmeasuredVariant(t *testing.T) {
 }
 
 // A limit may name any parameter of a step, also one that labels nothing.
-func TestJudgeByParameter(t *testing.T) {
+func TestByParameter(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write{cipher=none} p99 < 10ms")
 	run.Steps[0].Parameters = map[string]string{"cipher": "none"}
 	if v := Run(run); v.Status != results.Pass {
@@ -284,7 +284,7 @@ func TestJudgeByParameter(t *testing.T) {
 
 // A round in which nothing was done says nothing, and the others do not speak
 // for it.
-func TestJudgeRoundWithoutData(t *testing.T) {
+func TestRoundWithoutData(t *testing.T) {
 	for _, limit := range []string{"disk.write p99 < 10ms", "disk.write max < 2s", "disk.write rate > 1/s"} {
 		run := runOf(t, append(times(3, latencies(ops(1000, ms))), latencies()), limit)
 		if v := Run(run); v.Status != results.Inconclusive {
@@ -293,9 +293,9 @@ func TestJudgeRoundWithoutData(t *testing.T) {
 	}
 }
 
-// TestJudgeCutStorm: how long a storm that was cut would have taken is told by its
+// TestCutStorm: how long a storm that was cut would have taken is told by its
 // writes, since its groups end late; lost CPUs are held against that.
-func TestJudgeCutStorm(t *testing.T) {
+func TestCutStorm(t *testing.T) {
 	for _, test := range []struct {
 		progress, steal float64
 		want            results.Status
@@ -318,10 +318,10 @@ func TestJudgeCutStorm(t *testing.T) {
 	}
 }
 
-// TestJudgeGivenUp: an operation that was given up took at least as long as it had been
+// TestGivenUp: an operation that was given up took at least as long as it had been
 // under way. So it breaks the bounds up to there, and of those beyond nothing is known,
 // whatever its metric is called.
-func TestJudgeGivenUp(t *testing.T) {
+func TestGivenUp(t *testing.T) {
 	tests := []struct {
 		name   string
 		limit  string
@@ -368,9 +368,9 @@ func TestJudgeGivenUp(t *testing.T) {
 	}
 }
 
-// TestJudgeTooLittleData: where data are too few whatever became of an operation that was
+// TestTooLittleData: where data are too few whatever became of an operation that was
 // given up, another look could decide, and the reason does not blame that operation.
-func TestJudgeTooLittleData(t *testing.T) {
+func TestTooLittleData(t *testing.T) {
 	for limit, took := range map[string][2]time.Duration{
 		"disk.write p99 < 10ms":  {ms, ms},
 		"disk.write mean < 10ms": {9 * ms, 12 * ms},
@@ -383,9 +383,9 @@ func TestJudgeTooLittleData(t *testing.T) {
 	}
 }
 
-// TestJudgeUnknownTime: an operation that did not finish, and of which no time is known, neither breaks a limit on
+// TestUnknownTime: an operation that did not finish, and of which no time is known, neither breaks a limit on
 // the longest one nor hides one that does.
-func TestJudgeUnknownTime(t *testing.T) {
+func TestUnknownTime(t *testing.T) {
 	unknown := lost(latencies(), func(d *measure.Distribution) { d.Unfinished = 1 })
 	for _, tt := range []struct {
 		name   string

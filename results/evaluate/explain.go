@@ -1,7 +1,9 @@
 package evaluate
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,132 +13,207 @@ import (
 	"storebench/results/measure"
 )
 
-// explainUndecided says what would decide an open limit sooner. Where much of the CPUs was lost, the
-// machine is the cause: operations that wait for a CPU come in clusters, and tell little each.
-func explainUndecided(f *results.Finding, rounds []measure.Round) {
-	addReason(f, "a longer --duration may decide it")
-	lost := measure.MeanLost(rounds)
-	short := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
-	if lost >= measure.CPULittle {
-		f.Reasons[len(f.Reasons)-1] += ", and so may an idle machine: there was " + short
-	}
-	if lost >= measure.CPUMuch {
-		f.Cause = &cause.Cause{Name: cause.CPU, Evidence: []string{short}}
-	}
-}
-
-// findCause names the cause of a limit that is not met: always says that no wait for a
-// CPU that was seen explains it.
-func findCause(f *results.Finding, run *results.Run, limit *profiles.Limit, step results.Step, m measure.Measurement, always bool) {
-	rounds := breaking(limit, m.Rounds)
-	found, change, known := largestPart(step, m)
-	if f.Change = change; !known && !f.OfMemory { // no rule on latencies explains memory
-		c := causeCase(run, step, rounds)
-		c.Kind, c.Longest, c.Always = m.Kind, limit.Stat.Name == profiles.StatMax, always
-		if f.Unit == measure.Seconds && f.Observed != nil {
-			c.Seconds = max(*f.Observed, limit.Bound)
-		}
-		if c.Longest && m.Kind == measure.Whole {
-			c.Over = drain(rounds) / limit.Bound
-		} else if !mustHoldInEachRound(limit.Stat, f.Unit) { // of one operation a mean share of the CPUs says nothing
-			c.Over = c.Seconds / limit.Bound
-		}
-		found = cause.Find(c)
-	}
-	f.Cause, f.Log = &found, measure.Gravest(rounds, maxListed)
-	if found.OfHost() {
-		markInconclusive(f, found)
-	}
-}
-
-// causeCase is what is to be explained of a step's rounds.
-func causeCase(run *results.Run, step results.Step, rounds []measure.Round) cause.Case {
-	c := cause.Case{FileSystems: results.FileSystems(run.Volumes(step)), Rounds: rounds}
-	c.Held, c.HeldBelow = ioLimit(run, rounds)
-	return c
-}
-
-// drain is how long the worst of some storms would have taken in seconds, had
-// it gone on at its rate after it was cut; infinite when nothing was done by then.
-// That rate is one of writes, since groups end late: all of them make their first
-// write before most make their second.
-func drain(rounds []measure.Round) (worst float64) {
-	for _, r := range rounds {
-		done := r.Progress
-		if d := r.Distribution; done == 0 && d != nil {
-			done = float64(d.Count()) / float64(d.Count()+d.Lost())
-		}
-		worst = max(worst, r.Elapsed/done)
-	}
-	return worst
-}
-
-// breaking are the rounds that break a limit by themselves, or all where none does alone.
-func breaking(limit *profiles.Limit, rounds []measure.Round) []measure.Round {
-	var bad []measure.Round
-	for _, r := range rounds {
-		x, ok := results.StatOf(limit.Stat, r)
-		if d := r.Distribution; ok && (!limit.Holds(x) || d != nil && d.Lost() > 0) {
-			bad = append(bad, r)
-		}
-	}
-	if len(bad) == 0 {
-		return rounds
-	}
-	return bad
-}
-
-// maxListed is how many of a kind a finding names.
+// maxListed is how many stalls, parts or log lines a finding lists.
 const maxListed = 3
 
-// describeStalls tells when operations stood still longest and what share of the
-// measured time that took; quantiles do not see it.
-func describeStalls(f *results.Finding, rounds []measure.Round) {
-	var told []string
+// explain is stage 4: it turns an outcome into a finding, with reasons, cause and fix.
+func explain(o outcome) results.Finding {
+	f := newFinding(o.limit, o.step)
+	if o.origin != nil { // the canary decided another step's threshold
+		own := newFinding(o.origin.limit, o.origin.step)
+		f.Limit, f.ID, f.Step, f.Title = own.Limit, own.ID, own.Step, "durable write between steps, "+o.limit.Stat.String()
+	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
+		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
+	}
+	f.Labels, f.Unit, f.Measured = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
+	f.OfMemory, f.Watched = o.m.Kind == measure.Memory, o.m.Kind == measure.Watch
+
+	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
+	f.AtLeast, f.Excluded, f.Effective, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
+	f.Headroom = results.Headroom(o.limit, o.value, o.atLeast)
+
+	f.Status, f.Undecided = o.reported()
+	f.Confounders = o.changedBy
+	if o.compared == results.Fail {
+		f.Log, f.Change = measure.Gravest(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
+	}
+	o = withCause(o)
+	if o.cause != nil && o.cause.Name == cause.CPU {
+		if needed := cpusNeeded(o.run, o.m.Rounds); needed > 0 {
+			o, f.Change = o.withNote("a CPU quota throttled this step, which needs at least %.1f CPUs", needed), quotaFix(o.run)
+		}
+	}
+	f.Cause, f.Reasons = o.cause, o.reasons()
+	return f
+}
+
+// newFinding returns the parts of a finding that do not depend on a measurement.
+func newFinding(limit *profiles.Limit, step results.Step) results.Finding {
+	subject := profiles.Subject{Step: limit.Labels["step"], Probe: limit.Probe, Metric: limit.Metric, Labels: limit.Labels}
+	if step.Name != "" {
+		subject = step.Subject(measure.Measurement{Metric: limit.Metric})
+	}
+	metric := profiles.MetricOf(subject)
+	title := metric.Title
+	if !timeBased(limit.Stat) {
+		title += ", " + limit.Stat.String()
+	}
+	return results.Finding{
+		ID: metric.ThresholdID(limit.Stat), Metric: metric.ID,
+		Name: limit.Text, Limit: limit, Title: step.Fill(cmp.Or(limit.Title, title)), Topic: cmp.Or(step.Topic, limit.Probe),
+		Step: step.Title(), Asked: step.Asked, Meaning: limit.Why,
+	}
+}
+
+// noData returns the finding of a threshold without a measurement.
+func noData(limit *profiles.Limit, step results.Step, reason string) results.Finding {
+	f := newFinding(limit, step)
+	f.Status, f.NoData, f.Reasons = results.Inconclusive, true, []string{"no data: " + reason}
+	return f
+}
+
+// reasons returns the deciding reason, followed by details.
+func (o outcome) reasons() []string {
+	if o.reason != "" {
+		return slices.Concat([]string{o.reason}, o.notes, o.m.Warnings)
+	}
+	all := []string{describeComparison(o)}
+	if o.beforeDrop > 0 {
+		all = append(all, fmt.Sprintf("it was %s until a cache filled or a burst credit ran out; only the later rounds count", o.amount(o.beforeDrop)))
+	}
+	if lost := o.lost.LostWords(); lost != "" {
+		all = append(all, lost+", which counts against the threshold")
+	}
+	if o.compared != results.Pass && o.limit.Stat.Name == profiles.StatMax {
+		all = append(all, describeStalls(o.m.Rounds)...)
+	}
+	return slices.Concat(all, o.notes, o.m.Warnings)
+}
+
+// describeComparison describes the result of stage 2.
+func describeComparison(o outcome) string {
+	var text string
+	switch rounds := measure.Counted(o.rounds, "round"); {
+	case o.rounds == 0:
+		return "no data: no round measured this"
+	case o.compared != results.Inconclusive:
+		text = describeDecided(o.limit, o.compared)
+	case o.limit.Stat.Name == profiles.StatQuantile:
+		text = fmt.Sprintf("not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%), which allows %.2f%%; effective sample size %.0f",
+			100*o.share, 100*o.shareInterval.Low, 100*o.shareInterval.High, 100*(1-o.limit.Stat.Quantile), o.effective)
+	case o.perRound():
+		text = "the slowest operation did not finish"
+	default:
+		text = "not enough data: the threshold lies within the 95% CI over " + rounds
+	}
+	if o.perRound() {
+		text += " in the worst of " + measure.Counted(o.rounds, "round")
+	}
+	return text
+}
+
+func describeDecided(limit *profiles.Limit, status results.Status) string {
+	switch {
+	case status == results.Pass:
+		return "met"
+	case limit.Op.Upward():
+		return "below the threshold"
+	}
+	return "above the threshold"
+}
+
+// describeStalls returns the longest stalls and their share of the time, or nil if there are none.
+func describeStalls(rounds []measure.Round) []string {
+	var longest []string
 	stalled := 0.0
 	for _, s := range measure.StandstillsOf(rounds) {
 		stalled += s.Seconds
-		if len(told) < maxListed {
-			told = append(told, fmt.Sprintf("%.1f s at %s", s.Seconds, s.Begin.UTC().Format("15:04:05.0 UTC")))
+		if len(longest) < maxListed {
+			longest = append(longest, fmt.Sprintf("%.1f s at %s", s.Seconds, s.Begin.UTC().Format("15:04:05.0 UTC")))
 		}
 	}
-	if len(told) > 0 {
-		addReason(f, "stalled %.0f %% of the time: %s", 100*min(1, stalled/measure.Elapsed(rounds)), strings.Join(told, ", "))
+	if len(longest) == 0 {
+		return nil
 	}
+	return []string{fmt.Sprintf("stalled %.0f%% of the time: %s", 100*min(1, stalled/measure.Elapsed(rounds)), strings.Join(longest, ", "))}
 }
 
-// blamedParts is how many parts the cause of a broken limit names.
-const blamedParts = 3
-
-// largestPart is the cause of a value that is too large, and what makes it smaller, where it
-// is known what it is made of.
-func largestPart(step results.Step, m measure.Measurement) (c cause.Cause, change string, known bool) {
-	parts := step.PartsOf(m)
-	if len(parts) == 0 {
-		return cause.Cause{Name: cause.Unknown}, "", false
-	}
-	first := parts[0]
-	c = cause.Cause{Name: cause.Part, Evidence: []string{fmt.Sprintf("%s has %.0f %% (%s)", first.Name, 100*first.Share, first.What)}}
-	var next []string
-	for _, p := range parts[1:min(blamedParts, len(parts))] {
-		next = append(next, fmt.Sprintf("%s %.0f %%", p.Name, 100*p.Share))
-	}
-	if len(next) > 0 {
-		c.Evidence = append(c.Evidence, "then "+strings.Join(next, ", "))
-	}
-	return c, adviceOn(parts), true
-}
-
-// adviceOn is what makes the largest part smaller of which it is known, and the next one that
-// something else does, where that is worth it.
-func adviceOn(parts []results.Part) string {
-	const most, worth = 2, 0.1 // of all
-	var changes []string
-	for _, p := range parts {
-		said := slices.ContainsFunc(changes, func(s string) bool { return strings.Contains(s, p.Change) || strings.Contains(p.Change, s) })
-		if p.Change != "" && !said && (len(changes) == 0 || len(changes) < most && p.Share >= worth) {
-			changes = append(changes, p.Change)
+// withCause returns o with the cause of a failure, or with what could decide an undecided
+// threshold. If the host is the cause, it adds any evidence against the volume.
+func withCause(o outcome) outcome {
+	switch lost := measure.MeanLost(o.m.Rounds); {
+	case o.cause != nil:
+	case o.status == results.Fail:
+		o.cause = new(findCause(o))
+	case o.undecided && lost < measure.CPULittle:
+		o = o.withNote("a longer --duration may decide it")
+	case o.undecided:
+		contention := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
+		o = o.withNote("a longer --duration may decide it, and so may an idle machine: there was %s", contention)
+		if lost >= measure.CPUMuch { // CPU waits come in clusters, which shrinks the effective sample size
+			o.cause = &cause.Cause{Name: cause.CPU, Evidence: []string{contention}}
 		}
 	}
-	return strings.Join(changes, "; ")
+	if o.cause == nil || !o.cause.OfHost() {
+		return o
+	}
+	against := cause.Against(o.violatingRounds())
+	if text := o.ownEvidence().text; o.cause.Name == cause.CPU && text != "" {
+		against = slices.Insert(against, 0, text)
+	}
+	if len(against) > 0 {
+		o.cause = &cause.Cause{Name: o.cause.Name, Evidence: append(slices.Clip(o.cause.Evidence), "against the volume: "+strings.Join(against, ", "))}
+	}
+	return o
+}
+
+// repeatsMetric reports whether a step has several measurements of a metric, with different labels.
+func repeatsMetric(step results.Step, metric string) bool {
+	n := 0
+	for _, m := range step.Measurements {
+		if m.Metric == metric {
+			n++
+		}
+	}
+	return n > 1
+}
+
+// withDistinctTitles adds the step to the titles that thresholds of several steps share.
+func withDistinctTitles(findings []results.Finding) []results.Finding {
+	var titles, steps []string
+	for _, f := range findings {
+		titles, steps = append(titles, f.Title), append(steps, f.Step)
+	}
+	findings = slices.Clone(findings)
+	for i, title := range disambiguate(titles, steps) {
+		if findings[i].Limit != nil {
+			findings[i].Title = title
+		}
+	}
+	return findings
+}
+
+// disambiguate appends steps[i] to titles[i] if other steps share that title. If those are all
+// variants of one step, it appends only the variant.
+func disambiguate(titles, steps []string) []string {
+	stepsOf := map[string][]string{}
+	for i, title := range titles {
+		if !slices.Contains(stepsOf[title], steps[i]) {
+			stepsOf[title] = append(stepsOf[title], steps[i])
+		}
+	}
+	distinct := slices.Clone(titles)
+	for i, title := range titles {
+		all := stepsOf[title]
+		if len(all) < 2 {
+			continue
+		}
+		name, _, _ := strings.Cut(all[0], " ")
+		suffix := steps[i]
+		if !slices.ContainsFunc(all, func(step string) bool { return !strings.HasPrefix(step, name+" ") }) {
+			suffix = strings.TrimPrefix(suffix, name+" ")
+		}
+		distinct[i] += " (" + suffix + ")"
+	}
+	return distinct
 }

@@ -2,34 +2,24 @@ package evaluate
 
 import (
 	"fmt"
+	"math"
 
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
-// extrapolated judges what the workload asks and no step could measure.
-func extrapolated(run *results.Run) []results.Finding {
+// extrapolated evaluates the part of the workload that was too large to measure.
+func extrapolated(run *results.Run) (all []results.Finding) {
 	d := run.Extrapolated
 	if d == nil {
 		return nil
 	}
-	var all []results.Finding
 	for _, g := range capacity.Growths(run, *d) {
-		f := newFinding(g.Limit, g.Largest)
-		f.Title += fmt.Sprintf(", extrapolated to %s", d.Amount(d.Asked))
-		f.Step, f.Asked, f.Unit = fmt.Sprintf("%s %s=%s", g.Of, d.Name, d.Text(d.Asked)), "", measure.Seconds
-		e, reason := g.At(d.Asked)
-		f.Observed, f.Low, f.High = e.Value, e.Low, e.High
-		setStatus(&f, g.Meets(e.High), e.Low != nil && !g.Meets(e.Low), "the limit lies within the interval")
-		if e.Value == nil {
-			setReason(&f, "it cannot be extrapolated")
-		} else if e.Low != nil && e.High != nil {
-			addReason(&f, "extrapolated: %s to %s", measure.Amount(*e.Low, measure.Seconds), measure.Amount(*e.High, measure.Seconds))
-		}
-		addReason(&f, "%s", reason)
-		f.Headroom = results.Headroom(g.Limit, f.Observed, f.AtLeast)
-		explainGrowth(&f, run, g)
+		f := explain(hostShortage(extrapolate(run, g, d.Asked)))
+		f.Limit, f.Headroom = g.Limit, results.Headroom(g.Limit, f.Observed, false)
+		f.Title += ", extrapolated to " + d.Amount(d.Asked)
+		f.Step, f.Asked = fmt.Sprintf("%s %s=%s", g.Of, d.Name, d.Text(d.Asked)), ""
 		all = append(all, f)
 	}
 	if len(all) == 0 {
@@ -41,11 +31,35 @@ func extrapolated(run *results.Run) []results.Finding {
 	return all
 }
 
-// explainGrowth finds why a time would grow over its limit in the largest that was measured, which was over its part of it.
-func explainGrowth(f *results.Finding, run *results.Run, g capacity.Growth) {
-	part := *g.Limit
-	if f.Observed != nil {
-		part.Bound *= g.LargestValue() / *f.Observed
+// extrapolate replaces stages 1 and 2 for a duration at a size that was not measured. The
+// outcome refers to the largest measured size, with the threshold scaled down to match, so
+// that the cause can be found there.
+func extrapolate(run *results.Run, g capacity.Growth, size float64) outcome {
+	predicted, method := g.At(size)
+	scaled := *g.Limit
+	status := statusOf(g.Meets(predicted.High), predicted.Low != nil && !g.Meets(predicted.Low))
+	o := outcome{
+		check:    check{run: run, step: g.Largest, m: g.Measurement, limit: &scaled},
+		estimate: estimate{rounds: len(g.Measurement.Rounds), value: predicted.Value, interval: measure.Interval{Low: orNaN(predicted.Low), High: orNaN(predicted.High)}},
+		compared: status, status: status, undecided: status == results.Inconclusive,
+		reason: describeDecided(g.Limit, status),
 	}
-	explainFinding(f, run, &part, g.Largest, g.Measurement, diskEvidence{})
+	if predicted.Value == nil {
+		return o.withReason("it cannot be extrapolated").withNote("%s", method)
+	}
+	scaled.Bound *= g.LargestValue() / *predicted.Value
+	if o.undecided {
+		o = o.withReason("the threshold lies within the prediction interval")
+	}
+	if predicted.Low != nil && predicted.High != nil {
+		o = o.withNote("extrapolated: %s to %s", o.amount(*predicted.Low), o.amount(*predicted.High))
+	}
+	return o.withNote("%s", method)
+}
+
+func orNaN(x *float64) float64 {
+	if x == nil {
+		return math.NaN()
+	}
+	return *x
 }

@@ -17,7 +17,7 @@ func TestExtrapolated(t *testing.T) {
 	}{
 		{8000, map[float64]int{1000: 1, 2000: 2, 4000: 4}, results.Pass, "extrapolated: 8 ms to 8 ms"},
 		{20000, map[float64]int{1000: 1, 2000: 2, 4000: 4}, results.Fail, "above the threshold"},
-		{7000, map[float64]int{1000: 2, 2000: 3, 4000: 6}, results.Inconclusive, "the limit lies within the interval"},
+		{7000, map[float64]int{1000: 2, 2000: 3, 4000: 6}, results.Inconclusive, "within the prediction interval"},
 		{8000, map[float64]int{1000: 1, 2000: 2, 4000: 9}, results.Inconclusive, "it cannot be extrapolated"},
 		{8000, nil, results.Inconclusive, "no data to extrapolate from"},
 	} {

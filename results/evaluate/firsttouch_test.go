@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -44,53 +43,5 @@ func TestFirstTouch(t *testing.T) {
 				t.Errorf("%+v", f)
 			}
 		})
-	}
-}
-
-// TestFirstTouchAndMaximum: what only the first use of blocks made long does not fail a volume, and a stall
-// in the first round does. The canary tells them apart.
-func TestFirstTouchAndMaximum(t *testing.T) {
-	restart := func(first time.Duration) (rs []measure.Round) {
-		for _, d := range []time.Duration{first, 1900 * ms, 2000 * ms, 2100 * ms, 2000 * ms} {
-			rs = append(rs, latencies(ops(1, d)))
-		}
-		return rs
-	}
-	stalled := func(rounds []measure.Round) []measure.Round {
-		rounds[0] = latencies(ops(500, 2*ms), ops(1, 12*time.Second))
-		return rounds
-	}
-	slower := append([]measure.Round{latencies(ops(500, 3*ms), ops(1, 16*time.Second))}, times(4, latencies(ops(500, 1900*time.Microsecond)))...)
-	failed := restart(6 * time.Second)
-	failed[0].Distribution.Failed++
-	seen := &measure.Device{Name: "vdb", Writes: 21, Flushes: 21}
-	for _, tt := range []struct {
-		name   string
-		rounds []measure.Round
-		canary time.Duration   // its longest write; 0 is none
-		device *measure.Device // as the canary saw it
-		want   results.Status
-	}{
-		{"many slow reads", restart(12 * time.Second), 110 * ms, seen, results.Pass},
-		{"the volume stood still", restart(12 * time.Second), 9 * time.Second, seen, results.Fail},
-		{"nobody watched", restart(12 * time.Second), 0, nil, results.Fail},
-		{"the canary looks away while a step measures, for it sees no device", restart(12 * time.Second), 110 * ms, nil, results.Fail},
-		{"nor does it see one that counts nothing", restart(12 * time.Second), 110 * ms, &measure.Device{Name: "dm-0"}, results.Fail},
-		{"one slow operation of many", stalled(restart(0)), 110 * ms, seen, results.Fail},
-		{"one slow operation of many that were a little slower", slower, 110 * ms, seen, results.Fail},
-		{"an operation failed", failed, 110 * ms, seen, results.Fail},
-		{"slow later, too", append(restart(12*time.Second), latencies(ops(1, 11*time.Second))), 110 * ms, seen, results.Fail},
-	} {
-		run := runOf(t, tt.rounds, "disk.write max < 10s")
-		if tt.canary > 0 {
-			run.Steps = append(run.Steps, results.Step{Name: "canary", Probe: "canary", Beside: true, Measurements: []measure.Measurement{
-				{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{
-					around(latencies(ops(20, 5*ms), ops(1, tt.canary)), measure.Context{Device: tt.device}),
-				}},
-			}})
-		}
-		if f := Run(run).Findings[0]; f.Status != tt.want {
-			t.Errorf("%s: %s (%s), want %s", tt.name, f.Status, f.Reason(), tt.want)
-		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"storebench/results/measure"
 )
 
-// keyMetrics are the figures of the run's profile that were measured. One that a limit judges too
-// is told as its finding tells it, so that a report gives one number for one thing.
+// keyMetrics returns the measured key metrics of the profile. One that has a threshold takes
+// the value of its finding, so that a report shows one number for it.
 func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetric {
 	var all []results.KeyMetric
 	var titles, steps []string
@@ -20,14 +20,15 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 			if step.Informative || !wanted.Of.Matches(step.Subject(m)) {
 				continue
 			}
-			f := results.KeyMetric{Title: step.Fill(wanted.Title), Unit: wanted.Of.Stat.Unit(m.Unit)}
+			f, ok := summarize(wanted.Of.Stat, m.Rounds)
+			if !ok {
+				continue
+			}
+			f.Title, f.Unit = step.Fill(wanted.Title), wanted.Of.Stat.Unit(m.Unit)
 			if asked, ok := run.Profile.Workload.Wanted(wanted.Asked); ok {
 				f.Asked = &asked
 			}
-			if !setValue(&f, wanted.Of.Stat, m.Rounds) {
-				continue
-			}
-			if j := evaluated(findings, wanted.Of.Stat, step, m); j != nil {
+			if j := findingFor(findings, wanted.Of.Stat, step, m); j != nil {
 				f.Value, f.AtLeast = *j.Observed, j.AtLeast
 				if f.Asked == nil {
 					f.Asked = &j.Limit.Bound
@@ -42,8 +43,8 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 	return all
 }
 
-// evaluated is the finding of a limit on a statistic of a measurement, if there is one.
-func evaluated(findings []results.Finding, stat profiles.Stat, step results.Step, m measure.Measurement) *results.Finding {
+// findingFor returns the finding for a statistic of a measurement, or nil.
+func findingFor(findings []results.Finding, stat profiles.Stat, step results.Step, m measure.Measurement) *results.Finding {
 	i := slices.IndexFunc(findings, func(f results.Finding) bool {
 		return f.Limit != nil && f.Observed != nil && f.Limit.Metric == m.Metric && f.Limit.Stat == stat &&
 			f.Step == step.Title() && maps.Equal(f.Labels, step.LabelsOf(m))
@@ -54,13 +55,12 @@ func evaluated(findings []results.Finding, stat profiles.Stat, step results.Step
 	return &findings[i]
 }
 
-// setValue sets the value: of all operations together for a quantile, of the worst round for
-// the longest, of the middle round for a value, and of all rounds on average for the
-// rest.
-func setValue(f *results.KeyMetric, stat profiles.Stat, rounds []measure.Round) (found bool) {
+// summarize returns a statistic over all rounds: pooled for a quantile, the worst round for a
+// maximum, the median round for a value, and otherwise the mean.
+func summarize(stat profiles.Stat, rounds []measure.Round) (f results.KeyMetric, ok bool) {
 	values := results.FiniteStats(stat, rounds)
 	if len(values) == 0 {
-		return false
+		return f, false
 	}
 	whole := measure.MergedRounds(rounds)
 	switch stat.Name {
@@ -73,5 +73,5 @@ func setValue(f *results.KeyMetric, stat profiles.Stat, rounds []measure.Round) 
 	default:
 		f.Value = measure.Mean(values)
 	}
-	return !math.IsNaN(f.Value)
+	return f, !math.IsNaN(f.Value)
 }

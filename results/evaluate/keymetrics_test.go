@@ -10,9 +10,9 @@ import (
 	"storebench/results/measure"
 )
 
-// TestCarried: a profile's figures are taken from what was measured, told apart where
+// TestKeyMetrics: a profile's figures are taken from what was measured, told apart where
 // several steps have them, and held against the workload.
-func TestCarried(t *testing.T) {
+func TestKeyMetrics(t *testing.T) {
 	run := runOf(t, []measure.Round{latencies(ops(1000, 2*ms)), latencies(ops(1000, 4*ms))})
 	run.Profile.Workload.Groups = 2000
 	other := run.Steps[0]
@@ -60,9 +60,9 @@ func TestCarried(t *testing.T) {
 	}
 }
 
-// TestCarriedAsJudged: where a limit sets operations aside that the machine disturbed, the
+// TestKeyMetricMatchesFinding: where a limit sets operations aside that the machine disturbed, the
 // figure of the same statistic does so, too.
-func TestCarriedAsJudged(t *testing.T) {
+func TestKeyMetricMatchesFinding(t *testing.T) {
 	var rounds []measure.Round
 	for range 3 {
 		rounds = append(rounds, disturbedRound(5, 10, 20*ms, 0, 0))
@@ -82,7 +82,7 @@ func TestCarriedAsJudged(t *testing.T) {
 	}
 }
 
-func TestTellApart(t *testing.T) {
+func TestDisambiguate(t *testing.T) {
 	got := disambiguate(
 		[]string{"flush", "flush", "storm", "storm", "one", "one", "alone"},
 		[]string{"fsync", "fsync-parallel", "storm slots=4", "storm slots=6", "a", "a", "b"})

@@ -8,8 +8,7 @@ import (
 	"storebench/results/measure"
 )
 
-// mergeRounds makes one run of several of the same volume: its steps have the rounds of all of
-// them. The newest says what was asked.
+// mergeRounds returns the newest run with the rounds of all runs.
 func mergeRounds(runs []*results.Run) *results.Run {
 	runs = slices.Clone(runs)
 	slices.SortStableFunc(runs, func(a, b *results.Run) int { return a.Started.Compare(b.Started) })
@@ -44,15 +43,15 @@ func appendRounds(all, more []measure.Measurement) []measure.Measurement {
 	return all
 }
 
-// Merged judges several runs of the same volume by the rounds of all of them. The rules
-// that no profile changes are about single runs, whose rounds lie close together; what keeps
-// one of several from telling takes nothing from the others.
+// Merged evaluates several runs of one volume as one. Thresholds use the rounds of all runs.
+// Run rules apply to each run, and an inconclusive one counts only if every run has it.
 func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
+	e := newEvaluator(measure.Final)
 	var rules []results.Finding
 	with := map[string]int{} // runs that have a finding of that name
 	for _, run := range runs {
 		names := map[string]bool{}
-		for _, f := range runFindings(run) {
+		for _, f := range e.runFindings(run) {
 			rules, names[f.Name] = append(rules, f), true
 		}
 		for name := range names {
@@ -61,5 +60,5 @@ func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
 	}
 	rules = slices.DeleteFunc(rules, func(f results.Finding) bool { return f.Status == results.Inconclusive && with[f.Name] < len(runs) })
 	whole := mergeRounds(runs)
-	return whole, verdictWith(rules, whole)
+	return whole, e.verdict(whole, rules)
 }

@@ -63,7 +63,7 @@ func TestLargestPartIsToBlame(t *testing.T) {
 			}
 			continue
 		}
-		if f.Cause.Name != cause.Part || !strings.HasPrefix(f.Cause.Evidence[0], "stones has 80 %") || f.Advice() != "less stones; less feathers" {
+		if f.Cause.Name != cause.Part || !strings.HasPrefix(f.Cause.Evidence[0], "stones has 80%") || f.Advice() != "less stones; less feathers" {
 			t.Errorf("cause %+v, advice %q; want stones first", f.Cause, f.Advice())
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"storebench/results/measure"
 )
 
-// Timeline is how a steady run went on: the profile's figures, stretch by stretch.
+// Timeline is the key metrics of a soak run over time.
 type Timeline struct {
 	Figures   []results.KeyMetric // of the whole run
 	Intervals []Interval          // in order of time
-	// Stalled is the share (0 to 1) of the measured time in which operations stood still.
+	// Stalled is the share (0 to 1) of the measured time in which operations stalled.
 	Stalled float64
 }
 
@@ -22,12 +22,11 @@ type Interval struct {
 	Stalled float64
 }
 
-// even are the lengths that a stretch may have, in seconds, so that a reader can add them up.
-var even = []float64{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 900, 1800, 3600}
+// intervalWidths are round numbers of seconds.
+var intervalWidths = []float64{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 900, 1800, 3600}
 
-// NewTimeline is the timeline of a run in at most so many stretches; nil for a run that is
-// not steady or has measured nothing. A stretch has two rounds of the steps that take turns,
-// so that none is empty because a round began a moment late.
+// NewTimeline divides a soak run into at most the given number of intervals. It returns nil for
+// other runs and for one without data. Each interval spans two rounds, so that none is empty.
 func NewTimeline(run *results.Run, most int) *Timeline {
 	if !run.Profile.Steady {
 		return nil
@@ -36,16 +35,16 @@ func NewTimeline(run *results.Run, most int) *Timeline {
 	if len(line.Figures) == 0 {
 		return nil
 	}
-	turns, last := 0, 0.0 // when the last round began
+	rounds, last := 0, 0.0 // when the last round began
 	for step, m := range run.Measurements() {
-		turns = max(turns, step.RoundsMeasured())
+		rounds = max(rounds, step.RoundsMeasured())
 		for _, r := range m.Rounds {
 			last = max(last, r.Start.Sub(run.Started).Seconds())
 		}
 	}
-	width := max(last/float64(most), 2*last/float64(turns))
-	if i := slices.IndexFunc(even, func(w float64) bool { return w >= width }); i >= 0 {
-		width = even[i]
+	width := max(last/float64(most), 2*last/float64(rounds))
+	if i := slices.IndexFunc(intervalWidths, func(w float64) bool { return w >= width }); i >= 0 {
+		width = intervalWidths[i]
 	}
 	line.Stalled = stalledShare(run)
 	for at := 0.0; at <= last; at += width {
@@ -62,11 +61,10 @@ func NewTimeline(run *results.Run, most int) *Timeline {
 	return line
 }
 
-// stalledShare is the share of the measured time in which operations stood still.
-// Operations that all begin together wait for each other, and marks
-// are what others wait for: neither tells of a volume that stands still.
+// stalledShare returns the share of the measured time in which operations stalled. It ignores
+// batches, whose operations wait for each other, and marks, for which others wait.
 func stalledShare(run *results.Run) float64 {
-	stood, measured := 0.0, 0.0
+	stalled, measured := 0.0, 0.0
 	for _, step := range run.Steps {
 		byRound := map[int64][]measure.Stall{}
 		lasted := map[int64]float64{}
@@ -85,12 +83,12 @@ func stalledShare(run *results.Run) float64 {
 		for at, stalls := range byRound {
 			measured += lasted[at]
 			for _, s := range measure.Standstills(stalls) {
-				stood += s.Seconds
+				stalled += s.Seconds
 			}
 		}
 	}
 	if measured <= 0 {
 		return 0
 	}
-	return min(1, stood/measured)
+	return min(1, stalled/measured)
 }

@@ -14,8 +14,8 @@ import (
 	"storebench/results/system"
 )
 
-// TestJudgeRun changes a run that passes and holds what the verdict becomes.
-func TestJudgeRun(t *testing.T) {
+// TestRun changes a run that passes and holds what the verdict becomes.
+func TestRun(t *testing.T) {
 	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, Withheld: &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}}
 	for index := range 10 {
 		noCPU.Withheld.Slices = append(noCPU.Withheld.Slices, measure.WithheldSlice{Index: index, Steal: .07})
@@ -41,6 +41,7 @@ func TestJudgeRun(t *testing.T) {
 		{"an error of the tool", incident(results.ToolError), results.Inconclusive, false, []string{"the step ran"}, "it happened"},
 		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space stays above the reserve"}, "it happened"},
 		{"live data was slowed down", incident(results.LiveImpact), results.Inconclusive, false, []string{"live data is not slowed down"}, "it happened"},
+		{"a stall outside the measurements", incident(results.Waited), results.Inconclusive, false, []string{"the volume answers at once"}, "it happened"},
 		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{"the run was not interrupted"}, "it happened"},
 		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{"the run was not interrupted"}, ""},
 		{"an incident of a kind that is not known", incident("flood"), results.Inconclusive, false, []string{"nothing unknown went wrong"}, "it happened"},
@@ -168,9 +169,9 @@ func TestJudgeRun(t *testing.T) {
 	}
 }
 
-// TestJudgeInformative shows that an informative step is held against the same
+// TestInformative shows that an informative step is held against the same
 // limits and changes nothing.
-func TestJudgeInformative(t *testing.T) {
+func TestInformative(t *testing.T) {
 	for _, took := range []time.Duration{ms, 50 * ms} {
 		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 		older := run.Steps[0]
@@ -194,9 +195,9 @@ func TestJudgeInformative(t *testing.T) {
 	})
 }
 
-// TestJudgeEveryMeasurement shows that a limit must hold for all that it
+// TestEveryMeasurement shows that a limit must hold for all that it
 // matches.
-func TestJudgeEveryMeasurement(t *testing.T) {
+func TestEveryMeasurement(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 	other := run.Steps[0]
 	other.Variant, other.Labels = "size=8KiB", map[string]string{"size": "8KiB"}
@@ -211,8 +212,8 @@ func TestJudgeEveryMeasurement(t *testing.T) {
 	}
 }
 
-// TestJudgeStalledCause blames the layer that gave no answer or an error.
-func TestJudgeStalledCause(t *testing.T) {
+// TestStalledCause blames the layer that gave no answer or an error.
+func TestStalledCause(t *testing.T) {
 	held := latencies(ops(100, ms))
 	held.Context.Pressure = &measure.Pressure{IO: .6}
 	held.Context.Device = &measure.Device{Name: "vdb", WriteSeconds: 60e-6}
@@ -272,22 +273,22 @@ func TestVolumesOfAStep(t *testing.T) {
 	}
 }
 
-// TestStandstills joins the stalls of operations that waited for the same.
-func TestStandstills(t *testing.T) {
+// TestOverlappingStalls joins the stalls of operations that waited for the same.
+func TestOverlappingStalls(t *testing.T) {
 	r := latencies(ops(1000, ms))
 	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
 		r.Distribution.GiveUp(s.at, s.took, 1)
 	}
 	r.Elapsed = 20
 	f := Run(runOf(t, []measure.Round{r}, "disk.write max < 2s")).Findings[0]
-	const want = "stalled 20 % of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC"
+	const want = "stalled 20% of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC"
 	if !strings.Contains(f.Reason(), want) {
 		t.Errorf("reason %q, want %q in it", f.Reason(), want)
 	}
 }
 
-// TestCertain: more rounds can take back what one round says of a quantile, and no maximum.
-func TestCertain(t *testing.T) {
+// TestEarlyFailure: more rounds can take back what one round says of a quantile, and no maximum.
+func TestEarlyFailure(t *testing.T) {
 	slow, fast := latencies(ops(1000, 50*ms)), latencies(ops(1000, ms))
 	for _, tt := range []struct {
 		name, limit      string
@@ -311,45 +312,5 @@ func TestCertain(t *testing.T) {
 	run.Volume.Persistence.State = system.NotPersistent
 	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
 		t.Error("a volume that does not persist data may become one that does")
-	}
-}
-
-// TestCertainByTheWholeRun: no failure is certain that the verdict may excuse by what was seen elsewhere in the
-// run, or by what later rounds show.
-func TestCertainByTheWholeRun(t *testing.T) {
-	restart := func(all ...time.Duration) (rounds []measure.Round) {
-		for _, took := range all {
-			rounds = append(rounds, latencies(ops(1, took)))
-		}
-		return rounds
-	}
-	const slow, fast = 12 * time.Second, 2 * time.Second
-	for _, tt := range []struct {
-		name    string
-		rounds  []measure.Round
-		planned int
-		canary  time.Duration // its longest write; 0 is none
-		certain bool
-	}{
-		{"the first use of blocks may have done it", restart(slow), 5, 110 * ms, false},
-		{"and still may", restart(slow, fast), 5, 110 * ms, false},
-		{"a later round was slow, too", restart(slow, slow), 5, 110 * ms, true},
-		{"too few rounds are planned to show it", restart(slow), 3, 110 * ms, true},
-		{"the volume stood still", restart(slow), 5, 9 * time.Second, true},
-		{"nobody watched", restart(slow), 5, 0, true},
-		{"it was given up, so there is no later round", []measure.Round{lost(latencies(ops(1, fast)), func(d *measure.Distribution) { d.GiveUp(1, 12, 1) })}, 5, 110 * ms, true},
-	} {
-		run := runOf(t, tt.rounds, "disk.write max < 10s")
-		run.Steps[0].Rounds = tt.planned
-		if tt.canary > 0 {
-			run.Steps = append(run.Steps, results.Step{Name: "canary", Probe: "canary", Beside: true, Measurements: []measure.Measurement{
-				{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: []measure.Round{
-					around(latencies(ops(20, 5*ms), ops(1, tt.canary)), measure.Context{Device: &measure.Device{Name: "vdb", Flushes: 21}}),
-				}},
-			}})
-		}
-		if got, _ := EarlyFailure(run, run.Steps[0]); (got != nil) != tt.certain {
-			t.Errorf("%s: %v, want that it is certain: %v", tt.name, got, tt.certain)
-		}
 	}
 }

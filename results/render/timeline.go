@@ -43,10 +43,10 @@ func overTimePart(r Report, timeline *evaluate.Timeline, d *drawing) page.Part {
 	}
 	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(whole, stood(timeline.Stalled)))
 	c := timelineChart(r.Run)
-	if r.Verdict.Cliff != nil {
-		slower := "slower from " + clock(r.Verdict.Cliff.At) + " on"
+	if r.Verdict.ChangePoint != nil {
+		slower := "slower from " + clock(r.Verdict.ChangePoint.At) + " on"
 		p.Text = capital(slower) + "."
-		c.Syncs, c.marks = []float64{r.Verdict.Cliff.At}, []htmlMark{{"sync", slower}}
+		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []htmlMark{{"sync", slower}}
 	}
 	p.Figure = d.draw(c)
 	return p

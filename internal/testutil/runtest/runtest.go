@@ -1,7 +1,8 @@
-// Package runtest builds synthetic runs for tests.
+// Package runtest builds synthetic runs and reads recorded ones for tests.
 package runtest
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -182,6 +183,21 @@ func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *res
 			step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
 		}
 		run.Steps = append(run.Steps, step)
+	}
+	return run
+}
+
+// Read returns the run in a result file.
+func Read(t testing.TB, path string) *results.Run {
+	t.Helper()
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	run, err := results.Read(path, file)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return run
 }

@@ -15,7 +15,7 @@
 Threshold: term-vote.election max < 4s
 Step: election-storm: 2,000 Raft groups, each a voter, 6 I/O slots
 Result: > 4.00 s, measured for 4 s
-Reason: above the threshold in the worst of 1 round; 1,300 operations did not finish, which counts against the limit; stalled 100 % of the time: 4.0 s at 12:00:00.0 UTC
+Reason: above the threshold in the worst of 1 round; 1,300 operations did not finish, which counts against the threshold; stalled 100% of the time: 4.0 s at 12:00:00.0 UTC
 Cause: I/O semaphore: 98% of the latency was spent waiting for a semaphore of 6, max wait 3.87 s; 1294 operations were still waiting for the semaphore when the round timed out
 Impact: A group that is not done within 4 s stands for election again.
 Fix: raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume

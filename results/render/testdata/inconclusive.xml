@@ -33,7 +33,7 @@ Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 Threshold: fsync.fdatasync rate > 500/s
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 60/s (95% CI ≥ 0/s), measured for 1 s
-Reason: not enough data: the threshold lies within the 95% CI over 1 round; the first round was cold; a longer --duration may decide it
+Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it; the first round was cold
 Impact: The workload's own rate.
 Fix: run it again with a longer --duration on an idle machine
 ]]></error>
@@ -43,7 +43,7 @@ Fix: run it again with a longer --duration on an idle machine
 Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 726 µs (95% CI ≥ 500 µs), measured for 1 s
-Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%), which allows 1.00%; effective sample size 60; the first round was cold; a longer --duration may decide it
+Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%), which allows 1.00%; effective sample size 60; a longer --duration may decide it; the first round was cold
 Impact: A rule of thumb for any Raft log.
 Fix: run it again with a longer --duration on an idle machine
 ]]></system-out>
@@ -64,7 +64,7 @@ Fix: run it again with a longer --duration on an idle machine
 Threshold: term-vote.election max < 4s
 Step: election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots
 Result: 5.00 s, measured for 3 s
-Reason: above the threshold in the worst of 3 rounds; stalled 91 % of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; this machine was short of CPU, so this run cannot say whether the volume or the CPU is the cause: run it again on a quiet machine
+Reason: above the threshold in the worst of 3 rounds; stalled 91% of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; this machine was short of CPU, so this run cannot say whether the volume or the CPU is the cause: run it again on an idle machine
 Cause: CPU contention: tasks waited for a CPU 40% of the time; the hypervisor took 40% of the CPU time
 Impact: A group that is not done within 4 s stands for election again.
 Fix: run it again on an idle machine, or with a higher CPU limit

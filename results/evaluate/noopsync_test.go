@@ -24,7 +24,7 @@ func synced(t *testing.T, fdatasync, rename time.Duration) *results.Run {
 	return run
 }
 
-func TestDoubts(t *testing.T) {
+func TestNoopSync(t *testing.T) {
 	tests := []struct {
 		name              string
 		fdatasync, rename time.Duration
@@ -36,8 +36,8 @@ func TestDoubts(t *testing.T) {
 		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a journal that makes renames cheap", 200 * time.Microsecond, 60 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"a sync that does nothing", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, "the time of a system call"},
-		{"a directory sync that does nothing", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, "the sync of directories does nothing"},
+		{"a sync that does nothing", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, "the cost of a system call"},
+		{"a directory sync that does nothing", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, "directory fsync does nothing"},
 		{"no directory sync at all", 10 * ms, 30 * time.Microsecond, false, "windows", results.Pass, ""},
 		{"a doubt about what is known", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail, "lives in memory"},
 	}
@@ -73,7 +73,7 @@ func TestSyncsThatGoNowhere(t *testing.T) {
 		{"one request for each sync", []uint64{1000, 1000, 1000}, []uint64{1000, 1000, 1000}, results.Pass, ""},
 		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, results.Inconclusive, "1,000 fdatasyncs the whole machine made 0 requests"},
 		{"others write in two rounds", []uint64{5000, 300, 2000}, nil, results.Inconclusive, "made 300 requests"},
-		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, "the sync of directories does nothing"},
+		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, "directory fsync does nothing"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

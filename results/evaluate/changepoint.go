@@ -1,0 +1,245 @@
+package evaluate
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
+)
+
+// A volume with burst credits is fast until they run out. A run across that point measures a
+// mixture of two volumes, which may meet thresholds that the slow one does not.
+const (
+	// minSlowdown exceeds the noise of shared disks, and is below the ratio of burst to baseline
+	// performance of cloud volumes (5 and more).
+	minSlowdown = 3.0
+	// minSlowSeconds is the least latency after the change. On a shared machine 50 µs become
+	// 200 µs for reasons unrelated to the volume.
+	minSlowSeconds = 1e-3
+	// minAgreement is the share of the slices on each side of the change that must be fast or
+	// slow, respectively. Noise and credits that refill between rounds account for the rest.
+	minAgreement = 0.7
+	// Each side needs this many slices: a slowdown of under a second is no exhausted credit.
+	minFastSlices, minSlowSlices = 3, 10
+)
+
+// changePoint warns if latency rose and stayed high. It fails the volume if the rounds after
+// the change fail a threshold, since a server runs longer than any burst credit lasts.
+func changePoint(run *results.Run) []results.Finding {
+	s, ok := findSlowdown(run)
+	if !ok {
+		return nil
+	}
+	step := run.Step(s.Step)
+	f := results.Finding{
+		Name: "the volume does not slow down", Title: "The volume got slower", Status: results.Warn,
+		Step: s.Step, Asked: step.Asked, Unit: measure.Seconds, Observed: results.Finite(s.After),
+		Cause:   new(cause.Find(causeCase(run, step, s.slow))),
+		Meaning: "this is typical of exhausted burst credits; a long-running server gets the slow performance",
+		Change:  "use a volume whose baseline performance is sufficient without burst credits",
+	}
+	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.Amount(s.Before, measure.Seconds), measure.Amount(s.After, measure.Seconds))
+	if s.recurring {
+		f.Reasons = []string{fmt.Sprintf("%s, %.1f s into each round", rose, s.At)}
+		return []results.Finding{f}
+	}
+	f.Reasons = []string{fmt.Sprintf("%s at %s, %s into the run, and stayed there",
+		rose, run.Started.Add(duration(s.At)).UTC().Format("15:04:05 UTC"), duration(s.At).Truncate(time.Second))}
+	if s.Spent != nil {
+		f.Reasons = append(f.Reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: the size of the burst credit, if that is what ran out",
+			measure.Size(s.Spent.Bytes).Human(), measure.Grouped(int64(s.Spent.Operations))))
+	}
+	var failed []string
+	later := evaluator{confounders: confounders, confidence: measure.Final}.thresholds(run.Window(s.At, math.Inf(1)))
+	for _, after := range later.findings {
+		if after.Status == results.Fail {
+			failed, f.Status, f.Cause = append(failed, after.Title), results.Fail, after.Cause
+		}
+	}
+	if len(failed) > 0 {
+		f.Reasons = append(f.Reasons, "after that it fails: "+strings.Join(failed, "; "))
+	}
+	return []results.Finding{f}
+}
+
+// slowdown is a lasting rise in the latency of one measurement.
+type slowdown struct {
+	results.ChangePoint
+	lastFast  float64         // when the last fast slice ended; At is when the first slow one began
+	slow      []measure.Round // the rounds with slices after the change
+	rounds    int             // of the measurement
+	recurring bool            // each round starts fast and ends slow; times are relative to the round
+}
+
+// findSlowdown returns the largest slowdown of a run, preferring one that lasts across rounds.
+func findSlowdown(run *results.Run) (slowdown, bool) {
+	var lasting, recurring []slowdown
+	for step, m := range run.Measurements() {
+		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
+		closedLoop := step.Loop != measure.AtRate && !step.Beside
+		if m.Unit != measure.Seconds || m.Kind == measure.Harness || step.Informative || !closedLoop && !run.Profile.Steady {
+			continue
+		}
+		if s, ok := detect(step, m, func(r measure.Round) float64 { return r.Start.Sub(run.Started).Seconds() }); ok {
+			lasting = append(lasting, s)
+		} else if !closedLoop || measuresThroughput(step) { // which fills the cache in each round on purpose
+			continue
+		} else if s, ok := detect(step, m, func(measure.Round) float64 { return 0 }); ok {
+			s.recurring = true
+			recurring = append(recurring, s)
+		}
+	}
+	byRatio := func(a, b slowdown) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) }
+	if lasting = significant(lasting); len(lasting) > 0 {
+		largest := slices.MaxFunc(lasting, byRatio)
+		for _, s := range lasting { // steps take turns, so another one may have seen it first
+			if s.At >= largest.lastFast {
+				largest.At = min(largest.At, s.At)
+			}
+		}
+		largest.At = (largest.lastFast + largest.At) / 2
+		largest.Spent = trafficAt(run, largest.At)
+		return largest, true
+	}
+	if len(recurring) > 0 {
+		return slices.MaxFunc(recurring, byRatio), true
+	}
+	return slowdown{}, false
+}
+
+func measuresThroughput(step results.Step) bool {
+	return slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Unit == measure.BytesPerSecond })
+}
+
+// significant drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
+// √n and at least 2 must be slow, which approximates the 1% level of Pettitt's test. One fewer
+// suffices if a second step slowed down too.
+func significant(all []slowdown) []slowdown {
+	confirmed := slices.ContainsFunc(all, func(s slowdown) bool { return s.Step != all[0].Step })
+	return slices.DeleteFunc(all, func(s slowdown) bool {
+		needed := max(2, int(math.Sqrt(float64(s.rounds))))
+		if confirmed {
+			needed--
+		}
+		return len(s.slow) < needed
+	})
+}
+
+// sample is one time slice of a round.
+type sample struct {
+	start, end float64 // seconds
+	latency    float64 // median
+	round      int
+}
+
+// detect looks for a change point in the slices of m. origin returns the time at which a round starts.
+func detect(step results.Step, m measure.Measurement, origin func(measure.Round) float64) (s slowdown, ok bool) {
+	samples := samplesOf(m.Rounds, origin)
+	latencies := make([]float64, len(samples))
+	for i, x := range samples {
+		latencies[i] = x.latency
+	}
+	at, ok := splitPoint(latencies)
+	if !ok {
+		return s, false
+	}
+	s = slowdown{lastFast: samples[at-1].end, rounds: len(m.Rounds), ChangePoint: results.ChangePoint{
+		At: samples[at].start, Step: step.Title(), Metric: m.Metric, Before: measure.Median(latencies[:at]), After: measure.Median(latencies[at:]),
+	}}
+	var fast []measure.Round
+	for i, r := range m.Rounds {
+		if slices.ContainsFunc(samples[at:], func(x sample) bool { return x.round == i }) {
+			s.slow = append(s.slow, r)
+		} else {
+			fast = append(fast, r)
+		}
+	}
+	return s, !contentionExplains(measure.MeanLost(fast), measure.MeanLost(s.slow), s.After/s.Before)
+}
+
+// contentionExplains reports whether a rise in the share of lost CPU time explains a slowdown:
+// contention is heavy, and it doubled or the remaining CPU time shrank by the same ratio.
+func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
+	return lostAfter >= measure.CPUMuch && (lostAfter >= 2*lostBefore || 1-lostBefore >= ratio*(1-lostAfter))
+}
+
+// samplesOf returns the slices of rounds in order of time. It skips the last partial slice of
+// each round, which holds mostly slow operations.
+func samplesOf(rounds []measure.Round, origin func(measure.Round) float64) (all []sample) {
+	for i, r := range rounds {
+		if r.Distribution == nil {
+			continue
+		}
+		for _, s := range r.Distribution.Slices() {
+			if start := origin(r) + s.Start; s.Start+s.Width <= r.Elapsed {
+				all = append(all, sample{start, start + s.Width, s.Median, i})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b sample) int { return cmp.Compare(a.start, b.start) })
+	return all
+}
+
+// splitPoint returns the index from which latencies are consistently and substantially higher.
+func splitPoint(latencies []float64) (at int, ok bool) {
+	rough := pettitt(latencies)
+	if rough == 0 {
+		return 0, false
+	}
+	// Ranks locate the change only roughly. Refine it to the split that misclassifies the fewest
+	// slices. The cut-off is capped because a queue makes the later latencies arbitrarily large.
+	before, after := measure.Median(latencies[:rough]), measure.Median(latencies[rough:])
+	cutoff := min(10*before, math.Sqrt(before*after))
+	slow, slowBefore, best := 0, 0, 0
+	for i, x := range latencies {
+		if x > cutoff {
+			slow++
+		} else if lead := i + 1 - 2*slow; lead > best { // fast minus slow slices so far
+			best, at, slowBefore = lead, i+1, slow
+		}
+	}
+	later := len(latencies) - at
+	if at < minFastSlices || later < minSlowSlices {
+		return 0, false
+	}
+	before, after = measure.Median(latencies[:at]), measure.Median(latencies[at:])
+	consistent := float64(at-slowBefore) >= minAgreement*float64(at) && float64(slow-slowBefore) >= minAgreement*float64(later)
+	return at, consistent && before > 0 && after >= max(minSlowSeconds, minSlowdown*before)
+}
+
+// pettitt returns the index before which values rise most clearly, or 0 if they never do
+// (Pettitt, Applied Statistics 28, 1979). It uses ranks, so no single stall can move it.
+func pettitt(values []float64) (at int) {
+	sorted := slices.Sorted(slices.Values(values))
+	sum, best := 0, 0
+	for i, x := range values {
+		smaller, _ := slices.BinarySearch(sorted, x)
+		notLarger, _ := slices.BinarySearch(sorted, math.Nextafter(x, math.Inf(1)))
+		if sum += len(sorted) - notLarger - smaller; sum > best {
+			best, at = sum, i+1
+		}
+	}
+	return at
+}
+
+// trafficAt interpolates the device's cumulative I/O at a second of the run. It returns nil if
+// that is unknown.
+func trafficAt(run *results.Run, at float64) *results.Traffic {
+	var last results.Traffic
+	for _, t := range run.Traffic {
+		if t.At < at {
+			last = t
+			continue
+		}
+		share := (at - last.At) / (t.At - last.At)
+		interpolate := func(a, b uint64) uint64 { return a + uint64(share*float64(b-a)) }
+		return &results.Traffic{At: at, Operations: interpolate(last.Operations, t.Operations), Bytes: interpolate(last.Bytes, t.Bytes)}
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package evaluate
+
+import (
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// paced returns a run with closed-loop rounds of 1 s, 10 s apart. latency takes the seconds
+// since the start of the run and of the round.
+func paced(t *testing.T, rounds int, latency func(run, round float64) time.Duration) *results.Run {
+	t.Helper()
+	var all []measure.Round
+	begin := time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC)
+	for i := range rounds {
+		recorder, start := measure.NewRecorder(1, time.Second), float64(10*i)
+		at := time.Duration(0)
+		for at < time.Second {
+			took := latency(start+at.Seconds(), at.Seconds())
+			at += took
+			recorder.Shard(0).Record(at, took)
+		}
+		all = append(all, measure.Round{
+			Start: begin.Add(time.Duration(start) * time.Second), Elapsed: at.Seconds(), Distribution: recorder.Distribution(),
+		})
+	}
+	run := runOf(t, all, "disk.write p50 < 10s")
+	run.Started = begin
+	return run
+}
+
+// hours returns a soak run with one round per minute and the autocorrelated noise of a shared disk.
+func hours(t *testing.T, minutes int, seed uint64, latency func(minute float64) time.Duration) *results.Run {
+	t.Helper()
+	rng := rand.New(rand.NewPCG(seed, 7))
+	begin := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
+	var all []measure.Round
+	var traffic []results.Traffic
+	neighbour := 0.0
+	for i := range minutes {
+		recorder := measure.NewRecorder(1, 10*time.Second)
+		neighbour = 0.7*neighbour + 0.3*rng.NormFloat64()
+		for n := range 100 {
+			at := float64(n) / 10
+			took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(neighbour+0.4*rng.NormFloat64()))
+			recorder.Shard(0).Record(time.Duration(at*float64(time.Second))+took, took)
+		}
+		all = append(all, measure.Round{Start: begin.Add(time.Duration(i) * time.Minute), Elapsed: 10, Distribution: recorder.Distribution()})
+		traffic = append(traffic, results.Traffic{At: float64(60 * (i + 1)), Operations: uint64(1000 * (i + 1)), Bytes: uint64(i+1) << 20})
+	}
+	run := runOf(t, all, "disk.write p90 < 100ms")
+	run.Started, run.Ended, run.Traffic = begin, begin.Add(time.Duration(minutes)*time.Minute), traffic
+	run.Profile.Steady, run.Steps[0].Loop = true, measure.AtRate
+	return run
+}
+
+// from returns a latency that is slow between two times, and otherwise 2 ms.
+func from(slow time.Duration, begin, end float64) func(float64) time.Duration {
+	return func(minute float64) time.Duration {
+		if begin <= minute && minute < end {
+			return slow
+		}
+		return 2 * ms
+	}
+}
+
+const never = 1e9
+
+// slowBetween is a latency for paced: 12 ms between two seconds of the run, and otherwise 2 ms.
+func slowBetween(begin, end float64) func(run, round float64) time.Duration {
+	return func(run, _ float64) time.Duration { return from(12*ms, begin, end)(run) }
+}
+
+func TestChangePointInShortRun(t *testing.T) {
+	inRound := func(begin float64) func(_, round float64) time.Duration {
+		return func(_, round float64) time.Duration { return from(12*ms, begin, never)(round) }
+	}
+	steal := func(shares ...float64) func(*results.Run) {
+		return func(run *results.Run) {
+			for i, share := range shares {
+				run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: share}
+			}
+		}
+	}
+	for _, tt := range []struct {
+		name    string
+		latency func(run, round float64) time.Duration
+		change  func(*results.Run)
+		reason  string // part of it; empty if there is no change point
+	}{
+		{"between rounds", slowBetween(15, never), nil, "15s into the run"},
+		{"within a round", slowBetween(20.5, never), nil, "at 03:04:20 UTC"},
+		{"the credit refills between rounds", inRound(.4), nil, "0.4 s into each round"},
+		{"it refills a little", func(run, round float64) time.Duration {
+			return min(slowBetween(15, never)(run, 0), inRound(.2)(0, round))
+		}, nil, "stayed there"},
+		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), "stayed there"},
+		{"in the last round of two steps", slowBetween(35, never), func(run *results.Run) {
+			run.Steps = append(run.Steps, run.Steps[0])
+			run.Steps[1].Variant = "other"
+		}, "stayed there"},
+
+		{"in the last round of one step", slowBetween(35, never), nil, ""},
+		{"one slow round", slowBetween(20, 25), nil, ""},
+		{"slow at first", slowBetween(0, 15), nil, ""},
+		{"only twice as slow", func(run, _ float64) time.Duration { return from(4*ms, 15, never)(run) }, nil, ""},
+		{"under a millisecond", func(run, _ float64) time.Duration { return from(18*ms, 15, never)(run) / 20 }, nil, ""},
+		{"only at the end of each round", inRound(.9), nil, ""},
+		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), ""},
+		{"a tenth as much CPU is left", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
+		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.AtRate }, ""},
+		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Beside = true }, ""},
+	} {
+		run, want := paced(t, 5, tt.latency), results.Pass
+		if tt.change != nil {
+			tt.change(run)
+		}
+		if tt.reason != "" {
+			want = results.Warn
+		}
+		if v := Run(run); v.Status != want || !strings.Contains(v.Findings[0].Reason(), tt.reason) {
+			t.Errorf("%s: %v (%s), want %v (%s)", tt.name, v.Status, v.Findings[0].Reason(), want, tt.reason)
+		}
+	}
+}
+
+func TestChangePointInSoak(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		minutes int
+		latency func(float64) time.Duration
+		at      float64 // minute; 0 if there is no change point
+		want    results.Status
+	}{
+		{"one hour", 60, from(20*ms, 40, never), 40, results.Warn},
+		{"half an hour", 30, from(20*ms, 20, never), 20, results.Warn},
+		{"only the last 40 minutes of six hours fail", 360, from(98*ms, 320, never), 320, results.Fail},
+		{"a stall at the end", 60, from(3*time.Second, 58, never), 0, 0},
+		{"a stall every ten minutes", 60, func(minute float64) time.Duration { return from(3*time.Second, 9, 10)(math.Mod(minute, 10)) }, 0, 0},
+		{"a backup that ends", 120, from(40*ms, 50, 70), 0, 0},
+		{"only twice as slow", 60, from(4*ms, 30, never), 0, 0},
+	} {
+		run := hours(t, tt.minutes, 1, tt.latency)
+		v := Run(run)
+		switch p := v.ChangePoint; {
+		case (p == nil) != (tt.at == 0):
+			t.Errorf("%s: change point %+v", tt.name, p)
+		case p == nil:
+		case math.Abs(p.At/60-tt.at) > 1 || math.Abs(float64(p.Spent.Operations)/1000-tt.at) > 1 || v.Findings[0].Status != tt.want:
+			t.Errorf("%s: %v: %s", tt.name, v.Findings[0].Status, v.Findings[0].Reason())
+		}
+	}
+}
+
+func TestChangePointFalseAlarms(t *testing.T) {
+	alarms := 0
+	for seed := range uint64(100) {
+		if _, found := findSlowdown(hours(t, 30, seed, from(0, never, never))); found {
+			alarms++
+		}
+	}
+	if alarms > 1 {
+		t.Errorf("%d change points in 100 runs of noise", alarms)
+	}
+}
+
+// The volume may recover, so a change point must not end a run early.
+func TestChangePointIsNoEarlyFailure(t *testing.T) {
+	run := paced(t, 5, slowBetween(25, never))
+	run.Profile.Limits = runOf(t, nil, "disk.write p50 < 10ms").Profile.Limits
+	if failure, _ := EarlyFailure(run, run.Steps[0]); failure != nil || Run(run).Status != results.Fail {
+		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
+	}
+}
+
+// Two 30-minute recordings on a very busy machine, reduced to one step. The simulated disk
+// (credit 41000 then iops 100) reported when its credit ran out.
+func TestChangePointInRecordedSoaks(t *testing.T) {
+	const credit = 41000
+	for name, at := range map[string]float64{"credit-1349s": 1349, "credit-1057s": 1057} {
+		s, found := findSlowdown(runtest.Read(t, "testdata/"+name+".json.zst"))
+		if !found || math.Abs(s.At/at-1) > .05 || math.Abs(float64(s.Spent.Operations)/credit-1) > .1 {
+			t.Errorf("%s: change point at %.0f s after %+v", name, s.At, s.Spent)
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package evaluate
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// scenario is a run whose verdict depends on one rule.
+type scenario struct {
+	run           *results.Run
+	with, without results.Status
+}
+
+// TestRules evaluates the scenario of each confounder and run rule with and without the rule.
+func TestRules(t *testing.T) {
+	const pass, warn, inconclusive, fail = results.Pass, results.Warn, results.Inconclusive, results.Fail
+	const p99 = "disk.write p99 < 10ms"
+	fast := func() measure.Round { return latencies(ops(1000, ms)) }
+	edit := func(run *results.Run, change func(*results.Run)) *results.Run { change(run); return run }
+	healthy := func(change func(*results.Run)) *results.Run { return edit(runOf(t, times(3, fast()), p99), change) }
+	repeat := func(r measure.Round, c measure.Context, limit string) *results.Run {
+		return runOf(t, times(3, around(r, c)), limit)
+	}
+	scenarios := map[string]scenario{
+		"CPU contention":  {runOf(t, times(3, disturbedRound(5, 10, 20*ms, 0, 0)), p99), pass, fail},
+		"warm page cache": {repeat(fast(), measure.Context{Cache: &measure.Cache{Pages: 10, Resident: 3}}, p99), inconclusive, pass},
+		"files cached with metadata": {repeat(latencies(ops(2, 900*ms)), measure.Context{
+			Cache: &measure.Cache{Pages: 100, InMetadata: 600}, Device: &measure.Device{Reads: 32, ReadSeconds: .5},
+		}, "disk.write max < 10s"), inconclusive, pass},
+		"missing rounds":     {runOf(t, []measure.Round{fast(), latencies(), fast()}, p99), inconclusive, pass},
+		"histogram overflow": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Clamped = 1 })), p99), inconclusive, pass},
+		"growing backlog":    {openLoop(t, func(due time.Duration) time.Duration { return due }), inconclusive, pass},
+		// Only the request for more rounds differs.
+		"short timeout": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.GiveUp(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
+		"host shortage": {repeat(latencies(ops(1000, 50*ms)), measure.Context{Pressure: &measure.Pressure{Memory: .6}}, p99), inconclusive, fail},
+		"canary tail":   {withCanary(runOf(t, times(5, fast()), p99), canaryRounds(14, 2, 1)), warn, pass},
+		"canary median": {withCanary(runOf(t, times(3, latencies(ops(1, 400*ms))), "disk.write p50 < 150ms"), times(10, latencies(ops(20, 400*ms)))), fail, inconclusive},
+
+		"persistence":  {healthy(func(run *results.Run) { run.Volume.Persistence.State = system.NotPersistent }), fail, pass},
+		"incidents":    {healthy(func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} }), fail, pass},
+		"no-op fsync":  {synced(t, 2*time.Microsecond, 8*time.Microsecond), warn, pass},
+		"change point": {paced(t, 5, slowBetween(15, never)), warn, pass},
+		"extrapolation": {edit(plannedRun(t, map[float64]int{1000: 1, 2000: 2, 4000: 4}, nil), func(run *results.Run) {
+			run.Extrapolated, run.Plan = &run.Plan.Dimensions[0], nil
+			run.Extrapolated.Asked = 20000
+		}), fail, pass},
+	}
+	for _, name := range ruleNames() {
+		s, ok := scenarios[name]
+		if delete(scenarios, name); !ok {
+			t.Errorf("rule %q has no scenario", name)
+			continue
+		}
+		with, without := Run(s.run), withoutRule(name).run(s.run)
+		if with.Status != s.with || without.Status != s.without {
+			t.Errorf("%s: %v with the rule and %v without, want %v and %v", name, with.Status, without.Status, s.with, s.without)
+		}
+		if with.Status == without.Status && with.Findings[0].Undecided == without.Findings[0].Undecided {
+			t.Errorf("%s: the rule has no effect on its scenario", name)
+		}
+		isConfounder := slices.ContainsFunc(confounders, func(c confounder) bool { return c.name == name })
+		if got := with.Findings[0].Confounders; isConfounder && !slices.Equal(got, []string{name}) {
+			t.Errorf("%s: the finding names the confounders %q", name, got)
+		}
+	}
+	for name := range scenarios {
+		t.Errorf("scenario %q has no rule", name)
+	}
+}
+
+func ruleNames() (names []string) {
+	for _, c := range confounders {
+		names = append(names, c.name)
+	}
+	for _, r := range runRules {
+		names = append(names, r.name)
+	}
+	return names
+}
+
+func withoutRule(name string) evaluator {
+	e := newEvaluator(measure.Final)
+	e.confounders = slices.DeleteFunc(slices.Clone(confounders), func(c confounder) bool { return c.name == name })
+	e.runRules = slices.DeleteFunc(slices.Clone(runRules), func(r runRule) bool { return r.name == name })
+	return e
+}
+
+// openLoop returns a run at 1,000 operations per second whose latency depends on when they are due.
+func openLoop(t *testing.T, latency func(due time.Duration) time.Duration) *results.Run {
+	const lasts = 1400 * ms
+	recorder := measure.NewRecorder(1, 2*lasts)
+	for due := time.Duration(0); due < lasts; due += ms {
+		recorder.Shard(0).Record(due+latency(due), latency(due))
+	}
+	run := runOf(t, times(3, measure.Round{Elapsed: (lasts + latency(lasts)).Seconds(), Distribution: recorder.Distribution()}), "disk.write max < 2s")
+	run.Steps[0].Loop = measure.AtRate
+	return run
+}
+
+func TestGrowingBacklog(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		latency func(due time.Duration) time.Duration
+		want    results.Status // of the step, as a plan sees it
+	}{
+		{"10% overload", func(due time.Duration) time.Duration { return 70*ms + due/10 }, results.Fail},
+		{"slow but steady", func(time.Duration) time.Duration { return 300 * ms }, results.Pass},
+		{"slow at first", func(due time.Duration) time.Duration { return max(ms, 200*ms-due/2) }, results.Pass},
+		{"slow at the end", func(due time.Duration) time.Duration { return max(ms, due-1200*ms) }, results.Pass},
+	} {
+		if f := Step(openLoop(t, tt.latency), "disk", measure.Final); f.Status != tt.want {
+			t.Errorf("%s: %v (%s), want %v", tt.name, f.Status, f.Reason(), tt.want)
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package evaluate
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/system"
+)
+
+// runRules are the rules about a run as a whole. No profile changes them.
+//
+// To add one, add an entry here, and its scenario to TestRules. Raise results.Rules if a
+// verdict can change.
+var runRules = []runRule{
+	{name: "persistence", find: persistence},
+	{name: "incidents", find: incidents, benchmarks: true},
+	{name: "no-op fsync", find: noopSync},
+	{name: "change point", find: changePoint, finalOnly: true},
+	{name: "extrapolation", find: extrapolated},
+}
+
+// runRule is a named rule that returns zero or more findings.
+type runRule struct {
+	name       string
+	find       func(*results.Run) []results.Finding
+	benchmarks bool // it also applies to benchmarks, which do not qualify a volume
+	finalOnly  bool // later rounds can reverse it, so it must not steer a run in progress
+}
+
+func (e evaluator) runFindings(run *results.Run) (all []results.Finding) {
+	for _, rule := range e.runRules {
+		if rule.benchmarks || run.Bench == nil {
+			all = append(all, rule.find(run)...)
+		}
+	}
+	return all
+}
+
+// persistence fails each volume that is known to lose acknowledged writes.
+func persistence(run *results.Run) (all []results.Finding) {
+	for i, v := range append([]system.Volume{run.Volume}, run.RaftInfo().Targets...) {
+		if v.Persistence.State != system.NotPersistent {
+			continue
+		}
+		how, labels := v.Persistence.How, map[string]string(nil)
+		if i > 0 {
+			how, labels = v.Path+": "+how, map[string]string{"target": v.Path}
+		}
+		all = append(all, results.Finding{
+			Name: "the volume persists", Title: "The volume does not persist data", Labels: labels, Status: results.Fail, Reasons: []string{how},
+			Cause:   &cause.Cause{Name: cause.FileSystem, Evidence: []string{how}},
+			Meaning: "acknowledged messages, votes and terms are lost on power loss or reboot",
+			Change:  "use a persistent volume, or remove the mount option that disables durability",
+		})
+	}
+	return all
+}
+
+const baselineFix = "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline"
+
+// incidentFindings has the finding for each kind of incident.
+var incidentFindings = map[results.IncidentKind]results.Finding{
+	results.Stalled: {
+		Name: "the volume answers", Title: "I/O hang", Status: results.Fail,
+		Meaning: "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
+		Change:  "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
+	},
+	results.VolumeError: {
+		Name: "the volume gives no error", Title: "I/O error", Status: results.Fail,
+		Meaning: "since nats-server 2.14.0 a critical write error stops the affected store",
+		Change:  "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+	},
+	results.ToolError: {
+		Name: "the step ran", Title: "A step could not be run", Status: results.Inconclusive,
+		Meaning: "what this step measures is unknown",
+		Change:  "fix the error and run it again",
+	},
+	results.Full: {
+		Name: "free space stays above the reserve", Title: "Free space ran out", Status: results.Inconclusive,
+		Meaning: "the run ended there; a full volume stops JetStream",
+		Change:  "free space on the volume, or use a larger one, and run it again",
+	},
+	results.LiveImpact: {
+		Name: "live data is not slowed down", Title: "Live data was slowed down", Status: results.Inconclusive,
+		Meaning: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
+		Change:  "run it on a volume of the same type without live data, or at off-peak hours",
+	},
+	results.Cut: {
+		Name: "the round ended by itself", Title: "A round timed out", Status: results.Inconclusive,
+		Meaning: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
+	},
+	results.Waited: {
+		Name: "the volume answers at once", Title: "I/O stall outside the measurements", Status: results.Inconclusive,
+		Meaning: "the volume stalled, or had to wake up first, like an automount or a disk that spins up",
+		Change:  "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
+	},
+	results.Regressed: {
+		Name: results.RuleBaseline, Title: "The volume is slower than in the baseline", Status: results.Fail,
+		Meaning: "a server on this volume has less capacity than before", Change: baselineFix,
+	},
+	results.Uncompared: {
+		Name: results.RuleBaseline, Title: "The comparison with the baseline is inconclusive", Status: results.Inconclusive,
+		Meaning: "it may be slower than it was", Change: baselineFix,
+	},
+	results.Interrupted: {
+		Name: results.RuleInterrupted, Title: "The run was interrupted", Status: results.Inconclusive,
+		Meaning: "what was measured before is kept",
+		Change:  "run it again and let it finish",
+	},
+}
+
+// incidents returns a finding for each incident that affects the verdict.
+func incidents(run *results.Run) (all []results.Finding) {
+	seen := run.Incidents
+	if run.Interrupted && !slices.ContainsFunc(seen, func(in results.Incident) bool { return in.Kind == results.Interrupted }) {
+		seen = append(slices.Clip(seen), results.Incident{Kind: results.Interrupted, At: run.Ended, Detail: "before all was measured"})
+	}
+	for _, in := range seen {
+		switch {
+		case in.Kind == results.OutOfTime: // the thresholds have either enough data or too little
+		case in.Kind == results.Cut && run.Kind() != results.Check: // the partial round is the result
+		case in.Kind == results.Interrupted && run.Profile.Steady: // Ctrl-C is a normal end of a soak
+		case run.Plan != nil && in.Step != "" && in.Kind != results.Interrupted && in.Kind != results.Full: // it ends a search
+		default:
+			all = append(all, incidentFinding(run, in))
+		}
+	}
+	return all
+}
+
+func incidentFinding(run *results.Run, in results.Incident) results.Finding {
+	f, known := incidentFindings[in.Kind]
+	if !known {
+		f = results.Finding{
+			Name: "nothing unknown went wrong", Title: "Something unknown went wrong", Status: results.Inconclusive,
+			Meaning: "this version of storebench does not know this kind of incident",
+		}
+	}
+	verb := string(in.Kind)
+	if in.Kind == results.Cut {
+		verb = "stopped"
+	}
+	f.Step, f.Reasons = in.Step, []string{fmt.Sprintf("%s after %s: %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond), in.Detail)}
+	switch in.Kind {
+	case results.Regressed, results.Uncompared: // these have no time
+		f.Reasons = []string{in.Detail}
+	case results.Stalled, results.VolumeError:
+		f.Cause = incidentCause(run, in)
+		if f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked { // the kernel logs neither
+			f.Change = results.FixFor(f.Cause.Name)
+		}
+	}
+	return f
+}
+
+// incidentCause names the layer that hung or returned an error: the network, a throttle that
+// earlier rounds show, the block device if there is one, or else the file system.
+func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
+	if in.Frozen {
+		return &cause.Cause{Name: cause.Blocked, Evidence: []string{in.Detail}}
+	}
+	volumes, targets := run.Volumes(run.Step(in.Step)), run.RaftInfo().Targets
+	if i := slices.IndexFunc(targets, func(v system.Volume) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
+		volumes = targets[i : i+1]
+	}
+	c := cause.Case{FileSystems: results.FileSystems(volumes)}
+	if in.Kind == results.Stalled {
+		c.Rounds = run.Rounds()
+		c.Held, _ = reachedIOLimit(run, c.Rounds) // without HeldBelow: a hung device is busy too
+	}
+	found := cause.Find(c)
+	if found.Name != cause.Network && found.Name != cause.Throttle {
+		found = cause.Cause{Name: cause.FileSystem}
+		if slices.ContainsFunc(volumes, func(v system.Volume) bool { return v.Device.Name != "" }) {
+			found.Name = cause.Device
+		}
+	}
+	found.Evidence = slices.Insert(found.Evidence, 0, in.Detail)
+	return &found
+}
