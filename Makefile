@@ -2,7 +2,7 @@
 
 # Pinned tools, built on first use. Override a variable to use an installed binary.
 GOLANGCI_LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
-GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.17.0
+GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
 # Packages with end-to-end tests, and packages that share memory between goroutines.
 E2E_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)))

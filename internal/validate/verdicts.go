@@ -94,8 +94,8 @@ var verdictCases = []verdictCase{
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 
 	{name: "EIO on flush", volume: faulty("error EIO on flush 40+"), args: standard, want: fail},
-	{name: "read-only after 3 s", volume: volumeSpec{fs: fuseFS, faults: []string{"readonly after 3s"}}, args: standard, want: fail},
-	{name: "hang after 5 s", volume: faulty("hang after 5s for 60s"), args: standard, want: fail},
+	{name: "read-only after 10 s", volume: volumeSpec{fs: fuseFS, faults: []string{"readonly after 10s"}}, args: standard, want: fail},
+	{name: "hang after 10 s", volume: faulty("hang after 10s for 60s"), args: standard, want: fail},
 
 	{name: "tmpfs", volume: volumeSpec{fs: tmpFS}, args: quick, want: fail},
 	{name: "volatile overlay", volume: volumeSpec{fs: volatileOverlayFS}, args: quick, want: fail},
