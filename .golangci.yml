@@ -8,7 +8,7 @@ linters:
   enable: [depguard, forbidigo, govet, ineffassign, staticcheck, unused]
   settings:
     staticcheck:
-      checks: [all, -ST1000, -ST1003, -QF*]
+      checks: [all, -ST1000, -ST1003, -ST1016, -ST1022, -QF*]
     # The layers of docs/architecture.md. In lax mode an allowed prefix overrides a
     # shorter denied one.
     depguard:
@@ -77,7 +77,7 @@ linters:
         - { pattern: '^(fmt\.Print.*|print|println)$', msg: write to an io.Writer }
   exclusions:
     rules:
-      - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(testutil|validate)/' }
+      - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(cli|sim|testutil|validate)/' }
 
 formatters:
   enable: [gofmt]

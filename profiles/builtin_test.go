@@ -179,3 +179,20 @@ limits:
 		}
 	}
 }
+
+// embedded returns the built-in profiles and that of ForPlan.
+func embedded() ([]*Profile, error) {
+	var all []*Profile
+	for _, name := range Names() {
+		p, err := Load(name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, p)
+	}
+	p, err := ForPlan()
+	if err != nil {
+		return nil, err
+	}
+	return append(all, p), nil
+}

@@ -113,7 +113,7 @@ func (l Limit) CheckUnit(metric measure.Unit) error {
 	if l.Unit == want || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
 		return nil
 	}
-	return fmt.Errorf("its bound must be in %s, such as %s", want, unitExample(want))
+	return fmt.Errorf("expected a bound with a unit, such as %s", unitExample(want))
 }
 
 func unitExample(u measure.Unit) string {

@@ -324,8 +324,8 @@ func TestLimitCheckUnit(t *testing.T) {
 		want   string // in the error; empty: none
 	}{
 		{"a p99 < 10ms", measure.Seconds, ""},
-		{"a p99 < 10", measure.Seconds, "seconds, such as 10ms"},
-		{"a p99 < 10MB", measure.Seconds, "seconds"},
+		{"a p99 < 10", measure.Seconds, "such as 10ms"},
+		{"a p99 < 10MB", measure.Seconds, "such as 10ms"},
 		{"a rate > 1000/s", measure.Seconds, ""},
 		{"a rate > 1000", measure.Seconds, ""},
 		{"a value > 50MB/s", measure.BytesPerSecond, ""},

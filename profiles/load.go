@@ -59,23 +59,6 @@ func readEmbedded(name string) (Source, error) {
 	return Source{name + extension, data}, nil
 }
 
-// embedded returns the built-in profiles and that of ForPlan.
-func embedded() ([]*Profile, error) {
-	var all []*Profile
-	for _, name := range Names() {
-		p, err := Load(name)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, p)
-	}
-	p, err := ForPlan()
-	if err != nil {
-		return nil, err
-	}
-	return append(all, p), nil
-}
-
 // Load returns the built-in profile of a name, which may have its version (raft/1), else the one
 // in a file. A file with a built-in name is reached as ./raft. The error says what is wrong with
 // the file and, where it can, on which line.

@@ -58,7 +58,7 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 	}
 	f, err := openWithin(found.Path, openTimeout)
 	if err != nil {
-		return destination{}, usagef("-o %s: %w", file, err)
+		return destination{}, usagef("%s: %w", file, err)
 	}
 	return destination{found.Path, f}, nil
 }
@@ -70,7 +70,7 @@ func inherited(number int, file string) (destination, error) {
 	}
 	f := os.NewFile(uintptr(number), file)
 	if _, err := f.Stat(); err != nil {
-		return destination{}, usagef("-o: %s cannot be written: %w", file, err)
+		return destination{}, usagef("%s cannot be written: %w", file, err)
 	}
 	return destination{"/dev/fd/" + strconv.Itoa(number), f}, nil
 }

@@ -149,7 +149,7 @@ func (o *outputs) check(ctx context.Context) error {
 		to, err := findDestination(ctx, named)
 		out := output{format, to}
 		if err != nil {
-			return err
+			return fmt.Errorf("-o: %w", err)
 		}
 		if taken[out.file] {
 			return usagef("-o %s: two outputs go to %s", spec, out.destination)

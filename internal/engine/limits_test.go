@@ -60,8 +60,8 @@ func TestCheckLimitsRefuses(t *testing.T) {
 		{"a label's typo", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
 		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "none of: open, closed"},
 		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
-		{"bytes for a time", "block-write p99 < 10MiB", "must be in seconds"},
-		{"no unit for a time", "block-write p99 < 10", "must be in seconds"},
+		{"bytes for a time", "block-write p99 < 10MiB", "with a unit"},
+		{"no unit for a time", "block-write p99 < 10", "with a unit"},
 		{"a time for a count", "term-vote.groups_elected value > 4s", "bound must"},
 	}
 	for _, test := range tests {

@@ -14,7 +14,7 @@ import (
 )
 
 // roleEnv tells a program that it was started as a part of this package.
-const roleEnv = "STOREBENCH_SLOWVOLUME"
+const roleEnv = "STOREBENCH_FAULTFS"
 
 const (
 	roleServer = "server"
@@ -50,9 +50,9 @@ func ServeIfChild() {
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		os.Exit(1) //nolint:forbidigo // This is the main function of a child process.
 	}
-	os.Exit(0)
+	os.Exit(0) //nolint:forbidigo // As above.
 }
 
 // call is a request of the program to the server.
