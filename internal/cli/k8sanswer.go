@@ -138,7 +138,8 @@ func (v answeredVolume) kept() string {
 
 // Page begins with the class to take.
 func (a classAnswer) Page() page.Page {
-	p := page.Page{Command: "k8s check", Status: a.Status.String(), Lines: page.Lines{a.choice.Answer(a.Profile)}}
+	word, text := a.choice.Answer(a.Profile)
+	p := page.Page{Command: "k8s check", Status: a.Status.String(), Lines: page.Lines{{Name: word, Value: text}}}
 	part := page.Part{Title: "Storage classes, the best first", Columns: []string{"class", "verdict", "#headroom", "closest to its limit, or over it", "node"}}
 	if a.Status == results.Fail {
 		p.Lines.Add("to do", "ask for a faster class, or put less on each server: `storebench plan DIR --requirements` says what the workload asks of a disk, and which volumes that are sold give it")

@@ -108,7 +108,7 @@ func (c Candidate) room() float64 {
 
 // Answer is the choice in one line, and what is to say of each volume: "TAKE gp3: 2.10× on raft/1.
 // local-path works with less room (1.50×). Not premium: …".
-func (c Choice) Answer(profile string) page.Line {
+func (c Choice) Answer(profile string) (word, text string) {
 	answer, others := page.Line{Name: noneWord, Value: "none is known to carry " + profile + "."}, c.Ranked
 	switch c.Status {
 	case results.Pass:
@@ -126,7 +126,7 @@ func (c Choice) Answer(profile string) page.Line {
 		}
 		answer.Value += " " + other.beside(c.Ranked[0])
 	}
-	return page.Line{Name: answer.Name, Value: answer.Value + page.If(len(silent) > 0, " No answer from %s.", page.Names(silent))}
+	return answer.Name, answer.Value + page.If(len(silent) > 0, " No answer from %s.", page.Names(silent))
 }
 
 // beside is what there is to say of a volume that is not the first choice.

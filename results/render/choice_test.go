@@ -37,8 +37,8 @@ func TestChoice(t *testing.T) {
 		"less room":                  {[]Candidate{candidate("a", less), candidate("b", healthy(t))}, results.Pass, "TAKE b: 2.00× on raft/1. a works with less room (1.25×)."},
 	} {
 		c := Choose(test.all)
-		answer := c.Answer("raft/1")
-		if got := answer.Name + " " + answer.Value; c.Status != test.status || got != test.want {
+		word, text := c.Answer("raft/1")
+		if got := word + " " + text; c.Status != test.status || got != test.want {
 			t.Errorf("%s: %v, %s\nwant %v, %s", name, c.Status, got, test.status, test.want)
 		}
 	}
