@@ -18,7 +18,7 @@ type bucket struct {
 	puts       atomic.Uint64
 }
 
-func (p keptParams) newBucket(stream int, random *rand.Rand) *bucket {
+func (p retentionParams) newBucket(stream int, random *rand.Rand) *bucket {
 	return &bucket{prefix: streamSubject(stream) + ".", keys: p.Keys, purgeEvery: uint64(p.PurgeEvery), seed: random.Uint64()}
 }
 

@@ -12,11 +12,11 @@ import (
 	"storebench/results/measure"
 )
 
-// chill empties the page cache of all files below dir, so that the next reads of
+// dropPageCache empties the page cache of all files below dir, so that the next reads of
 // them come from the device, and says what stayed in it. Names and inodes stay
 // cached. An error is one of the volume; that the system cannot empty its cache,
 // or cannot tell whether it is empty, stands in the answer.
-func chill(dir string) (*measure.Cache, error) {
+func dropPageCache(dir string) (*measure.Cache, error) {
 	if err := Settle(dir); err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func (n *node) timeEmpty(ctx context.Context) error {
 		return err
 	}
 	if n.probe.Cache == "cold" {
-		if _, err := chill(n.files()); err != nil {
+		if _, err := dropPageCache(n.files()); err != nil {
 			return err
 		}
 	}
@@ -171,7 +171,7 @@ func (n *node) fill(ctx context.Context, message []byte) error {
 // again recovers everything once, and stops it.
 func (n *node) again(ctx context.Context, r *restarts) error {
 	if n.probe.Cache == "cold" {
-		left, err := chill(n.files())
+		left, err := dropPageCache(n.files())
 		if err != nil {
 			return err
 		}

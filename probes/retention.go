@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// keptParams say what the streams of an embedded server keep, where that is not just the
+// retentionParams say what the streams of an embedded server keep, where that is not just the
 // newest messages. Each stream is a work queue, a KV bucket or neither.
-type keptParams struct {
+type retentionParams struct {
 	WorkQueue  int           `param:"work-queue" min:"0" max:"1000000" help:"messages of a stream that wait for their acknowledgement, which removes them, in any order; 0: a stream with limits, which removes only its oldest messages"`
 	Keys       int           `param:"keys" min:"0" max:"1000000" help:"keys of each KV bucket that the streams are; every message is a value of any of them; 0: no buckets"`
 	History    int           `param:"history" min:"1" max:"64" help:"values that a KV bucket keeps of each key (max_msgs_per_subject)"`
@@ -18,7 +18,7 @@ type keptParams struct {
 
 // adjust drops what does not go together: a work queue is no bucket, and only a bucket has
 // keys with a history.
-func (p *keptParams) adjust() {
+func (p *retentionParams) adjust() {
 	if p.WorkQueue > 0 {
 		p.Keys = 0
 	}
@@ -31,7 +31,7 @@ func (p *keptParams) adjust() {
 }
 
 // perSubject is how many messages a stream keeps of each subject at most; 0: all.
-func (p keptParams) perSubject() int {
+func (p retentionParams) perSubject() int {
 	if p.Keys == 0 {
 		return 0
 	}

@@ -52,11 +52,11 @@ func defaultWriters() writerParams {
 // server.
 type streamParams struct {
 	writerParams
-	keptParams
+	retentionParams
 }
 
 func defaultStreams() streamParams {
-	return streamParams{writerParams: defaultWriters(), keptParams: keptParams{History: 1}}
+	return streamParams{writerParams: defaultWriters(), retentionParams: retentionParams{History: 1}}
 }
 
 // need is the room for the streams: what they hold, a quarter more for the
@@ -74,7 +74,7 @@ func (p *writerParams) adjust() { p.Concurrency = max(p.Concurrency, p.Streams) 
 // adjust also raises the size of a stream to what never discards what it is to keep.
 func (p *streamParams) adjust() {
 	p.writerParams.adjust()
-	p.keptParams.adjust()
+	p.retentionParams.adjust()
 	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.keptBytes()))
 }
 

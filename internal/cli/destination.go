@@ -47,7 +47,7 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 		return destination{}, nil
 	}
 	if number, ok := userfile.Descriptor(file); ok {
-		return inherited(number, file)
+		return inheritedDestination(number, file)
 	}
 	found, err := engine.FindOutput(ctx, file, openTimeout)
 	if ctx.Err() != nil {
@@ -63,8 +63,8 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 	return destination{found.Path, f}, nil
 }
 
-// inherited is the destination behind a descriptor of the shell's.
-func inherited(number int, file string) (destination, error) {
+// inheritedDestination is the destination behind a descriptor of the shell's.
+func inheritedDestination(number int, file string) (destination, error) {
 	if number == 1 {
 		return destination{}, nil
 	}

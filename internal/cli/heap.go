@@ -20,7 +20,7 @@ import (
 	"storebench/results/measure"
 )
 
-// fetchTimeout bounds a request to a server, which may stand still.
+// fetchTimeout bounds a request to a server, which may be hung.
 const fetchTimeout = 30 * time.Second
 
 func newHeap() *cobra.Command {
@@ -110,12 +110,12 @@ func readHeap(ctx context.Context, h *servers.Heap, name string, collect bool) e
 	}
 	defer f.Close()
 	if h.Profile, err = heap.Read(f); err != nil {
-		return notHeap(name, err)
+		return heapError(name, err)
 	}
 	return nil
 }
 
-func notHeap(name string, err error) error {
+func heapError(name string, err error) error {
 	if errors.Is(err, heap.ErrNotHeap) {
 		return usagef("%s: %w", name, err)
 	}
@@ -137,7 +137,7 @@ func fetchHeap(ctx context.Context, h *servers.Heap, at *url.URL, collect bool) 
 	defer cancel()
 	err := monitor.Fetch(ctx, at, func(body io.Reader) (err error) {
 		if h.Profile, err = heap.Read(body); err != nil {
-			return notHeap(at.Host, err)
+			return heapError(at.Host, err)
 		}
 		return nil
 	})

@@ -27,7 +27,7 @@ type rehearseFlags struct {
 	time    time.Duration
 }
 
-// defaultRehearsalMemory is what a rehearsed server may take of the memory, unless somebody says otherwise.
+// defaultRehearsalMemory is the default memory limit of the rehearsed server.
 const defaultRehearsalMemory = 2 << 30
 
 func (f *rehearseFlags) addTo(cmd *cobra.Command) {
@@ -39,7 +39,7 @@ func (f *rehearseFlags) addTo(cmd *cobra.Command) {
 	flags.DurationVar(&f.time, "max-time", 10*time.Minute, "with --rehearse: how long all starts may take")
 }
 
-// options finds every mistake before the store is read.
+// options validates the flags and returns the rehearsal's options.
 func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehearsal.Options, err error) {
 	o = rehearsal.Options{Account: of.Account, Stream: of.Stream, Server: rehearsal.Server{Version: natsfs.TestedVersion}, Time: f.time}
 	for _, name := range []string{"nats-server", "nats-config", "max-memory", "max-time"} {
@@ -72,12 +72,12 @@ func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehe
 			return o, usagef("--nats-config: %w", err)
 		}
 	}
-	o.Memory, err = f.bytes()
+	o.Memory, err = f.memoryLimit()
 	return o, err
 }
 
-// bytes is what a server may take of the memory.
-func (f *rehearseFlags) bytes() (int64, error) {
+// memoryLimit returns the server's memory limit in bytes.
+func (f *rehearseFlags) memoryLimit() (int64, error) {
 	if f.memory == "" {
 		if free := linux.Running.AvailableMemory(); free > 0 {
 			return min(defaultRehearsalMemory, free/2), nil
@@ -100,7 +100,7 @@ type rehearsalTask struct {
 	Options rehearsal.Options `json:"options"`
 }
 
-// rehearseRestart is the name of the work.
+// rehearseRestart is the name of the worker handler.
 const rehearseRestart = "rehearse"
 
 // sendRehearsal is the worker's side.

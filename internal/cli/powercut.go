@@ -35,8 +35,9 @@ another machine; cut the power; start the machine again, and verify.`
 	return cmd
 }
 
-// needLinux refuses what is known of Linux alone: its starts, and how to go round its page cache.
-func needLinux() error {
+// requireLinux returns an error on other systems, which have no boot ID or direct I/O for the
+// test.
+func requireLinux() error {
 	if runtime.GOOS != "linux" {
 		return errors.New("a power cut can only be tested on Linux")
 	}
@@ -63,7 +64,7 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 		Example: `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := needLinux(); err != nil {
+			if err := requireLinux(); err != nil {
 				return err
 			}
 			if every < time.Second {
@@ -80,7 +81,7 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 	return cmd
 }
 
-// checkLogOutput refuses a log that nobody keeps, and warns of one that loses its power as well.
+// checkLogOutput rejects a log that is discarded, and warns about one that would lose power too.
 func checkLogOutput(stdout, stderr io.Writer) error {
 	f, isFile := stdout.(*os.File)
 	if !isFile {
@@ -98,13 +99,13 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 	return nil
 }
 
-// powercutWrite is the name of the work.
+// powercutWrite is the name of the worker handler.
 const powercutWrite = "powercut-write"
 
 // logTimeout is how long the reader of the log may take for a line: ssh may first ask for a password.
 const logTimeout = time.Minute
 
-// writeUntilCut has a worker write, and hands on what it tells.
+// writeUntilCut runs the writes in a worker and copies its acknowledgements to log.
 func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
 	fmt.Fprintln(stderr, "this test ends with a power cut; everything on this machine goes through it")
 	signal.Ignore(syscall.SIGPIPE) // a log that breaks is told
@@ -148,7 +149,7 @@ cut the power after 10 s or more; then start the machine, and: storebench powerc
 `, html.Visible(filepath.Join(dir, volume.ScratchName(l.Test))), html.Visible(dir))
 }
 
-// logError is that of a log that is no longer kept.
+// logError is a failure to write the log.
 type logError struct{ error }
 
 // writeLogLine writes a line to the log. A reader that takes none any more would stop the test
@@ -200,7 +201,7 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
   storebench check /data --powercut powercut.json`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(needLinux(), out.check(cmd.Context())); err != nil {
+			if err := cmp.Or(requireLinux(), out.check(cmd.Context())); err != nil {
 				return err
 			}
 			log, err := readAcknowledged(cmd.Context(), cmd.InOrStdin(), args[1:])
@@ -248,7 +249,7 @@ func readOneLog(ctx context.Context, file input.Log, log *powercut.Log) error {
 	return nil
 }
 
-// powercutVerify is the name of the work.
+// powercutVerify is the name of the worker handler.
 const powercutVerify = "powercut-verify"
 
 type verifyTask struct {
@@ -256,8 +257,8 @@ type verifyTask struct {
 	Log powercut.Log `json:"log"`
 }
 
-// sendVerified is the worker's side.
-func sendVerified(ctx context.Context, t verifyTask, out *worker.Encoder) error {
+// sendVerification is the worker's side.
+func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) error {
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return usagef("%s is no directory: name the one that the test was made in", t.Dir)
 	}
@@ -268,7 +269,7 @@ func sendVerified(ctx context.Context, t verifyTask, out *worker.Encoder) error 
 	return err
 }
 
-// The names of the works of addPowerCuts.
+// The names of the worker handlers of addPowerCuts.
 const (
 	readPowercut    = "read-powercut"
 	findFingerprint = "find-fingerprint"

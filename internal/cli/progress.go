@@ -81,12 +81,12 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	return v
 }
 
-// workerIdle is closed once a worker has given no answer for a while.
+// workerIdle is closed when a worker first stops responding.
 var workerIdle = make(chan struct{})
 
 var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 
-// printWaiting says what is waited for, unless a bar shows that something is under way.
+// printWaiting prints what a worker is waiting for, unless a progress bar is shown.
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !barShown.Load() {
@@ -95,7 +95,7 @@ func printWaiting(name string) {
 	}
 }
 
-// barShown says whether a bar is on the terminal.
+// barShown is set while a progress bar is on the terminal.
 var barShown atomic.Bool
 
 func (v *progressView) observe(p engine.Progress) {

@@ -125,7 +125,7 @@ var handlers = map[string]worker.Handler{
 
 	rehearseRestart: worker.Handle(sendRehearsal),
 	powercutWrite:   worker.Handle(sendPowercut),
-	powercutVerify:  worker.Handle(sendVerified),
+	powercutVerify:  worker.Handle(sendVerification),
 	readPowercut:    worker.FileHandler(powercut.ReadResult),
 	findFingerprint: worker.Handle(sendFingerprint),
 }

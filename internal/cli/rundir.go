@@ -48,7 +48,7 @@ func savedRun(ctx context.Context, args []string) (string, error) {
 	return worker.Call[string](ctx, dir, findNewestRun, dir)
 }
 
-// findNewestRun is the name of the work.
+// findNewestRun is the name of the worker handler.
 const findNewestRun = "find-newest-run"
 
 // sendNewestRun is the worker's side of savedRun.

@@ -90,7 +90,7 @@ Faults:
 	return cmd
 }
 
-// removeAbandoned takes down what killed programs have left mounted, and says so.
+// removeAbandoned unmounts and lists the volumes left by killed processes.
 func removeAbandoned(out io.Writer) (any bool, err error) {
 	were, err := faultfs.TakeDownKilled()
 	for _, dir := range were {
@@ -128,7 +128,7 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 	defer func() { err = errors.Join(err, volume.Close()) }()
 	fmt.Fprintf(out, "%s is mounted on %s (%s); Ctrl-C ends it\n", volume.Device(), volume.Path(), faultText(config.Faults))
 	lines := make(chan string)
-	signal.Ignore(ttin)
+	signal.Ignore(sigTTIN)
 	go func() {
 		for ctx.Err() == nil && errors.Is(readCommands(ctx, in, lines), syscall.EIO) {
 			time.Sleep(time.Second)
@@ -151,24 +151,24 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 				}
 				continue
 			}
-			change(volume, out, line)
+			setFaults(volume, out, line)
 		case <-tick.C:
 			now, err := volume.Counts()
 			if err != nil {
 				return err
 			}
-			show(out, now.Sub(last))
+			printCounts(out, now.Sub(last))
 			last = now
 		}
 	}
 }
 
-// ttin is SIGTTIN of Linux, where volumes can be simulated: it would stop a program in
+// sigTTIN is SIGTTIN of Linux, where volumes can be simulated: it would stop a program in
 // the background of a terminal that reads from it. Ignored, the read fails with EIO until
 // the program is in the foreground.
-const ttin = syscall.Signal(21)
+const sigTTIN = syscall.Signal(21)
 
-// readCommands hands on lines until in or ctx ends.
+// readCommands sends the lines of in to lines until in or ctx ends.
 func readCommands(ctx context.Context, in io.Reader, lines chan<- string) error {
 	scan := bufio.NewScanner(in)
 	for scan.Scan() {
@@ -196,8 +196,8 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	return nil
 }
 
-// change replaces the faults; a line with a mistake changes nothing.
-func change(volume *faultfs.Block, out io.Writer, line string) {
+// setFaults replaces the faults; a line with a mistake changes nothing.
+func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 	var texts []string
 	for text := range strings.SplitSeq(line, ";") {
 		if text = strings.TrimSpace(text); text != "" {
@@ -226,8 +226,8 @@ func faultText(faults []faultfs.Fault) string {
 	return strings.Join(texts, "; ")
 }
 
-// show is one line of what passed through, or none when nothing did.
-func show(out io.Writer, c faultfs.Counts) {
+// printCounts prints the operation counts, unless all are zero.
+func printCounts(out io.Writer, c faultfs.Counts) {
 	if c == (faultfs.Counts{}) {
 		return
 	}
@@ -235,7 +235,7 @@ func show(out io.Writer, c faultfs.Counts) {
 		c.Reads, measure.Size(c.ReadBytes).Human(), c.Writes, measure.Size(c.WrittenBytes).Human(), c.Flushes, c.Errors)
 }
 
-// modelFlags is a type of volume that simulate imitates by its published limits.
+// modelFlags select a volume type to imitate by its published limits.
 type modelFlags struct {
 	name    string
 	size    measure.Size // the one that is bought; the simulated disk has its own
@@ -276,7 +276,7 @@ func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, about string, e
 	return volumetype.Faults(limits, m.balance), m.describe(kind, limits), nil
 }
 
-// describe tells what of the model is published and what is not.
+// describe returns the model's source and limitations.
 func (m *modelFlags) describe(kind volumetype.Type, l volumetype.Limits) string {
 	name := kind.Title
 	if l.Name != "" {

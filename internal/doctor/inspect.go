@@ -20,7 +20,7 @@ type StoreTask struct {
 	Servers []host.Server    `json:"servers"` // of this machine
 }
 
-// inspectStore is the name of the work.
+// inspectStore is the name of the worker handler.
 const inspectStore = "inspect"
 
 // Inspect has a worker read the store, and says how far it is.

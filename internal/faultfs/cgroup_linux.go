@@ -23,7 +23,7 @@ type Throttle struct {
 // on the CPUs.
 type Cgroup struct {
 	dir       string
-	keeper    *keeping
+	keeper    *supervisorClient
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -106,7 +106,7 @@ func NewCPUQuota(processors float64) (*Cgroup, error) {
 
 // newCgroup makes a cgroup that goes with this program, and limits it.
 func newCgroup(root string, limit func(*Cgroup) error) (*Cgroup, error) {
-	keeper, err := startKeeper()
+	keeper, err := startSupervisor()
 	if err != nil {
 		return nil, err
 	}

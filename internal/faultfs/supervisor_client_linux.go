@@ -13,15 +13,15 @@ import (
 	"syscall"
 )
 
-// keeping is the program's side of a keeper: it tells what is to be taken down.
-type keeping struct {
+// supervisorClient is the program's side of a keeper: it tells what is to be taken down.
+type supervisorClient struct {
 	plan plan
 	cmd  *exec.Cmd
 	in   io.WriteCloser
 	out  *bufio.Reader
 }
 
-func startKeeper() (*keeping, error) {
+func startSupervisor() (*supervisorClient, error) {
 	cmd, err := self(roleKeeper, keeperName)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func startKeeper() (*keeping, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start keeper: %w", err)
 	}
-	k := &keeping{cmd: cmd, in: in, out: bufio.NewReader(out)}
+	k := &supervisorClient{cmd: cmd, in: in, out: bufio.NewReader(out)}
 	err = within(callLimit, func() error { return k.hello() })
 	if err != nil {
 		_ = cmd.Process.Kill()
@@ -48,8 +48,8 @@ func startKeeper() (*keeping, error) {
 }
 
 // keepPlace starts a keeper and opens the mount point of its volume, a new one when dir is empty.
-func keepPlace(dir string) (k *keeping, on *place, err error) {
-	if k, err = startKeeper(); err != nil {
+func keepPlace(dir string) (k *supervisorClient, on *place, err error) {
+	if k, err = startSupervisor(); err != nil {
 		return nil, nil, err
 	}
 	if dir != "" {
@@ -64,11 +64,11 @@ func keepPlace(dir string) (k *keeping, on *place, err error) {
 }
 
 // remove has the directory removed at the end.
-func (k *keeping) remove(made *place) error {
+func (k *supervisorClient) remove(made *place) error {
 	return k.tell(func(p *plan) { p.Remove = append(p.Remove, made.path) })
 }
 
-func (k *keeping) hello() error {
+func (k *supervisorClient) hello() error {
 	line, err := k.out.ReadString('\n')
 	if err == nil && strings.TrimSpace(line) != callHello {
 		err = fmt.Errorf("it says %q", line)
@@ -80,7 +80,7 @@ func (k *keeping) hello() error {
 }
 
 // tell hands the keeper what is to be taken down from now on.
-func (k *keeping) tell(change func(*plan)) error {
+func (k *supervisorClient) tell(change func(*plan)) error {
 	change(&k.plan)
 	if err := json.NewEncoder(k.in).Encode(k.plan); err != nil {
 		return fmt.Errorf("tell the keeper: %w", err)
@@ -90,7 +90,7 @@ func (k *keeping) tell(change func(*plan)) error {
 
 // close has everything taken down and waits for it. Without a keeper, which
 // somebody must have killed, it does the keeper's work.
-func (k *keeping) close() error {
+func (k *supervisorClient) close() error {
 	_ = k.in.Close() // the keeper begins
 	err := within(teardownLimit, func() error {
 		said, err := io.ReadAll(k.out)

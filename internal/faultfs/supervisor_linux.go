@@ -43,7 +43,7 @@ func keep(in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprintln(out, callHello); err != nil {
 		return err
 	}
-	k := &keeper{plans: make(chan plan)}
+	k := &supervisor{plans: make(chan plan)}
 	go k.read(in)
 	if err := k.watch().teardown(); err != nil {
 		fmt.Fprintln(out, strings.ReplaceAll(err.Error(), "\n", "; "))
@@ -52,9 +52,9 @@ func keep(in io.Reader, out io.Writer) error {
 	return nil
 }
 
-type keeper struct{ plans chan plan }
+type supervisor struct{ plans chan plan }
 
-func (k *keeper) read(in io.Reader) {
+func (k *supervisor) read(in io.Reader) {
 	defer close(k.plans)
 	for plans := json.NewDecoder(in); ; {
 		var p plan
@@ -67,7 +67,7 @@ func (k *keeper) read(in io.Reader) {
 
 // watch returns the last plan. Meanwhile it wakes a server that was stopped
 // for too long.
-func (k *keeper) watch() plan {
+func (k *supervisor) watch() plan {
 	var last plan
 	alarm := time.NewTimer(HangLimit)
 	defer alarm.Stop()

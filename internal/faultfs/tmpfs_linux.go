@@ -13,7 +13,7 @@ import (
 // Plain is a mounted volume without faults of its own.
 type Plain struct {
 	on        *place
-	keeper    *keeping
+	keeper    *supervisorClient
 	closeOnce sync.Once
 	closeErr  error
 }

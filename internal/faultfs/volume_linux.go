@@ -29,7 +29,7 @@ type volume struct {
 	seed uint64
 
 	mu     sync.Mutex
-	keeper *keeping
+	keeper *supervisorClient
 	cmd    *exec.Cmd
 	stderr *tail
 	conn   net.Conn

@@ -14,9 +14,9 @@ import (
 // searchWait is how long JetStream data is looked for. That it ended early is told.
 const searchWait = 5 * time.Second
 
-// admit refuses a volume that holds somebody's streams, or too little room. unseen is where no streams
+// preflight refuses a volume that holds somebody's streams, or too little room. unseen is where no streams
 // could be looked for.
-func admit(ctx context.Context, dir string) (unseen []string, err error) {
+func preflight(ctx context.Context, dir string) (unseen []string, err error) {
 	if err := volume.CheckTarget(dir); err != nil {
 		return nil, err
 	}

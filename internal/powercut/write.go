@@ -46,7 +46,7 @@ type Task struct {
 // Write makes a scratch directory, which stays, and writes in it until ctx ends or the volume gives
 // an error. It tells only what was acknowledged.
 func Write(ctx context.Context, t Task, tell func(Line)) error {
-	unseen, err := admit(ctx, t.Dir)
+	unseen, err := preflight(ctx, t.Dir)
 	if err != nil {
 		return err
 	}

@@ -181,7 +181,7 @@ func fromStreams(ctx context.Context, client *monitor.System, report func(string
 	return found, nil
 }
 
-// storeWorkload is the name of the work.
+// storeWorkload is the name of the worker handler.
 const storeWorkload = "store-workload"
 
 func fromStore(ctx context.Context, dir string, report func(string, ...any)) (Found, error) {

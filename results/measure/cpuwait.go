@@ -62,7 +62,7 @@ const (
 )
 
 // theSentinel is the one of this process; nil until StartSentinel.
-var theSentinel atomic.Pointer[sentinel]
+var theSentinel atomic.Pointer[jitterMonitor]
 
 // StartSentinel begins to watch what is withheld from this process, what the servers of its
 // volumes use, and how long the volumes' devices take, for all contexts that are sampled from now on.
@@ -71,7 +71,7 @@ var theSentinel atomic.Pointer[sentinel]
 func StartSentinel(of Servers, devices []string) (stop func()) {
 	source := thisMachine()
 	source.devices = devices
-	s := newSentinel(source, time.Now())
+	s := newJitterMonitor(source, time.Now())
 	s.serving, s.served = newServing(of), len(of.Processes) > 0 || source.software()
 	if !theSentinel.CompareAndSwap(nil, s) {
 		return func() {}
@@ -99,7 +99,7 @@ func withheldBetween(from, to time.Time) *Withheld {
 	return s.between(from, to)
 }
 
-func (s *sentinel) between(from, to time.Time) *Withheld {
+func (s *jitterMonitor) between(from, to time.Time) *Withheld {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.seen) == 0 {

@@ -24,7 +24,7 @@ var idle = map[string]string{
 func TestWithheldFromTheKernelsCounters(t *testing.T) {
 	kernel := fakeMachine(t, idle)
 	start := time.Now()
-	s := newSentinel(machineAt(kernel), start)
+	s := newJitterMonitor(machineAt(kernel), start)
 	for name, text := range map[string]string{
 		"stat":                              "cpu  10 0 10 900 0 0 0 108 0 0\ncpu0 5 0 5 450 0 0 0 54 0 0\ncpu1 5 0 5 450 0 0 0 54 0 0\n",
 		"../sys/fs/cgroup/pod/cpu.stat":     "throttled_usec 1020000\n",
@@ -80,7 +80,7 @@ func TestWithheldWithoutTheKernelsFigures(t *testing.T) {
 			if err := os.RemoveAll(filepath.Join(filepath.Dir(kernel.Proc), row.without)); err != nil {
 				t.Fatal(err)
 			}
-			s := newSentinel(machineAt(kernel), time.Now())
+			s := newJitterMonitor(machineAt(kernel), time.Now())
 			s.read(0)
 			got := s.between(s.start, s.start.Add(time.Second))
 			if diff := cmp.Diff(row.want, got.Seen); diff != "" || len(got.Slices) > 0 {
@@ -89,7 +89,7 @@ func TestWithheldWithoutTheKernelsFigures(t *testing.T) {
 		})
 	}
 	kernel := fakeMachine(t, nil)
-	if got := newSentinel(machineAt(kernel), time.Now()).between(time.Now(), time.Now()); got != nil {
+	if got := newJitterMonitor(machineAt(kernel), time.Now()).between(time.Now(), time.Now()); got != nil {
 		t.Errorf("%+v withheld where nothing can be read", got)
 	}
 }
@@ -114,7 +114,7 @@ func TestSentinelOfThisProcess(t *testing.T) {
 // A slow device is told also where nothing was withheld. It stands still only where requests were in flight for all of a slice.
 func TestSlowDeviceOnAQuietMachine(t *testing.T) {
 	start := time.Now()
-	s := newSentinel(machineAt(fakeMachine(t, idle)), start)
+	s := newJitterMonitor(machineAt(fakeMachine(t, idle)), start)
 	s.slice(1).Request = .005
 	s.slice(2).Request = .0005
 	if w := s.between(start, start.Add(time.Second)); len(w.Slices) != 1 || w.Slices[0].Request != .005 || w.any() || w.often() {
@@ -141,7 +141,7 @@ func TestStopped(t *testing.T) {
 		"computing":              {gap: 5 * time.Second, own: 4},
 		"threads are not seen":   {gap: 5 * time.Second, unseen: true},
 	} {
-		s := newSentinel(machineAt(fakeMachine(t, idle)), time.Now())
+		s := newJitterMonitor(machineAt(fakeMachine(t, idle)), time.Now())
 		s.ended.Threads = row.before
 		now := withheldCounters{at: s.last.at.Add(row.gap), own: row.own, threads: map[string]float64{"7": 1 + row.waited}}
 		if row.unseen {
@@ -151,7 +151,7 @@ func TestStopped(t *testing.T) {
 			t.Errorf("%s: stopped for %v", name, got)
 		}
 	}
-	s := newSentinel(machineAt(fakeMachine(t, idle)), time.Now())
+	s := newJitterMonitor(machineAt(fakeMachine(t, idle)), time.Now())
 	theSentinel.Store(s)
 	defer theSentinel.Store(nil)
 	s.last.at = s.last.at.Add(-time.Hour)

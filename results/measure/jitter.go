@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// sentinel is a thread that sleeps and notes how late it is woken, and once a slice
+// jitterMonitor is a thread that sleeps and notes how late it is woken, and once a slice
 // what the kernel says was withheld. What it notes may be read at any time.
-type sentinel struct {
+type jitterMonitor struct {
 	source  machine
 	serving *serving // the round's volumes; nil for none
 	served  bool     // a program here does the work of their devices
@@ -44,8 +44,8 @@ const (
 	leastStop = 2 * time.Second
 )
 
-func newSentinel(source machine, start time.Time) *sentinel {
-	s := &sentinel{source: source, start: start, width: time.Duration(sliceWidth)}
+func newJitterMonitor(source machine, start time.Time) *jitterMonitor {
+	s := &jitterMonitor{source: source, start: start, width: time.Duration(sliceWidth)}
 	s.last = source.withheld()
 	if s.last.steal >= 0 {
 		s.seen = append(s.seen, "steal")
@@ -62,10 +62,10 @@ func newSentinel(source machine, start time.Time) *sentinel {
 	return s
 }
 
-func (s *sentinel) indexOf(at time.Time) int { return int(at.Sub(s.start) / s.width) }
+func (s *jitterMonitor) indexOf(at time.Time) int { return int(at.Sub(s.start) / s.width) }
 
 // watch sleeps and notes until stop is closed.
-func (s *sentinel) watch(stop <-chan struct{}) {
+func (s *jitterMonitor) watch(stop <-chan struct{}) {
 	current := s.indexOf(time.Now())
 	for {
 		select {
@@ -85,7 +85,7 @@ func (s *sentinel) watch(stop <-chan struct{}) {
 }
 
 // late adds a delay to the slices that it lies in.
-func (s *sentinel) late(due, woken time.Time) {
+func (s *jitterMonitor) late(due, woken time.Time) {
 	took := woken.Sub(due)
 	if took < punctual {
 		return
@@ -107,7 +107,7 @@ func (s *sentinel) late(due, woken time.Time) {
 
 // read adds what the kernel's counters grew by since the last call to a slice. A delay
 // of the sentinel may lie between: then it was withheld in the slices of that delay.
-func (s *sentinel) read(index int) {
+func (s *jitterMonitor) read(index int) {
 	now := s.source.withheld()
 	now.served = s.serving.seconds()
 	s.mu.Lock()
@@ -127,7 +127,7 @@ func (s *sentinel) read(index int) {
 }
 
 // waited is how long that thread which waited most could run and did not since the last reading, in seconds.
-func (s *sentinel) waited(now withheldCounters) (most float64) {
+func (s *jitterMonitor) waited(now withheldCounters) (most float64) {
 	for thread, waited := range now.threads {
 		if before, known := s.last.threads[thread]; known {
 			most = max(most, grown(before, waited))
@@ -138,7 +138,7 @@ func (s *sentinel) waited(now withheldCounters) (most float64) {
 
 // stopped is the longest stop up to a reading: a long time since the one before, in most of which the process neither
 // computed nor waited for a CPU. A wait in the middle of a reading may be counted in the slice before.
-func (s *sentinel) stopped(now withheldCounters) time.Duration {
+func (s *jitterMonitor) stopped(now withheldCounters) time.Duration {
 	gap := now.at.Sub(s.last.at)
 	if gap < leastStop || now.threads == nil || s.last.threads == nil || grown(s.last.own, now.own)+s.waited(now)+s.ended.Threads > gap.Seconds()/2 {
 		return s.stood
@@ -163,7 +163,7 @@ func Stopped() time.Duration {
 
 // underWay is a slice that has not ended, so that its counters are not read yet: they are taken to be as in the one
 // before. Else the end of each round would look like a quiet moment, in which only the volume can be slow.
-func (s *sentinel) underWay(one WithheldSlice) WithheldSlice {
+func (s *jitterMonitor) underWay(one WithheldSlice) WithheldSlice {
 	going := s.ended
 	going.Index, going.Late, going.Latest = one.Index, one.Late, one.Latest
 	return going
@@ -193,7 +193,7 @@ func grown(before, now float64) float64 {
 }
 
 // slice is the one with an index, which is made where there is none.
-func (s *sentinel) slice(index int) *WithheldSlice {
+func (s *jitterMonitor) slice(index int) *WithheldSlice {
 	at, found := slices.BinarySearchFunc(s.slices, index, func(one WithheldSlice, index int) int { return one.Index - index })
 	if !found {
 		s.slices = slices.Insert(s.slices, at, WithheldSlice{Index: index})
@@ -202,7 +202,7 @@ func (s *sentinel) slice(index int) *WithheldSlice {
 }
 
 // forget drops the older half of the slices when there are too many.
-func (s *sentinel) forget() {
+func (s *jitterMonitor) forget() {
 	if len(s.slices) >= maxWithheld {
 		s.slices = slices.Delete(s.slices, 0, maxWithheld/2)
 	}

@@ -70,13 +70,13 @@ func ServeNode(config string, report time.Duration, commands io.Reader, answers 
 	}
 	ns.ConfigureLogger()
 	go ns.Start()
-	return (&node{ns}).obey(commands, answers)
+	return (&node{ns}).serveCommands(commands, answers)
 }
 
 // node is a nats-server that does what it is told.
 type node struct{ ns *server.Server }
 
-func (n *node) obey(commands io.Reader, answers io.Writer) error {
+func (n *node) serveCommands(commands io.Reader, answers io.Writer) error {
 	out := json.NewEncoder(answers)
 	for lines := bufio.NewScanner(commands); lines.Scan(); {
 		var c NodeCommand

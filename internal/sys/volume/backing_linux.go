@@ -20,8 +20,8 @@ var loopDevice = regexp.MustCompile(`^loop\d+$`)
 // followed; deeper stacks are not built on purpose.
 const maxLayers = 8
 
-// ground is what a mount stands on.
-type ground struct {
+// backingDevices is what a mount stands on.
+type backingDevices struct {
 	device      system.Device
 	below       []system.Layer
 	persistence system.Persistence
@@ -29,8 +29,8 @@ type ground struct {
 	pools       []pool
 }
 
-func unknownGround(note string) ground {
-	return ground{persistence: system.Persistence{State: system.PersistenceUnknown, How: note}, notes: []string{note}}
+func unknownBacking(note string) backingDevices {
+	return backingDevices{persistence: system.Persistence{State: system.PersistenceUnknown, How: note}, notes: []string{note}}
 }
 
 // diskTypes are file systems that are known to flush the device at an fsync.
@@ -43,19 +43,19 @@ type descent struct {
 	kernel
 }
 
-// ground follows a mount down to its device.
-func (t descent) ground(m *mountinfo.Info, depth int) ground {
+// backing follows a mount down to its device.
+func (t descent) backing(m *mountinfo.Info, depth int) backingDevices {
 	if depth > maxLayers {
-		return unknownGround("too many layers below the file system to follow")
+		return unknownBacking("too many layers below the file system to follow")
 	}
 	if (system.Volume{FileSystem: m.FSType}).InMemory() {
-		return ground{persistence: system.Persistence{State: system.NotPersistent, How: m.FSType + " lives in memory alone"}}
+		return backingDevices{persistence: system.Persistence{State: system.NotPersistent, How: m.FSType + " lives in memory alone"}}
 	}
-	var g ground
+	var g backingDevices
 	if m.FSType == "overlay" {
-		g = t.overlayGround(m, depth)
+		g = t.overlayBacking(m, depth)
 	} else {
-		g = t.deviceGround(m, depth)
+		g = t.deviceBacking(m, depth)
 	}
 	if option := noBarrier(m.FSType, listedOptions(m.Options, m.VFSOptions)); option != "" {
 		how := fmt.Sprintf("%s is mounted with %s: an fsync does not wait for the disk", m.FSType, option)
@@ -64,18 +64,18 @@ func (t descent) ground(m *mountinfo.Info, depth int) ground {
 	return g
 }
 
-// overlayGround goes on with the file system of the upper directory, where all
+// overlayBacking goes on with the file system of the upper directory, where all
 // that is written ends up.
-func (t descent) overlayGround(m *mountinfo.Info, depth int) ground {
+func (t descent) overlayBacking(m *mountinfo.Info, depth int) backingDevices {
 	upper := upperDir(m.VFSOptions)
 	if upper == "" {
-		return unknownGround("the overlay has no upper directory, so nothing can be written to it")
+		return unknownBacking("the overlay has no upper directory, so nothing can be written to it")
 	}
 	under, err := t.of(upper)
 	if err != nil {
-		return unknownGround("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
+		return unknownBacking("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
 	}
-	g := t.ground(under, depth+1)
+	g := t.backing(under, depth+1)
 	layer := system.Layer{Via: "overlay upper directory", FileSystem: under.FSType, Number: numberOf(under)}
 	setDevice(&layer, g.device)
 	g.below = append([]system.Layer{layer}, g.below...)
@@ -83,11 +83,11 @@ func (t descent) overlayGround(m *mountinfo.Info, depth int) ground {
 	return g
 }
 
-// deviceGround finds the block device of a mount.
-func (t descent) deviceGround(m *mountinfo.Info, depth int) ground {
+// deviceBacking finds the block device of a mount.
+func (t descent) deviceBacking(m *mountinfo.Info, depth int) backingDevices {
 	number, ok := blockNumber(m)
 	if !ok {
-		return unknownGround(fmt.Sprintf("%s has no block device on this machine", m.FSType))
+		return unknownBacking(fmt.Sprintf("%s has no block device on this machine", m.FSType))
 	}
 	device := t.describe(number)
 	device.Source = localSource(m)
@@ -125,8 +125,8 @@ func localSource(m *mountinfo.Info) string {
 }
 
 // diskGround judges a block device, and what it stands on in its turn.
-func (t descent) diskGround(device system.Device, depth int) ground {
-	g := ground{device: device}
+func (t descent) diskGround(device system.Device, depth int) backingDevices {
+	g := backingDevices{device: device}
 	if (system.Volume{Device: device}).InMemory() {
 		g.persistence = system.Persistence{State: system.NotPersistent, How: device.Disk + " is a disk in memory"}
 		return g
@@ -149,7 +149,7 @@ func (t descent) diskGround(device system.Device, depth int) ground {
 }
 
 // addLoopFile goes on with the file system of a loop device's file.
-func (t descent) addLoopFile(g *ground, depth int) {
+func (t descent) addLoopFile(g *backingDevices, depth int) {
 	line, err := os.ReadFile(filepath.Join(t.sysName(g.device.Disk), "loop/backing_file"))
 	file := strings.TrimSuffix(string(line), "\n")
 	var under *mountinfo.Info
@@ -163,13 +163,13 @@ func (t descent) addLoopFile(g *ground, depth int) {
 		return
 	}
 	g.pools = append(g.pools, loopPool(file))
-	next := t.ground(under, depth+1)
+	next := t.backing(under, depth+1)
 	g.addBelow(system.Layer{Via: "loop file of " + g.device.Disk, FileSystem: under.FSType, Number: numberOf(under)}, next)
 }
 
 // addSlaves goes on with the devices that a mapped device or a software RAID is
 // made of.
-func (t descent) addSlaves(g *ground, depth int) {
+func (t descent) addSlaves(g *backingDevices, depth int) {
 	slaves, err := os.ReadDir(filepath.Join(t.sysName(g.device.Disk), "slaves"))
 	if err != nil || depth > maxLayers {
 		return
@@ -184,7 +184,7 @@ func (t descent) addSlaves(g *ground, depth int) {
 	}
 }
 
-func (g *ground) addBelow(layer system.Layer, next ground) {
+func (g *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	setDevice(&layer, next.device)
 	g.below = append(append(g.below, layer), next.below...)
 	g.notes = append(g.notes, next.notes...)

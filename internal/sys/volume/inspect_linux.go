@@ -116,7 +116,7 @@ func addMount(f *system.Volume, mounts mountTable) {
 		return
 	}
 	setMount(f, m)
-	ground := descent{mounts, thisKernel}.ground(m, 0)
+	ground := descent{mounts, thisKernel}.backing(m, 0)
 	f.Device = ground.device
 	f.Below = ground.below
 	f.Persistence = ground.persistence

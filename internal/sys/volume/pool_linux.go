@@ -28,7 +28,7 @@ func poolsBelow(dir string) []pool {
 	if err != nil {
 		return nil
 	}
-	g := descent{mounts, thisKernel}.ground(m, 0)
+	g := descent{mounts, thisKernel}.backing(m, 0)
 	return append(g.pools, quotaPools(path, g.device)...)
 }
 
