@@ -30,7 +30,7 @@ func exported(t *testing.T) series {
 		t.Fatalf("no golden file: %v", err)
 	}
 	all := series{}
-	for _, file := range append(files, filepath.Join("internal", "watch", "testdata", "metrics.prom")) {
+	for _, file := range append(files, filepath.Join("..", "exporter", "testdata", "metrics.prom")) {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -174,7 +174,7 @@ func TestNoRegistry(t *testing.T) {
 	if err != nil || len(files) < 3 {
 		t.Fatalf("files %q, %v", files, err)
 	}
-	manifests, err := filepath.Glob(filepath.Join("internal", "manifest", "testdata", "*.yaml"))
+	manifests, err := filepath.Glob(filepath.Join("..", "k8s", "manifest", "testdata", "*.yaml"))
 	if err != nil || len(manifests) == 0 {
 		t.Fatalf("manifests %q, %v", manifests, err)
 	}

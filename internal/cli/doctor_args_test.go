@@ -64,7 +64,7 @@ func TestDoctorWhat(t *testing.T) {
 		"a log and a server":        {[]string{server, file("a.log", ready)}, exitPass, "healthy: alpha"},
 		"a store":                   {[]string{filepath.Join(dir, "pv")}, exitFail, "messages are partly gone"},
 		"a heap profile":            {[]string{recordedHeap}, exitPass, "catchup-blocks"},
-		"a recorded cluster":        {[]string{"internal/oncall/checkup/testdata/checkups/full.tar.zst"}, exitFail, "JetStream went off on nats-0: a full volume"},
+		"a recorded cluster":        {[]string{"../doctor/checkup/testdata/checkups/full.tar.zst"}, exitFail, "JetStream went off on nats-0: a full volume"},
 		"an archive":                {[]string{archive}, exitFail, "'A > ORDERS' could not be recovered"},
 		"a ConfigMap":               {[]string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    jetstream { store_dir: /tmp/js, max_file: 1G }\n")}, exitPass, "temporary directory"},
 		"a list of ConfigMaps":      {[]string{file("l.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "temporary directory"},

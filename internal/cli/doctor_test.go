@@ -233,7 +233,7 @@ func TestDoctorBadInput(t *testing.T) {
 		{"probe alone", []string{"--probe", "5s"}, exitUsage, "--store"},
 		{"no log", []string{"--log", "missing.log"}, exitUsage, "open the log"},
 		{"no log", []string{"main.go"}, exitUsage, "none is nats-server's"},
-		{"bundle and server", []string{"internal/oncall/checkup/testdata/checkups/full.tar.zst", "--monitor", port}, exitUsage, "alone"},
+		{"bundle and server", []string{"../doctor/checkup/testdata/checkups/full.tar.zst", "--monitor", port}, exitUsage, "alone"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			out, err := askDoctor(t, test.args...)
