@@ -6,7 +6,7 @@ GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
 # Packages with end-to-end tests, and packages that share memory between goroutines.
 E2E_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)))
-RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/worker ./internal/engine
+RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/worker ./internal/engine/...
 
 .PHONY: build test race e2e lint validate release
 

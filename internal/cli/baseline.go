@@ -9,18 +9,18 @@ import (
 	"storebench/results/compare"
 )
 
-// baselineFlags hold a check against an earlier run.
+// baselineFlags compare a check with an earlier run.
 type baselineFlags struct{ file, failOn string }
 
-// usualRegression is what counts as one where nobody says: two runs on one quiet volume differ by less.
-const usualRegression = "20%"
+// defaultRegression exceeds the difference between two runs on the same idle volume.
+const defaultRegression = "20%"
 
 func (f *baselineFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.file, "baseline", "", "fail on a regression from the run saved in `FILE`")
-	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "`PERCENT` by which a metric may be worse than in --baseline (default "+usualRegression+")")
+	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "`PERCENT` by which a metric may be worse than in --baseline (default "+defaultRegression+")")
 }
 
-// read returns nil where there is no baseline.
+// read returns the baseline, or nil if there is none.
 func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
 	if f.file == "" {
 		if f.failOn != "" {
@@ -28,7 +28,7 @@ func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
 		}
 		return nil, nil
 	}
-	threshold, err := parseThreshold(cmp.Or(f.failOn, usualRegression))
+	threshold, err := parseThreshold(cmp.Or(f.failOn, defaultRegression))
 	if err != nil {
 		return nil, err
 	}

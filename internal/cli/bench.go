@@ -95,7 +95,7 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 	if f.from.Location != "" {
 		req.Notes = append(req.Notes, "--workload-from does not set the rate or the streams of bench: use --rate and --streams")
 	}
-	req.Bench, req.Only, req.Wanted = bench, nil, ""
+	req.Mode = bench
 	return runAndReport(cmd, *req, &f.out)
 }
 

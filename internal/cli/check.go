@@ -1,40 +1,38 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/worker"
 	"storebench/internal/workload"
 	"storebench/probes"
-	"storebench/results"
 )
 
 // checkFlags are the flags of check. bench and plan share most of them; see addSharedFlags.
 type checkFlags struct {
 	profile, natsConfig, serverVersion string
 	workload                           map[string]string // values of the workload flags, by dimension
-	from                               workload.Source   // of a workload
+	from                               workload.Source   // source of the workload
 	only, skip, set, limits            []string
 	targets                            []string
-	place                              string
+	role                               string
 	concurrency, slots                 string
 	cipher, compression, sync          string
 	budget                             time.Duration
 	startAt, powercut                  string
 	memoryLimit                        string
-	besideLiveData, precondition       bool
+	allowLive, precondition            bool
 	failFast                           bool
 	runFlags
 	baseline baselineFlags
@@ -71,14 +69,14 @@ Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
 	flags := cmd.Flags()
 	flags.Lookup("duration").Usage += " (default: the profile's)"
 	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
-	flags.StringVar(&f.place, "role", "", "`LIST` of roles of the server on this volume: leader, follower or all")
+	flags.StringVar(&f.role, "role", "", "`LIST` of roles of the server on this volume: leader, follower or all")
 	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
 	flags.StringVar(&f.startAt, "start-at", "", "start measuring at `TIME`, to synchronize runs: +30s or 2026-03-01T12:00:00Z; --duration counts from then")
 	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
 	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
-	flags.BoolVar(&f.besideLiveData, "allow-live", false, "run next to a live JetStream store: fewer steps, rate-limited, stopped if they slow it down")
+	flags.BoolVar(&f.allowLive, "allow-live", false, "run next to a live JetStream store: fewer steps, rate-limited, stopped if they slow it down")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
 	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition")
 	return cmd
@@ -95,17 +93,13 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := engine.CheckConcurrency(req.Options); err != nil {
-		return err
-	}
 	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
 		return err
 	}
 	return runAndReport(cmd, *req, &f.out)
 }
 
-// checkGlobs refuses an empty glob, as an unset variable of a script gives: it
-// would choose every step.
+// checkGlobs rejects an empty glob, as from an unset shell variable. It would select every step.
 func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 	for name, globs := range map[string][]string{"probe": f.only, "skip": f.skip} {
 		if cmd.Flags().Changed(name) && (len(globs) == 0 || slices.Contains(globs, "")) {
@@ -115,7 +109,7 @@ func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 	return nil
 }
 
-// request turns flags into what the engine runs.
+// request builds the engine request from the flags.
 func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request, error) {
 	if err := f.out.checkFailOn(); err != nil {
 		return nil, err
@@ -130,21 +124,21 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
-	written := *profile
-	req := &engine.Request{Tool: tool(), Host: engine.Host()}
-	req.Written = &written
+	original := *profile
+	req := &engine.Request{Tool: tool(), Host: sysinfo.Host()}
+	req.Original = &original
 	req.Profile, req.Only, req.Skip, req.Budget = profile, resolveProbes(f.only), resolveProbes(f.skip), f.budget
 	req.FailFast = f.failFast
-	req.BesideLiveData, req.Precondition, req.CPUs = f.besideLiveData, f.precondition, runtime.NumCPU()
+	req.AllowLive, req.Precondition, req.CPUs = f.allowLive, f.precondition, runtime.NumCPU()
 	if f.startAt != "" {
 		if req.StartAt, err = parseStart(f.startAt, time.Now()); err != nil {
 			return nil, err
 		}
 	}
-	if f.precondition && f.besideLiveData {
+	if f.precondition && f.allowLive {
 		return nil, usagef("--precondition writes as fast as possible, which would slow down live data: leave one of the two flags out")
 	}
-	if err := f.putInto(req); err != nil {
+	if err := f.applyRunFlags(req); err != nil {
 		return nil, err
 	}
 	config, err := f.readConfig(cmd.Context())
@@ -153,7 +147,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	}
 	if config != nil {
 		req.Notes = append(req.Notes, config.Notes...)
-		if f.cipher == "" { // else the user knows it
+		if f.cipher == "" { // otherwise the flag settles it
 			req.Notes = append(req.Notes, config.Assumed...)
 		}
 	}
@@ -171,14 +165,12 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	req.Notes = append(req.Notes, found...)
-	if err := f.slotsOf(req, config); err != nil {
+	if err := f.applySettings(req, config); err != nil {
 		return nil, err
 	}
-	if err := f.override(req, config); err != nil {
-		return nil, err
-	}
-	req.Resolve(f.out.failOn == failWarn)
-	return req, f.setLimits(req)
+	return req, req.ApplyCriteria(engine.Criteria{
+		Workload: f.workload, Thresholds: f.limits, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failWarn,
+	})
 }
 
 // resolveProbes replaces the names of nats-server functions with those of their probes.
@@ -190,36 +182,7 @@ func resolveProbes(names []string) []string {
 	return resolved
 }
 
-// setLimits adapts the profile's thresholds to the server and the workload, and adds the user's.
-func (f *checkFlags) setLimits(req *engine.Request) (err error) {
-	profile := req.Profile
-	limits, notes := engine.Judgeable(profile.Limits, req.Server)
-	req.Notes = append(req.Notes, notes...)
-	if profile.Limits, err = engine.CheckLimits(limits); err == nil && len(f.workload) > 0 {
-		req.Wanted, err = engine.Wish(profile, f.workload)
-	}
-	if err != nil {
-		return err
-	}
-	if len(f.limits) == 0 && f.memoryLimit == "" {
-		return nil
-	}
-	steps, err := engine.Steps(req.Options)
-	if err != nil {
-		return err
-	}
-	thresholds := f.limits // these do not scale with the workload
-	if f.memoryLimit != "" {
-		if !slices.ContainsFunc(steps, func(s results.Step) bool { return s.Probe == "catchup" }) {
-			return usagef("--memory-limit: expected a --profile with the catchup probe, such as incident-catchup")
-		}
-		thresholds = append(slices.Clone(thresholds), "catchup.peak value < "+f.memoryLimit)
-	}
-	profile.Limits, err = withLimits(profile.Limits, thresholds, steps)
-	return err
-}
-
-// readConfig is the name of the work.
+// readConfig names the worker task that reads nats.conf.
 const readConfig = "read-config"
 
 func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
@@ -230,8 +193,8 @@ func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 	return &config, err
 }
 
-// directories are the one to check, and those on further volumes. The first
-// target is the one to check only where nothing else says which.
+// directories returns the directory to check and those on other volumes. The first --target is
+// the one to check only if neither an argument nor nats.conf names it.
 func (f *checkFlags) directories(args []string, config *config.Config) (dir string, further []string, err error) {
 	if len(args) == 0 && len(f.targets) > 0 && (config == nil || config.StoreDir == "") {
 		return f.targets[0], f.targets[1:], nil
@@ -240,7 +203,7 @@ func (f *checkFlags) directories(args []string, config *config.Config) (dir stri
 	return dir, f.targets, err
 }
 
-// targetDir is the directory to check where no --target stands for it.
+// targetDir returns the directory to check, from the argument or nats.conf.
 func targetDir(args []string, config *config.Config) (string, error) {
 	switch {
 	case len(args) == 1 && args[0] != "":
@@ -253,71 +216,20 @@ func targetDir(args []string, config *config.Config) (string, error) {
 	return "", usagef("name a directory on the volume, such as /var/lib/nats")
 }
 
-// slotsOf decides whose I/O slots the run is judged at.
-func (f *checkFlags) slotsOf(req *engine.Request, config *config.Config) error {
-	server := cmp.Or(f.serverVersion, req.Server.Version)
-	req.Judged = server
-	switch {
-	case f.slots == "" && config != nil && config.Slots > 0 && server != "" && !natsfs.TakesSlots(server):
-		return usagef("%s sets max_concurrent_io, which nats-server %s does not know: name the server that reads this file (2.12.14, 2.14.4, 2.15 or newer), or leave the file out", f.natsConfig, server)
-	case f.slots != "":
-		req.Slots = strings.Split(f.slots, ",")
-		req.SlotsSource = "--io-semaphore"
-	case config != nil && config.Slots > 0:
-		req.Slots = []string{strconv.Itoa(config.Slots)}
-		req.SlotsSource = "max_concurrent_io of " + f.natsConfig
-	case f.serverVersion != "":
-		return defaultSlots(req, f.serverVersion, "--server-version")
-	case req.Server.Program != "":
-		return defaultSlots(req, req.Server.Version, "--nats-server")
-	case req.Profile.Workload.Slots > 0:
-		req.SlotsSource = "the profile's; see --server-version"
-	default:
-		req.SlotsSource = "today's default; see --server-version"
-	}
-	return nil
-}
-
-// defaultSlots judges at those of the nats-server that the user named with a flag.
-func defaultSlots(req *engine.Request, version, flag string) error {
-	slots, note, err := natsfs.SlotsOf(version, req.CPUs)
+// applySettings applies nats.conf, the server flags and the parameter overrides to req.
+func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) error {
+	err := req.ApplyServer(engine.ServerSettings{
+		Config: config, ConfigFile: f.natsConfig, Version: f.serverVersion, Semaphores: f.slots,
+		Cipher: f.cipher, Compression: f.compression, Sync: f.sync,
+	})
 	if err != nil {
-		return usagef("%s: %w", flag, err)
+		return err
 	}
-	req.Slots = []string{strconv.Itoa(slots)}
-	req.SlotsSource = "the default of nats-server " + version + ", named with " + flag
-	if note != "" {
-		req.SlotsSource += "; " + note
+	if f.concurrency != "" {
+		req.Set = append(req.Set, engine.Override{Parameter: "concurrency", Value: f.concurrency})
 	}
-	return nil
-}
-
-// override puts what the flags and the nats.conf say over the profile.
-func (f *checkFlags) override(req *engine.Request, config *config.Config) error {
-	w := &req.Profile.Workload
-	if config != nil {
-		w.Cipher, w.Sync = string(config.Cipher), "default"
-		if config.SyncAlways {
-			w.Sync = "always"
-		}
-	}
-	for _, flag := range []struct {
-		value, parameter string
-		workload         *string
-	}{
-		{f.cipher, "cipher", &w.Cipher},
-		{f.compression, "compression", &w.Compression},
-		{f.sync, "sync", &w.Sync},
-		{f.concurrency, "concurrency", nil},
-		{f.place, "place", nil},
-	} {
-		if flag.value == "" {
-			continue
-		}
-		req.Set = append(req.Set, engine.Override{Parameter: flag.parameter, Value: flag.value})
-		if flag.workload != nil {
-			*flag.workload = flag.value
-		}
+	if f.role != "" {
+		req.Set = append(req.Set, engine.Override{Parameter: "place", Value: f.role})
 	}
 	for _, set := range f.set {
 		name, value, ok := strings.Cut(set, "=")

@@ -63,7 +63,7 @@ func TestServerSettings(t *testing.T) {
 		if err == nil {
 			profile, _ := json.Marshal(req.Profile)
 			w := req.Profile.Workload
-			got = fmt.Sprintf("sync=%s cipher=%s semaphore=%v (%s) %q %s", w.Sync, w.Cipher, req.Slots, req.SlotsSource, req.Notes, profile)
+			got = fmt.Sprintf("sync=%s cipher=%s semaphore=%v (%s) %q %s", w.Sync, w.Cipher, req.Semaphores, req.SemaphoreSource, req.Notes, profile)
 		}
 		if exitCode(err) != test.code || !strings.Contains(got, test.want) || strings.Contains(got, canary) {
 			t.Errorf("%q: exit code %d, want %d and %q without the secret:\n%.600s", test.args, exitCode(err), test.code, test.want, got)

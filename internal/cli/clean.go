@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/leftover"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/internal/sys/volume"
@@ -35,7 +35,7 @@ it is mounted.`,
 			if err != nil {
 				return err
 			}
-			cleaned, err := engine.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
+			cleaned, err := leftover.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
 				if old.Foreign {
 					fmt.Fprintf(out, "removing %s, which belongs to user %d\n", html.Visible(old.Path), old.Owner)
 				}

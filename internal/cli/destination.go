@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/outfile"
 	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
@@ -49,7 +49,7 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 	if number, ok := userfile.Descriptor(file); ok {
 		return inheritedDestination(number, file)
 	}
-	found, err := engine.FindOutput(ctx, file, openTimeout)
+	found, err := outfile.Resolve(ctx, file, openTimeout)
 	if ctx.Err() != nil {
 		return destination{}, codeError(exitInterrupted)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine"
 	"storebench/profiles"
 	"storebench/results"
 )
@@ -41,7 +40,7 @@ func exitCode(err error) int {
 		return int(code)
 	case errors.Is(err, cmderr.ErrInterrupted):
 		return exitInterrupted
-	case cmderr.IsUsage(err), errors.As(err, new(*profiles.LimitError)), errors.Is(err, engine.ErrUsage):
+	case cmderr.IsUsage(err), errors.As(err, new(*profiles.LimitError)):
 		return exitUsage
 	}
 	return exitTool

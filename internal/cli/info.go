@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/doctor/machine"
-	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 )
 
 func newInfo() *cobra.Command {
@@ -24,7 +24,7 @@ volume answers at all; one that gives no sign of life for 8 s is a problem at le
 lists what it could not look at, and how to make that possible.
 
 Exit codes: 0 no problem at level fail, 3 one at level fail (with --fail-on warn also a
-warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`,
+warning), 4 the inspection did not finish; 1 the tool failed, 2 usage, 130 Ctrl-C.`,
 		Example: `  storebench info /var/lib/nats
   storebench info /var/lib/nats --verbose
   storebench info /data -o markdown=info.md -o json=info.json
@@ -38,7 +38,7 @@ warning), 4 nothing could be looked at; 1 the tool failed, 2 usage, 130 Ctrl-C.`
 			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}
-			on, around, err := engine.Facts(cmd.Context(), args[0])
+			on, around, err := sysinfo.Collect(cmd.Context(), args[0])
 			if cmd.Context().Err() != nil {
 				return codeError(exitInterrupted)
 			}

@@ -13,7 +13,7 @@ import (
 
 	"storebench/internal/doctor"
 	"storebench/internal/doctor/store"
-	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/defect"
 	"storebench/internal/nats/rehearsal"
 	"storebench/internal/nats/storedir"
@@ -80,7 +80,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 				return err
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
-			here, _ := engine.Machine(cmd.Context(), "")
+			here, _ := sysinfo.Machine(cmd.Context(), "")
 			i, err := doctor.StoreTask{Dir: args[0], Options: flags.Options, Volume: on, Servers: here.Servers}.Inspect(cmd.Context(), show.say)
 			show.end()
 			if err == nil {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/kubectl"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/page"
@@ -130,7 +130,7 @@ func (c *classCheck) measure(ctx context.Context, o manifest.Options, volumes []
 		return err
 	}
 	defer func() {
-		c.show.observe(engine.Progress{Step: "removing the volume from the cluster"})
+		c.show.observe(runner.Progress{Step: "removing the volume from the cluster"})
 		ctx := context.WithoutCancel(ctx)
 		if jobs, err := c.kubectl.Jobs(ctx, o.Run); err == nil {
 			see(volumes, jobs) // a volume that was made since the last look may be one that stays
@@ -222,9 +222,9 @@ func (c *classCheck) tell(v *classVolume) {
 	left := c.timeLeft()
 	if now != v.told && !c.out.quiet {
 		v.told = now
-		c.show.observe(engine.Progress{Note: v.name + ": " + now + page.If(v.job.State == kubectl.Measuring, ", at most %v left", left)})
+		c.show.observe(runner.Progress{Note: v.name + ": " + now + page.If(v.job.State == kubectl.Measuring, ", at most %v left", left)})
 	}
-	c.show.observe(engine.Progress{Step: v.name + ": " + now})
+	c.show.observe(runner.Progress{Step: v.name + ": " + now})
 }
 
 // timeLeft is how long the checks take at most once their pods run.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"storebench/internal/engine"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -20,7 +21,7 @@ import (
 // TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanIsNATSConf(t *testing.T) {
 	const election, write = "term-vote.election max < 4s", "block-write.store max < 4s"
-	limits, err := withLimits(nil, []string{election, write}, []results.Step{{Probe: "term-vote"}, {Probe: "block-write"}})
+	limits, err := engine.WithThresholds(nil, []string{election, write}, []results.Step{{Probe: "term-vote"}, {Probe: "block-write"}})
 	if err != nil {
 		t.Fatal(err)
 	}

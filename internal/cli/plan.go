@@ -10,11 +10,11 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// planFlags are the flags of plan as they were typed: some of check's, and its own.
+// planFlags are the flags of plan.
 type planFlags struct {
 	checkFlags
-	dimensions []string
-	needs      bool
+	dimensions   []string
+	requirements bool
 }
 
 func newPlan() *cobra.Command {
@@ -53,7 +53,7 @@ Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
 	flags := cmd.Flags()
 	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
 	flags.StringSliceVar(&f.dimensions, "dimension", nil, "search only this `LIST` of dimensions: "+strings.Join(engine.Dimensions(), ", ")+" (default: all with a threshold)")
-	flags.BoolVar(&f.needs, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")
+	flags.BoolVar(&f.requirements, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")
 	return cmd
 }
 
@@ -64,73 +64,39 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if err := checkNamed(cmd, "dimension"); err != nil {
 		return err
 	}
-	request := f.search
-	switch {
-	case f.needs:
-		request = f.count
-	case (len(f.workload) > 0 || f.from.Location != "") && len(f.dimensions) == 0:
-		request = f.wish
-	}
-	req, err := request(cmd, args)
+	mode, err := f.mode(cmd)
 	if err != nil {
 		return err
 	}
-	if err := engine.CheckConcurrency(req.Options); err != nil {
+	req, err := f.request(cmd, args)
+	if err != nil {
 		return err
 	}
+	req.Mode = mode
 	return runAndReport(cmd, *req, &f.out)
 }
 
-// search asks how far the workload can grow.
-func (f *planFlags) search(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	req, err := f.request(cmd, args)
-	if err != nil {
-		return nil, err
+// mode returns the kind of run that the flags select, and applies its defaults to f.
+func (f *planFlags) mode(cmd *cobra.Command) (engine.Mode, error) {
+	oneWorkload := (len(f.workload) > 0 || f.from.Location != "") && len(f.dimensions) == 0
+	if !f.requirements && !oneWorkload {
+		if f.budget == 0 {
+			return nil, usagef("--duration 0s: expected at least 3s")
+		}
+		return engine.Search{Dimensions: f.dimensions}, nil
 	}
-	if f.budget == 0 {
-		return nil, usagef("--duration 0s: expected at least 3s")
+	if !cmd.Flags().Changed("duration") {
+		f.budget = 0 // the profile's
 	}
-	req.Plan, req.Search, req.Wanted = true, f.dimensions, ""
-	return req, nil
-}
-
-// counting are the steps of the profile full that tell what a workload asks of a disk, and besides are their
-// sisters, which tell no more of it.
-var (
-	counting = []string{"fsync", "block-sync", "recovery", "election-storm", "disk-use"}
-	besides  = []string{"fsync-parallel", "block-sync-*", "recovery-*"}
-)
-
-// countingRounds are enough: a count differs less from round to round than a latency.
-const countingRounds = 2
-
-// count asks what the workload asks of a disk.
-func (f *planFlags) count(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	if len(f.dimensions) > 0 {
+	switch {
+	case !f.requirements:
+		return engine.Check{}, nil
+	case len(f.dimensions) > 0:
 		return nil, usagef("--requirements counts what one workload asks, --dimension finds how far it can grow: give one of the two")
-	}
-	if len(f.only)+len(f.skip) > 0 {
+	case len(f.only)+len(f.skip) > 0:
 		return nil, usagef("--requirements selects its own probes: remove --probe and --skip")
-	}
-	if !cmd.Flags().Changed("profile") {
+	case !cmd.Flags().Changed("profile"):
 		f.profile = "full"
 	}
-	if !cmd.Flags().Changed("duration") {
-		f.budget = 0 // the profile's
-	}
-	f.only, f.skip, f.failFast = counting, besides, false
-	req, err := f.request(cmd, args)
-	if err == nil {
-		req.Needs, req.Wanted = true, ""
-		req.Profile.Rounds = min(req.Profile.Rounds, countingRounds)
-	}
-	return req, err
-}
-
-// wish asks for one workload, which is a check with another workload in the profile.
-func (f *planFlags) wish(cmd *cobra.Command, args []string) (*engine.Request, error) {
-	if !cmd.Flags().Changed("duration") {
-		f.budget = 0 // the profile's
-	}
-	return f.request(cmd, args)
+	return engine.Requirements{}, nil
 }

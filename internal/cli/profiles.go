@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -90,16 +89,16 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 		return nil, err
 	}
 	req := &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
-	if err := errors.Join(f.slotsOf(req, config), f.override(req, config)); err != nil {
+	if err := f.applySettings(req, config); err != nil {
 		return nil, err
 	}
-	if len(req.Slots) > 0 && req.Slots[0] != strconv.Itoa(natsfs.DefaultSlots) {
-		if p.Workload.Slots, err = strconv.Atoi(req.Slots[0]); err != nil {
+	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultSlots) {
+		if p.Workload.Slots, err = strconv.Atoi(req.Semaphores[0]); err != nil {
 			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
 		}
 	}
 	if len(f.workload) > 0 {
-		if _, err := engine.Wish(p, f.workload); err != nil {
+		if _, err := engine.ApplyWorkload(p, f.workload); err != nil {
 			return nil, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 )
@@ -98,7 +98,7 @@ func printWaiting(name string) {
 // barShown is set while a progress bar is on the terminal.
 var barShown atomic.Bool
 
-func (v *progressView) observe(p engine.Progress) {
+func (v *progressView) observe(p runner.Progress) {
 	p.Step, p.Note = html.Visible(p.Step), html.Visible(p.Note) // they may quote file names and errors
 	switch {
 	case p.Note != "" && v.bar != nil:
@@ -122,7 +122,7 @@ func (v *progressView) observe(p engine.Progress) {
 	}
 }
 
-func (v *progressView) setEstimate(p engine.Progress) {
+func (v *progressView) setEstimate(p runner.Progress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.from.IsZero() {

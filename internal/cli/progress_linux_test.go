@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/scripttest"
 )
 
 // TestProgressEnds: once progress has ended nothing is drawn, whatever was shown before.
 func TestProgressEnds(t *testing.T) {
-	for name, events := range map[string][]engine.Progress{
+	for name, events := range map[string][]runner.Progress{
 		"at once":        nil,
 		"after a note":   {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
 		"after a step":   {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true}},
@@ -50,7 +50,7 @@ func TestProgressBarFollowsTime(t *testing.T) {
 	term := scripttest.OpenTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
 		show := newProgress(term.TTY, false, "looking")
-		show.observe(engine.Progress{Step: "mixed", Round: 1, Rounds: 1, Left: 4 * time.Second})
+		show.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Left: 4 * time.Second})
 		time.Sleep(2500 * time.Millisecond)
 		show.end()
 	})
@@ -72,9 +72,9 @@ func TestProgressLines(t *testing.T) {
 		synctest.Test(t, func(*testing.T) {
 			show := newProgress(out, false, "looking")
 			for round := 1; round <= 3600; round++ {
-				show.observe(engine.Progress{Step: "mixed", Round: round, Rounds: 3600, Left: time.Duration(3601-round) * time.Second})
+				show.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Left: time.Duration(3601-round) * time.Second})
 				if round%incidentEvery == 0 {
-					show.observe(engine.Progress{Note: "I/O error", Incident: true})
+					show.observe(runner.Progress{Note: "I/O error", Incident: true})
 				}
 				time.Sleep(time.Second)
 			}

@@ -9,11 +9,10 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/natscluster"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/worker"
 )
 
-// raftFlags say what the Raft groups of a run are made of, as typed.
+// raftFlags configure the test cluster.
 type raftFlags struct{ natsServer, memoryDir string }
 
 func (f *raftFlags) addTo(cmd *cobra.Command) {
@@ -22,8 +21,7 @@ func (f *raftFlags) addTo(cmd *cobra.Command) {
 	flags.StringVar(&f.memoryDir, "memory-dir", "", "`DIR` for the test cluster's other servers (default: /dev/shm)")
 }
 
-// apply puts the flags into the options of a run. It asks the program for its
-// version.
+// apply sets the cluster options. It runs the --nats-server binary to get its version.
 func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	if err := checkNamed(cmd, "nats-server", "memory-dir"); err != nil {
 		return err
@@ -36,14 +34,11 @@ func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	if err != nil {
 		return err
 	}
-	o.Server = engine.Server{Program: path, Version: version, Chooses: !natsfs.PrefersLeader(version), NoRaftz: !natsfs.HasRaftz(version)}
-	if !natsfs.TakesSlots(version) {
-		o.Server.Slots, _, err = natsfs.SlotsOf(version, o.CPUs)
-	}
-	return asUsage(err)
+	o.Server, err = engine.NewServer(path, version, o.CPUs)
+	return err
 }
 
-// findProgram is where the program of a --nats-server lies, and its version.
+// findProgram returns the absolute path and the version of a nats-server binary.
 func findProgram(ctx context.Context, program string) (path, version string, err error) {
 	if path, err = filepath.Abs(program); err != nil {
 		return "", "", usagef("--nats-server %s: %w", program, err)
@@ -52,10 +47,10 @@ func findProgram(ctx context.Context, program string) (path, version string, err
 	return path, version, err
 }
 
-// askVersion is the name of the work.
+// askVersion names the worker task that sendVersion handles.
 const askVersion = "ask-version"
 
-// sendVersion is the worker's side. The program that it runs ends with ctx.
+// sendVersion runs in the worker. The binary is killed when ctx ends.
 func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
 	version, err := natscluster.ProgramVersion(ctx, path)
 	if err != nil {
@@ -65,8 +60,7 @@ func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
 	return nil
 }
 
-// checkNamed refuses flags that were given as nothing, as an unset variable of a
-// script gives them.
+// checkNamed rejects flags with an empty value, as from an unset shell variable.
 func checkNamed(cmd *cobra.Command, names ...string) error {
 	for _, name := range names {
 		flag := cmd.Flags().Lookup(name)

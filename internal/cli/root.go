@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/doctor"
-	"storebench/internal/engine"
+	"storebench/internal/engine/task"
 	"storebench/internal/input"
 	"storebench/internal/nats/config"
 	"storebench/internal/page/html"
@@ -114,7 +114,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
-	engine.Work:   engine.Serve,
+	task.Work:     task.Serve,
 	findDocuments: worker.Handle(sendFiles),
 	readDocuments: worker.Handle(sendDocuments),
 	findNewestRun: worker.Handle(sendNewestRun),

@@ -14,11 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/results"
 	"storebench/results/render"
 )
 
-// runFlags are those that check, plan and bench have in common, as they were typed.
+// runFlags are the flags that check, plan and bench share.
 type runFlags struct {
 	reserve string
 	labels  []string
@@ -34,8 +35,8 @@ func (f *runFlags) addRun(cmd *cobra.Command) {
 	flags.Uint64Var(&f.seed, "seed", 0, "random seed `N` (default: a new one, recorded in the result file)")
 }
 
-// putInto gives a request its seed, reserve and labels.
-func (f *runFlags) putInto(req *engine.Request) (err error) {
+// applyRunFlags sets the seed, the reserve and the labels of req.
+func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
 	req.Seed = cmp.Or(f.seed, rand.Uint64())
 	if req.Reserve, err = parseReserve(f.reserve); err != nil {
 		return err
@@ -44,14 +45,14 @@ func (f *runFlags) putInto(req *engine.Request) (err error) {
 	return err
 }
 
-// runAndReport runs what was asked for, writes the report and saves the run; its
-// error is the exit code of the verdict.
+// runAndReport runs req, writes the report and saves the result. Its error carries the
+// verdict's exit code.
 func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 	if err := out.check(cmd.Context()); err != nil {
 		return err
 	}
-	// A reader that goes, as head and less do, must not end a run: what it wrote on the
-	// volume would stay there, and what it measured be lost.
+	// A closed pipe, as with head or less, must not kill the run: that would lose the result
+	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
 	show := newProgress(os.Stderr, out.quiet, "looking at the volume")
 	req.Observe = show.observe
@@ -64,16 +65,16 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 		return err
 	}
 	report := render.NewReport(run)
-	unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
-	if unwritten != nil || !out.saves() {
-		sayWhereKept(cmd.Context(), report.Document)
+	writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+	if writeErr != nil || !out.saves() {
+		saveByDefault(cmd.Context(), report.Document)
 	}
-	return ending(unwritten, verdictCode(run, report.Verdict, out.failOn))
+	return ending(writeErr, verdictCode(run, report.Verdict, out.failOn))
 }
 
-// sayWhereKept saves the run where the user did not or could not; that it cannot be saved
-// changes nothing in the verdict.
-func sayWhereKept(ctx context.Context, d results.Document) {
+// saveByDefault saves the result in the state directory, for when the user's outputs did not.
+// A failure does not affect the exit code.
+func saveByDefault(ctx context.Context, d results.Document) {
 	path, err := keep(ctx, d)
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "storebench: the result is not saved: %s\n", errorText(err))
@@ -82,20 +83,20 @@ func sayWhereKept(ctx context.Context, d results.Document) {
 	fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 }
 
-// parseReserve reads a size or a share of the volume.
-func parseReserve(text string) (engine.Reserve, error) {
+// parseReserve parses a size or a percentage of the volume.
+func parseReserve(text string) (runner.Reserve, error) {
 	if share, isShare := strings.CutSuffix(text, "%"); isShare {
 		x, err := strconv.ParseFloat(share, 64)
 		if err != nil || !(x > 0 && x < 100) {
-			return engine.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
+			return runner.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
 		}
-		return engine.Reserve{Share: x / 100}, nil
+		return runner.Reserve{Share: x / 100}, nil
 	}
 	size, ok := parseSize(text)
 	if !ok {
-		return engine.Reserve{}, usagef("--min-free %q: expected a size above zero such as 1GiB, or a percentage such as 5%%", text)
+		return runner.Reserve{}, usagef("--min-free %q: expected a size above zero such as 1GiB, or a percentage such as 5%%", text)
 	}
-	return engine.Reserve{Bytes: int64(size)}, nil
+	return runner.Reserve{Bytes: int64(size)}, nil
 }
 
 func parseLabels(texts []string) (map[string]string, error) {

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os/signal"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/outfile"
 	"storebench/results"
 )
 
@@ -22,7 +22,7 @@ const (
 func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error {
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
 	defer stop()
-	return engine.Save(ctx, file, data, mode)
+	return outfile.Save(ctx, file, data, mode)
 }
 
 // saveRun saves a run's document.

@@ -4,11 +4,11 @@ import (
 	"time"
 )
 
-// longestWait is how far ahead a run may begin: what is further is a mistake.
-const longestWait = 24 * time.Hour
+// maxStartDelay bounds --start-at; a later time is probably a mistake.
+const maxStartDelay = 24 * time.Hour
 
-// parseStart reads when a run is to begin: a time with its zone, or how long from now. A time
-// of day alone would be another moment on machines of other zones.
+// parseStart parses a time with its zone, or a duration from now. A time without a zone would be
+// another moment on machines in other zones.
 func parseStart(text string, now time.Time) (time.Time, error) {
 	at, err := time.Parse(time.RFC3339, text)
 	if after, isDuration := time.ParseDuration(text); isDuration == nil {
@@ -20,8 +20,8 @@ func parseStart(text string, now time.Time) (time.Time, error) {
 		return at, usagef("--start-at %q: write a duration from now such as +30s, or a time with its zone such as %s", text, now.Add(time.Minute).UTC().Format(time.RFC3339))
 	case ahead <= 0:
 		return at, usagef("--start-at %s: this moment was %v ago by this machine's clock: name one ahead, such as +30s", text, -ahead)
-	case ahead > longestWait:
-		return at, usagef("--start-at %s: that is %v ahead, and a run waits for %v at most", text, ahead, longestWait)
+	case ahead > maxStartDelay:
+		return at, usagef("--start-at %s: that is %v ahead, and a run waits for %v at most", text, ahead, maxStartDelay)
 	}
-	return at.Round(0), nil // of the wall clock, which machines have in common
+	return at.Round(0), nil // strips the monotonic reading: machines share only the wall clock
 }

@@ -16,6 +16,8 @@ import (
 	"storebench/internal/doctor/logs"
 	"storebench/internal/doctor/servers"
 	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
@@ -285,8 +287,8 @@ func (l *collector) flush(ctx context.Context) {
 	profile, err := profiles.Load("quick")
 	if err == nil {
 		profile.Resolve(false)
-		req := engine.Request{Dir: l.Store, Tool: l.Tool, Host: engine.Host(), Seed: 1, Reserve: engine.Reserve{Share: 0.05}}
-		req.Profile, req.Only, req.Budget, req.BesideLiveData, req.CPUs = profile, []string{"fsync"}, l.Probe, true, runtime.NumCPU()
+		req := engine.Request{Dir: l.Store, Tool: l.Tool, Host: sysinfo.Host(), Seed: 1, Reserve: runner.Reserve{Share: 0.05}}
+		req.Profile, req.Only, req.Budget, req.AllowLive, req.CPUs = profile, []string{"fsync"}, l.Probe, true, runtime.NumCPU()
 		l.seen.Flushes, err = engine.Run(ctx, req)
 	}
 	if err != nil {

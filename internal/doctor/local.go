@@ -10,7 +10,7 @@ import (
 
 	"storebench/internal/doctor/checkup"
 	"storebench/internal/doctor/machine"
-	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/sys/host"
 )
@@ -19,7 +19,7 @@ import (
 // JetStream suffers from here. What it returns does the part that waits for volumes.
 func (l *collector) machine(ctx context.Context) func(*collector) error {
 	l.dir = l.Store
-	around, rest := engine.Machine(ctx, l.Store)
+	around, rest := sysinfo.Machine(ctx, l.Store)
 	l.processes = around.Servers
 	l.hidden(around)
 	if len(l.processes) > 0 && (!l.named() || l.storeAlone()) {
@@ -38,7 +38,7 @@ func (l *collector) machine(ctx context.Context) func(*collector) error {
 			return err
 		}
 		if only {
-			if below, err := engine.VolumeFacts(ctx, l.dir); err == nil {
+			if below, err := sysinfo.Volume(ctx, l.dir); err == nil {
 				on = below
 				on.Path = l.processes[0].StoreDir
 			}

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/sys/host"
 	"storebench/internal/worker"
 )
@@ -55,7 +55,7 @@ func (t pathsTask) follow() []paths {
 	all, followed := t.written(), make(chan func(), len(t.Servers))
 	for i, s := range t.Servers {
 		go func() {
-			of := func(path string) string { return engine.Follow(s.Reach(""), path) }
+			of := func(path string) string { return sysinfo.ResolveInRoot(s.Reach(""), path) }
 			its := paths{Store: of(s.StoreDir), Log: of(s.Log)}
 			if t.Dir != "" && s.StoreDir != "" {
 				accounts := of(s.StoreDir + "/jetstream")

@@ -2,12 +2,15 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
@@ -15,9 +18,9 @@ import (
 	"storebench/results/measure"
 )
 
-// Bench is a request to run probes over a matrix of parameter values. Each combination
+// Bench is the Mode that runs probes over a matrix of parameter values. Each combination
 // of values is a cell, which becomes a step of the run. Parameters that are not named
-// come from the workload of Options.Profile, and semaphore sizes from Options.Slots.
+// come from the workload of Options.Profile, and semaphore sizes from Options.Semaphores.
 type Bench struct {
 	// Probes is empty for the four filestore operations.
 	Probes []string
@@ -51,37 +54,52 @@ const (
 
 	// Without a budget, the rounds share defaultMeasuring within these bounds, and the
 	// deadline allows each of them slowRound besides its probe's own allowance.
-	defaultMeasuring  = 36 * time.Second
-	leastDefaultRound = 400 * time.Millisecond
-	mostDefaultRound  = 2 * time.Second
-	slowRound         = 10 * time.Second
+	defaultMeasuring = 36 * time.Second
+	minDefaultRound  = 400 * time.Millisecond
+	maxDefaultRound  = 2 * time.Second
+	slowRound        = 10 * time.Second
 
 	// With a budget, the rounds take budgetShare of it; the rest is for preparing stores.
 	budgetShare = 0.7
-	leastRound  = 50 * time.Millisecond
+	minRound    = 50 * time.Millisecond
 )
 
-// planBench plans the cells, and replaces o's profile with one whose steps they are.
-func planBench(o *Options) (*plan, error) {
-	b, profile := o.Bench, *o.Profile
+func (b *Bench) newJob(req *Request) (*job, error) {
+	p, matrix, err := b.plan(&req.Options)
+	if err != nil {
+		return nil, err
+	}
+	profile := *req.Profile
+	profile.Limits = []profiles.Limit{}
+	j := baseJob(req, profile, p)
+	j.driver, j.result.Bench = benchDriver{p.specs, b.Rounds}, matrix
+	j.policy.ReuseSpace = true
+	j.policy.Similar = func(s, other *runner.Step) bool { return s.Probe == other.Probe }
+	j.policy.Hints.LessSpace = "smaller values, --set max-bytes=1MiB or --set groups=100 where the probe has them, --min-free"
+	return j, nil
+}
+
+// plan returns the cells and their matrix. It replaces o's profile with one that has the same
+// workload and a step for each probe.
+func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
+	profile := *o.Profile
 	profile.Name, profile.Description, profile.Limits, profile.Figures = "bench", "probes over a matrix of parameters", nil, nil
 	profile.Version, profile.Hash, profile.Changed = 0, "", false
 	profile.Planned, profile.Steady, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
 	o.Profile = &profile
-	p := &plan{bench: &results.Bench{}}
-	if err := b.addSteps(p, o); err != nil {
-		return nil, usage(err)
+	p, matrix := &plan{}, &results.Bench{}
+	if err := b.addSteps(p, matrix, o); err != nil {
+		return nil, nil, cmderr.AsUsage(err)
 	}
-	if err := b.schedule(p, o); err != nil {
-		return nil, usage(err)
+	if err := b.setDurations(p, o); err != nil {
+		return nil, nil, cmderr.AsUsage(err)
 	}
-	p.addNeeds(*o)
-	p.tellUnused(*o)
-	return p, p.checkTargets(*o)
+	p.noteUnused(*o)
+	return p, matrix, p.checkTargets(*o)
 }
 
 // addSteps adds an operation and its cells for each probe.
-func (b *Bench) addSteps(p *plan, o *Options) error {
+func (b *Bench) addSteps(p *plan, matrix *results.Bench, o *Options) error {
 	names := b.Probes
 	if len(names) == 0 {
 		for _, d := range benchDefaults {
@@ -93,29 +111,29 @@ func (b *Bench) addSteps(p *plan, o *Options) error {
 		if err != nil {
 			return fmt.Errorf("--probe: %w%s", err, didYouMean(name, probes.Names()))
 		}
-		if !slices.ContainsFunc(p.asked, func(s askedStep) bool { return s.Probe == name }) {
-			p.asked = append(p.asked, askedStep{profiles.Step{Name: name, Probe: name}, probe})
+		if !slices.ContainsFunc(p.specs, func(s stepSpec) bool { return s.Probe == name }) {
+			p.specs = append(p.specs, stepSpec{profiles.Step{Name: name, Probe: name}, probe})
 		}
 	}
-	if err := b.check(p.asked); err != nil {
+	if err := b.check(p.specs); err != nil {
 		return err
 	}
 	unused := maps.Clone(b.Workload)
-	for _, step := range p.asked {
+	for _, step := range p.specs {
 		op, cells, err := b.cells(*o, step, unused)
 		if err != nil {
 			return fmt.Errorf("%s: %w", step.Probe, err)
 		}
-		p.bench.Operations, p.steps = append(p.bench.Operations, op), append(p.steps, cells...)
+		matrix.Operations, p.steps = append(matrix.Operations, op), append(p.steps, cells...)
 	}
 	if len(unused) > 0 {
 		return fmt.Errorf("--%s has no effect on %s", slices.Min(slices.Collect(maps.Values(unused))), strings.Join(names, ", "))
 	}
-	return b.addWanted(p)
+	return b.addPrediction(p, matrix)
 }
 
 // check rejects overrides that are malformed or apply to none of the steps.
-func (b *Bench) check(steps []askedStep) error {
+func (b *Bench) check(steps []stepSpec) error {
 	if b.Rounds < 1 {
 		return fmt.Errorf("--rounds %d: must be at least 1", b.Rounds)
 	}
@@ -132,7 +150,7 @@ func (b *Bench) check(steps []askedStep) error {
 			return fmt.Errorf("--set %s=%s takes one value: use --vary for a list", ov.Parameter, ov.Value)
 		case slices.ContainsFunc(steps, ov.appliesTo):
 			given[key] = true
-		case ov.Probe != "" && !slices.ContainsFunc(steps, func(s askedStep) bool { return s.Probe == ov.Probe }):
+		case ov.Probe != "" && !slices.ContainsFunc(steps, func(s stepSpec) bool { return s.Probe == ov.Probe }):
 			return fmt.Errorf("%s.%s: probe %s is not selected by --probe", ov.Probe, ov.Parameter, ov.Probe)
 		case len(steps) == 1:
 			return probes.Set(steps[0].probe, ov.Parameter, ov.Value)
@@ -150,13 +168,13 @@ func (b *Bench) check(steps []askedStep) error {
 	return err
 }
 
-func (ov Override) appliesTo(s askedStep) bool {
+func (ov Override) appliesTo(s stepSpec) bool {
 	return (ov.Probe == "" || ov.Probe == s.Probe) && s.has(ov.Parameter)
 }
 
 // parameters returns a probe's parameters. The user chose those in given, so they must
 // run unchanged. It deletes the workload parameters that the probe uses from unused.
-func (b *Bench) parameters(o Options, s askedStep, unused map[string]string) (set, given map[string]string, err error) {
+func (b *Bench) parameters(o Options, s stepSpec, unused map[string]string) (set, given map[string]string, err error) {
 	o.Set = nil
 	if set, _, err = s.parameters(o); err != nil {
 		return nil, nil, err
@@ -187,8 +205,8 @@ func (b *Bench) parameters(o Options, s askedStep, unused map[string]string) (se
 			given[ov.Parameter] = ov.Value
 		}
 	}
-	if value, has := given[slotsParameter]; has {
-		if given[slotsParameter], err = resolveSlots(value, o.CPUs); err != nil {
+	if value, has := given[semaphoreParameter]; has {
+		if given[semaphoreParameter], err = resolveSemaphores(value, o.CPUs); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -213,7 +231,7 @@ func (b *Bench) parameters(o Options, s askedStep, unused map[string]string) (se
 }
 
 // cells returns a probe's operation, and a step for each combination of its values.
-func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results.BenchOp, []*plannedStep, error) {
+func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.BenchOp, []*runner.Step, error) {
 	op := results.BenchOp{Probe: s.Probe, Metric: b.Metric}
 	set, given, err := b.parameters(o, s, unused)
 	if err != nil {
@@ -221,11 +239,11 @@ func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results
 	}
 	axes, named := []string{results.ConcurrencyAxis}, map[string]bool{}
 	for _, ov := range b.Vary {
-		if ov.appliesTo(s) && !slices.Contains(axes, ov.Parameter) && ov.Parameter != slotsParameter {
+		if ov.appliesTo(s) && !slices.Contains(axes, ov.Parameter) && ov.Parameter != semaphoreParameter {
 			axes = append(axes, ov.Parameter)
 		}
 	}
-	axes = slices.DeleteFunc(append(axes, slotsParameter), func(name string) bool {
+	axes = slices.DeleteFunc(append(axes, semaphoreParameter), func(name string) bool {
 		follows := name == results.ConcurrencyAxis && given[name] == "" && given["streams"] != ""
 		return follows || !s.has(name)
 	})
@@ -238,18 +256,18 @@ func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results
 			return op, nil, fmt.Errorf("more than %d cells: give fewer values", maxCells)
 		}
 	}
-	var cells []*plannedStep
+	var cells []*runner.Step
 	for _, values := range (profiles.Step{Set: set}).Variants() {
 		cell, err := newCell(o, s, values, given, named)
 		if err != nil {
 			return op, nil, err
 		}
-		if !slices.ContainsFunc(cells, func(other *plannedStep) bool { return maps.Equal(other.Parameters, cell.Parameters) }) {
+		if !slices.ContainsFunc(cells, func(other *runner.Step) bool { return maps.Equal(other.Parameters, cell.Parameters) }) {
 			cells = append(cells, cell)
 		}
 	}
 	nameVariants(cells, axes)
-	op.OpenLoop = slices.ContainsFunc(cells, func(cell *plannedStep) bool {
+	op.OpenLoop = slices.ContainsFunc(cells, func(cell *runner.Step) bool {
 		mode := cell.Parameters["mode"]
 		return cell.Loop == measure.AtRate && mode != "alone" && mode != "storm"
 	})
@@ -268,7 +286,7 @@ func (b *Bench) cells(o Options, s askedStep, unused map[string]string) (results
 
 // newCell returns the step for one combination of values. It fails if a given value
 // would not run as given.
-func newCell(o Options, s askedStep, values, given map[string]string, named map[string]bool) (*plannedStep, error) {
+func newCell(o Options, s stepSpec, values, given map[string]string, named map[string]bool) (*runner.Step, error) {
 	const concurrency = results.ConcurrencyAxis
 	if n := values[concurrency]; n != "" && s.has("streams") && given["streams"] == "" {
 		if _, err := probes.Canonical(s.probe, concurrency, n); err != nil {
@@ -285,13 +303,13 @@ func newCell(o Options, s askedStep, values, given map[string]string, named map[
 	if err != nil {
 		return nil, err
 	}
-	ran, info := cell.Parameters, cell.probe.Info()
+	ran, info := cell.Parameters, cell.Info()
 	switch {
 	case info.Unfit != "":
 		return nil, fmt.Errorf("%s", info.Unfit)
 	case info.Linked && o.Server.Program != "":
 		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the linked-in server")
-	case info.Raft && o.Server.Slots > 0 && given[slotsParameter] != "":
+	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
 		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
 	case ran["mode"] == "alone" && ran[concurrency] != ran["streams"]:
 		return nil, fmt.Errorf("concurrency %s needs as many streams, not %s", ran[concurrency], ran["streams"])
@@ -308,41 +326,41 @@ func newCell(o Options, s askedStep, values, given map[string]string, named map[
 	return cell, nil
 }
 
-// schedule sets the duration of the rounds, and o's budget if it has none. Rounds have
+// setDurations sets the duration of the rounds, and o's budget if it has none. Rounds have
 // no warm-up: on a slow volume most operations would begin in it and go unrecorded.
-func (b *Bench) schedule(p *plan, o *Options) error {
+func (b *Bench) setDurations(p *plan, o *Options) error {
 	rounds := time.Duration(len(p.steps)) * time.Duration(b.Rounds)
-	each := min(max(defaultMeasuring/rounds, leastDefaultRound), mostDefaultRound)
+	each := min(max(defaultMeasuring/rounds, minDefaultRound), maxDefaultRound)
 	if o.Budget > 0 {
-		each = time.Duration(budgetShare*float64(o.Budget-closing))/rounds - overhead
-		if each < leastRound {
-			need := closing + time.Duration(float64(rounds*(leastRound+overhead))/budgetShare)
+		each = time.Duration(budgetShare*float64(o.Budget-runner.CleanupTime))/rounds - runner.RoundOverhead
+		if each < minRound {
+			need := runner.CleanupTime + time.Duration(float64(rounds*(minRound+runner.RoundOverhead))/budgetShare)
 			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: give at least %v", o.Budget, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
 		}
 	}
-	deadline := closing
+	deadline := runner.CleanupTime
 	for _, s := range p.steps {
 		s.Duration = each.Truncate(10 * time.Millisecond)
-		deadline += time.Duration(s.Rounds) * (s.Duration + s.probe.Info().Extra + slowRound)
+		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Extra + slowRound)
 	}
 	o.Budget = cmp.Or(o.Budget, deadline)
 	o.Profile.Budget = profiles.Duration(o.Budget)
-	for _, s := range p.asked {
+	for _, s := range p.specs {
 		s.Duration = profiles.Duration(p.steps[0].Duration)
 		o.Profile.Steps = append(o.Profile.Steps, s.Step)
 	}
 	return nil
 }
 
-// addWanted adds the value to extrapolate to.
-func (b *Bench) addWanted(p *plan) error {
+// addPrediction adds the value to extrapolate to.
+func (b *Bench) addPrediction(p *plan, matrix *results.Bench) error {
 	if b.Predict == nil {
 		return nil
 	}
 	name := b.Predict.Parameter
-	value, err := probes.Canonical(p.steps[0].probe, name, b.Predict.Value)
+	value, err := probes.Canonical(p.steps[0].Instance, name, b.Predict.Value)
 	if err == nil {
-		p.bench.Wanted, err = capacity.PredictionTarget(p.bench.Operations[0], name, value)
+		matrix.Wanted, err = capacity.PredictionTarget(matrix.Operations[0], name, value)
 	}
 	if err != nil {
 		return fmt.Errorf("--predict %s=%s: %w", name, b.Predict.Value, err)
@@ -350,21 +368,39 @@ func (b *Bench) addWanted(p *plan) error {
 	return nil
 }
 
-// nameMetrics chooses the metrics of each operation. Unless the user or benchDefaults
-// names one, the latency is the probe's first that was measured.
-func (e *engine) nameMetrics() {
-	for i := range e.plan.bench.Operations {
-		op := &e.plan.bench.Operations[i]
+// benchDriver visits all cells in random order, once per round.
+type benchDriver struct {
+	specs  []stepSpec // one per operation
+	rounds int
+}
+
+// Prepare changes no step: cells run as they were requested or not at all.
+func (benchDriver) Prepare(*runner.Runner) {}
+
+// Schedule implements runner.Driver.
+func (d benchDriver) Schedule(ctx context.Context, r *runner.Runner) {
+	for range d.rounds {
+		for _, s := range r.Shuffled(r.Steps) {
+			r.Round(ctx, s)
+		}
+	}
+}
+
+// Finish chooses the metrics of each operation. Unless the user or benchDefaults names one,
+// the latency is the probe's first that was measured.
+func (d benchDriver) Finish(run *results.Run) {
+	for i := range run.Bench.Operations {
+		op := &run.Bench.Operations[i]
 		measured := map[string]bool{}
-		for step, m := range e.run.Measurements() {
+		for step, m := range run.Measurements() {
 			measured[m.Metric] = measured[m.Metric] || step.Probe == op.Probe
 		}
-		for _, d := range benchDefaults {
-			if d.probe == op.Probe {
-				op.Metric = cmp.Or(op.Metric, d.metric)
+		for _, def := range benchDefaults {
+			if def.probe == op.Probe {
+				op.Metric = cmp.Or(op.Metric, def.metric)
 			}
 		}
-		for _, metric := range e.plan.asked[i].probe.Info().Metrics {
+		for _, metric := range d.specs[i].probe.Info().Metrics {
 			switch {
 			case !measured[metric.Name]:
 			case metric.Unit == measure.Seconds:

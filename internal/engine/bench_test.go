@@ -1,10 +1,11 @@
 package engine
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
+
+	"storebench/internal/cmderr"
 )
 
 // vary parses overrides such as "concurrency=1,4".
@@ -20,9 +21,10 @@ func vary(texts ...string) []Override {
 // benched plans a benchmark over the test profile's workload, which is not encrypted.
 func benched(b Bench, budget time.Duration, semaphores ...string) (*plan, error) {
 	b.Rounds = 3
-	o := Options{Profile: testProfile(), Budget: budget, CPUs: 6, Slots: semaphores, Bench: &b}
+	o := Options{Profile: testProfile(), Budget: budget, CPUs: 6, Semaphores: semaphores}
 	o.Profile.Workload.Cipher = "none"
-	return planBench(&o)
+	p, _, err := b.plan(&o)
+	return p, err
 }
 
 // The values that a cell shows are the ones that run. lastChecksum once ran unencrypted,
@@ -90,7 +92,7 @@ func TestBenchRefuses(t *testing.T) {
 		"--duration 1m0s is too short":           {Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
 		"--predict concurrency=3: 4 is measured": {Probes: fsync, Vary: vary("concurrency=1,2,4"), Predict: &vary("concurrency=3")[0]},
 	} {
-		if _, err := benched(b, time.Minute); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), want) {
+		if _, err := benched(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a usage error with %q", err, want)
 		}
 	}

@@ -3,29 +3,30 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// dimension is a part of the workload that a plan can make larger, or be asked about.
+// dimension is a property of the workload that flags can set and a search can increase.
 type dimension struct {
 	name, title, parameter string
 	setting                string // of nats.conf
 	unit                   measure.Unit
-	fixed                  bool // it can be asked about, and not be made larger
-	asked                  func(profiles.Workload) float64
-	ask                    func(*profiles.Workload, float64)
+	fixed                  bool // it can be set but not searched
+	get                    func(profiles.Workload) float64
+	set                    func(*profiles.Workload, float64)
 }
 
-// dimensions stand in the order in which a plan goes through them. Elections come last: on a
-// slow volume they leave writes in flight.
+// dimensions are in search order. Elections come last, because on a slow volume they leave
+// writes in flight.
 var dimensions = []dimension{
 	{
 		"rate", "Messages a second", "rate", "sync_interval", measure.PerSecond, false,
@@ -61,7 +62,7 @@ var dimensions = []dimension{
 	},
 }
 
-// publishersParameter is how many write at once: to streams, they are publishers.
+// publishersParameter is the number of concurrent writers. In a probe with streams they are publishers.
 const publishersParameter = "concurrency"
 
 func publishes(probe probes.Probe) bool {
@@ -69,11 +70,10 @@ func publishes(probe probes.Probe) bool {
 	return streams
 }
 
-// Dimensions are the names of what a plan can make larger, Wants of what can be asked for.
+// Dimensions returns the names of the dimensions that a search can increase.
 func Dimensions() []string {
 	return namesOf(slices.DeleteFunc(slices.Clone(dimensions), dimension.isFixed))
 }
-func Wants() []string { return namesOf(dimensions) }
 
 func (d dimension) isFixed() bool { return d.fixed }
 
@@ -85,121 +85,92 @@ func namesOf(all []dimension) []string {
 	return names
 }
 
-// dimensionOf is the one of a name, which is one of those that are known where it is asked.
-func dimensionOf(name string, known []string) (dimension, error) {
+// lookupDimension returns the dimension with the given name, which must be in known.
+func lookupDimension(name string, known []string) (dimension, error) {
 	if !slices.Contains(known, name) {
-		return dimension{}, usagef("--dimension: unknown dimension %q%s (there are: %s)", name, didYouMean(name, known), strings.Join(known, ", "))
+		return dimension{}, cmderr.Usagef("--dimension: unknown dimension %q%s (there are: %s)", name, didYouMean(name, known), strings.Join(known, ", "))
 	}
 	return dimensions[slices.IndexFunc(dimensions, func(d dimension) bool { return d.name == name })], nil
 }
 
-// of is the dimension in the document of a run.
+// of returns the dimension's record in the result file.
 func (d dimension) of(w profiles.Workload) results.Dimension {
 	larger := w
-	d.ask(&larger, 2*d.asked(w))
+	d.set(&larger, 2*d.get(w))
 	return results.Dimension{
-		Name: d.name, Title: d.title, Parameter: d.parameter, Setting: d.setting, Unit: d.unit, Asked: d.asked(w), Points: []results.Point{},
+		Name: d.name, Title: d.title, Parameter: d.parameter, Setting: d.setting, Unit: d.unit, Asked: d.get(w), Points: []results.Point{},
 		Extrapolate: d.parameter == storedParameter, Written: larger.Written() > w.Written(),
 	}
 }
 
-// about are the steps that a limit at level fail judges and that do something else when a
-// dimension gets larger, or whose limit then asks for more.
-func (p *plan) about(d results.Dimension, limits []profiles.Limit) []*plannedStep {
-	var all []*plannedStep
-	for _, s := range p.steps {
-		if !s.probe.Info().Capped && s.judged(limits, func(l profiles.Limit) bool { return l.Level == profiles.LevelFail }) {
+// affectedSteps returns the steps with a fail threshold whose load, or whose threshold, grows with d.
+func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profiles.Limit) []*runner.Step {
+	var all []*runner.Step
+	for _, s := range steps {
+		if !s.Info().Capped && hasThreshold(s, thresholds, func(l profiles.Limit) bool { return l.Level == profiles.LevelFail }) {
 			all = append(all, s)
 		}
 	}
 	if d.Parameter == storedParameter {
-		return killed(all)
+		return crashRestarts(all)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(s *plannedStep) bool {
-		grows := s.judged(limits, func(l profiles.Limit) bool { return d.GrowsWith(l) && s.tells(l.Metric) })
-		return !grows && (!s.dependsOn(d) || slices.ContainsFunc(all, s.pacedAs))
+	return slices.DeleteFunc(slices.Clone(all), func(s *runner.Step) bool {
+		grows := hasThreshold(s, thresholds, func(l profiles.Limit) bool { return d.GrowsWith(l) && hasMetric(s, l.Metric) })
+		return !grows && (!dependsOn(s, d) || hasOpenLoopTwin(s, all))
 	})
 }
 
-// pacedAs says of a step without pause whether another does the same at a rate. That one falls behind where this one is
-// too slow, so one search is enough for the two.
-func (s *plannedStep) pacedAs(other *plannedStep) bool {
-	return s.Probe == other.Probe && s.Parameters["mode"] == "closed" && other.Parameters["mode"] == "open"
+// hasOpenLoopTwin reports whether s is closed-loop and another step runs its probe at a fixed rate.
+// That step falls behind where s is too slow, so one search covers both.
+func hasOpenLoopTwin(s *runner.Step, steps []*runner.Step) bool {
+	return s.Parameters["mode"] == "closed" && slices.ContainsFunc(steps, func(other *runner.Step) bool {
+		return other.Probe == s.Probe && other.Parameters["mode"] == "open"
+	})
 }
 
-// tells says whether the step has a metric.
-func (s *plannedStep) tells(metric string) bool {
-	return slices.ContainsFunc(s.probe.Info().Metrics, func(m probes.Metric) bool { return m.Name == metric && !m.Absent })
+func hasMetric(s *runner.Step, metric string) bool {
+	return slices.ContainsFunc(s.Info().Metrics, func(m probes.Metric) bool { return m.Name == metric && !m.Absent })
 }
 
-// dependsOn says whether the step's load is another one with another value.
-func (s *plannedStep) dependsOn(d results.Dimension) bool {
-	if _, has := s.Parameters[d.Parameter]; !has || d.Parameter == publishersParameter && !publishes(s.probe) {
+// dependsOn reports whether the load of s changes with d.
+func dependsOn(s *runner.Step, d results.Dimension) bool {
+	if _, has := s.Parameters[d.Parameter]; !has || d.Parameter == publishersParameter && !publishes(s.Instance) {
 		return false
 	}
-	x := cmp.Or(d.Asked, s.value(d))
-	for _, value := range []float64{2 * x, x / 2, 1} { // the first may be more than the probe takes
-		if other, err := s.at(d, value); err == nil {
+	x := cmp.Or(d.Asked, valueOf(s, d))
+	for _, value := range []float64{2 * x, x / 2, 1} { // the first may exceed the probe's range
+		if other, err := withValue(s, d, value); err == nil {
 			return other.Asked != s.Asked
 		}
 	}
 	return false
 }
 
-// value is what the step has of a dimension.
-func (s *plannedStep) value(d results.Dimension) float64 {
+// valueOf returns the value of d that s runs with.
+func valueOf(s *runner.Step, d results.Dimension) float64 {
 	if d.Parameter == storedParameter {
-		return s.stores()
+		return storedBytes(s)
 	}
 	x, _ := strconv.ParseFloat(s.Parameters[d.Parameter], 64)
 	return x
 }
 
-// at is the step with a value of a dimension, and all else as it is.
-func (s *plannedStep) at(d results.Dimension, value float64) (*plannedStep, error) {
+// withValue returns a new variant of s with d set to value.
+func withValue(s *runner.Step, d results.Dimension, value float64) (*runner.Step, error) {
 	text := d.Text(value)
 	parameter := text
 	if d.Parameter == storedParameter {
-		parameter = s.eachStores(value)
+		parameter = measure.Size(value / streamsOf(s)).String()
 	}
-	other, err := s.with(s.variantAt(d, value), d.Parameter, parameter)
-	if err == nil && d.Unit == measure.Count && other.value(d) != value {
+	other, err := withParameter(s, variantAt(s, d, value), d.Parameter, parameter)
+	if err == nil && d.Unit == measure.Count && valueOf(other, d) != value {
 		return nil, fmt.Errorf("%s does not run with %s %s, but with %s", s.Title(), text, d.Name, other.Parameters[d.Parameter])
 	}
 	return other, err
 }
 
-// variantAt names the step with a value of a dimension, in the place of another value of it.
-func (s *plannedStep) variantAt(d results.Dimension, value float64) string {
+// variantAt returns the variant name of s with d set to value.
+func variantAt(s *runner.Step, d results.Dimension, value float64) string {
 	words := slices.DeleteFunc(strings.Fields(s.Variant), func(word string) bool { return strings.HasPrefix(word, d.Name+"=") })
 	return strings.Join(append(words, d.Name+"="+d.Text(value)), " ")
-}
-
-// with is the step with another value of a parameter, and all else as it is.
-func (s *plannedStep) with(variant, parameter, value string) (*plannedStep, error) {
-	other := s.unmeasured(variant)
-	other.Parameters[parameter], other.Labels[parameter] = value, value
-	var err error
-	if other.probe, err = probes.With(s.Probe, other.Parameters); err != nil {
-		return nil, err
-	}
-	probes.Adjust(other.probe)
-	other.retell()
-	other.Writers, _ = strconv.Atoi(other.Parameters[publishersParameter]) // 0 where it has none
-	return other, nil
-}
-
-// again is the same step, to be measured anew.
-func (s *plannedStep) again() *plannedStep { return s.unmeasured(s.and("again")) }
-
-// and is the step's variant with something more to tell it by.
-func (s *plannedStep) and(word string) string { return strings.TrimSpace(s.Variant + " " + word) }
-
-// unmeasured is a variant of the step that had no round yet.
-func (s *plannedStep) unmeasured(variant string) *plannedStep {
-	other := &plannedStep{Step: s.Step, probe: s.probe}
-	other.Parameters, other.Labels = maps.Clone(s.Parameters), maps.Clone(s.Labels)
-	other.Variant = variant
-	other.Measurements, other.Peak, other.Extended = nil, 0, false
-	return other
 }

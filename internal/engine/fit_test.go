@@ -5,36 +5,34 @@ import (
 	"testing"
 	"time"
 
-	"storebench/profiles"
-	"storebench/results"
+	"storebench/internal/engine/runner"
 )
 
-// TestFit: a step that was told to fit asks for no more than the volume has, and what is
-// told of it and needed for it says the same.
+// A check shrinks an adaptive step to the usable space, and describes it accordingly. A benchmark does not.
 func TestFit(t *testing.T) {
-	profile, err := profiles.Load("incident-catchup")
-	must(t, err)
-	req := Request{Options: Options{Profile: profile, Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}}
-	plan, full, err := req.prepare()
-	must(t, err)
-	e := newEngine(req, plan, full)
-	const free = 1 << 30
-	e.main().Facts.AvailableBytes = free
-	asked, step := e.main().need.Bytes, plan.steps[0]
-	e.fit()
-	if need := e.main().need.Bytes; asked <= free || need > free || need != plan.need.Bytes || need != step.probe.Info().Need.Bytes {
-		t.Errorf("it needed %d bytes and needs %d, the plan %d; %d are free", asked, need, plan.need.Bytes, free)
-	}
-	size := step.Parameters["stream-size"]
-	if size == "9GB" || step.Labels["stream-size"] != size {
-		t.Errorf("the step says %s, its label %s", size, step.Labels["stream-size"])
-	}
-	if len(e.run.Notes) != 1 || !strings.Contains(e.run.Notes[0], "not the 8.4 GiB that were asked for") {
-		t.Errorf("notes %q", e.run.Notes)
-	}
-	e.plan.bench, step.Parameters["stream-size"] = &results.Bench{}, "as it was"
-	e.fit()
-	if step.Parameters["stream-size"] != "as it was" {
-		t.Error("the cell of a benchmark was changed")
+	const usable = 1 << 30
+	for _, mode := range []Mode{Check{}, &Bench{Probes: []string{"catchup"}, Set: vary("stream-size=9GB"), Rounds: 1}} {
+		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: loaded(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}})
+		must(t, err)
+		before := r.Space().Needed
+		if check, ok := driver.(*checkDriver); ok {
+			check.fit(r, runner.Space{Usable: usable, Needed: before})
+		} else {
+			driver.Prepare(r) // on a volume without free space
+			if after := r.Space().Needed; after != before {
+				t.Errorf("a benchmark needed %d bytes and now needs %d", before, after)
+			}
+			continue
+		}
+		if after := r.Space().Needed; before <= usable || after > usable {
+			t.Errorf("it needed %d bytes and now needs %d; %d are usable", before, after, usable)
+		}
+		step := r.Steps[0]
+		if size := step.Parameters["stream-size"]; size == "9GB" || step.Labels["stream-size"] != size {
+			t.Errorf("parameter %s, label %s", size, step.Labels["stream-size"])
+		}
+		if notes := r.Result().Notes; len(notes) != 1 || !strings.Contains(notes[0], "not the 8.4 GiB that were asked for") {
+			t.Errorf("notes %q", notes)
+		}
 	}
 }

@@ -1,31 +1,34 @@
 package engine
 
 import (
-	"fmt"
-	"os"
+	"context"
 	"testing"
 
-	processes "storebench/internal/worker"
+	"storebench/internal/engine/runner"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
 )
-
-// runTests runs the package's tests. The end-to-end build wraps it.
-var runTests = (*testing.M).Run
-
-// TestMain lets the test binary serve as its own worker process.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == processes.Command {
-		if err := processes.Serve(Serve, os.Stdin, os.Stdout); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
-	os.Exit(runTests(m))
-}
 
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// fakeProbe only describes itself.
+type fakeProbe struct{ info probes.Info }
+
+func (p *fakeProbe) Info() probes.Info { return p.info }
+
+func (p *fakeProbe) Run(context.Context, *probes.Env) ([]measure.Measurement, error) { return nil, nil }
+
+// raftStep returns a cluster step. With place "all" it has no servers outside the volume.
+func raftStep(name, place string) *runner.Step {
+	probe := &fakeProbe{}
+	if place != "all" {
+		probe.info.Peers = probes.Need{Bytes: 1 << 20, Files: 10}
+	}
+	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}}, Instance: probe}
 }

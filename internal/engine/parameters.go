@@ -4,93 +4,95 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/internal/nats/natsfs"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 )
 
-// slotsParameter is the one parameter whose values may be server versions.
-const slotsParameter = "io-semaphore"
+// semaphoreParameter is the size of the I/O semaphore. Its values may also be server versions.
+const semaphoreParameter = "io-semaphore"
 
-// statesParameter is that of probes in which consumers write their states.
+// statesParameter is the rate of consumer state writes.
 const statesParameter = "updates-per-second"
 
-// checkOverrides refuses an override for a probe that the profile does not use
-// or a parameter that no probe of it has.
+// checkOverrides rejects an override for a probe that the profile does not use, or for a
+// parameter that none of its probes has.
 func (p *plan) checkOverrides(o Options) error {
 	for _, ov := range o.Set {
-		reached := false
-		for _, s := range p.asked {
+		matched := false
+		for _, s := range p.specs {
 			if ov.Probe != "" && ov.Probe != s.Probe {
 				continue
 			}
 			if s.has(ov.Parameter) {
-				reached = true
+				matched = true
 			} else if ov.Probe != "" {
-				return usage(probes.Set(s.probe, ov.Parameter, ov.Value))
+				return cmderr.AsUsage(probes.Set(s.probe, ov.Parameter, ov.Value))
 			}
 		}
-		if !reached {
-			return usagef("profile %s has no step of %s with parameter %q (storebench probes show PROBE names them)", o.Profile.Name, ov.probeWords(), ov.Parameter)
+		if !matched {
+			return cmderr.Usagef("profile %s has no step of %s with parameter %q (storebench probes show PROBE names them)", o.Profile.Name, ov.probeText(), ov.Parameter)
 		}
 	}
 	return nil
 }
 
-// has says whether the step's probe has a parameter.
-func (s askedStep) has(parameter string) bool {
+// has reports whether the step's probe has a parameter.
+func (s stepSpec) has(parameter string) bool {
 	_, has := probes.Value(s.probe, parameter)
 	return has
 }
 
-func (o Override) probeWords() string {
+func (o Override) probeText() string {
 	if o.Probe == "" {
 		return "any probe"
 	}
 	return fmt.Sprintf("probe %q", o.Probe)
 }
 
-// overrulesSlots says whether other slots were asked for than the servers of a Raft
-// group have.
-func (p *plan) overrulesSlots(o Options) bool {
-	if o.Server.Slots == 0 {
+// ignoresSemaphores reports whether the cluster's server has a fixed semaphore size other than those requested.
+func (p *plan) ignoresSemaphores(o Options) bool {
+	if o.Server.FixedSemaphore == 0 {
 		return false
 	}
-	asked := slices.Clone(o.Slots)
+	requested := slices.Clone(o.Semaphores)
 	for _, ov := range o.Set {
-		if ov.Parameter == slotsParameter {
-			asked = append(asked, ov.Value)
+		if ov.Parameter == semaphoreParameter {
+			requested = append(requested, ov.Value)
 		}
 	}
-	for _, s := range p.asked {
-		if value, has := s.Set[slotsParameter]; has && s.probe.Info().Raft {
-			asked = append(asked, value)
+	for _, s := range p.specs {
+		if value, has := s.Set[semaphoreParameter]; has && s.probe.Info().Raft {
+			requested = append(requested, value)
 		}
 	}
-	own := strconv.Itoa(o.Server.Slots)
-	return slices.ContainsFunc(asked, func(value string) bool { return value != own })
+	own := strconv.Itoa(o.Server.FixedSemaphore)
+	return slices.ContainsFunc(requested, func(value string) bool { return value != own })
 }
 
-// expand makes a planned step for each combination of the values that a
-// step's parameters have.
-func expand(o Options, s askedStep, scale float64) ([]*plannedStep, error) {
+// expand returns a step for each combination of the spec's parameter values.
+func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
 	set, named, err := s.parameters(o)
 	if err != nil {
 		return nil, err
 	}
-	var variants []*plannedStep
+	var variants []*runner.Step
 	for _, values := range (profiles.Step{Set: set}).Variants() {
 		variant, err := newStep(o, s, scale, values, named)
 		if err != nil {
-			return nil, usage(err)
+			return nil, cmderr.AsUsage(err)
 		}
-		if slices.ContainsFunc(variants, func(other *plannedStep) bool { return maps.Equal(other.Parameters, variant.Parameters) }) {
-			continue // the same value in two spellings
+		if slices.ContainsFunc(variants, func(other *runner.Step) bool { return maps.Equal(other.Parameters, variant.Parameters) }) {
+			continue // two spellings of one value
 		}
 		variants = append(variants, variant)
 	}
@@ -98,23 +100,22 @@ func expand(o Options, s askedStep, scale float64) ([]*plannedStep, error) {
 	return variants, nil
 }
 
-// needless says whether the workload does next to nothing of what a step measures. What --set makes of the step
-// changes nothing of that, but it runs where that gives it something to do.
-func (s askedStep) needless(o Options, variants []*plannedStep) bool {
-	needed := func(s *plannedStep) bool { return !s.probe.Info().Needless }
+// notApplicable reports whether the workload hardly uses the operation that a step measures.
+// Overrides can make a step applicable, but not the reverse.
+func (s stepSpec) notApplicable(o Options, variants []*runner.Step) bool {
+	needed := func(s *runner.Step) bool { return !s.Info().Needless }
 	if slices.ContainsFunc(variants, needed) {
 		return false
 	}
 	o.Set = nil
-	asked, err := expand(o, s, 1)
-	return err == nil && !slices.ContainsFunc(asked, needed)
+	requested, err := expand(o, s, 1)
+	return err == nil && !slices.ContainsFunc(requested, needed)
 }
 
-// nameVariants tells the variants of a step apart by the parameters in which
-// they differ.
-func nameVariants(variants []*plannedStep, names []string) {
+// nameVariants names the variants of a step by the parameters in which they differ.
+func nameVariants(variants []*runner.Step, names []string) {
 	for _, name := range names {
-		differs := slices.ContainsFunc(variants, func(s *plannedStep) bool { return s.Parameters[name] != variants[0].Parameters[name] })
+		differs := slices.ContainsFunc(variants, func(s *runner.Step) bool { return s.Parameters[name] != variants[0].Parameters[name] })
 		for _, s := range variants {
 			if differs {
 				s.Variant = strings.TrimSpace(s.Variant + " " + name + "=" + s.Parameters[name])
@@ -123,12 +124,11 @@ func nameVariants(variants []*plannedStep, names []string) {
 	}
 }
 
-// parameters gathers a step's parameters: the workload's, then the step's,
-// then what the user says, then what its server has in any case. named are those
-// that label its measurements: all but the workload's, which the whole run shares.
-func (s askedStep) parameters(o Options) (set map[string]string, named map[string]bool, err error) {
+// parameters merges, in increasing priority, the values of the workload, the step, the user and
+// the server. Those in named become labels; the workload's do not, since all steps share them.
+func (s stepSpec) parameters(o Options) (set map[string]string, named map[string]bool, err error) {
 	set, named = map[string]string{}, map[string]bool{}
-	for name, value := range workload(o.Profile.Workload, o.Judged) {
+	for name, value := range workloadParameters(o.Profile.Workload, o.ServerVersion) {
 		if s.has(name) && (name != publishersParameter || publishes(s.probe)) {
 			set[name] = value
 		}
@@ -137,37 +137,36 @@ func (s askedStep) parameters(o Options) (set map[string]string, named map[strin
 	for name, value := range s.Set {
 		assign(name, value)
 	}
-	if len(o.Slots) > 0 && s.has(slotsParameter) {
-		assign(slotsParameter, strings.Join(o.Slots, ","))
+	if len(o.Semaphores) > 0 && s.has(semaphoreParameter) {
+		assign(semaphoreParameter, strings.Join(o.Semaphores, ","))
 	}
 	for _, ov := range o.Set {
 		if (ov.Probe == "" || ov.Probe == s.Probe) && s.has(ov.Parameter) {
 			assign(ov.Parameter, ov.Value)
 		}
 	}
-	if o.BesideLiveData {
+	if o.AllowLive {
 		for name, value := range s.probe.Info().Gently {
 			assign(name, value)
 		}
 	}
-	if o.Server.Slots > 0 && s.probe.Info().Raft {
-		set[slotsParameter] = strconv.Itoa(o.Server.Slots)
+	if o.Server.FixedSemaphore > 0 && s.probe.Info().Raft {
+		set[semaphoreParameter] = strconv.Itoa(o.Server.FixedSemaphore)
 	}
-	if value, has := set[slotsParameter]; has {
-		if set[slotsParameter], err = resolveSlots(value, o.CPUs); err != nil {
+	if value, has := set[semaphoreParameter]; has {
+		if set[semaphoreParameter], err = resolveSemaphores(value, o.CPUs); err != nil {
 			return nil, nil, err
 		}
 	}
 	return set, named, nil
 }
 
-// manyPublishers are those of a workload whose messages share flushes, where it names no number: as many
-// as raft-propose has. Of fewer, few come at once.
-const manyPublishers = 64
+// groupCommitPublishers is the default for a workload whose messages share fsyncs, as in
+// raft-propose. With fewer, there is little to batch.
+const groupCommitPublishers = 64
 
-// workload names the parameters that all probes take from the profile's
-// workload, on a nats-server of a version.
-func workload(w profiles.Workload, version string) map[string]string {
+// workloadParameters returns the probe parameters for a workload on a version of nats-server.
+func workloadParameters(w profiles.Workload, version string) map[string]string {
 	set := map[string]string{
 		"rate":         strconv.FormatFloat(w.Rate, 'f', -1, 64),
 		"message-size": w.MessageSize.String(),
@@ -182,10 +181,10 @@ func workload(w profiles.Workload, version string) map[string]string {
 	}
 	set[statesParameter] = strconv.FormatFloat(max(0.01, w.StateWrites()), 'g', 3, 64)
 	if w.Slots > 0 {
-		set[slotsParameter] = strconv.Itoa(w.Slots)
+		set[semaphoreParameter] = strconv.Itoa(w.Slots)
 	}
 	if w.Sync == "always" && w.Replicated() && (version == "" || natsfs.SharesFlushes(version)) {
-		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, manyPublishers)
+		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
 	}
 	if w.Publishers > 0 {
 		set[publishersParameter] = strconv.Itoa(w.Publishers)
@@ -193,21 +192,24 @@ func workload(w profiles.Workload, version string) map[string]string {
 	return set
 }
 
-// resolveSlots turns versions of nats-server in a list of slots into numbers.
-func resolveSlots(list string, cpus int) (string, error) {
+// resolveSemaphores replaces the nats-server versions in a list of semaphore sizes with their defaults.
+func resolveSemaphores(list string, cpus int) (string, error) {
 	var values []string
 	for value := range strings.SplitSeq(list, ",") {
-		slots, _, err := probes.SlotsOf(strings.TrimSpace(value), cpus)
+		size, _, err := probes.SlotsOf(strings.TrimSpace(value), cpus)
 		if err != nil {
-			return "", usage(err)
+			return "", cmderr.AsUsage(err)
 		}
-		values = append(values, strconv.Itoa(slots))
+		values = append(values, strconv.Itoa(size))
 	}
 	return strings.Join(values, ","), nil
 }
 
-// newStep sets the values on a probe of its own, which checks them.
-func newStep(o Options, s askedStep, scale float64, values map[string]string, named map[string]bool) (*plannedStep, error) {
+// canaryRound is the length of a round of the canary alone. None is planned; an undecided canary gets them.
+const canaryRound = time.Second
+
+// newStep returns a step with a new probe, which validates the values.
+func newStep(o Options, s stepSpec, scale float64, values map[string]string, named map[string]bool) (*runner.Step, error) {
 	probe, err := probes.With(s.Probe, values)
 	if err != nil {
 		return nil, err
@@ -220,27 +222,28 @@ func newStep(o Options, s askedStep, scale float64, values map[string]string, na
 			labels[parameter.Name] = parameter.Value
 		}
 	}
-	slots, _ := strconv.Atoi(parameters[slotsParameter]) // 0 where it has none
+	semaphore, _ := strconv.Atoi(parameters[semaphoreParameter]) // 0 if it has none
 	writers, _ := strconv.Atoi(parameters[publishersParameter])
 	info := probe.Info()
 	duration := scaled(s.Duration, scale)
+	rounds := max(1, int(math.Round(float64(s.RoundsOf(o.Profile))*roundsFactor(o))))
 	if s.Beside {
-		duration = canaryAlone
+		duration, rounds = canaryRound, 0
 	}
-	return &plannedStep{probe: probe, Step: results.Step{
+	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
-		Topic: info.Topic, Asked: probes.Asked(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Slots: slots,
+		Topic: info.Topic, Asked: probes.Asked(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Slots: semaphore,
 		Writers: writers, Shared: parameters["flushes"] == "shared", Busy: info.Busy,
-		Informative: s.Informative, Beside: s.Beside, Note: slotsNote(s.Step, o.CPUs),
-		Rounds: roundsOf(o, s.Step), Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
+		Informative: s.Informative, Beside: s.Beside, Note: semaphoreNote(s.Step, o.CPUs),
+		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil
 }
 
-// slotsNote says whose slots a step has that names a server's version.
-func slotsNote(s profiles.Step, cpus int) string {
-	_, note, err := probes.SlotsOf(s.Set[slotsParameter], cpus)
+// semaphoreNote explains the semaphore size of a step that gives it as a server version.
+func semaphoreNote(s profiles.Step, cpus int) string {
+	_, note, err := probes.SlotsOf(s.Set[semaphoreParameter], cpus)
 	if err != nil {
-		return "" // it names none
+		return "" // it is not a version
 	}
 	return note
 }

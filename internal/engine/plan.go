@@ -5,48 +5,26 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
-	"storebench/results"
 )
 
-// plan is what a run will do.
+// plan is a profile expanded into the steps of a run.
 type plan struct {
-	asked    []askedStep // all steps of the profile
-	steps    []*plannedStep
-	skipped  []string       // names of the profile's steps that the user left out
-	needless []string       // and of those that the workload does next to nothing of
-	need     probes.Need    // of all rounds on the volume
-	target   probes.Need    // of all rounds on each further target
-	peer     probes.Need    // of the largest round, of a server elsewhere than on the volume
-	bench    *results.Bench // nil where none was asked for
-	search   *results.Plan  // the same
-	notes    []string       // caveats of the plan
-	// incidents are those of steps that an earlier run measured.
-	incidents []results.Incident
+	specs         []stepSpec // all steps of the profile
+	steps         []*runner.Step
+	skipped       []string // names of the steps that the user left out
+	notApplicable []string // names of the steps whose operation the workload hardly uses
+	notes         []string // caveats
 }
 
-// checks says whether the profile's own steps are run, and no benchmark or search.
-func (p *plan) checks() bool { return p.bench == nil && p.search == nil }
-
-// askedStep is a step of the profile with its probe, which is looked up once for the plan.
-type askedStep struct {
+// stepSpec is a step as the profile defines it.
+type stepSpec struct {
 	profiles.Step
 	probe probes.Probe // with its defaults
-}
-
-// plannedStep is one variant of a step with all its parameters in force.
-type plannedStep struct {
-	results.Step
-	probe   probes.Probe
-	done    int           // rounds so far
-	first   time.Time     // when the first of them began
-	longest time.Duration // of its rounds so far, with their preparation
-	left    string        // the directory of the last round, where it was cut
-	suspect bool          // its rounds so far break a limit, and are too few to be sure
-	stopped bool          // no further round: it was cut, met an error, or has no time left
 }
 
 // newPlan expands a profile's steps into variants and checks every name and
@@ -56,31 +34,31 @@ func newPlan(o Options) (*plan, error) {
 	for _, step := range o.Profile.Steps {
 		probe, err := probes.New(step.Probe)
 		if err != nil {
-			return nil, usagef("step %s: %w", step.Name, err)
+			return nil, cmderr.Usagef("step %s: %w", step.Name, err)
 		}
 		if _, can := probe.(*probes.Canary); step.Beside && !can {
-			return nil, usagef("step %s: only the probe canary runs beside the rounds of others", step.Name)
+			return nil, cmderr.Usagef("step %s: only the probe canary runs beside the rounds of others", step.Name)
 		}
-		p.asked = append(p.asked, askedStep{step, probe})
+		p.specs = append(p.specs, stepSpec{step, probe})
 	}
-	scale := p.scale(o)
-	for _, step := range p.asked {
-		if !chosen(o, step.Step) {
+	scale := p.durationFactor(o)
+	for _, step := range p.specs {
+		if !selected(o, step.Step) {
 			p.skipped = append(p.skipped, step.Name)
 			continue
 		}
-		if step.Informative && step.Set[slotsParameter] != "" && len(o.Slots) > 0 {
-			continue // it stands in for slots that are now known
+		if step.Informative && step.Set[semaphoreParameter] != "" && len(o.Semaphores) > 0 {
+			continue // it covers a semaphore size that is now known
 		}
 		variants, err := expand(o, step, scale)
 		if err != nil {
 			return nil, fmt.Errorf("step %s: %w", step.Name, err)
 		}
 		if step.Beside && len(variants) > 1 {
-			return nil, usagef("step %s runs beside others, once: give each of its parameters one value", step.Name)
+			return nil, cmderr.Usagef("step %s runs beside others, once: give each of its parameters one value", step.Name)
 		}
-		if step.needless(o, variants) {
-			p.needless = append(p.needless, step.Name)
+		if step.notApplicable(o, variants) {
+			p.notApplicable = append(p.notApplicable, step.Name)
 			continue
 		}
 		variants = p.runnable(o, step.Name, variants)
@@ -95,14 +73,14 @@ func newPlan(o Options) (*plan, error) {
 	return p, nil
 }
 
-// runnable leaves out the variants of a step that cannot run as things are.
-func (p *plan) runnable(o Options, step string, variants []*plannedStep) []*plannedStep {
-	if o.BesideLiveData {
-		variants = slices.DeleteFunc(variants, func(s *plannedStep) bool { return !s.probe.Info().Gentle })
+// runnable drops the variants of a step that cannot run with these options, and notes why.
+func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runner.Step {
+	if o.AllowLive {
+		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().Gentle })
 	}
 	why := ""
-	variants = slices.DeleteFunc(variants, func(s *plannedStep) bool {
-		info := s.probe.Info()
+	variants = slices.DeleteFunc(variants, func(s *runner.Step) bool {
+		info := s.Info()
 		switch {
 		case info.Unfit != "":
 			why = info.Unfit
@@ -119,21 +97,21 @@ func (p *plan) runnable(o Options, step string, variants []*plannedStep) []*plan
 	return variants
 }
 
-// inPart says that some variants of a step are left.
-func inPart(left []*plannedStep) string {
+// inPart qualifies that note if some variants remain.
+func inPart(left []*runner.Step) string {
 	if len(left) == 0 {
 		return ""
 	}
 	return " in part"
 }
 
-// slots are the values of max_concurrent_io that the run is judged at. Those that
-// a server of a Raft group has whatever was asked for are not among them.
-func (p *plan) slots(o Options) []int {
+// semaphores returns the I/O semaphore sizes that the verdict is for. It omits the fixed size of
+// the cluster's server unless the user chose that too.
+func (p *plan) semaphores(o Options) []int {
 	var all []int
 	for _, s := range p.steps {
-		value := s.Parameters[slotsParameter]
-		if o.Server.Slots > 0 && s.Raft && !slices.Contains(o.Slots, value) {
+		value := s.Parameters[semaphoreParameter]
+		if o.Server.FixedSemaphore > 0 && s.Raft && !slices.Contains(o.Semaphores, value) {
 			continue
 		}
 		n, err := strconv.Atoi(value)
@@ -145,8 +123,7 @@ func (p *plan) slots(o Options) []int {
 	return all
 }
 
-// check refuses a plan with nothing to do, and overrides and globs that reach
-// no step: they are typos.
+// check rejects an empty plan, and overrides and globs that match no step, since those are typos.
 func (p *plan) check(o Options) error {
 	if err := checkGlobs(o); err != nil {
 		return err
@@ -154,40 +131,68 @@ func (p *plan) check(o Options) error {
 	if err := p.checkOverrides(o); err != nil {
 		return err
 	}
-	if canary := p.watching(); canary != nil && len(p.steps) == 1 {
-		return usagef("step %s runs beside the rounds of others: choose one of those as well", canary.Name)
+	if canary := runner.CanaryOf(p.steps); canary != nil && len(p.steps) == 1 {
+		return cmderr.Usagef("step %s runs beside the rounds of others: choose one of those as well", canary.Name)
 	}
-	if len(p.steps) == 0 && len(p.needless) > 0 {
-		return usagef("no step is left to run: the workload does next to nothing of what %s measures", strings.Join(p.needless, ", "))
+	if len(p.steps) == 0 && len(p.notApplicable) > 0 {
+		return cmderr.Usagef("no step is left to run: the workload does next to nothing of what %s measures", strings.Join(p.notApplicable, ", "))
 	}
 	if len(p.steps) == 0 {
-		return usagef("%s", strings.Join(append([]string{"no step is left to run"}, p.notes...), "; "))
+		return cmderr.Usagef("%s", strings.Join(append([]string{"no step is left to run"}, p.notes...), "; "))
 	}
-	p.addNeeds(o)
-	p.tellUnused(o)
+	p.noteUnused(o)
 	return p.checkTargets(o)
 }
 
-// tellUnused notes what was said of servers that the plan does not have.
-func (p *plan) tellUnused(o Options) {
-	if o.MemoryDir != "" && p.inMemory(o) == 0 {
+// noteUnused notes the cluster options that have no effect.
+func (p *plan) noteUnused(o Options) {
+	if o.MemoryDir != "" && runner.ServersInMemory(p.steps, len(o.Targets)) == 0 {
 		p.notes = append(p.notes, "--memory-dir is not used: no chosen step has a server without a volume")
 	}
-	if o.Server.Program != "" && !p.raft() {
+	if o.Server.Program != "" && !runner.UsesCluster(p.steps) {
 		p.notes = append(p.notes, "--nats-server is not used: no chosen step has a Raft group")
 		return
 	}
-	if p.overrulesSlots(o) {
-		p.notes = append(p.notes, fmt.Sprintf("nats-server %s does not take max_concurrent_io: the steps with a Raft group run once, with its own default of %d slots", o.Server.Version, o.Server.Slots))
+	if p.ignoresSemaphores(o) {
+		p.notes = append(p.notes, fmt.Sprintf("nats-server %s does not take max_concurrent_io: the steps with a Raft group run once, with its own default of %d slots", o.Server.Version, o.Server.FixedSemaphore))
 	}
 }
 
-// Validate checks every probe, parameter and limit of a profile.
+// checkTargets rejects extra targets that no server would use.
+func (p *plan) checkTargets(o Options) error {
+	switch {
+	case len(o.Targets) == 0:
+		return nil
+	case len(o.Targets) >= runner.ClusterSize:
+		return cmderr.Usagef("%d directories to measure: a Raft group has %d servers, each on one of them, so give no more", len(o.Targets)+1, runner.ClusterSize)
+	case !runner.UsesCluster(p.steps):
+		return cmderr.Usagef("--target is a volume for another server of a Raft group, and no chosen step runs one: leave it out, or choose such a step")
+	}
+	for _, s := range p.steps {
+		if s.Raft && !s.HasPeers() {
+			return cmderr.Usagef("step %s puts all %d servers on the first volume (place=all), and leaves none for --target: leave one of the two out", s.Title(), runner.ClusterSize)
+		}
+	}
+	return nil
+}
+
+// peerSteps returns the names of the steps with servers outside the primary volume.
+func (p *plan) peerSteps() []string {
+	var names []string
+	for _, s := range p.steps {
+		if s.HasPeers() && !slices.Contains(names, s.Name) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// Validate checks every probe, parameter and threshold of a profile.
 func Validate(p *profiles.Profile) error {
-	if _, err := CheckLimits(p.Limits); err != nil {
+	if _, err := checkThresholds(p.Limits); err != nil {
 		return err
 	}
-	if _, err := CheckFigures(p.Figures); err != nil {
+	if _, err := checkFigures(p.Figures); err != nil {
 		return err
 	}
 	_, err := newPlan(Options{Profile: p, CPUs: 1})

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -10,8 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
+	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -53,9 +55,9 @@ func titles(p *plan) []string {
 	return all
 }
 
-func (p *plan) step(t *testing.T, title string) *plannedStep {
+func (p *plan) step(t *testing.T, title string) *runner.Step {
 	t.Helper()
-	i := slices.IndexFunc(p.steps, func(s *plannedStep) bool { return s.Title() == title })
+	i := slices.IndexFunc(p.steps, func(s *runner.Step) bool { return s.Title() == title })
 	if i < 0 {
 		t.Fatalf("no step %q in %q", title, titles(p))
 	}
@@ -78,13 +80,13 @@ func TestPlanChooses(t *testing.T) {
 		{"two globs", Options{Only: []string{"fsync*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip", Options{Skip: []string{"storm*"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip of only", Options{Only: []string{"storm*"}, Skip: []string{"*-older"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
-		{"known slots need no stand-in", Options{Slots: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
-		{"known slots, another workload", Options{Profile: queues, Slots: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
-		{"two slots", Options{Slots: []string{"6", "4096"}}, []string{
+		{"known slots need no stand-in", Options{Semaphores: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
+		{"known slots, another workload", Options{Profile: queues, Semaphores: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
+		{"two slots", Options{Semaphores: []string{"6", "4096"}}, []string{
 			"floor", "write io-semaphore=6", "write io-semaphore=4096", "storm io-semaphore=6", "storm io-semaphore=4096",
 		}, nil},
-		{"the same slots twice", Options{Slots: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
-		{"beside live data", Options{BesideLiveData: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
+		{"the same slots twice", Options{Semaphores: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
+		{"beside live data", Options{AllowLive: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -105,25 +107,25 @@ func TestPlanBeside(t *testing.T) {
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Beside: true})
 	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms"}}})
-	if s := p.step(t, "watch"); s.Rounds != 0 || p.canary(s) != nil || p.canary(nil)["every"] != "10ms" {
-		t.Errorf("%d rounds, beside itself %v, canary %v; want none, none, and every 10ms", s.Rounds, p.canary(s), p.canary(nil))
+	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["every"] != "10ms" {
+		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
 	}
 	if with := p.step(t, "floor").Duration; with != without {
 		t.Errorf("the others measure for %v, without a canary for %v", with, without)
 	}
-	if p := planned(t, Options{Profile: profile, Skip: []string{"canary"}}); p.canary(nil) != nil {
+	if p := planned(t, Options{Profile: profile, Skip: []string{"canary"}}); runner.CanaryOf(p.steps) != nil {
 		t.Error("a canary that was left out runs")
 	}
-	if p := planned(t, Options{Profile: profile, BesideLiveData: true}); p.canary(nil) != nil {
+	if p := planned(t, Options{Profile: profile, AllowLive: true}); runner.CanaryOf(p.steps) != nil {
 		t.Error("a second canary runs beside live data")
 	}
 	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms,20ms"}}}} {
-		if o.Profile = profile; !errors.Is(refusal(o), ErrUsage) {
+		if o.Profile = profile; !cmderr.IsUsage(refusal(o)) {
 			t.Errorf("%+v: %v, want a usage error", o, refusal(o))
 		}
 	}
 	profile.Steps[0].Beside = true
-	if err := refusal(Options{Profile: profile}); !errors.Is(err, ErrUsage) {
+	if err := refusal(Options{Profile: profile}); !cmderr.IsUsage(err) {
 		t.Errorf("fsync beside others: %v, want a usage error", err)
 	}
 }
@@ -148,7 +150,7 @@ func TestPlanParameters(t *testing.T) {
 			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{"mode": "storm"}},
 		{"a server's version on 6 cores", "storm-older", Options{},
 			map[string]string{"io-semaphore": "6"}, map[string]string{"mode": "storm", "io-semaphore": "6"}},
-		{"slots that are known", "storm", Options{Slots: []string{"16"}},
+		{"slots that are known", "storm", Options{Semaphores: []string{"16"}},
 			map[string]string{"io-semaphore": "16"}, map[string]string{"mode": "storm", "io-semaphore": "16"}},
 		{"set for one probe", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}}},
 			map[string]string{"groups": "9"}, map[string]string{"mode": "storm", "groups": "9"}},
@@ -156,13 +158,13 @@ func TestPlanParameters(t *testing.T) {
 			map[string]string{"concurrency": "8"}, map[string]string{"mode": "open", "concurrency": "8"}},
 		{"set over the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
 			map[string]string{"mode": "closed"}, map[string]string{"mode": "closed"}},
-		{"set over the slots", "storm", Options{Slots: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
+		{"set over the slots", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
 			map[string]string{"io-semaphore": "8"}, map[string]string{"mode": "storm", "io-semaphore": "8"}},
 		{"the last one wins", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}, {"term-vote", "groups", "10"}}},
 			map[string]string{"groups": "10"}, map[string]string{"mode": "storm", "groups": "10"}},
 		{"in one form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
 			map[string]string{"message-size": "4KiB"}, map[string]string{"mode": "open", "message-size": "4KiB"}},
-		{"gently beside live data", "floor", Options{BesideLiveData: true},
+		{"gently beside live data", "floor", Options{AllowLive: true},
 			map[string]string{"writes-per-second": "100"}, map[string]string{"concurrency": "1", "writes-per-second": "100"}},
 	}
 	for _, test := range tests {
@@ -172,7 +174,7 @@ func TestPlanParameters(t *testing.T) {
 				if got := s.Parameters[name]; got != want {
 					t.Errorf("%s=%s, want %s", name, got, want)
 				}
-				if got, _ := probes.Value(s.probe, name); got != want {
+				if got, _ := probes.Value(s.Instance, name); got != want {
 					t.Errorf("the probe has %s=%s, want %s", name, got, want)
 				}
 			}
@@ -261,20 +263,6 @@ func TestPlanTimesWithoutRaft(t *testing.T) {
 	}
 }
 
-// TestPlanNeed: the room of a plan is enough for each of its steps.
-func TestPlanNeed(t *testing.T) {
-	p := planned(t, Options{})
-	for _, s := range p.steps {
-		if need := s.probe.Info().Need; need.Bytes > p.need.Bytes || need.Files > p.need.Files {
-			t.Errorf("%s needs %+v, the plan has %+v", s.Title(), need, p.need)
-		}
-	}
-	more := planned(t, Options{Set: []Override{{"block-write", "streams", "30"}}})
-	if more.need.Bytes <= p.need.Bytes {
-		t.Errorf("ten times the streams need %d bytes, before %d", more.need.Bytes, p.need.Bytes)
-	}
-}
-
 func TestBuiltinPlansFit(t *testing.T) {
 	most := map[string]int64{"raft": 2 << 30, "quick": 512 << 20}
 	for _, name := range profiles.Names() {
@@ -284,14 +272,15 @@ func TestBuiltinPlansFit(t *testing.T) {
 			profile.Workload.Sync = sync
 			profile.Resolve(false)
 			p := planned(t, Options{Profile: profile})
-			if limit, has := most[name]; has && sync == "default" && p.need.Bytes > limit {
-				t.Errorf("%s needs %d bytes, at most %d are promised", name, p.need.Bytes, limit)
+			need := runner.New(runner.Config{}, runner.Policy{}, p.steps, &results.Run{}).Space().Needed
+			if limit, has := most[name]; has && sync == "default" && need > limit {
+				t.Errorf("%s needs %d bytes, at most %d are promised", name, need, limit)
 			}
 			var took time.Duration
 			for _, s := range p.steps {
-				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + overhead)
+				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + runner.RoundOverhead)
 			}
-			if budget := time.Duration(profile.Budget) - closing; took > budget {
+			if budget := time.Duration(profile.Budget) - runner.CleanupTime; took > budget {
 				t.Errorf("%s with sync %s: its rounds take %v, the budget leaves %v", name, sync, took, budget)
 			}
 		}
@@ -311,7 +300,7 @@ func TestPlanRefuses(t *testing.T) {
 		{"a glob that reaches nothing", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
 		{"no glob", Options{Only: []string{"["}}, "syntax error in pattern"},
 		{"nothing left", Options{Skip: []string{"*"}}, "no step is left"},
-		{"nothing gentle left", Options{Only: []string{"storm"}, BesideLiveData: true}, "no step is left"},
+		{"nothing gentle left", Options{Only: []string{"storm"}, AllowLive: true}, "no step is left"},
 		{"a probe's typo", set("term-vot", "groups", "9"), `"term-vot"`},
 		{"a probe that the profile has not", set("block-sync", "dirty-for", "1s"), `"block-sync"`},
 		{"a parameter's typo", set("term-vote", "group", "9"), "it has: mode, groups"},
@@ -320,8 +309,8 @@ func TestPlanRefuses(t *testing.T) {
 		{"too few", set("", "concurrency", "0"), "at least 1"},
 		{"one bad value of a list", set("", "concurrency", "4,0"), "at least 1"},
 		{"no value in a list", set("", "concurrency", "4,"), "not a whole number"},
-		{"too few slots", Options{Slots: []string{"3"}}, "at least 4"},
-		{"too many slots", Options{Slots: []string{"9000"}}, "at most 8192"},
+		{"too few slots", Options{Semaphores: []string{"3"}}, "at least 4"},
+		{"too many slots", Options{Semaphores: []string{"9000"}}, "at most 8192"},
 		{"no such server", set("term-vote", "io-semaphore", "2.13.1"), "2.13"},
 		{"a negative size", set("block-write", "message-size", "-1KiB"), "negative"},
 		{"a bad choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
@@ -330,8 +319,8 @@ func TestPlanRefuses(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			test.options.Profile, test.options.CPUs = testProfile(), 2
 			_, err := newPlan(test.options)
-			if !errors.Is(err, ErrUsage) {
-				t.Fatalf("error %v, want ErrUsage", err)
+			if !cmderr.IsUsage(err) {
+				t.Fatalf("error %v, want a usage error", err)
 			}
 			if !strings.Contains(err.Error(), test.says) {
 				t.Errorf("error %q, want %q in it", err, test.says)
@@ -345,14 +334,14 @@ func TestPlanTargets(t *testing.T) {
 	tests := []struct {
 		name    string
 		targets []string
-		steps   []*plannedStep
+		steps   []*runner.Step
 		says    string // empty where it is taken
 	}{
 		{"none", nil, nil, ""},
-		{"two", []string{"b", "c"}, []*plannedStep{raftStep("raft", "leader", smallPeer)}, ""},
-		{"three", []string{"b", "c", "d"}, []*plannedStep{raftStep("raft", "leader", smallPeer)}, "4 directories to measure"},
+		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
+		{"three", []string{"b", "c", "d"}, []*runner.Step{raftStep("raft", "leader")}, "4 directories to measure"},
 		{"no Raft group", []string{"b"}, nil, "no chosen step runs one"},
-		{"all servers on the volume", []string{"b"}, []*plannedStep{raftStep("raft", "leader", smallPeer), raftStep("raft", placeAll, smallPeer)}, "place=all"},
+		{"all servers on the volume", []string{"b"}, []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "all")}, "place=all"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -362,8 +351,8 @@ func TestPlanTargets(t *testing.T) {
 			if test.says == "" && err == nil {
 				return
 			}
-			if test.says == "" || !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("error %v, want ErrUsage and %q in it", err, test.says)
+			if test.says == "" || !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.says) {
+				t.Errorf("error %v, want a usage error and %q in it", err, test.says)
 			}
 		})
 	}
@@ -374,20 +363,20 @@ func TestPlanUnused(t *testing.T) {
 	given := Options{MemoryDir: "/mem", Server: Server{Program: "/bin/server", Version: "2.12.4"}}
 	tests := []struct {
 		name  string
-		step  *plannedStep
+		step  *runner.Step
 		notes int
 	}{
 		{"no Raft group", planned(t, Options{}).steps[0], 2},
-		{"all servers on the volume", raftStep("raft", placeAll, smallPeer), 1},
-		{"all is used", raftStep("raft", "leader", smallPeer), 0},
+		{"all servers on the volume", raftStep("raft", "all"), 1},
+		{"all is used", raftStep("raft", "leader"), 0},
 	}
 	for _, test := range tests {
-		p := &plan{steps: []*plannedStep{test.step}}
-		if p.tellUnused(given); len(p.notes) != test.notes {
+		p := &plan{steps: []*runner.Step{test.step}}
+		if p.noteUnused(given); len(p.notes) != test.notes {
 			t.Errorf("%s: notes %q, want %d", test.name, p.notes, test.notes)
 		}
 		p.notes = nil
-		if p.tellUnused(Options{}); len(p.notes) > 0 {
+		if p.noteUnused(Options{}); len(p.notes) > 0 {
 			t.Errorf("%s: notes %q of nothing", test.name, p.notes)
 		}
 	}
@@ -399,7 +388,7 @@ func TestPlanOwnSlots(t *testing.T) {
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
 	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
-	older := Server{Program: "/bin/server", Version: "2.12.4", Slots: 6}
+	older := Server{Program: "/bin/server", Version: "2.12.4", FixedSemaphore: 6}
 	asked := []string{"4", "4096"}
 	tests := []struct {
 		name    string
@@ -409,12 +398,12 @@ func TestPlanOwnSlots(t *testing.T) {
 		judged  []int
 		notes   int
 	}{
-		{"it takes them", Options{Slots: asked, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
+		{"it takes them", Options{Semaphores: asked, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
 			append(slices.Clone(disk), "raft io-semaphore=4", "raft io-semaphore=4096"), "", []int{4, 4096}, 0},
-		{"it does not", Options{Slots: asked, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
-		{"its own were asked for", Options{Slots: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
+		{"it does not", Options{Semaphores: asked, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
+		{"its own were asked for", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
 		{"nothing was asked for", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
-		{"set for the probe", Options{Only: []string{"raft"}, Slots: []string{"6"}, Server: older, Set: []Override{{"raft-propose", slotsParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
+		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"raft-propose", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -423,11 +412,11 @@ func TestPlanOwnSlots(t *testing.T) {
 			if diff := cmp.Diff(test.steps, titles(p)); diff != "" {
 				t.Errorf("steps (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(test.judged, p.slots(test.options)); diff != "" {
+			if diff := cmp.Diff(test.judged, p.semaphores(test.options)); diff != "" {
 				t.Errorf("slots that are judged (-want +got):\n%s", diff)
 			}
-			if test.own != "" && p.step(t, "raft").Parameters[slotsParameter] != test.own {
-				t.Errorf("the step has %s slots, want %s", p.step(t, "raft").Parameters[slotsParameter], test.own)
+			if test.own != "" && p.step(t, "raft").Parameters[semaphoreParameter] != test.own {
+				t.Errorf("the step has %s slots, want %s", p.step(t, "raft").Parameters[semaphoreParameter], test.own)
 			}
 			if len(p.notes) != test.notes {
 				t.Errorf("notes %q, want %d", p.notes, test.notes)
@@ -438,10 +427,10 @@ func TestPlanOwnSlots(t *testing.T) {
 
 // TestPlanLinked: what needs the linked-in nats-server is left out beside another.
 func TestPlanLinked(t *testing.T) {
-	variants := func() []*plannedStep {
-		linked := raftStep("raft", "leader", smallPeer)
-		linked.probe.(*fakeProbe).info.Linked = true
-		return []*plannedStep{linked, raftStep("raft", "follower", smallPeer)}
+	variants := func() []*runner.Step {
+		linked := raftStep("raft", "leader")
+		linked.Instance.(*fakeProbe).info.Linked = true
+		return []*runner.Step{linked, raftStep("raft", "follower")}
 	}
 	p := &plan{}
 	if kept := p.runnable(Options{}, "raft", variants()); len(kept) != 2 || len(p.notes) != 0 {
@@ -455,7 +444,7 @@ func TestPlanLinked(t *testing.T) {
 		t.Errorf("notes %q", p.notes)
 	}
 	unfit := variants()
-	unfit[1].probe.(*fakeProbe).info.Unfit = "a follower has nothing to do"
+	unfit[1].Instance.(*fakeProbe).info.Unfit = "a follower has nothing to do"
 	if kept := p.runnable(Options{}, "raft", unfit); len(kept) != 1 || kept[0].Parameters["place"] != "leader" {
 		t.Errorf("%d variants kept", len(kept))
 	}
@@ -463,7 +452,7 @@ func TestPlanLinked(t *testing.T) {
 		t.Errorf("note %q", last)
 	}
 	foreign.Profile = testProfile()
-	if err := p.check(foreign); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), "--nats-server") {
-		t.Errorf("nothing left: %v, want ErrUsage and why", err)
+	if err := p.check(foreign); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--nats-server") {
+		t.Errorf("nothing left: %v, want a usage error and why", err)
 	}
 }

@@ -2,234 +2,232 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
-	"storebench/probes"
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// planSearch plans the steps that a plan begins with: those that the dimensions matter to, with
-// what the profile asks. Limits are those of the profile.
-func planSearch(o *Options, limits []profiles.Limit) (*plan, error) {
-	profile := *o.Profile
-	if profile.Steady {
-		return nil, usagef("profile %s has one load for hours, and a plan tries many: name another --profile", profile.Name)
-	}
-	profile.Budget, profile.Planned = profiles.Duration(o.Budget), 0 // rounds keep their length
-	o.Profile = &profile
-	p, err := newPlan(*o)
+// Search increases the workload, one dimension at a time, until a threshold fails. It needs a Budget.
+type Search struct {
+	Dimensions []string // empty selects all that a threshold depends on
+}
+
+func (m Search) newJob(req *Request) (*job, error) {
+	unbudgeted := req.Options
+	unbudgeted.Budget = 0 // a short search does not change the profile
+	profile, err := checkedProfile(unbudgeted)
 	if err != nil {
 		return nil, err
 	}
-	p.search = &results.Plan{}
-	wanted := map[string]bool{}
-	for _, name := range o.Search {
-		if _, err := dimensionOf(name, Dimensions()); err != nil {
-			return nil, err
-		}
-		wanted[name] = true
+	profile.Figures = nil
+	p, search, err := m.plan(req.Options, profile.Limits)
+	if err != nil {
+		return nil, err
 	}
-	var begun []*plannedStep
+	j := baseJob(req, profile, p)
+	j.driver, j.result.Plan, j.result.Slots.Judged = searchDriver{search}, search, p.semaphores(req.Options)
+	j.policy.ReuseSpace, j.policy.OpenEnded = true, true
+	j.policy.Similar = func(_, _ *runner.Step) bool { return true }
+	return j, nil
+}
+
+// plan returns the dimensions to search, and the steps that depend on them at the profile's workload.
+func (m Search) plan(o Options, thresholds []profiles.Limit) (*plan, *results.Plan, error) {
+	profile := *o.Profile
+	if profile.Steady {
+		return nil, nil, cmderr.Usagef("profile %s has one load for hours, and a plan tries many: name another --profile", profile.Name)
+	}
+	profile.Budget, profile.Planned = profiles.Duration(o.Budget), 0 // rounds keep their length
+	o.Profile = &profile
+	p, err := newPlan(o)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, name := range m.Dimensions {
+		if _, err := lookupDimension(name, Dimensions()); err != nil {
+			return nil, nil, err
+		}
+	}
+	search := &results.Plan{}
+	var initial []*runner.Step
 	for _, known := range dimensions {
-		if known.fixed {
+		named := slices.Contains(m.Dimensions, known.name)
+		if known.fixed || len(m.Dimensions) > 0 && !named {
 			continue
 		}
 		d := known.of(profile.Workload)
-		steps := p.about(d, limits)
-		if wanted[d.Name] && len(steps) == 0 {
-			return nil, untested(&profile, known)
-		}
-		if len(wanted) > 0 && !wanted[d.Name] || len(steps) == 0 {
-			continue
-		}
-		if d.Extrapolate {
-			for _, s := range o.eachCipher(steps) {
-				begun = p.begin(d, begun, s)
+		switch steps := affectedSteps(p.steps, d, thresholds); {
+		case len(steps) == 0 && named:
+			return nil, nil, untestedError(&profile, known)
+		case len(steps) == 0:
+		case d.Extrapolate:
+			for _, s := range o.withBothCiphers(steps) {
+				initial = addDimension(search, d, initial, s)
 			}
-			continue
+		default:
+			initial = addDimension(search, d, initial, steps...)
 		}
-		begun = p.begin(d, begun, steps...)
 	}
-	if len(begun) == 0 {
-		return nil, usagef("no limit at level fail of profile %s depends on its workload: name another --profile", profile.Name)
+	if len(initial) == 0 {
+		return nil, nil, cmderr.Usagef("no limit at level fail of profile %s depends on its workload: name another --profile", profile.Name)
 	}
 	for _, s := range p.steps {
-		if s.probe.Info().Capped {
+		if s.Info().Capped {
 			p.notes = append(p.notes, fmt.Sprintf("step %s is not tried here, and may break a limit with less than this plan finds: check runs it", s.Name))
 		}
 	}
-	p.steps = begun
-	p.need, p.target, p.peer = probes.Need{}, probes.Need{}, probes.Need{}
-	p.addNeeds(*o)
-	return p, nil
+	p.steps = initial
+	return p, search, nil
 }
 
-// begin adds a dimension to the plan with the steps that it begins with, and these steps to
-// those of the dimensions before it. What the profile says nothing of is asked of all steps
-// as it is of the one that has most.
-func (p *plan) begin(d results.Dimension, begun []*plannedStep, steps ...*plannedStep) []*plannedStep {
+// addDimension adds d to search with a starting point for each step, and returns initial with the
+// steps of those points. If the workload has no value for d, all start at the largest of theirs.
+func addDimension(search *results.Plan, d results.Dimension, initial []*runner.Step, steps ...*runner.Step) []*runner.Step {
 	d.Points = []results.Point{}
-	said, most := d.Asked > 0, 0.0
+	inWorkload, largest := d.Asked > 0, 0.0
 	for _, s := range steps {
-		most = max(most, s.value(d))
+		largest = max(largest, valueOf(s, d))
 	}
-	if !said || d.Extrapolate {
-		d.Asked = max(d.Asked, most)
+	if !inWorkload || d.Extrapolate {
+		d.Asked = max(d.Asked, largest)
 	}
 	for _, s := range steps {
 		value := d.Asked
 		if d.Extrapolate {
-			value, d.With = most, s.stored()
-		} else if more, err := s.at(d, value); err == nil && !said && s.value(d) != value {
-			s = more
+			value, d.With = largest, storeFormat(s)
+		} else if raised, err := withValue(s, d, value); err == nil && !inWorkload && valueOf(s, d) != value {
+			s = raised
 		}
-		if !slices.Contains(begun, s) {
-			begun = append(begun, s)
+		if !slices.Contains(initial, s) {
+			initial = append(initial, s)
 		}
 		d.Points = append(d.Points, results.Point{Value: value, Of: s.Title(), Step: s.Title()})
 	}
-	p.search.Dimensions = append(p.search.Dimensions, d)
-	return begun
+	search.Dimensions = append(search.Dimensions, d)
+	return initial
 }
 
-// search finds how far each dimension goes. Each gets an equal part of the time that is left,
-// so that what one does not need is the next one's.
-func (e *engine) search(ctx context.Context) {
-	e.plan.search.Reserve = e.main().reserve
-	all := e.plan.search.Dimensions
+// searchDriver adds a step for each value that it tries, and records it as a point in search.
+type searchDriver struct{ search *results.Plan }
+
+// Prepare changes no step: a value that does not fit is a result of the search.
+func (searchDriver) Prepare(*runner.Runner) {}
+
+// Finish adds nothing: Schedule keeps the result's Plan current.
+func (searchDriver) Finish(*results.Run) {}
+
+// Schedule gives each dimension an equal share of the time that remains when it starts.
+func (d searchDriver) Schedule(ctx context.Context, r *runner.Runner) {
+	d.search.Reserve = r.Space().Reserve
+	all := d.search.Dimensions
 	for i := range all {
-		left := time.Until(e.deadline) - closing
-		e.searchAlong(ctx, &all[i], time.Now().Add(left/time.Duration(len(all)-i)))
+		left := time.Until(r.Deadline) - runner.CleanupTime
+		searchDimension(ctx, r, &all[i], time.Now().Add(left/time.Duration(len(all)-i)))
 	}
 }
 
-// searchAlong makes a dimension larger until a step does not meet its limits. First the steps are
-// run with what the profile asks, which other dimensions may have done, until one does not meet
-// them; then each step is taken as far as the ones before it came.
-func (e *engine) searchAlong(ctx context.Context, d *results.Dimension, until time.Time) {
-	asked := slices.DeleteFunc(slices.Clone(d.Points), func(p results.Point) bool { return p.Step != p.Of })
-	carried := func(p results.Point) float64 { return evaluate.Search(e.end(), *d).Edge(p.Of).Sustained }
-	for _, p := range asked {
-		if e.tryPoint(ctx, d, p); carried(p) == 0 {
+// searchDimension first runs the starting points until one fails. It then raises the value for
+// each step in turn, at most to what the preceding steps sustained.
+func searchDimension(ctx context.Context, r *runner.Runner, d *results.Dimension, until time.Time) {
+	starts := slices.DeleteFunc(slices.Clone(d.Points), func(p results.Point) bool { return p.Step != p.Of })
+	sustained := func(p results.Point) float64 { return evaluate.Search(r.Result(), *d).Edge(p.Of).Sustained }
+	for _, p := range starts {
+		if tryPoint(ctx, r, d, p); sustained(p) == 0 {
 			break
 		}
 	}
-	most := math.Inf(1)
-	longer := time.Duration(1)
+	ceiling := math.Inf(1)
+	growth := time.Duration(1)
 	if d.Extrapolate { // the next value takes twice as long
-		longer = 2
+		growth = 2
 	}
-	for _, p := range asked {
-		s := e.plan.titled(p.Of)
-		for spent := time.Duration(0); e.halted == nil && time.Until(until) > longer*spent && e.timeFor(s.again()); {
-			load, more := evaluate.Search(e.end(), *d).Next(p.Of, most)
+	for _, p := range starts {
+		s := stepTitled(r.Steps, p.Of)
+		for last := time.Duration(0); r.Halted() == nil && time.Until(until) > growth*last && r.HasTime(retryOf(s)); {
+			value, more := evaluate.Search(r.Result(), *d).Next(p.Of, ceiling)
 			if !more {
 				break
 			}
-			began := time.Now()
-			if next, ok := e.point(d, s, load); ok {
-				e.tryPoint(ctx, d, next)
+			start := time.Now()
+			if next, ok := addPoint(r, d, s, value); ok {
+				tryPoint(ctx, r, d, next)
 			}
-			spent = time.Since(began)
+			last = time.Since(start)
 		}
-		if most = min(most, carried(p)); most == 0 {
+		if ceiling = min(ceiling, sustained(p)); ceiling == 0 {
 			return
 		}
 	}
 }
 
-// titled is the step with a title, nil where there is none.
-func (p *plan) titled(title string) *plannedStep {
-	i := slices.IndexFunc(p.steps, func(s *plannedStep) bool { return s.Title() == title })
-	if i < 0 {
-		return nil
+// stepTitled returns the step with the given title, or nil.
+func stepTitled(steps []*runner.Step, title string) *runner.Step {
+	if i := slices.IndexFunc(steps, func(s *runner.Step) bool { return s.Title() == title }); i >= 0 {
+		return steps[i]
 	}
-	return p.steps[i]
+	return nil
 }
 
-// tryPoint tries a value, and once more where this machine's own CPU or memory spoiled it in a
-// way that further rounds cannot mend: a maximum stands.
-func (e *engine) tryPoint(ctx context.Context, d *results.Dimension, p results.Point) {
-	s := e.plan.titled(p.Step)
-	e.try(ctx, s)
-	if !e.timeFor(s.again()) {
+// tryPoint measures a point. It starts over once if this machine's CPU or memory made the result
+// inconclusive in a way that more rounds cannot fix, as with a max latency.
+func tryPoint(ctx context.Context, r *runner.Runner, d *results.Dimension, p results.Point) {
+	s := stepTitled(r.Steps, p.Step)
+	runUntilDecided(ctx, r, s)
+	retry := retryOf(s)
+	if !r.HasTime(retry) {
 		return
 	}
-	held := evaluate.Step(e.end(), p.Step, measure.Final)
-	if held.Status != results.Inconclusive || held.Undecided || held.Cause == nil || !held.Cause.OfHost() {
+	found := evaluate.Step(r.Result(), p.Step, measure.Final)
+	if found.Status != results.Inconclusive || found.Undecided || found.Cause == nil || !found.Cause.OfHost() {
 		return
 	}
-	second := s.again()
-	if known := e.plan.titled(second.Title()); known != nil {
-		second = known // for another dimension
+	if known := stepTitled(r.Steps, retry.Title()); known != nil {
+		retry = known // from another dimension
 	} else {
-		e.plan.steps = append(e.plan.steps, second)
+		r.Steps = append(r.Steps, retry)
 	}
-	p.Step = second.Title()
+	p.Step = retry.Title()
 	d.Points = append(d.Points, p)
-	e.try(ctx, second)
+	runUntilDecided(ctx, r, retry)
 }
 
-// point adds a step with a larger or smaller value to the run. It is not ok where that cannot
-// be run, which the dimension tells.
-func (e *engine) point(d *results.Dimension, s *plannedStep, value float64) (p results.Point, ok bool) {
-	p = results.Point{Value: value, Of: s.Title(), Step: s.Name + " " + s.variantAt(*d, value)}
-	next, err := s.at(*d, value)
+// addPoint adds a point for s at value, and reports whether it can run. If not, the point records why.
+func addPoint(r *runner.Runner, d *results.Dimension, s *runner.Step, value float64) (p results.Point, ok bool) {
+	p = results.Point{Value: value, Of: s.Title(), Step: s.Name + " " + variantAt(s, *d, value)}
+	next, err := withValue(s, *d, value)
 	if err == nil {
-		err = e.holds(next)
+		err = r.CheckStep(next)
 	}
 	if err != nil {
 		p.Refused = err.Error()
 	} else {
-		e.plan.steps = append(e.plan.steps, next)
+		r.Steps = append(r.Steps, next)
 	}
 	d.Points = append(d.Points, p)
 	return p, err == nil
 }
 
-// holds says whether a step has the room that it needs.
-func (e *engine) holds(s *plannedStep) error {
-	if unfit := s.probe.Info().Unfit; unfit != "" {
-		return errors.New(unfit)
+// runUntilDecided runs s until its fail thresholds are decided: fewer rounds than planned if it
+// fails, and up to twice as many if it is undecided.
+func runUntilDecided(ctx context.Context, r *runner.Runner, s *runner.Step) {
+	if s.Done > 0 {
+		return // measured for another dimension
 	}
-	if err := s.fitsInMemory(freeMemory()); err != nil {
-		return err
-	}
-	alone := plan{steps: []*plannedStep{s}}
-	alone.addNeeds(e.req.Options)
-	for i, g := range groundsOf(e.req, &alone) {
-		facts := e.grounds[i].Facts
-		if free := facts.AvailableBytes - e.grounds[i].reserve; g.need.Bytes > free {
-			return fmt.Errorf("%s would need %s, and %s has %s besides the reserve", s.Title(), size(g.need.Bytes), facts.Path, size(max(0, free)))
+	for s.Done < 2*s.Rounds && roundOrExtra(ctx, r, s) {
+		confidence := measure.Early // stricter, because of the repeated evaluation
+		if s.Done == s.Rounds || s.Done == 2*s.Rounds {
+			confidence = measure.Final
 		}
-		if e.grounds[i].lacksFiles(g.need) {
-			return fmt.Errorf("%s would need %d inodes, and %s has %d free", s.Title(), g.need.Files, facts.Path, facts.InodesFree)
-		}
-	}
-	return nil
-}
-
-// try runs the rounds of a step until its limits at level fail are decided: not all where it
-// does not meet them, up to twice as many where that is open.
-func (e *engine) try(ctx context.Context, s *plannedStep) {
-	if s.done > 0 {
-		return // for another dimension
-	}
-	held := results.Finding{}
-	for s.done < 2*s.Rounds && e.round(ctx, s) {
-		sure := measure.Early // the looks that are more than one verdict has
-		if s.done == s.Rounds || s.done == 2*s.Rounds {
-			sure = measure.Final
-		}
-		held = evaluate.Step(e.end(), s.Title(), sure)
-		if held.Status == results.Fail || s.done >= s.Rounds && !held.Undecided {
+		found := evaluate.Step(r.Result(), s.Title(), confidence)
+		if found.Status == results.Fail || s.Done >= s.Rounds && !found.Undecided {
 			break
 		}
 	}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/watch"
 	"storebench/results/measure"
 )
 
 // canary is what was seen of the volume.
 type canary struct {
-	config  engine.Canary
+	config  watch.Canary
 	machine *machine
 	speaker *speaker
 
@@ -53,7 +53,7 @@ func gauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 }
 
-func newCanary(registry prometheus.Registerer, config engine.Canary, m *machine, s *speaker) *canary {
+func newCanary(registry prometheus.Registerer, config watch.Canary, m *machine, s *speaker) *canary {
 	c := &canary{
 		config: config, machine: m, speaker: s, last: time.Now(),
 		fsync:   histogram("storebench_canary_fsync_seconds", "How long the fsync of a small write took."),
@@ -67,7 +67,7 @@ func newCanary(registry prometheus.Registerer, config engine.Canary, m *machine,
 		size:    gauge("storebench_volume_size_bytes", "Size of the volume."),
 		inodes:  gauge("storebench_volume_available_inodes", "How many more files fit. There is no series where the file system has no fixed number."),
 	}
-	for _, reason := range engine.FaultReasons {
+	for _, reason := range watch.FaultReasons {
 		c.errors.WithLabelValues(reason) // so that the first one is seen as an increase
 	}
 	every := gauge("storebench_canary_interval_seconds", "From one write to the next while the volume answers.")
@@ -80,7 +80,7 @@ func newCanary(registry prometheus.Registerer, config engine.Canary, m *machine,
 }
 
 // beat takes what the canary saw at a turn.
-func (c *canary) beat(b engine.Beat) {
+func (c *canary) beat(b watch.Beat) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if b.Removed != "" {
@@ -93,7 +93,7 @@ func (c *canary) beat(b engine.Beat) {
 	}
 	if b.Fault != nil {
 		c.fault = b.Fault
-		c.errors.WithLabelValues(engine.FaultReason(b.Fault)).Inc()
+		c.errors.WithLabelValues(watch.FaultReason(b.Fault)).Inc()
 		c.speaker.change(&c.told, c.config.Dir, b.Fault)
 	}
 	if b.Free == nil {
@@ -111,13 +111,13 @@ func (c *canary) beat(b engine.Beat) {
 	}
 }
 
-func (c *canary) took(w engine.Write) {
+func (c *canary) took(w watch.Write) {
 	c.last, c.wrote, c.told = time.Now(), true, ""
-	c.fsync.Observe(w.Flush)
-	c.write.Observe(w.Whole)
-	if w.Whole >= measure.StallSeconds {
+	c.fsync.Observe(w.Fsync)
+	c.write.Observe(w.Total)
+	if w.Total >= measure.StallSeconds {
 		c.stalls.Inc()
-		c.stalled.Add(w.Whole)
+		c.stalled.Add(w.Total)
 	}
 }
 

@@ -18,14 +18,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/engine"
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/watch"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page/html"
 )
 
 // Options say what is watched, and where that is served.
 type Options struct {
-	Canary engine.Canary
+	Canary watch.Canary
 	Listen string          // address for HTTP
 	Log    string          // the file that the nats-server on the volume logs to; empty without one
 	Server *monitor.Server // the nats-server on the volume; nil without one
@@ -37,12 +38,12 @@ type Options struct {
 // nats-server's raft.go).
 const Unready = 10 * time.Second
 
-// Run watches until ctx ends, whatever the volume does. An engine.ErrUsage says that it
+// Run watches until ctx ends, whatever the volume does. A usage error says that it
 // could not begin as it was asked to.
 func Run(ctx context.Context, o Options) error {
 	listener, err := net.Listen("tcp", o.Listen)
 	if err != nil {
-		return errors.Join(engine.ErrUsage, fmt.Errorf("--listen %s: %w", o.Listen, err))
+		return cmderr.Usagef("--listen %s: %w", o.Listen, err)
 	}
 	speaker := &speaker{out: o.Say}
 	registry := prometheus.NewRegistry()
@@ -53,11 +54,11 @@ func Run(ctx context.Context, o Options) error {
 	speaker.say("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Every, listener.Addr())
 
 	work, ctx := errgroup.WithContext(ctx)
-	work.Go(func() error { return engine.Watch(ctx, o.Canary, canary.beat) })
+	work.Go(func() error { return watch.Volume(ctx, o.Canary, canary.beat) })
 	work.Go(func() error { return canary.tellReadiness(ctx) })
 	if o.Log != "" {
 		events := newEvents(ours, o.Log, speaker)
-		work.Go(func() error { return engine.FollowLog(ctx, o.Log, events.count, events.failed) })
+		work.Go(func() error { return watch.Log(ctx, o.Log, events.count, events.failed) })
 	}
 	if o.Server != nil {
 		work.Go(func() error { return newSlots(ours, o.Server, speaker).watch(ctx) })

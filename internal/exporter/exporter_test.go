@@ -22,7 +22,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/watch"
 	"storebench/internal/nats/monitor"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -45,15 +45,15 @@ func newScene() *scene {
 	speaker := &speaker{out: s.said}
 	ours := prometheus.WrapRegistererWith(prometheus.Labels{"path": "/data"}, s.registry)
 	s.machine = newMachine(ours)
-	s.canary = newCanary(ours, engine.Canary{Dir: "/data", Every: time.Second}, s.machine, speaker)
+	s.canary = newCanary(ours, watch.Canary{Dir: "/data", Every: time.Second}, s.machine, speaker)
 	s.events = newEvents(ours, "nats.log", speaker)
 	s.slots = newSlots(ours, nil, speaker)
 	return s
 }
 
 var (
-	healthy = engine.Beat{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &engine.Write{Whole: .002, Flush: .001}}
-	full    = engine.Beat{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
+	healthy = watch.Beat{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &watch.Write{Total: .002, Fsync: .001}}
+	full    = watch.Beat{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
 )
 
 // scrape asks for the metrics in a format.
@@ -94,7 +94,7 @@ var (
 // the dashboard are held against, and has them checked as promtool does.
 func TestMetrics(t *testing.T) {
 	s := newScene()
-	s.canary.beat(engine.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
+	s.canary.beat(watch.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
 	s.canary.beat(healthy)
 	s.machine.add(measure.Context{Device: &measure.Device{Busy: .5}, Pressure: &measure.Pressure{IO: .1}, CPU: &measure.CPU{}}, time.Second)
 	s.events.count(map[string]int64{"write-error": 2})
@@ -182,8 +182,8 @@ func TestReadiness(t *testing.T) {
 		}
 		s.canary.beat(full)
 		is(503, "full")
-		s.canary.beat(engine.Beat{Fault: errors.New("input/output error")})
-		s.canary.beat(engine.Beat{Fault: errors.New("input/output error")})
+		s.canary.beat(watch.Beat{Fault: errors.New("input/output error")})
+		s.canary.beat(watch.Beat{Fault: errors.New("input/output error")})
 		is(503, "input/output error")
 		if n := strings.Count(s.said.String(), "input/output error"); n != 1 {
 			t.Errorf("the fault was told %d times:\n%s", n, s.said)
@@ -200,7 +200,7 @@ func TestMemory(t *testing.T) {
 	heap := func(beats int) uint64 {
 		for range beats {
 			b, seconds := healthy, random.ExpFloat64()*random.ExpFloat64()/10
-			b.Wrote = &engine.Write{Whole: 2 * seconds, Flush: seconds}
+			b.Wrote = &watch.Write{Total: 2 * seconds, Fsync: seconds}
 			s.canary.beat(b)
 			s.events.count(map[string]int64{"other": 1})
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine"
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/worker"
@@ -216,7 +216,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 	if found.StoreDir == "" {
 		return
 	}
-	machine, _ := engine.Machine(ctx, "")
+	machine, _ := sysinfo.Machine(ctx, "")
 	for _, p := range machine.Servers {
 		dir := filepath.Join(p.StoreDir, "jetstream")
 		if p.StoreDir == "" || dir != found.StoreDir {

@@ -69,6 +69,9 @@ type Volume struct {
 	Persistence Persistence `json:"persistence"`
 	// Silent: the volume gave no answer, so all that is told is what the mount table has.
 	Silent bool `json:"silent,omitempty"`
+	// Incomplete is set if the inspection timed out before the volume either responded or counted
+	// as Silent. It is not saved: Notes has the reason.
+	Incomplete bool `json:"-"`
 	// Answer is how long a read took that went past the page cache, in seconds; 0 where none
 	// was made.
 	Answer float64 `json:"answer_seconds,omitempty"`

@@ -60,6 +60,9 @@ func Check(seen *Seen) *Checkup {
 	if len(c.Findings) == 0 && len(seen.Servers) == 0 && seen.Logs == nil && seen.Flushes == nil {
 		c.Status = results.Inconclusive // a store alone tells nothing of what happens now
 	}
+	if seen.volumeIncomplete() {
+		c.Status = max(c.Status, results.Inconclusive)
+	}
 	c.Verdict = finding.Verdict(c.Status, c.Findings)
 	if seen.logsAlone() { // an older bundle has only storage's part as the verdict of its logs
 		c.Verdict = finding.Verdict(seen.Logs.Verdict, seen.Logs.Ranked())

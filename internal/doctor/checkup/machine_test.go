@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/doctor/finding"
+	"storebench/internal/doctor/logs"
 	"storebench/internal/doctor/machine"
 	"storebench/internal/doctor/store"
 	"storebench/internal/nats/monitor"
@@ -69,5 +70,15 @@ func TestStoreUnknown(t *testing.T) {
 	seen.Store = &store.Inspection{Store: &storedir.Store{}, Findings: []*finding.Finding{f}}
 	if c := Check(seen); c.Verdict != results.Inconclusive {
 		t.Errorf("%s: %+v", c.Verdict, c.Findings)
+	}
+}
+
+// A volume whose inspection timed out may be hung, so the checkup is not clear.
+func TestIncompleteVolume(t *testing.T) {
+	for incomplete, want := range map[bool]results.Status{false: results.Pass, true: results.Inconclusive} {
+		facts := &machine.Examination{Volume: system.Volume{Path: "/data", Incomplete: incomplete}}
+		if got := Check(&Seen{Facts: facts, Logs: &logs.Diagnosis{Verdict: results.Pass}}).Status; got != want {
+			t.Errorf("incomplete %v: %v, want %v", incomplete, got, want)
+		}
 	}
 }

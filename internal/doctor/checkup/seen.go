@@ -92,6 +92,9 @@ func (c *Checkup) answer() (page.Lines, []page.Part) {
 	if len(c.Findings) > 0 {
 		return finding.Answer(c.Status, c.Findings)
 	}
+	if c.Seen.volumeIncomplete() {
+		return page.Lines{{Name: finding.Words[c.Status], Value: "the inspection of the store's volume did not finish: it may be hung"}}, nil
+	}
 	if c.Status == results.Inconclusive {
 		return page.Lines{{Name: finding.Words[c.Status], Value: "nothing is wrong with what was looked at, but that was no running server and no log: how JetStream is, is not known"}}, nil
 	}
@@ -183,3 +186,6 @@ func (c *Checkup) missed() (lines page.Lines) {
 	}
 	return lines
 }
+
+// volumeIncomplete reports whether the inspection of the store's volume timed out.
+func (s *Seen) volumeIncomplete() bool { return s.Facts != nil && s.Facts.Volume.Incomplete }

@@ -19,7 +19,7 @@ import (
 // Examination is what is known of a volume and its machine, and what of that JetStream
 // suffers from.
 type Examination struct {
-	// Status is the worst finding's; Inconclusive where nothing could be looked at.
+	// Status is the worst finding's; at least Inconclusive if the inspection did not finish or found no facts.
 	Status   results.Status     `json:"status"`
 	Findings []*finding.Finding `json:"findings"` // the worst first
 	Fine     []Fine             `json:"fine"`
@@ -127,7 +127,15 @@ func Examine(on system.Volume, machine host.Facts) *Examination {
 	case len(e.Fine) == 0:
 		e.Status = results.Inconclusive
 	}
+	if e.Incomplete() {
+		e.Status = max(e.Status, results.Inconclusive)
+	}
 	return e
+}
+
+// Incomplete reports whether part of the inspection did not finish.
+func (e *Examination) Incomplete() bool {
+	return e.Volume.Incomplete || slices.ContainsFunc(e.Machine.Unread, func(u host.Unread) bool { return u.Incomplete })
 }
 
 // Page shows an examination.
@@ -152,7 +160,10 @@ func (e *Examination) answer() (page.Lines, []page.Part) {
 		return finding.Answer(e.Status, e.Findings)
 	}
 	text := "nothing that JetStream suffers from was found; how fast the volume is was not measured (storebench check)"
-	if e.Status == results.Inconclusive {
+	switch {
+	case e.Incomplete():
+		text = "the inspection did not finish, so a problem may have been missed; run it again"
+	case e.Status == results.Inconclusive:
 		text = "nothing could be looked at"
 	}
 	return page.Lines{{Name: finding.Words[e.Status], Value: text}}, nil

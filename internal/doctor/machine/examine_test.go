@@ -157,3 +157,23 @@ func TestNothingSeen(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+// An inspection that did not finish is inconclusive, unless it found a failure.
+func TestIncompleteInspection(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*system.Volume, *host.Facts)
+		want   results.Status
+	}{
+		"volume":         {func(on *system.Volume, _ *host.Facts) { on.Incomplete = true }, results.Inconclusive},
+		"with a warning": {func(on *system.Volume, _ *host.Facts) { on.Incomplete, on.FileSystem = true, "btrfs" }, results.Inconclusive},
+		"with a failure": {func(on *system.Volume, _ *host.Facts) { on.Incomplete, on.ReadOnly = true, true }, results.Fail},
+		"store":          {func(_ *system.Volume, m *host.Facts) { m.Unread = []host.Unread{{What: "store", Incomplete: true}} }, results.Inconclusive},
+		"no permission":  {func(_ *system.Volume, m *host.Facts) { m.Unread = []host.Unread{{What: "store"}} }, results.Pass},
+	} {
+		on, machine := soundVolume(), soundMachine()
+		test.change(&on, &machine)
+		if got := Examine(on, machine).Status; got != test.want {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}

@@ -38,7 +38,7 @@ func TestHungVolume(t *testing.T) {
 		cmd := clitest.Command(t, "storebench", tt.args...)
 		all.Go(func() {
 			o := clitest.Finish(t, cmd)
-			if strings.Contains(o.Stdout, "not all of it could be looked at within") {
+			if o.Code == exitInconclusive && strings.Contains(o.Stdout, "did not finish") {
 				return // on a busy machine the overall deadline can expire before the hang timeout
 			}
 			if o.Code != exitFail || !strings.Contains(o.Stdout, tt.names) || !strings.Contains(o.Stdout, "volume-silent") {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/load"
 	"storebench/internal/sim"
 	"storebench/probes"
@@ -81,7 +81,7 @@ type round struct {
 }
 
 // perform runs one round. It abandons the operations in flight when ctx ends.
-func (x *simulation) perform(ctx context.Context, task engine.Round) error {
+func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) error {
 	s := &step{task.Step, task.Probe}
 	time.Sleep(processStart)
 	canaryRounds := make(chan measure.Round, 1000) // more than any round produces
@@ -116,7 +116,7 @@ func (x *simulation) perform(ctx context.Context, task engine.Round) error {
 	s.probe.Info().Describe(r.metrics)
 	task.Record(r.metrics)
 	if r.cut {
-		task.Cut()
+		task.Abort()
 	}
 	err := canary.End(r.cut)
 	for len(canaryRounds) > 0 {

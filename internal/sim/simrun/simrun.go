@@ -52,7 +52,7 @@ func Draw(profile string, seed uint64) Scenario {
 
 // request returns what the flags of check would ask for, without the steps that have no model.
 func (s Scenario) request() (engine.Request, error) {
-	req := engine.Request{Options: engine.Options{CPUs: 2, FailFast: true}, Seed: s.Seed}
+	req := engine.Request{Options: engine.Options{CPUs: 2}, FailFast: true, Seed: s.Seed}
 	name := s.Profile
 	if name == SyncAlways {
 		name = "raft"
@@ -73,7 +73,7 @@ func (s Scenario) request() (engine.Request, error) {
 	req.Skip = append(req.Skip, "block-sync", "consumer-state", "full-state")
 	profile.Workload.Sync = "always"
 	profile.Resolve(false)
-	_, err = engine.Wish(profile, map[string]string{"rate": "200"})
+	_, err = engine.ApplyWorkload(profile, map[string]string{"rate": "200"})
 	return req, err
 }
 

@@ -64,9 +64,11 @@ const Processes = "nats-server processes"
 // Unread is something that could not be looked at.
 type Unread struct {
 	// Hangs says that its volume gave no answer.
-	Hangs bool   `json:"hangs,omitempty"`
-	What  string `json:"what"`
-	Why   string `json:"why"`
+	Hangs bool `json:"hangs,omitempty"`
+	// Incomplete is set if reading it began but did not finish, so a problem may have been missed.
+	Incomplete bool   `json:"incomplete,omitempty"`
+	What       string `json:"what"`
+	Why        string `json:"why"`
 	// Remedy says how to let it be read, empty where nothing helps.
 	Remedy string `json:"remedy,omitempty"`
 }

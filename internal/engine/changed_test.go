@@ -1,0 +1,48 @@
+package engine
+
+import (
+	"testing"
+	"time"
+)
+
+// A run counts as one of the built-in profile only if no flag changes what that requires.
+func TestChangesProfile(t *testing.T) {
+	for _, tc := range []struct {
+		name string
+		flag func(t *testing.T, o *Options)
+		want bool
+	}{
+		{"no flag", func(*testing.T, *Options) {}, false},
+		{"--duration 5m", func(_ *testing.T, o *Options) { o.Budget = 5 * time.Minute }, false},
+		{"--duration 20s", func(_ *testing.T, o *Options) { o.Budget = 20 * time.Second }, true},
+		{"--set to what it is", func(_ *testing.T, o *Options) { o.Set = []Override{{"block-sync", "cipher", "none"}} }, false},
+		{"--set", func(_ *testing.T, o *Options) { o.Set = []Override{{"term-vote", "groups", "500"}} }, true},
+		{"--sync default", func(_ *testing.T, o *Options) { o.Set = []Override{{"", "sync", "default"}} }, false},
+		{"--sync always", func(_ *testing.T, o *Options) {
+			o.Set, o.Profile.Workload.Sync = []Override{{"", "sync", "always"}}, "always"
+		}, true},
+		{"--io-semaphore 4096", func(_ *testing.T, o *Options) { o.Semaphores = []string{"4096"} }, false},
+		{"--io-semaphore 6", func(_ *testing.T, o *Options) { o.Semaphores = []string{"6"} }, true},
+		{"--skip", func(_ *testing.T, o *Options) { o.Skip = []string{"recovery"} }, true},
+		{"--allow-live", func(_ *testing.T, o *Options) { o.AllowLive = true }, true},
+		{"--threshold", func(t *testing.T, o *Options) {
+			o.Profile.Limits = append(o.Profile.Limits, parsed(t, "block-write mean < 1ms"))
+		}, true},
+		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Limits = o.Profile.Limits[1:] }, true},
+		{"--rate", func(t *testing.T, o *Options) {
+			if _, err := ApplyWorkload(o.Profile, dimensionValues("rate=2000")); err != nil {
+				t.Fatal(err)
+			}
+		}, true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			req := Request{Options: Options{Profile: loaded(t, "raft"), Original: loaded(t, "raft"), CPUs: 2}}
+			tc.flag(t, &req.Options)
+			profile, err := checkedProfile(req.Options)
+			must(t, err)
+			if profile.Changed != tc.want {
+				t.Errorf("%s, want changes: %v", profile.ID(), tc.want)
+			}
+		})
+	}
+}

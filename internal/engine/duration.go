@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"time"
+
+	"storebench/internal/engine/runner"
+	"storebench/profiles"
+)
+
+// durationFactor returns the factor for the length of the rounds. They shrink if the budget is
+// below the planned time, and grow if it exceeds the profile's budget. In between, the spare time
+// is for undecided thresholds.
+//
+// Cluster steps are a large part of the planned time, so skipping them reduces it, but not below
+// the time that the selected steps measure.
+func (p *plan) durationFactor(o Options) float64 {
+	if o.Budget <= 0 {
+		return 1
+	}
+	ratio := float64(o.Budget) / float64(o.Profile.Budget)
+	if o.Profile.Steady {
+		return ratio / roundsFactor(o)
+	}
+	if ratio > 1 {
+		return ratio
+	}
+	planned, measured := o.Profile.PlannedTime(), time.Duration(0)
+	for _, s := range p.specs {
+		rounds, each := time.Duration(s.RoundsOf(o.Profile)), time.Duration(s.Duration+s.Warmup)
+		switch {
+		case selected(o, s.Step):
+			measured += rounds * (each + runner.RoundOverhead)
+		case s.probe.Info().Raft:
+			planned -= rounds * (each + clusterOverhead)
+		}
+	}
+	return min(1, float64(o.Budget)/float64(max(planned, measured)))
+}
+
+// clusterOverhead is the time to form a cluster and create its streams on a healthy volume.
+const clusterOverhead = 2500 * time.Millisecond
+
+func scaled(d profiles.Duration, factor float64) time.Duration {
+	return time.Duration(float64(d) * factor).Round(time.Millisecond)
+}

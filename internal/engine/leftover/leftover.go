@@ -1,0 +1,163 @@
+// Package leftover finds and removes scratch directories, including those of dead runs.
+package leftover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+)
+
+// Cleaned is a scratch directory that Clean found.
+type Cleaned struct {
+	Path, RunID string
+	Err         error // why it remains; nil if it was removed
+}
+
+// Clean removes the unlocked scratch directories in dir, or dir itself if it is one. Root also
+// removes those of other users. If before is not nil, it is called ahead of each removal. The
+// error covers the directories that remain, except those marked as kept or owned by others.
+func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Cleaned, error) {
+	found, err := list(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	force := volume.Asked{Others: os.Geteuid() == 0, Kept: found.Named}
+	var all []Cleaned
+	var failed error
+	for _, old := range found.Leftovers {
+		c := Cleaned{Path: old.Path, RunID: old.Marker.RunID}
+		notOurs := old.Foreign && !force.Others || old.Marker.RunID == ""
+		if notOurs || old.Locked && !old.Dead || old.Marker.Keep && !force.Kept || old.Lockless && !old.Dead {
+			c.Err = errors.New(WhyKept(old))
+		} else {
+			if before != nil {
+				before(old)
+			}
+			c.Err = Remove(ctx, old, force, task.StallTimeout)
+		}
+		if c.Err != nil && !notOurs && !old.Marker.Keep {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Path, c.Err))
+		}
+		all = append(all, c)
+	}
+	return all, failed
+}
+
+// CleanCanaries removes the scratch directories of monitor canaries that were killed.
+func CleanCanaries(ctx context.Context, dir string) error {
+	found, err := list(ctx, dir)
+	for _, old := range found.Leftovers {
+		if old.Marker.Canary && old.Removable() {
+			err = errors.Join(err, Remove(ctx, old, volume.Asked{}, task.StallTimeout))
+		}
+	}
+	return err
+}
+
+// listing is the result of listTask.
+type listing struct {
+	Leftovers []volume.Leftover
+	Named     bool // the directory is itself the scratch directory
+}
+
+func list(ctx context.Context, dir string) (listing, error) {
+	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: task.StallTimeout})
+	if errors.Is(err, worker.ErrTimeout) {
+		return found, fmt.Errorf("look for leftovers: %w: it hangs; dmesg -T may show why", err)
+	}
+	return found, task.RestoreUsage(err)
+}
+
+var listTask = task.Define("list-leftovers", func(ctx context.Context, dir string, out task.Out[listing]) error {
+	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) { // removal needs no free space
+		return err
+	}
+	path, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if volume.NamedAsScratch(path) {
+		siblings, _ := Scan(ctx, filepath.Dir(path)) // in an unreadable parent it is not this user's
+		for _, l := range siblings {
+			if filepath.Base(l.Path) == filepath.Base(path) {
+				out.Send(listing{Leftovers: []volume.Leftover{l}, Named: true})
+				return nil
+			}
+		}
+	}
+	found, err := Scan(ctx, path)
+	out.Send(listing{Leftovers: found})
+	return err
+})
+
+// LockTimeout bounds the wait for the lock on a directory, which a run holds only while it
+// starts. It is short so that the wait is not mistaken for a hang.
+const LockTimeout = 2 * time.Second
+
+// Scan lists the scratch directories in dir. It touches the volume: call it only in a worker.
+func Scan(ctx context.Context, dir string) ([]volume.Leftover, error) {
+	ctx, cancel := context.WithTimeout(ctx, LockTimeout)
+	defer cancel()
+	return volume.Leftovers(ctx, dir)
+}
+
+// Remove removes a scratch directory through a worker. It waits up to timeout for its lock.
+func Remove(ctx context.Context, old volume.Leftover, force volume.Asked, timeout time.Duration) error {
+	in := removeInput{Path: old.Path, Force: force, LockTimeout: timeout - 200*time.Millisecond}
+	_, err := removeTask.Call(ctx, "clear", in, worker.Timeouts{Total: timeout})
+	if err != nil && old.Locked {
+		return errors.New(WhyKept(old))
+	}
+	return err
+}
+
+type removeInput struct {
+	Path        string
+	Force       volume.Asked
+	LockTimeout time.Duration
+}
+
+var removeTask = task.Define("remove-leftover", func(ctx context.Context, in removeInput, _ task.Out[task.None]) error {
+	ctx, cancel := context.WithTimeout(ctx, in.LockTimeout)
+	defer cancel()
+	return volume.Clear(ctx, in.Path, in.Force)
+})
+
+// RemoveOwn removes the calling worker's scratch directory once the other processes of its run
+// have released it. It waits for an hour: a volume that ever recovers has done so by then.
+func RemoveOwn(scratch *volume.Scratch) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+	defer cancel()
+	return scratch.Remove(ctx)
+}
+
+// Removed returns the message for a leftover that was removed.
+func Removed(old volume.Leftover) string {
+	return fmt.Sprintf("removed %s, left behind by run %s of %s", old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
+}
+
+// WhyKept explains why a leftover is not removed, and what the user can do.
+func WhyKept(old volume.Leftover) string {
+	switch {
+	case old.Foreign && old.Locked:
+		return fmt.Sprintf("a run of user %d is still going on there; each of you measures the other, too", old.Owner)
+	case old.Foreign && old.Marker.RunID == "":
+		return fmt.Sprintf("it belongs to user %d, and only that user or root sees whether a run is still going on there, which would disturb this one", old.Owner)
+	case old.Foreign:
+		return fmt.Sprintf("it belongs to user %d: storebench clean removes it, as that user or as root", old.Owner)
+	case old.Locked && old.Dead:
+		return fmt.Sprintf("run %s (process %d) has ended, but one of its processes still waits for the disk, and lets go when the volume answers", old.Marker.RunID, old.Marker.PID)
+	case old.Locked:
+		return fmt.Sprintf("a process of run %s (process %d) holds it: wait for that run to end; if it is dead, one of its workers is still blocked in the kernel and lets go when the volume answers", old.Marker.RunID, old.Marker.PID)
+	case old.Marker.Keep:
+		return "it is to be kept; to remove it, name it: storebench clean " + old.Path
+	}
+	return fmt.Sprintf("this file system has no reliable locks, so run %s (process %d) may still be alive: if it is not, remove the directory", old.Marker.RunID, old.Marker.PID)
+}

@@ -1,0 +1,64 @@
+// Package outfile writes reports and result files through a worker, since they may be on a hung volume.
+package outfile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/userfile"
+	"storebench/internal/worker"
+)
+
+// File is a resolved output file.
+type File struct {
+	Path string // absolute, with symbolic links resolved
+	// Regular is set for a regular file or a new one, which Save can write. The caller must
+	// open a pipe or a device itself.
+	Regular bool
+}
+
+// Resolve checks that name can be written. A forbidden destination, or a directory that does
+// not respond within timeout, is a usage error.
+func Resolve(ctx context.Context, name string, timeout time.Duration) (File, error) {
+	found, err := resolveTask.Call(ctx, "look at "+name, name, worker.Timeouts{Total: timeout})
+	if errors.Is(err, worker.ErrTimeout) {
+		return File{}, cmderr.Usagef("%s: its directory did not answer within %v; name a file on another volume", name, timeout)
+	}
+	return found, task.RestoreUsage(err)
+}
+
+var resolveTask = task.Define("resolve-output", func(_ context.Context, name string, out task.Out[File]) error {
+	path, regular, err := userfile.Look(name)
+	if err != nil {
+		return cmderr.AsUsage(err)
+	}
+	out.Send(File{path, regular})
+	return nil
+})
+
+// saveTimeout bounds Save on a volume that is slow but responsive.
+const saveTimeout = 2 * time.Minute
+
+// Save writes a file atomically. A new file gets mode, less the umask.
+func Save(ctx context.Context, path string, data []byte, mode fs.FileMode) error {
+	_, err := saveTask.Call(ctx, "the volume of "+path, saveInput{path, data, mode}, worker.Timeouts{Total: saveTimeout, Idle: task.StallTimeout})
+	if errors.Is(err, worker.ErrTimeout) || err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w, so the file is not saved; name one on another volume (%s may be left beside it; a later report there removes it)", err, userfile.Temporary)
+	}
+	return err
+}
+
+type saveInput struct {
+	Path string
+	Data []byte
+	Mode fs.FileMode
+}
+
+var saveTask = task.Define("save", func(_ context.Context, in saveInput, out task.Out[task.None]) error {
+	return userfile.Save(in.Path, in.Data, in.Mode, func() { out.Send(task.None{}) })
+})

@@ -1,0 +1,70 @@
+package engine
+
+import (
+	"time"
+
+	"storebench/internal/engine/runner"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/system"
+)
+
+// Request describes one run.
+type Request struct {
+	Options
+	Mode    Mode // nil is Check
+	Dir     string
+	Reserve runner.Reserve
+	// Precondition writes the space that the rounds need once beforehand, outside the budget.
+	Precondition bool
+	// FailFast ends a check once it is certain to fail. A soak and a run with StartAt ignore it.
+	FailFast bool
+	// StartAt synchronizes runs: measuring and the budget start then. Zero starts at once.
+	StartAt time.Time
+	// Baseline is an earlier run to compare a check with, or nil.
+	Baseline *compare.Baseline
+	// PowerCuts is the result of a power loss test of the volume, or nil.
+	PowerCuts *system.Persistence
+	// Observe receives progress events; it may be nil.
+	Observe func(runner.Progress)
+
+	// These fields are recorded in the result file.
+	Seed            uint64
+	Labels          map[string]string
+	Tool            results.Tool
+	Host            results.Host
+	Notes           []string // caveats known before the run
+	SemaphoreSource string   // where Semaphores came from, such as "--io-semaphore"
+	WorkloadText    string   // what ApplyWorkload returned
+}
+
+// Options are the part of a Request that determines the steps.
+type Options struct {
+	Profile *profiles.Profile
+	// Original is the profile before flags changed it. If it is nil, changes are not detected.
+	Original *profiles.Profile
+	// Set overrides probe parameters, in order.
+	Set []Override
+	// Semaphores are the values of max_concurrent_io to test; empty if they are unknown.
+	Semaphores []string
+	// ServerVersion is the nats-server version that the verdict is for; empty is the built-in one.
+	ServerVersion string
+	// Only and Skip select steps by globs on the step's or the probe's name.
+	Only, Skip []string
+	// Budget is the maximum duration of the run; 0 is the profile's.
+	Budget time.Duration
+	// AllowLive permits a volume with a live store, and selects only rate-limited steps.
+	AllowLive bool
+	// CPUs is the number of processors that nats-server would see here.
+	CPUs int
+	// Targets are directories on other volumes, for the second and third server of the cluster.
+	Targets []string
+	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
+	MemoryDir string
+	// Server is the nats-server that the cluster runs.
+	Server Server
+}
+
+// Override sets a probe parameter. With an empty Probe it applies to every probe that has it.
+type Override struct{ Probe, Parameter, Value string }

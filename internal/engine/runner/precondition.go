@@ -1,0 +1,123 @@
+package runner
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/results/measure"
+)
+
+// minPreconditionRate, in bytes per second, sets the timeout of preconditioning. A slower volume
+// could not be measured anyway.
+const minPreconditionRate = 2e6
+
+// fillChunk is the number of bytes per write and fsync. The worker reports each chunk, which
+// distinguishes a slow volume from a hung one.
+const fillChunk = 8 << 20
+
+// precondition writes the space that the rounds need on each volume once, so that they pay no
+// first-write penalty. It does not count against the budget.
+func (r *Runner) precondition(ctx context.Context) {
+	for _, t := range r.targets {
+		if t.role == roleMemory {
+			continue
+		}
+		if err := r.preconditionOne(ctx, t); err != nil {
+			r.halt("", 0, t.annotate(err))
+			return
+		}
+	}
+}
+
+func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
+	bytes := t.need.Bytes
+	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, size(bytes))})
+	begin, sampler := time.Now(), measure.StartContext(nil)
+	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve, Seed: r.rand.Uint64()}
+	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
+	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})
+	took := time.Since(begin)
+	err = discountCPUWait(err, sampler.Stop().CPULost())
+	r.Deadline = r.Deadline.Add(took)
+	if slices.Contains(t.Facts.MountOptions, "discard") {
+		r.warn("%s discards what is removed (mount option discard), so preconditioned blocks may be new again", t)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		return fmt.Errorf("preconditioning: %w", err)
+	}
+	r.Note("the scratch area on %s (%s) was written once before measuring, in %v", t, size(bytes), took.Round(100*time.Millisecond))
+	return nil
+}
+
+// fillInput is the input of fillTask.
+type fillInput struct {
+	Scratch volume.Place
+	Bytes   int64
+	Reserve int64 // bytes that stay free
+	Seed    uint64
+}
+
+var fillTask = task.Define("fill", fill)
+
+// fill writes, syncs and removes a file. Its content is random, to defeat compression and deduplication.
+func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
+	scratch, err := volume.Join(ctx, in.Scratch)
+	if err != nil {
+		return err
+	}
+	defer scratch.Release()
+	if err := scratch.Enter(); err != nil {
+		return err
+	}
+	const name = "precondition"
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("write the scratch area: %w", err)
+	}
+	err = writeRandom(ctx, f, in, out)
+	if err = errors.Join(err, f.Close(), os.Remove(name)); err != nil {
+		return fmt.Errorf("write the scratch area: %w", err)
+	}
+	_ = scratch.File().Sync() // frees the blocks at once on some file systems
+	return nil
+}
+
+func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[task.None]) error {
+	var seed [32]byte
+	binary.LittleEndian.PutUint64(seed[:], in.Seed)
+	source, chunk := rand.NewChaCha8(seed), make([]byte, min(in.Bytes, fillChunk))
+	freeSpace := volume.Gauge(".")
+	for left := in.Bytes; left > 0; left -= int64(len(chunk)) {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		free, err := freeSpace() // for each chunk: another run may write to the same volume
+		if err != nil {
+			return err
+		}
+		if free.Bytes-int64(len(chunk)) < in.Reserve {
+			return fmt.Errorf("%w: %s are %s, %s are kept", task.ErrReserve, size(free.Bytes), free.Available(), size(in.Reserve))
+		}
+		_, _ = source.Read(chunk) // never fails
+		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {
+			return err
+		}
+		if err := f.Sync(); err != nil {
+			return err
+		}
+		out.Send(task.None{})
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package runner
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/sys/volume"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/system"
+)
+
+// Preflight compares the free space of each target with its need and reserve.
+func TestCheckSpace(t *testing.T) {
+	const mib = 1 << 20
+	disk := func(available int64, device uint64) inspection {
+		return inspection{ID: volume.Identity{Device: device, File: device},
+			Facts: system.Volume{Path: "/disk", FileSystem: "ext4", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 1000, InodesFree: 500}}
+	}
+	memory := func(available, free int64) inspection {
+		return inspection{ID: volume.Identity{Device: 9, File: 9}, FreeMemory: free,
+			Facts: system.Volume{Path: "/mem", FileSystem: "tmpfs", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 100, InodesFree: 50}}
+	}
+	peer := probes.Need{Bytes: 50 * mib, Files: 20} // two in memory: 100 MiB and 10 MiB more
+	tests := []struct {
+		name     string
+		volume   inspection
+		memory   inspection
+		peer     probes.Need
+		reserve  Reserve
+		usage    bool
+		contains []string // none: there is room
+	}{
+		{"room for all", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Share: 0.05}, false, nil},
+		{"nobody knows the memory", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
+		{"a small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
+			[]string{"/mem has 64.0 MiB available", "the 2 servers", "need up to 110 MiB there", "emptyDir of medium Memory", "--memory-dir", "or skip steps"}},
+		{"a small machine", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
+			[]string{"has 109 MiB left", "110 MiB", "--memory-dir"}},
+		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Need{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
+		{"peers on a disk of their own", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Share: 0.05}, false, nil},
+		{"and too little reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Share: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
+		{"peers on the volume's own disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Share: 0.05}, false, nil},
+		{"and too little for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Share: 0.05}, true, []string{"150 MiB", "151 MiB with what else"}},
+		{"a small volume", disk(30*mib, 1), memory(900*mib, 0), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := runnerOf(Config{}, "/disk", raftStep("raft", "leader", test.peer))
+			r.Reserve = test.reserve
+			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
+			err := r.checkSpace()
+			if len(test.contains) == 0 && err != nil || len(test.contains) > 0 && err == nil {
+				t.Fatalf("error %v, want one: %v", err, len(test.contains) > 0)
+			}
+			if err != nil && cmderr.IsUsage(err) != test.usage {
+				t.Errorf("error %v, want a usage error: %v", err, test.usage)
+			}
+			for _, words := range test.contains {
+				if !strings.Contains(err.Error(), words) {
+					t.Errorf("error %q, want %q in it", err, words)
+				}
+			}
+		})
+	}
+}
+
+// Preflight reports storage that two targets share.
+func TestCheckDistinct(t *testing.T) {
+	at := func(path string, id volume.Identity, number, disk, fileSystem string) inspection {
+		return inspection{ID: id, Facts: system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Number: number, Disk: disk}}}
+	}
+	id := func(device, file uint64) volume.Identity { return volume.Identity{Device: device, File: file} }
+	tests := []struct {
+		name   string
+		target inspection
+		memory inspection
+		note   string
+		fails  string
+	}{
+		{"nothing", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", ""},
+		{"a file system", at("/b", id(1, 2), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "the volume and the target /b lie on one file system", ""},
+		{"subvolumes of one file system", at("/b", id(2, 1), "8:1", "sda", "btrfs"), at("/m", id(3, 1), "", "", "tmpfs"), "lie on one file system", ""},
+		{"partitions of one disk", at("/b", id(2, 1), "8:2", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "lie on one disk", ""},
+		{"peers on a disk", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(4, 1), "8:4", "sdc", "xfs"), "the memory directory /m is not in memory (xfs)", ""},
+		{"peers on who knows what", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", volume.Identity{}, "", "", ""), "its file system is unknown", ""},
+		{"one directory", at("/b", id(1, 1), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", "/a and /b are one directory"},
+		{"one path", at("/a", volume.Identity{}, "", "", ""), at("/m", id(3, 1), "", "", "tmpfs"), "", "are one directory"},
+		{"memory that is a target", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/n", id(2, 1), "8:2", "sdb", "ext4"), "", "--memory-dir"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := runnerOf(Config{Targets: []string{"/b"}}, "/a", raftStep("raft", "leader", smallPeer))
+			r.targets[0].inspection = at("/a", id(1, 1), "8:1", "sda", "ext4")
+			r.targets[1].inspection, r.targets[2].inspection = test.target, test.memory
+			err := r.checkDistinct()
+			switch {
+			case test.fails != "" && (!cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.fails)):
+				t.Errorf("error %v, want a usage error and %q in it", err, test.fails)
+			case test.fails == "" && err != nil:
+				t.Error(err)
+			case test.note != "":
+				requireNote(t, r, test.note)
+			case test.fails == "" && len(r.result.Notes) > 0:
+				t.Errorf("notes %q", r.result.Notes)
+			}
+		})
+	}
+}
+
+// A step is rejected if it needs more memory than is known to be free.
+func TestRoundFitsInMemory(t *testing.T) {
+	s := &Step{Instance: &fakeProbe{info: probes.Info{Memory: 200 << 20}}}
+	for free, fits := range map[int64]bool{0: true, 199 << 20: false, 200 << 20: true} {
+		err := s.checkMemory(free)
+		if fits != (err == nil) || !fits && !(cmderr.IsUsage(err) && strings.Contains(err.Error(), "200 MiB")) {
+			t.Errorf("with %d bytes free: %v", free, err)
+		}
+	}
+}
+
+// Steps need the sum of their space, or the largest if the policy reuses it.
+func TestNeed(t *testing.T) {
+	steps := []*Step{raftStep("a", "leader", smallPeer), raftStep("b", "leader", smallPeer)}
+	for reuse, want := range map[bool]int64{false: 2 << 20, true: 1 << 20} {
+		r := New(Config{Targets: []string{"b"}}, Policy{ReuseSpace: reuse}, steps, &results.Run{})
+		if primary, extra := r.targets[0].need.Bytes, r.targets[1].need.Bytes; primary != want || extra != want {
+			t.Errorf("reuse %v: %d and %d bytes, want %d", reuse, primary, extra, want)
+		}
+	}
+}

@@ -1,0 +1,234 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/worker"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// ErrStopped is the cause with which a driver cancels the context of its rounds to end the run
+// early. It is neither an incident nor an interruption.
+var ErrStopped = errors.New("stopped by the driver")
+
+var (
+	errFull       = errors.New("a write found no free space")
+	errLiveImpact = errors.New("the canary beside live data slowed down")
+	// errOverBudget ends a round that overran the budget while the volume was responsive. With
+	// more time it might have finished, so it is not a stall.
+	errOverBudget = errors.New("the round did not fit into the rest of the budget")
+	// errNoTimeToForm is errOverBudget for a round in which even a healthy cluster might not have formed.
+	errNoTimeToForm = errors.New("the Raft group had too little of the budget left to form")
+)
+
+// formTimeout is how long a healthy cluster may take to form (formBound in probes).
+const formTimeout = 20 * time.Second
+
+// Halted returns the reason why no more rounds may start, or nil.
+func (r *Runner) Halted() error { return r.halted }
+
+// HasTime reports whether another round of s fits into the budget.
+func (r *Runner) HasTime(s *Step) bool {
+	need := max(s.Duration+s.Warmup+RoundOverhead, s.Longest)
+	if s.Done == 0 && r.Similar != nil {
+		for _, other := range r.Steps {
+			if r.Similar(s, other) {
+				need = max(need, other.Longest)
+			}
+		}
+	}
+	return time.Until(r.Deadline)-CleanupTime >= need
+}
+
+// Round runs one round of s and reports whether it ran. It does not if the run is halted, the
+// step is stopped, or the budget is spent. A failure becomes an incident in the result.
+func (r *Runner) Round(ctx context.Context, s *Step) bool {
+	if r.halted == nil && ctx.Err() != nil {
+		r.halt(s.Title(), s.Done, context.Cause(ctx))
+	}
+	if r.halted != nil || s.Stopped {
+		return false
+	}
+	if !r.HasTime(s) {
+		r.outOfTime(s)
+		return false
+	}
+	s.Done++
+	p := Progress{Step: s.Title(), Round: s.Done, Rounds: max(s.Done, s.Rounds)}
+	r.progress(p)
+	start := time.Now()
+	if s.Done == 1 {
+		s.Started = start
+	}
+	err := r.execute(ctx, s)
+	s.Longest = max(s.Longest, time.Since(start))
+	r.rounds++
+	p.Done = true
+	r.progress(p)
+	if err != nil {
+		r.failed(ctx, s, err)
+		r.updated(s)
+	}
+	return true
+}
+
+// runWorker executes one round in a new worker process.
+func (r *Runner) runWorker(ctx context.Context, s *Step) error {
+	in := r.roundInput(s)
+	p, err := roundTask.Start(s.Name, in)
+	if err != nil {
+		return err
+	}
+	s.abortedDir = ""
+	sampler := measure.StartContext(nil, p.PID())
+	full := s.Warmup + s.Duration + s.Info().Extra + r.StallTimeout
+	timeout := r.capped(full)
+	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
+		r.record(s, m.Event.Measurements)
+		r.record(CanaryOf(r.Steps), m.Event.Canary)
+		s.Peak = max(s.Peak, m.Event.PeakMemory)
+		if m.Event.Aborted {
+			s.abortedDir = in.Name
+			r.aborted(s)
+		}
+	})
+	cpuLost := sampler.Stop().CPULost()
+	err = discountCPUWait(errors.Join(err, r.reap(p, s, err, cpuLost)), cpuLost)
+	if isStall(err) && timeout < full && !errors.Is(err, worker.ErrBlocked) && r.responsive(ctx, s) {
+		cause := errOverBudget
+		if s.Raft && timeout < s.Warmup+s.Duration+formTimeout {
+			cause = errNoTimeToForm
+		}
+		return fmt.Errorf("%w: it was ended after %v", cause, timeout.Round(time.Millisecond))
+	}
+	return err
+}
+
+// roundInput returns the worker's input for the current round of s.
+func (r *Runner) roundInput(s *Step) roundInput {
+	in := roundInput{
+		Scratch: r.primary().scratch, Name: fmt.Sprintf("%s-%d-%d", s.Name, r.rounds, s.Done), AbortedDir: s.abortedDir,
+		Probe: s.Probe, Parameters: s.Parameters, Duration: s.Duration, Warmup: s.Warmup,
+		Devices: results.Devices(r.result.Volumes(s.Step)), Seed: r.rand.Uint64(), Cluster: r.clusterInput(s),
+	}
+	for _, t := range r.volumesOf(s) {
+		in.Servers.Processes = append(in.Servers.Processes, t.Servers.Processes...)
+		in.Servers.Threads = append(in.Servers.Threads, t.Servers.Threads...)
+	}
+	if canary := CanaryOf(r.Steps); canary != nil && canary != s {
+		in.Canary = canary.Parameters
+	}
+	if r.MaxSlices > 0 {
+		in.MinSlice = max(time.Nanosecond, r.Deadline.Sub(r.result.Started)/time.Duration(r.MaxSlices))
+	}
+	return in
+}
+
+// clusterInput returns nil for a step without a cluster.
+func (r *Runner) clusterInput(s *Step) *clusterInput {
+	if !s.Raft {
+		return nil
+	}
+	in := &clusterInput{Program: r.ServerProgram, Version: r.ServerVersion}
+	if !s.HasPeers() {
+		return in
+	}
+	for _, t := range r.targets {
+		switch t.role {
+		case roleExtra:
+			in.Targets = append(in.Targets, t.scratch)
+		case roleMemory:
+			in.Memory = &t.scratch
+		}
+	}
+	return in
+}
+
+// record adds measurements to s, which may be nil.
+func (r *Runner) record(s *Step, measured []measure.Measurement) {
+	if s != nil && len(measured) > 0 {
+		s.merge(dedupCPUWait(measured))
+		r.updated(s)
+	}
+}
+
+func (r *Runner) updated(s *Step) {
+	if r.OnUpdate != nil {
+		r.OnUpdate(s)
+	}
+}
+
+// outOfTime stops a step, with an incident if it had too few rounds.
+func (r *Runner) outOfTime(s *Step) {
+	s.Stopped = true
+	if s.Done < s.Rounds && !(r.OneRoundSuffices && s.Done > 0) {
+		r.incident(results.OutOfTime, s.Title(), s.Done+1, fmt.Errorf("%d of %d rounds fitted into the budget of %v", s.Done, s.Rounds, r.Budget))
+	}
+}
+
+// aborted stops a step whose round ended with writes in flight. An informative step does not
+// affect the verdict, so it gets no incident.
+func (r *Runner) aborted(s *Step) {
+	if r.ContinueAfterAbort {
+		return
+	}
+	s.Stopped = true
+	if !s.Informative {
+		r.incident(results.Cut, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
+	}
+}
+
+// failed records the error of a round, and stops the step or halts the run.
+func (r *Runner) failed(ctx context.Context, s *Step, err error) {
+	we, fromWorker := errors.AsType[*worker.Error](err)
+	switch {
+	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errStarved):
+		r.halt(s.Title(), s.Done, err)
+	case errors.Is(err, errNoTimeToForm):
+		s.Done--
+		r.outOfTime(s)
+	case errors.Is(err, errOverBudget):
+		r.aborted(s)
+	case ctx.Err() != nil:
+		r.halt(s.Title(), s.Done, context.Cause(ctx))
+	case fromWorker && we.Kind == task.KindVolume:
+		s.Stopped = true
+		r.incident(results.VolumeError, s.Title(), s.Done, we)
+	case fromWorker && we.Kind == task.KindSpace:
+		r.halt(s.Title(), s.Done, fmt.Errorf("%w: %s", errFull, we.Text))
+	default:
+		s.Stopped = true
+		r.incident(results.ToolError, s.Title(), s.Done, err)
+	}
+}
+
+// halt prevents further rounds, and records the cause for the given step and round.
+func (r *Runner) halt(step string, round int, cause error) {
+	r.halted = cause
+	we, fromWorker := errors.AsType[*worker.Error](cause)
+	var kind results.IncidentKind
+	switch {
+	case errors.Is(cause, ErrStopped):
+		return
+	case errors.Is(cause, errStarved):
+		kind = results.ToolError
+	case errors.Is(cause, worker.ErrTimeout):
+		kind = results.Stalled
+	case errors.Is(cause, task.ErrReserve), errors.Is(cause, errFull), fromWorker && we.Kind == task.KindSpace:
+		kind = results.Full
+	case errors.Is(cause, errLiveImpact):
+		kind = results.LiveImpact
+	case fromWorker && we.Kind == task.KindVolume:
+		kind = results.VolumeError
+	case fromWorker:
+		kind = results.ToolError
+	default:
+		kind, r.result.Interrupted = results.Interrupted, true
+	}
+	r.incident(kind, step, round, cause)
+}

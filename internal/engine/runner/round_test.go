@@ -1,0 +1,232 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// The reserve is enforced on every target.
+func TestSpaceGuardOnEveryTarget(t *testing.T) {
+	const more = 1 << 62 // than there is
+	for i, name := range []string{"volume", "target", "memory"} {
+		t.Run(name, func(t *testing.T) {
+			r := opened(t, runnerOf(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
+			requireGuard(t, r, r.targets[i], func(g *target) { g.reserve = more }, "available")
+		})
+	}
+	t.Run("inodes", func(t *testing.T) {
+		r := opened(t, runnerOf(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
+		if r.primary().Facts.Inodes == 0 {
+			t.Skip("it has no fixed number of inodes")
+		}
+		requireGuard(t, r, r.primary(), func(g *target) { g.spareInodes = more }, "inodes free")
+	})
+}
+
+// requireGuard checks that the run is canceled after ask has raised a target's reserve.
+func requireGuard(t *testing.T, r *Runner, g *target, ask func(*target), contains string) {
+	t.Helper()
+	ask(g)
+	ctx, stop := context.WithCancelCause(t.Context())
+	r.watchAll(stop)
+	<-ctx.Done()
+	err := context.Cause(ctx)
+	if !errors.Is(err, task.ErrReserve) || !strings.Contains(err.Error(), g.Facts.Path) || !strings.Contains(err.Error(), contains) {
+		t.Errorf("it ended with %v, want the reserve of %s and %q", err, g.Facts.Path, contains)
+	}
+}
+
+// A round gets a directory and a lock on each target, and leaves nothing unless it was aborted.
+func TestRoundOnTargets(t *testing.T) {
+	tests := []struct {
+		name string
+		ends error
+		left bool
+	}{
+		{"it ends", nil, false},
+		{"it fails", errors.New("failed"), false},
+		{"it is cut", probes.ErrCut, true},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			t.Chdir(".") // the round enters its scratch directory
+			var scratches []volume.Place
+			for range 4 {
+				scratches = append(scratches, scratchIn(t, t.TempDir()).Place)
+			}
+			probe := &fakeProbe{run: func(env *probes.Env) error {
+				if env.Raft.Program != "/bin/server" || env.Raft.Version != "2.12.4" || filepath.IsAbs(env.Dir) {
+					t.Errorf("environment %+v", env)
+				}
+				for i, dir := range append([]string{env.Dir, env.Raft.Memory}, env.Raft.Targets...) {
+					if left := entries(t, dir); len(left) != 0 {
+						t.Errorf("%s holds %v", dir, left)
+					}
+					if want := filepath.Join(scratches[i].Path, "round"); !identified(t, dir).Same(identified(t, want)) {
+						t.Errorf("%s is not %s", dir, want)
+					}
+				}
+				if len(env.Locks) != 4 || slices.Contains(env.Locks, nil) {
+					t.Errorf("locks %v, want 4", env.Locks)
+				}
+				return test.ends
+			}}
+			err := runProbe(t.Context(), roundInput{Scratch: scratches[0], Name: "round",
+				Cluster: &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &scratches[1], Targets: scratches[2:]}}, probe, func(roundEvent) {})
+			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.ends != nil && !test.left) {
+				t.Errorf("error %v", err)
+			}
+			for _, scratch := range scratches {
+				if _, err := os.Stat(filepath.Join(scratch.Path, "round")); (err == nil) != test.left {
+					t.Errorf("%s: %v; want it there: %v", scratch.Path, err, test.left)
+				}
+			}
+		})
+	}
+}
+
+func identified(t *testing.T, dir string) volume.Identity {
+	t.Helper()
+	id, err := volume.Identify(dir)
+	must(t, err)
+	return id
+}
+
+// A round with all servers on the primary volume gets no other directory.
+func TestRoundWithoutPeers(t *testing.T) {
+	t.Chdir(".")
+	s := scratchIn(t, t.TempDir())
+	probe := &fakeProbe{run: func(env *probes.Env) error {
+		if env.Raft.Memory != "" || env.Raft.Targets != nil || len(env.Locks) != 1 {
+			t.Errorf("%+v with %d locks", env.Raft, len(env.Locks))
+		}
+		return nil
+	}}
+	for _, raft := range []*clusterInput{nil, {Program: "/bin/server"}} {
+		if err := runProbe(t.Context(), roundInput{Scratch: s.Place, Name: "round", Cluster: raft}, probe, func(roundEvent) {}); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// The cluster time is the sum over all rounds of all cluster steps.
+func TestRaftSeconds(t *testing.T) {
+	lived := func(seconds ...float64) measure.Measurement {
+		m := measure.Measurement{Metric: lifetimeMetric}
+		for _, s := range seconds {
+			m.Rounds = append(m.Rounds, measure.Round{Elapsed: s})
+		}
+		return m
+	}
+	disk, raft, all := &Step{}, raftStep("raft", "leader", smallPeer), raftStep("raft-all", placeAll, probes.Need{})
+	r := &Runner{Steps: []*Step{disk, raft, all}, result: &results.Run{Raft: &results.Raft{}}}
+	other := lived(100)
+	other.Metric = "publish"
+	disk.Measurements = []measure.Measurement{lived(50)}
+	raft.Measurements = []measure.Measurement{lived(1, 2.5), other}
+	all.Measurements = []measure.Measurement{lived(4)}
+	if got := r.Result().Raft.Seconds; got != 7.5 {
+		t.Errorf("%v s, want 7.5 s", got)
+	}
+	if again := r.Result().Raft.Seconds; again != 7.5 {
+		t.Errorf("asked again %v s, want 7.5 s", again)
+	}
+	r.result.Raft = nil
+	if run := r.Result(); run.Raft != nil {
+		t.Errorf("a run without a Raft group has %+v", run.Raft)
+	}
+}
+
+// The metrics of a round share one CPU wait record, but different records stay separate.
+func TestDedupCPUWait(t *testing.T) {
+	round := func(late float64) measure.Measurement {
+		w := measure.Withheld{Width: 0.1, Slices: []measure.WithheldSlice{{Late: late}}}
+		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{Withheld: &w}}}}
+	}
+	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
+	of := func(i int) *measure.Withheld { return all[i].Rounds[0].Context.Withheld }
+	if of(0) != of(1) || of(1) == of(2) || of(2).Slices[0].Late != 0.02 || of(3) != nil {
+		t.Errorf("%p %p %p %p", of(0), of(1), of(2), of(3))
+	}
+}
+
+// inOrder is a minimal Driver: it runs the planned rounds of each step in turn.
+type inOrder struct{}
+
+func (inOrder) Prepare(*Runner)     {}
+func (inOrder) Finish(*results.Run) {}
+func (inOrder) Schedule(ctx context.Context, r *Runner) {
+	for _, s := range r.Steps {
+		for range s.Rounds {
+			r.Round(ctx, s)
+		}
+	}
+}
+
+// A round that ends in an error is recorded with its cause, and no run without data passes.
+func TestRoundErrors(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		err      error
+		incident results.IncidentKind
+		verdict  results.Status
+		halts    bool // no other step runs afterwards
+	}{
+		{"hang", worker.ErrTimeout, results.Stalled, results.Fail, true},
+		{"timeout under CPU contention", discountCPUWait(worker.ErrTimeout, 0.98), results.ToolError, results.Inconclusive, true},
+		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), 0.98), results.Stalled, results.Fail, true},
+		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
+		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
+		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
+		{"budget ended in the round", errOverBudget, results.Cut, results.Inconclusive, false},
+		{"budget ended before the cluster formed", errNoTimeToForm, results.OutOfTime, results.Inconclusive, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			profile, err := profiles.Load("quick")
+			must(t, err)
+			profile.Resolve(false)
+			synctest.Test(t, func(t *testing.T) {
+				rounds := 0
+				var steps []*Step
+				for _, s := range profile.Steps {
+					if !s.Beside {
+						steps = append(steps, &Step{Step: results.Step{Name: s.Name, Probe: s.Probe, Rounds: 3}, Instance: &fakeProbe{}})
+					}
+				}
+				r := New(Config{Budget: time.Minute}, Policy{}, steps, &results.Run{Profile: *profile})
+				run := r.Simulate(t.Context(), inOrder{}, system.Volume{}, func(context.Context, SimulatedRound) error {
+					rounds++
+					time.Sleep(time.Second)
+					return test.err
+				})
+				if len(run.Incidents) == 0 || run.Incidents[0].Kind != test.incident {
+					t.Errorf("incidents %+v, want %s", run.Incidents, test.incident)
+				}
+				if got := evaluate.Run(run).Status; got != test.verdict {
+					t.Errorf("verdict %v, want %v", got, test.verdict)
+				}
+				if (rounds == 1) != test.halts || rounds > len(run.Steps) {
+					t.Errorf("%d rounds of %d steps; want the run halted: %v", rounds, len(run.Steps), test.halts)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,97 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"storebench/internal/sys/volume"
+	"storebench/probes"
+)
+
+// roundDirs are the directories of one round, one in each scratch directory that it uses. The
+// worker locks those, and reaches the round's directories only through the open handles.
+type roundDirs struct {
+	name      string
+	scratches []*volume.Scratch // the primary first
+}
+
+// createPrimary creates the directory on the primary target, and changes into its scratch directory.
+func (d *roundDirs) createPrimary(ctx context.Context, in roundInput) error {
+	d.name = in.Name
+	scratch, err := d.create(ctx, in.Scratch)
+	if err != nil {
+		return err
+	}
+	return scratch.Enter()
+}
+
+// prepare creates the other directories and returns the probe's environment.
+func (d *roundDirs) prepare(ctx context.Context, in roundInput) (env *probes.Env, err error) {
+	env = &probes.Env{Dir: d.name, Duration: in.Duration, Warmup: in.Warmup, Devices: in.Devices, Rand: rand.New(rand.NewPCG(in.Seed, 0)), FreeMemory: FreeMemory}
+	if in.Cluster != nil {
+		if env.Raft, err = d.prepareCluster(ctx, *in.Cluster); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range d.scratches {
+		env.Locks = append(env.Locks, s.File())
+	}
+	return env, nil
+}
+
+func (d *roundDirs) prepareCluster(ctx context.Context, in clusterInput) (env probes.RaftEnv, err error) {
+	env.Program, env.Version = in.Program, in.Version
+	if in.Memory != nil {
+		s, err := d.create(ctx, *in.Memory)
+		if err != nil {
+			return env, err
+		}
+		env.Memory = s.Reach(d.name)
+	}
+	for _, scratch := range in.Targets {
+		s, err := d.create(ctx, scratch)
+		if err != nil {
+			return env, err
+		}
+		env.Targets = append(env.Targets, s.Reach(d.name))
+	}
+	return env, nil
+}
+
+// create locks a scratch directory and creates the round's directory in it.
+func (d *roundDirs) create(ctx context.Context, scratch volume.Place) (*volume.Scratch, error) {
+	s, err := volume.Join(ctx, scratch)
+	if err != nil {
+		return nil, err
+	}
+	d.scratches = append(d.scratches, s)
+	if err := s.Root().Mkdir(d.name, 0o700); err != nil {
+		return nil, fmt.Errorf("make the round's directory: %w", err)
+	}
+	return s, nil
+}
+
+// remove removes the directories, the primary last because it is the most likely to hang.
+func (d *roundDirs) remove() (err error) {
+	for _, s := range slices.Backward(d.scratches) {
+		err = errors.Join(err, s.RemoveAll(d.name))
+	}
+	return err
+}
+
+// removeSibling removes the directories of another round.
+func (d *roundDirs) removeSibling(name string) (err error) {
+	for _, s := range d.scratches {
+		err = errors.Join(err, s.RemoveAll(name))
+	}
+	return err
+}
+
+func (d *roundDirs) release() {
+	for _, s := range d.scratches {
+		_ = s.Release() // the worker's exit releases it too
+	}
+}

@@ -1,0 +1,312 @@
+// Package runner runs rounds of probes on a volume. It owns what every run needs: preflight,
+// scratch directories, one worker process per round, deadlines, incidents, progress and cleanup.
+//
+// It does not know what a run is for. A Driver chooses the rounds, and a Policy sets the few
+// behaviors that differ between drivers.
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/results"
+	"storebench/results/system"
+)
+
+const (
+	// RoundOverhead is the time that a round takes besides measuring: starting a process and a
+	// server, and creating and removing streams.
+	RoundOverhead = 150 * time.Millisecond
+	// CleanupTime is the part of the budget that is kept for cleanup and the report.
+	CleanupTime = 1500 * time.Millisecond
+	// MaxStallTimeout is the longest wait for a volume that is slow but still makes progress.
+	MaxStallTimeout = 2 * time.Minute
+
+	// gracePeriod is how long a round may overrun the budget, so that a hang near the end can
+	// be distinguished from slowness.
+	gracePeriod = 2 * time.Second
+	// minTimeout is the shortest timeout, which applies when the budget is spent.
+	minTimeout = 300 * time.Millisecond
+)
+
+// A Driver decides what a run measures.
+type Driver interface {
+	// Prepare may add or resize steps. The targets have been inspected, but their free space
+	// has not been checked yet.
+	Prepare(r *Runner)
+	// Schedule calls r.Round for each round that it wants. It is not called if preflight fails.
+	Schedule(ctx context.Context, r *Runner)
+	// Finish adds the driver's part to the result. It is called even if no round ran.
+	Finish(result *results.Run)
+}
+
+// Config is the user's input to a Runner.
+type Config struct {
+	Dir string
+	// Targets are directories on other volumes, for the second and third server of a cluster.
+	Targets []string
+	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
+	MemoryDir string
+	// ServerProgram and ServerVersion identify the cluster's nats-server; empty is the built-in one.
+	ServerProgram, ServerVersion string
+
+	Budget  time.Duration
+	Reserve Reserve
+	// AllowLive permits a volume with a live JetStream store. The run stops if it slows that down.
+	AllowLive bool
+	// Precondition writes the space that the rounds need before the first of them.
+	Precondition bool
+	// PowerCuts is the result of a power loss test of the volume, or nil.
+	PowerCuts *system.Persistence
+	// Observe receives progress events; it may be nil.
+	Observe func(Progress)
+}
+
+// Policy is a driver's input to a Runner.
+type Policy struct {
+	// StallTimeout is how long a round may overrun, and then how long its writes in flight and
+	// the cleanup may take, before the volume counts as stalled.
+	StallTimeout time.Duration
+	// ReportWaits records an incident for a long wait outside the rounds, where no probe measures it.
+	ReportWaits bool
+	// FinalSync syncs the volume after the last round, to detect failed background writes.
+	FinalSync bool
+
+	// StoreSize is a size in bytes that the volume must have in total.
+	StoreSize int64
+	// ReuseSpace requires free space for the largest step instead of for all steps together.
+	ReuseSpace bool
+
+	// OpenEnded estimates the remaining time from the budget instead of the planned rounds.
+	OpenEnded bool
+	// OneRoundSuffices records no incident for a step that runs out of time after its first round.
+	OneRoundSuffices bool
+	// ContinueAfterAbort keeps running a step whose round ended with writes in flight.
+	ContinueAfterAbort bool
+	// Similar, if set, reports whether the rounds of other predict the length of s's first one.
+	Similar func(s, other *Step) bool
+	// MaxSlices, if set, downsamples each metric to about this many time slices per run.
+	MaxSlices int
+
+	Hints Hints
+}
+
+// Hints are the remedies that preflight errors suggest.
+type Hints struct {
+	LiveData    string // if the volume has a live store
+	LessSpace   string // flags that reduce the space needed
+	NoMemoryDir string // appended if the memory directory is too small
+}
+
+// Reserve is the free space that a run leaves on a volume.
+type Reserve struct {
+	Bytes int64
+	Share float64 // of the volume's size; used if Bytes is 0
+}
+
+// Progress is one event of a run.
+type Progress struct {
+	Step     string // with its variant
+	Round    int    // from 1
+	Rounds   int
+	Done     bool          // the round has ended
+	Left     time.Duration // estimated time until the run ends
+	Note     string        // something the user must see at once
+	Incident bool          // Note is an incident, which the report repeats
+}
+
+// Runner is one run. Drivers use it from the goroutine that calls them.
+type Runner struct {
+	Config
+	Policy
+	// Steps become the steps of the result. A driver may add to them.
+	Steps []*Step
+	// Deadline is the end of the budget.
+	Deadline time.Time
+	// OnUpdate, if set, is called when a step gets measurements or fails, possibly in mid-round.
+	OnUpdate func(*Step)
+
+	result  *results.Run
+	targets []*target // the primary first
+	rand    *rand.Rand
+	rounds  int   // completed so far
+	halted  error // why no more rounds may start
+	// execute runs one round: in a worker, or in a simulation.
+	execute func(context.Context, *Step) error
+}
+
+// New returns a Runner that fills in result. It reads the seed, the start time and the
+// descriptions of the tool and the host from there. The budget starts now.
+func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
+	now := time.Now()
+	result.Schema, result.ID, result.Started, result.Budget = results.Schema, volume.NewRunID("", now), now.UTC(), c.Budget.Seconds()
+	r := &Runner{
+		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.Budget),
+		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)),
+	}
+	r.targets = []*target{{role: rolePrimary, dir: c.Dir}}
+	for _, dir := range c.Targets {
+		r.targets = append(r.targets, &target{role: roleExtra, dir: dir})
+	}
+	if ServersInMemory(steps, len(c.Targets)) > 0 {
+		r.targets = append(r.targets, &target{role: roleMemory, dir: c.MemoryDir})
+	}
+	r.updateNeeds()
+	r.execute = r.runWorker
+	return r
+}
+
+// Run performs the run. An error means that there is no result, for example because preflight
+// failed or ctx ended before the first round; later failures are incidents in the result. Run
+// removes what it wrote even if ctx ends, and returns within a few seconds of the deadline
+// whatever the volume does.
+func (r *Runner) Run(ctx context.Context, d Driver) (*results.Run, error) {
+	err := r.open(ctx, d)
+	switch {
+	case err == nil:
+		r.measure(ctx, d)
+		r.finalSync(ctx)
+		if r.rounds == 0 {
+			err = context.Cause(ctx)
+		}
+	case errors.As(err, new(stalledError)):
+		r.incident(results.Stalled, "", 0, err)
+		err = nil
+	}
+	r.close(ctx.Err() != nil)
+	if err != nil {
+		return nil, err
+	}
+	d.Finish(r.Result())
+	return r.result, nil
+}
+
+// open inspects the targets, runs preflight and creates the scratch directories.
+func (r *Runner) open(ctx context.Context, d Driver) error {
+	if err := r.inspectAll(ctx); err != nil {
+		return err
+	}
+	d.Prepare(r)
+	r.updateNeeds()
+	if err := r.preflight(ctx); err != nil {
+		return err
+	}
+	return r.startSupervisors(ctx)
+}
+
+// measure lets the driver run its rounds. A supervisor's alarm cancels them.
+func (r *Runner) measure(ctx context.Context, d Driver) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r.awaitBaselines(ctx, cancel, r.watchAll(cancel))
+	if r.Precondition {
+		r.precondition(ctx)
+	}
+	r.awaitStart(ctx)
+	d.Schedule(ctx, r)
+}
+
+// Result updates the result with the rounds so far and returns it. Drivers may add to it.
+func (r *Runner) Result() *results.Run {
+	r.result.Ended = time.Now().UTC()
+	r.result.Steps = nil
+	for _, s := range r.Steps {
+		r.result.Steps = append(r.result.Steps, s.Step)
+	}
+	if r.result.Raft != nil {
+		r.result.Raft.Seconds = r.clusterSeconds()
+	}
+	return r.result
+}
+
+// lifetimeMetric is measured once per round over the whole life of a cluster.
+const lifetimeMetric = "memory"
+
+// clusterSeconds returns the total lifetime of the run's clusters.
+func (r *Runner) clusterSeconds() float64 {
+	total := 0.0
+	for step, m := range r.result.Measurements() {
+		if step.Raft && m.Metric == lifetimeMetric {
+			for _, round := range m.Rounds {
+				total += round.Elapsed
+			}
+		}
+	}
+	return total
+}
+
+// Shuffled returns steps in an order that depends on the run's seed.
+func (r *Runner) Shuffled(steps []*Step) []*Step {
+	order := slices.Clone(steps)
+	r.rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	return order
+}
+
+// capped limits a timeout to the rest of the budget and its grace period.
+func (r *Runner) capped(timeout time.Duration) time.Duration {
+	return max(minTimeout, min(timeout, time.Until(r.Deadline)+gracePeriod))
+}
+
+func (r *Runner) progress(p Progress) {
+	if r.Observe != nil {
+		p.Left = r.timeLeft()
+		r.Observe(p)
+	}
+}
+
+// setupFactor estimates the length of a round, with setup and cleanup, relative to its measured time.
+const setupFactor = 1.25
+
+// timeLeft estimates how long the run will take from now: the time of the planned rounds that
+// remain, or the rest of the budget if the run has no fixed number of rounds or has exceeded it.
+func (r *Runner) timeLeft() time.Duration {
+	budget := max(0, time.Until(r.Deadline))
+	if r.OpenEnded {
+		return budget
+	}
+	var left time.Duration
+	for _, s := range r.Steps {
+		switch {
+		case s.Beside || s.Stopped:
+		case s.Done > s.Rounds:
+			return budget
+		case s.Done == 0 || s.Longest == 0:
+			left += time.Duration(float64(s.Rounds) * float64(s.Duration+s.Warmup) * setupFactor)
+		default:
+			left += time.Duration(s.Rounds-s.Done) * s.Longest
+		}
+	}
+	return min(left, budget)
+}
+
+// Note adds a caveat to the result and reports whether it is new.
+func (r *Runner) Note(format string, args ...any) bool {
+	text := fmt.Sprintf(format, args...)
+	if slices.Contains(r.result.Notes, text) {
+		return false
+	}
+	r.result.Notes = append(r.result.Notes, text)
+	return true
+}
+
+// warn adds a caveat that the user may have to act on, and prints it once.
+func (r *Runner) warn(format string, args ...any) {
+	if r.Note(format, args...) {
+		r.progress(Progress{Note: fmt.Sprintf(format, args...)})
+	}
+}
+
+func (r *Runner) incident(kind results.IncidentKind, step string, round int, cause error) {
+	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
+	r.result.Incidents = append(r.result.Incidents, results.Incident{
+		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(cause), Frozen: errors.Is(cause, worker.ErrFrozen),
+	})
+	r.progress(Progress{Step: step, Round: round, Incident: true, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
+}

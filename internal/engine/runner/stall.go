@@ -1,0 +1,139 @@
+package runner
+
+// This file decides whether a timeout or a long wait is the volume's fault.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// process is a worker.Process with any type of event.
+type process interface {
+	PID() int
+	Stop(grace time.Duration) (exited bool)
+	Stuck() bool
+	Blocked() error
+	WatchStalls(progress func() uint64) (stop func() (longest, now time.Duration))
+}
+
+var errStarved = errors.New("no answer in time while this machine was short of CPU")
+
+// discountCPUWait marks a timeout with errStarved if a large fraction of CPU time was lost. It
+// does not if the worker was blocked in the kernel, where it needs no CPU.
+func discountCPUWait(err error, cpuLost float64) error {
+	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUMuch {
+		return fmt.Errorf("%w %.0f %% of the time, so this run cannot say whether the volume or the CPU is the cause (%w)", errStarved, 100*cpuLost, err)
+	}
+	return err
+}
+
+// isStall reports whether err is a timeout that CPU contention does not explain.
+func isStall(err error) bool { return errors.Is(err, worker.ErrTimeout) && !errors.Is(err, errStarved) }
+
+// reap waits for a round's worker to exit, and kills it if necessary. After a successful round,
+// writes in flight get the stall timeout to complete. Under CPU contention a killed worker may be
+// slow to exit without being blocked.
+func (r *Runner) reap(p process, s *Step, outcome error, cpuLost float64) error {
+	grace := task.ExitGrace
+	if outcome == nil {
+		grace = r.capped(r.StallTimeout)
+	}
+	pid := p.PID()
+	switch {
+	case p.Stop(grace):
+		return nil
+	case outcome != nil && !errors.Is(outcome, worker.ErrTimeout):
+		r.warn("process %d of %s is still blocked in the kernel and was left behind", pid, s.Title())
+		return nil // not a stall: it did not get the stall timeout
+	case cpuLost >= measure.CPUMuch && !p.Stuck():
+		return fmt.Errorf("%w from process %d, which was killed", worker.ErrTimeout, pid)
+	}
+	return fmt.Errorf("%w from process %d, which is %w and was left behind", worker.ErrTimeout, pid, p.Blocked())
+}
+
+// responseTimeout is how long a volume has for the write of responsive.
+const responseTimeout = time.Second
+
+// responsive reports whether every volume of s completes a small write and fsync. It tests them
+// in parallel, since the budget is spent.
+func (r *Runner) responsive(ctx context.Context, s *Step) bool {
+	var wg sync.WaitGroup
+	var failed atomic.Bool
+	for _, t := range r.volumesOf(s) {
+		wg.Go(func() {
+			in := fillInput{Scratch: t.scratch, Bytes: probes.CanaryBytes}
+			if _, err := fillTask.Call(ctx, "touch", in, worker.Timeouts{Total: responseTimeout}); err != nil {
+				failed.Store(true)
+			}
+		})
+	}
+	wg.Wait()
+	return !failed.Load()
+}
+
+// longWait is the shortest wait outside the rounds that is an incident: the 2 s at which
+// nats-server warns. It prevents a pass but is no failure, since the volume may have been asleep
+// or its server short of CPU.
+const longWait = 2 * time.Second
+
+func (r *Runner) reportsWaits(t *target) bool { return r.ReportWaits && t.role != roleMemory }
+
+// watchWaits watches a worker for long waits on t. The function that it returns records an
+// incident if there was one, and reports whether the wait continues.
+//
+// With onlyIfBusy, a wait counts only while the device has a request in flight. That is for a
+// worker that also waits for others' data, which may be moving on another device.
+func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(when string) (continues bool)) {
+	if !r.reportsWaits(t) {
+		return func(string) bool { return false }
+	}
+	completed, idle := measure.Completions(t.Facts.Device.Name), uint64(0)
+	stop := p.WatchStalls(func() uint64 {
+		requests, busy := completed()
+		if onlyIfBusy && !busy {
+			idle++
+		}
+		return requests + idle
+	})
+	return func(when string) bool {
+		const samplingError = 2 * worker.PollInterval
+		longest, now := stop()
+		if longest += samplingError; longest >= longWait {
+			r.incident(results.Waited, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
+		}
+		return now+samplingError >= longWait
+	}
+}
+
+// finalSync detects failed background writes: most messages and consumer states are never
+// fsynced. It also writes out the dirty pages of others, so it is skipped next to live data.
+func (r *Runner) finalSync(ctx context.Context) {
+	if r.halted != nil || !r.FinalSync || r.AllowLive {
+		return
+	}
+	p, err := syncTask.Start("settle", r.primary().Facts.Path)
+	if err != nil {
+		return
+	}
+	defer p.Stop(task.ExitGrace)
+	defer r.watchWaits(r.primary(), p, true)("in the last sync")
+	timeout := max(r.capped(task.StallTimeout), longWait+responseTimeout)
+	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[task.None]) {})
+	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == task.KindVolume {
+		r.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
+	}
+}
+
+var syncTask = task.Define("sync", func(_ context.Context, dir string, _ task.Out[task.None]) error {
+	return probes.Settle(dir)
+})

@@ -1,0 +1,185 @@
+//go:build e2e && linux
+
+package runner
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/faultfs"
+	"storebench/internal/testutil/volumetest"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+func init() {
+	faultfs.ServeIfChild()
+	runTests = func(m *testing.M) int { return volumetest.Run(m.Run) }
+}
+
+// stallTime is long enough to be reported even if the worker starts late.
+const stallTime = 3 * longWait
+
+// stall makes a volume unresponsive for d, or until the test ends. The channel is closed when d is over.
+func stall(t *testing.T, v interface {
+	Stop() error
+	Continue() error
+}, d time.Duration) <-chan struct{} {
+	must(t, v.Stop())
+	over := make(chan struct{})
+	timer := time.AfterFunc(d, func() { _ = v.Continue(); close(over) })
+	t.Cleanup(func() { timer.Stop(); _ = v.Continue() })
+	return over
+}
+
+// A stall that no round measures prevents a pass, and one that never ends fails.
+func TestStallOutsideRounds(t *testing.T) {
+	t.Parallel()
+	for _, when := range []string{"was made", "during the run", "was removed", "removing the scratch directory"} {
+		t.Run(when, func(t *testing.T) {
+			t.Parallel()
+			v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
+			r, target, want := runnerOf(Config{}, v.Path()), "", results.Waited
+			t.Cleanup(func() {
+				for _, g := range r.targets {
+					if g.supervisor != nil {
+						<-g.supervisor.Exited
+					}
+				}
+			})
+			switch when {
+			case "was made":
+				must(t, r.inspectAll(t.Context()))
+				stall(t, v, stallTime)
+				must(t, r.startSupervisors(t.Context()))
+			case "during the run":
+				target = v.Path()
+				r = opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", smallPeer)))
+				if !r.supervisorInput(r.targets[1]).Canary { // statfs alone succeeds on a hung block device
+					t.Error("nothing writes to the target between rounds")
+				}
+				<-stall(t, v, stallTime)
+			case "was removed":
+				opened(t, r)
+				stall(t, v, stallTime)
+			default:
+				opened(t, r)
+				stall(t, v, time.Hour)
+				want = results.Stalled
+			}
+			r.close(false)
+			if want == results.Stalled {
+				must(t, v.Continue())
+			}
+			if in := r.result.Incidents; !slices.ContainsFunc(in, func(in results.Incident) bool {
+				return in.Kind == want && in.Target == target && strings.Contains(in.Detail, when)
+			}) || want == results.Waited && slices.ContainsFunc(in, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
+				t.Errorf("incidents %+v, want %s", in, want)
+			}
+		})
+	}
+}
+
+// The final sync also writes the data of others, so a long one counts only if the device shows no progress.
+func TestStallInFinalSync(t *testing.T) {
+	t.Parallel()
+	for name, visible := range map[string]bool{"device statistics": true, "no device statistics": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
+			r := opened(t, runnerOf(Config{}, v.Path()))
+			if !visible {
+				r.primary().Facts.Device.Name = ""
+			}
+			must(t, os.WriteFile(filepath.Join(v.Path(), "other"), make([]byte, 1<<20), 0o600))
+			stall(t, v, stallTime)
+			r.finalSync(t.Context())
+			if got := slices.ContainsFunc(r.result.Incidents, func(in results.Incident) bool { return strings.Contains(in.Detail, "in the last sync") }); got != visible {
+				t.Errorf("incidents %+v", r.result.Incidents)
+			}
+		})
+	}
+}
+
+// A stall that begins between two rounds is measured although the next round has no canary yet.
+func TestStallBetweenRounds(t *testing.T) {
+	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
+	scratch := scratchIn(t, v.Path())
+	t.Chdir(".") // the round enters its scratch directory
+	const lasts = 2500 * time.Millisecond
+	stall(t, v, lasts)
+	var mu sync.Mutex
+	longest := 0.0
+	send := func(ev roundEvent) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, canary := range ev.Canary {
+			longest = max(longest, measure.MergedRounds(canary.Rounds).Max())
+		}
+	}
+	idle := &fakeProbe{run: func(*probes.Env) error { return nil }}
+	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.Place, Name: "round", Canary: map[string]string{"every": "20ms"}}, idle, send))
+	if longest < lasts.Seconds()/2 {
+		t.Errorf("the canary measured %.3fs of a stall of %v", longest, lasts)
+	}
+}
+
+// A worker that is blocked in the kernel is a hang, however much CPU time was lost.
+func TestBlockedWorkerUnderCPUContention(t *testing.T) {
+	t.Parallel()
+	const lost = 0.98
+	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir(), Faults: volumetest.Faults(t, "hang after 0s")})
+	r := &Runner{Deadline: time.Now()}
+	p, err := inspectTask.Start("inspect", inspectInput{Dir: v.Path()})
+	must(t, err)
+	err = p.Await(t.Context(), worker.Timeouts{Total: stallTime}, func(worker.Message[*inspection]) {})
+	if err = discountCPUWait(errors.Join(err, r.reap(p, &Step{}, err, lost)), lost); !errors.Is(err, worker.ErrBlocked) || errors.Is(err, errStarved) {
+		t.Errorf("got %v, want a worker blocked in the kernel", err)
+	}
+}
+
+// A failed background write is a volume error, although no system call of a step failed.
+func TestWritebackError(t *testing.T) {
+	v := volumetest.Block(t, faultfs.BlockConfig{Size: 32 << 20, Dir: t.TempDir()})
+	r := runnerOf(Config{}, v.Path())
+	r.primary().Facts.Path = v.Path()
+	f, err := os.Create(v.Path() + "/state")
+	must(t, err)
+	defer f.Close()
+	volumeError := func(in results.Incident) bool { return in.Kind == results.VolumeError }
+	if r.finalSync(t.Context()); slices.ContainsFunc(r.result.Incidents, volumeError) {
+		t.Fatalf("incidents %+v before any fault", r.result.Incidents)
+	}
+	_, err = f.Write(make([]byte, 4096))
+	must(t, errors.Join(err, v.SetFaults(volumetest.Faults(t, "error EIO on write")...)))
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT) // as writeback would
+	must(t, v.SetFaults())
+	if r.finalSync(t.Context()); !slices.ContainsFunc(r.result.Incidents, volumeError) {
+		t.Errorf("incidents %+v, want a volume error", r.result.Incidents)
+	}
+}
+
+// Preconditioning checks the reserve before each piece, since others may write meanwhile.
+func TestPreconditionKeepsReserve(t *testing.T) {
+	r := opened(t, runnerOf(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
+	g := r.primary()
+	g.reserve, g.need.Bytes = 20<<20, 1<<30
+	err := r.preconditionOne(t.Context(), g)
+	if we, ok := errors.AsType[*worker.Error](err); !ok || we.Kind != task.KindSpace || !strings.Contains(err.Error(), task.ErrReserve.Error()) {
+		t.Errorf("got %v, want %v", err, task.ErrReserve)
+	}
+	if left := entries(t, g.scratch.Path); len(left) != 1 {
+		t.Errorf("the scratch directory contains %v, want only its marker", left)
+	}
+}

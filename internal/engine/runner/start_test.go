@@ -1,0 +1,41 @@
+package runner
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/results/system"
+)
+
+// TestAwaitStart: measuring begins at the moment asked for, and the budget counts from then.
+func TestAwaitStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := runnerOf(Config{}, t.TempDir())
+		at := time.Now().Add(90*time.Second + 300*time.Millisecond)
+		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), Off: .01}
+		r.awaitStart(t.Context())
+		if now := time.Now(); !now.Equal(at) || !r.result.Started.Equal(at) || !r.Deadline.Equal(at.Add(time.Minute)) {
+			t.Errorf("at %v: began at %v, until %v; want to begin at %v", now, r.result.Started, r.Deadline, at)
+		}
+		if len(r.result.Notes) > 0 {
+			t.Errorf("notes %q of a run that began in time, by a good clock", r.result.Notes)
+		}
+
+		time.Sleep(3 * time.Second)
+		r.awaitStart(t.Context()) // as if getting ready had taken that long
+		requireNote(t, r, "began 3s after the moment")
+
+		r.result.Host.Clock.Synchronised = new(false)
+		ctx, stop := context.WithTimeout(t.Context(), time.Second/2)
+		defer stop()
+		r.result.StartAt = time.Now().Add(time.Hour)
+		before := time.Now()
+		r.awaitStart(ctx)
+		if waited := time.Since(before); waited != time.Second/2 {
+			t.Errorf("it waited %v after it was sent to end", waited-time.Second/2)
+		}
+		requireNote(t, r, "clock is not synchronised")
+	})
+}

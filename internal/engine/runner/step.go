@@ -1,0 +1,93 @@
+package runner
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// Step is a probe with one set of parameters, and the state of its rounds.
+type Step struct {
+	results.Step
+	Instance probes.Probe // with the parameters applied
+
+	// The Runner maintains these fields.
+	Done    int           // rounds started
+	Started time.Time     // start of the first round
+	Longest time.Duration // of its rounds, including setup
+	Stopped bool          // no more rounds: it was aborted, failed, or ran out of time
+
+	abortedDir string // directory of the last round, if that was aborted
+}
+
+// Info describes the step's probe.
+func (s *Step) Info() probes.Info { return s.Instance.Info() }
+
+// HasPeers reports whether the step runs cluster servers outside the primary volume.
+func (s *Step) HasPeers() bool { return s.Info().Peers != probes.Need{} }
+
+// ClusterSize is the number of servers in a test cluster.
+const ClusterSize = 3
+
+// ServersInMemory returns how many servers store in the memory directory, given the number of extra targets.
+func ServersInMemory(steps []*Step, extraTargets int) int {
+	if !slices.ContainsFunc(steps, (*Step).HasPeers) {
+		return 0
+	}
+	return ClusterSize - 1 - extraTargets
+}
+
+// UsesCluster reports whether any step runs a cluster.
+func UsesCluster(steps []*Step) bool {
+	return slices.ContainsFunc(steps, func(s *Step) bool { return s.Raft })
+}
+
+// CanaryOf returns the step that runs concurrently with the rounds of all others, or nil.
+func CanaryOf(steps []*Step) *Step {
+	if i := slices.IndexFunc(steps, func(s *Step) bool { return s.Beside }); i >= 0 {
+		return steps[i]
+	}
+	return nil
+}
+
+// merge adds a round's measurements to the step's.
+func (s *Step) merge(measured []measure.Measurement) {
+	for _, m := range measured {
+		maps.DeleteFunc(m.Labels, func(name, value string) bool { return s.Labels[name] == value })
+		i := slices.IndexFunc(s.Measurements, func(have measure.Measurement) bool {
+			return have.Metric == m.Metric && maps.Equal(have.Labels, m.Labels)
+		})
+		if i < 0 {
+			s.Measurements = append(s.Measurements, m)
+			continue
+		}
+		have := &s.Measurements[i]
+		have.Rounds = append(have.Rounds, m.Rounds...)
+		for _, w := range m.Warnings {
+			if !slices.Contains(have.Warnings, w) {
+				have.Warnings = append(have.Warnings, w)
+			}
+		}
+	}
+}
+
+// dedupCPUWait makes the metrics of a round share one CPU wait record. Each arrives from the
+// worker with a copy, which adds up over hours.
+func dedupCPUWait(measured []measure.Measurement) []measure.Measurement {
+	var last *measure.Withheld
+	for _, m := range measured {
+		for i := range m.Rounds {
+			c := &m.Rounds[i].Context
+			if reflect.DeepEqual(c.Withheld, last) {
+				c.Withheld = last
+			}
+			last = c.Withheld
+		}
+	}
+	return measured
+}

@@ -1,0 +1,297 @@
+package runner
+
+// Each target has a supervisor: a worker that creates and locks the scratch directory, reports
+// the free space during the run, and removes the directory at the end.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+	"time"
+
+	"storebench/internal/engine/leftover"
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/system"
+)
+
+const (
+	// pollInterval is how often a supervisor reads the free space. Next to live data it uses
+	// livePollInterval, and times an fsync at each poll.
+	pollInterval     = 200 * time.Millisecond
+	livePollInterval = 50 * time.Millisecond
+	// interruptCleanupTimeout bounds cleanup after Ctrl-C.
+	interruptCleanupTimeout = 2 * time.Second
+	// minCleanupTimeout bounds cleanup on a hung volume when the budget is spent.
+	minCleanupTimeout = 700 * time.Millisecond
+)
+
+// startSupervisors returns when every scratch directory is locked.
+func (r *Runner) startSupervisors(ctx context.Context) error {
+	return r.eachTarget("making the scratch directory on", func(t *target) error { return r.startSupervisor(ctx, t) })
+}
+
+func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
+	p, err := supervisorTask.Start("the volume of "+t.Facts.Path, r.supervisorInput(t))
+	if err != nil {
+		return err
+	}
+	endWatch := r.watchWaits(t, p, false)
+	locked, err := r.awaitLock(ctx, p)
+	endWatch("while the scratch directory was made")
+	if err != nil {
+		_ = p.Finish(minCleanupTimeout) // it removes whatever it created
+		return err
+	}
+	t.supervisor, t.scratch = p, locked.Scratch
+	if t.role == roleExtra {
+		t.endWatch = r.watchWaits(t, p, false)
+	}
+	if locked.Lockless {
+		r.Note("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", t)
+	}
+	return r.checkSharedSpace(t, locked.Others)
+}
+
+func (r *Runner) supervisorInput(t *target) supervisorInput {
+	in := supervisorInput{
+		Dir: volume.Place{Path: t.Facts.Path, ID: t.ID}, Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
+		Marker: volume.Marker{Version: r.result.Tool.Version, RunID: r.result.ID, Started: r.result.Started, PID: os.Getpid(), Bytes: t.need.Bytes},
+	}
+	switch {
+	case r.guardsLiveData(t):
+		in.Canary, in.Interval = true, livePollInterval
+	case t.role == roleExtra && r.reportsWaits(t):
+		// The canary of the rounds does not write here. On the primary's disk a second one would disturb the measurement.
+		in.Canary = t.shares(r.primary()) == ""
+	}
+	return in
+}
+
+// guardsLiveData reports whether a slowdown of t ends the run.
+func (r *Runner) guardsLiveData(t *target) bool { return r.AllowLive && t.role != roleMemory }
+
+// awaitLock waits for a supervisor's first event.
+func (r *Runner) awaitLock(ctx context.Context, p *worker.Process[supervisorEvent]) (locked *lockedScratch, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err = p.Await(ctx, r.setupTimeouts(), func(m worker.Message[supervisorEvent]) {
+		if locked == nil {
+			locked = m.Event.Locked
+			cancel()
+		}
+	})
+	if locked != nil {
+		return locked, nil
+	}
+	return nil, task.RestoreUsage(cmp.Or(err, errors.New("the process that keeps the lock did not report that it has it")))
+}
+
+// watchAll watches every supervisor. The channel receives a value for each live-data baseline.
+func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
+	baselines := make(chan struct{}, len(r.targets))
+	for _, t := range r.targets {
+		go r.watch(t, cancel, baselines)
+	}
+	return baselines
+}
+
+// awaitBaselines delays the load until the idle latency of each live volume is known.
+func (r *Runner) awaitBaselines(ctx context.Context, cancel context.CancelCauseFunc, baselines <-chan struct{}) {
+	timeout := time.After(r.capped(task.StallTimeout))
+	for _, t := range r.targets {
+		if !r.guardsLiveData(t) {
+			continue
+		}
+		select {
+		case <-baselines:
+		case <-ctx.Done():
+			return
+		case <-timeout:
+			cancel(fmt.Errorf("the canary's first fsyncs: %w", worker.ErrTimeout))
+			return
+		}
+	}
+}
+
+// watch cancels the run if t reaches its reserve, its live data slows down, or its supervisor fails.
+func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baselines chan<- struct{}) {
+	var live liveGuard
+	for m := range t.supervisor.Messages {
+		free, hadBaseline := m.Event.Free, live.baseline > 0
+		switch {
+		case m.Err != nil:
+			cancel(t.annotate(m.Err))
+		case free != nil && free.Bytes < t.reserve:
+			cancel(fmt.Errorf("%w: %s has %s %s, %s is kept", task.ErrReserve, t.Facts.Path, size(free.Bytes), free.Available(), size(t.reserve)))
+		case free != nil && free.InodesKnown && free.Inodes < t.spareInodes:
+			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are kept", task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
+		case r.guardsLiveData(t) && live.slow(m.Event.Fsync):
+			cancel(fmt.Errorf("%w: median %.1f ms, at the start %.1f ms", errLiveImpact, live.recent()*1e3, live.baseline*1e3))
+		}
+		if !hadBaseline && live.baseline > 0 {
+			baselines <- struct{}{}
+		}
+	}
+	// This has no effect after the run. Before its end, the target would be unguarded.
+	cancel(&worker.Error{Kind: task.KindTool, Text: "the keeper of " + t.scratch.Path + " ended before the run did"})
+}
+
+// close ends the supervisors, in parallel so that a hung one does not use up the others' time.
+// One that times out is left to remove its scratch directory when the volume recovers.
+func (r *Runner) close(interrupted bool) {
+	timeout := task.StallTimeout
+	switch {
+	case interrupted:
+		timeout = interruptCleanupTimeout
+	case r.halted == nil:
+		timeout = r.StallTimeout
+	case isStall(r.halted), errors.Is(r.halted, ErrStopped):
+		timeout = max(minCleanupTimeout, min(task.StallTimeout, time.Until(r.Deadline)))
+	}
+	var wg sync.WaitGroup
+	errs := make([]error, len(r.targets))
+	for i, t := range r.targets {
+		if t.supervisor == nil {
+			continue
+		}
+		if t.endWatch == nil && r.halted == nil {
+			t.endWatch = r.watchWaits(t, t.supervisor, false)
+		}
+		wg.Go(func() {
+			errs[i] = t.supervisor.Finish(timeout)
+			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) { // it was killed, or the error may be transient
+				errs[i] = leftover.Remove(context.Background(), volume.Leftover{Path: t.scratch.Path}, volume.Asked{}, timeout)
+			}
+		})
+	}
+	wg.Wait()
+	for i, err := range errs {
+		t, timedOut := r.targets[i], errors.Is(err, worker.ErrTimeout)
+		if t.stillBlocked() && timedOut && r.halted == nil && !interrupted {
+			r.incident(results.Stalled, "", 0, t.annotate(fmt.Errorf("removing the scratch directory: %w", err)))
+		}
+		switch {
+		case timedOut:
+			r.warn("the scratch directory %s goes when the volume answers, or with: storebench clean %s", t.scratch.Path, t.Facts.Path)
+		case err != nil:
+			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s", t.scratch.Path, err, t.Facts.Path)
+		}
+	}
+}
+
+// stillBlocked ends the watch on t's supervisor, and reports whether that is in a long wait.
+func (t *target) stillBlocked() bool {
+	end := t.endWatch
+	t.endWatch = nil
+	switch {
+	case end == nil:
+		return false
+	case t.role == roleExtra:
+		return end("during the run")
+	}
+	return end("while the scratch directory was removed")
+}
+
+type supervisorInput struct {
+	Dir      volume.Place
+	Marker   volume.Marker
+	Interval time.Duration // longest time between polls
+	Canary   bool          // time an fsync at each poll
+	Reserve  int64         // bytes that stay free
+	Shared   bool          // other runs may be alive in Dir
+}
+
+// supervisorEvent has Locked set in the first event, and the other fields in all later ones.
+type supervisorEvent struct {
+	Locked *lockedScratch
+	Free   *system.Free
+	Fsync  float64 // the canary's latency in seconds
+}
+
+type lockedScratch struct {
+	Scratch  volume.Place
+	Lockless bool
+	Others   []volume.Marker // runs in other directories of the same file system
+}
+
+// supervisorTask removes its directory even if the parent was killed, or the volume recovers much later.
+var supervisorTask = task.Define("supervise", func(ctx context.Context, in supervisorInput, out task.Out[supervisorEvent]) error {
+	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
+	create := volume.CreateScratch
+	if in.Shared {
+		create = volume.CreateSharedScratch
+	}
+	scratch, err := create(ctx, in.Dir, in.Marker)
+	if err != nil {
+		return err
+	}
+	if err := poll(ctx, in, scratch, out); err != nil {
+		out.Fail(err) // now, since the removal may hang
+	}
+	return leftover.RemoveOwn(scratch)
+})
+
+// poll reports the lock, and then the free space and the canary's latency until ctx ends.
+func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out task.Out[supervisorEvent]) error {
+	if err := scratch.Enter(); err != nil {
+		return err
+	}
+	// Our marker is visible by now, so of two runs that start together at least one sees the other.
+	others, err := otherRuns(ctx, scratch)
+	if err != nil {
+		return err
+	}
+	out.Send(supervisorEvent{Locked: &lockedScratch{Scratch: scratch.Place, Lockless: scratch.Lockless, Others: others}})
+	freeSpace := volume.Gauge(".")
+	for {
+		free, err := freeSpace()
+		if err != nil {
+			return err
+		}
+		event := supervisorEvent{Free: &free}
+		if in.Canary {
+			_, fsync, err := probes.WriteDurably(canaryFile, probes.CanaryBytes)
+			if err != nil {
+				return err
+			}
+			event.Fsync = fsync.Seconds()
+		}
+		out.Send(event)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(in.nextPoll(free.Bytes)):
+		}
+	}
+}
+
+func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, error) {
+	ctx, cancel := context.WithTimeout(ctx, leftover.LockTimeout)
+	defer cancel()
+	others, err := scratch.Others(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = nil // polling still protects the reserve
+	}
+	return others, err
+}
+
+// maxFillRate, in bytes per second, exceeds the throughput of a volume.
+const maxFillRate = 4e9
+
+// nextPoll returns a delay in which the reserve cannot be reached. A canary keeps a fixed rate.
+func (in supervisorInput) nextPoll(free int64) time.Duration {
+	if in.Canary {
+		return in.Interval
+	}
+	left := time.Duration(float64(free-in.Reserve) / maxFillRate * float64(time.Second))
+	return min(in.Interval, max(left, in.Interval/20))
+}

@@ -1,0 +1,299 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/leftover"
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// role is what a run uses a target for.
+type role int
+
+const (
+	rolePrimary role = iota // the volume under test
+	roleExtra               // another volume, for another server of the cluster
+	roleMemory              // for the servers of the cluster that have no volume
+)
+
+// target is a directory in which the run creates a scratch directory.
+type target struct {
+	inspection
+	role        role
+	dir         string                           // as the user named it; empty selects a directory in memory
+	need        probes.Need                      // of the whole run
+	reserve     int64                            // bytes that stay free
+	spareInodes int64                            // inodes that stay free
+	supervisor  *worker.Process[supervisorEvent] // nil until the scratch directory is locked
+	scratch     volume.Place
+	endWatch    func(when string) bool // from watchWaits on the supervisor, or nil
+}
+
+func (r *Runner) primary() *target { return r.targets[0] }
+
+// volumesOf returns the targets that s writes to, except the memory directory.
+func (r *Runner) volumesOf(s *Step) (all []*target) {
+	for _, t := range r.targets {
+		if t.role == rolePrimary || t.role == roleExtra && s.HasPeers() {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+func (r *Runner) updateNeeds() {
+	for _, t := range r.targets {
+		t.need = r.need(t.role, r.Steps)
+	}
+}
+
+// need returns the space that steps need on a target with the given role.
+func (r *Runner) need(role role, steps []*Step) (need probes.Need) {
+	add := sum
+	if r.ReuseSpace || role == roleMemory {
+		add = larger
+	}
+	for _, s := range steps {
+		if role == rolePrimary {
+			need = add(need, s.Info().Need)
+		} else {
+			need = add(need, s.Info().Peers)
+		}
+	}
+	if role == roleMemory {
+		servers := int64(ServersInMemory(steps, len(r.Targets)))
+		need = probes.Need{Bytes: servers * need.Bytes, Files: servers * need.Files}
+	}
+	return need
+}
+
+func sum(a, b probes.Need) probes.Need {
+	return probes.Need{Bytes: a.Bytes + b.Bytes, Files: a.Files + b.Files}
+}
+
+func larger(a, b probes.Need) probes.Need {
+	return probes.Need{Bytes: max(a.Bytes, b.Bytes), Files: max(a.Files, b.Files)}
+}
+
+// String names the target in messages.
+func (t *target) String() string {
+	path := cmp.Or(t.Facts.Path, t.dir)
+	switch {
+	case t.role == rolePrimary:
+		return "the volume"
+	case t.role == roleExtra:
+		return "the target " + path
+	case path == "":
+		return "the memory directory"
+	}
+	return "the memory directory " + path
+}
+
+// targetError is an error on an extra target.
+type targetError struct {
+	error
+	path string
+}
+
+// Error names the target, since workers know files only by their names in the scratch directory.
+func (e targetError) Error() string {
+	if text := e.error.Error(); strings.Contains(text, e.path) {
+		return text
+	}
+	return fmt.Sprintf("the target %s: %v", e.path, e.error)
+}
+
+func (e targetError) Unwrap() error { return e.error }
+
+// annotate attributes err to t, if t is an extra target.
+func (t *target) annotate(err error) error {
+	if t.role != roleExtra {
+		return err
+	}
+	return targetError{err, t.Facts.Path}
+}
+
+// targetOf returns the path of the extra target that err is attributed to, or "".
+func targetOf(err error) string {
+	of, _ := errors.AsType[targetError](err)
+	return of.path
+}
+
+// stalledError reports that a volume under test hung before the first round.
+type stalledError struct{ error }
+
+func (e stalledError) Unwrap() error { return e.error }
+
+// eachTarget calls do for each target until one fails. A timeout on a volume is a stalledError,
+// unless CPU contention explains it. A hung memory directory is an ordinary error.
+func (r *Runner) eachTarget(activity string, do func(*target) error) error {
+	for _, t := range r.targets {
+		sampler := measure.StartContext(nil)
+		err := do(t)
+		switch err = discountCPUWait(err, sampler.Stop().CPULost()); {
+		case err == nil:
+		case !isStall(err):
+			return err
+		case t.role == roleMemory:
+			return fmt.Errorf("%s %s: %w: name another one with --memory-dir", activity, t, err)
+		default:
+			return t.annotate(stalledError{fmt.Errorf("%s %s: %w", activity, t, err)})
+		}
+	}
+	return nil
+}
+
+// setupTimeouts bound the inspection of a target and the creation of its scratch directory.
+func (r *Runner) setupTimeouts() worker.Timeouts {
+	return worker.Timeouts{Total: r.capped(MaxStallTimeout), Idle: r.capped(task.StallTimeout)}
+}
+
+func (r *Runner) inspectAll(ctx context.Context) error {
+	return r.eachTarget("the first look at", func(t *target) error { return r.inspect(ctx, t) })
+}
+
+// inspect fills in t.inspection. Only the worker resolves a relative directory.
+func (r *Runner) inspect(ctx context.Context, t *target) error {
+	found, err := inspectTask.Call(ctx, "the volume of "+t.dir, inspectInput{Dir: t.dir, Memory: t.role == roleMemory}, r.setupTimeouts())
+	if found != nil {
+		t.inspection = *found
+	}
+	err = task.RestoreUsage(err)
+	if t.role == roleMemory && cmderr.IsUsage(err) {
+		err = fmt.Errorf("%s: %w (--memory-dir names another)", t, err)
+	}
+	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
+		r.incident(results.Waited, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
+	}
+	r.describeTargets()
+	return err
+}
+
+// describeTargets copies what is known of the targets to the result.
+func (r *Runner) describeTargets() {
+	v := &r.result.Volume
+	*v = r.primary().Facts
+	if v.Path == "" { // it did not respond
+		*v, _ = volume.Glance(r.Dir)
+		v.Path, v.Silent = cmp.Or(v.Path, r.Dir), true
+	}
+	// Without root the search is always incomplete, so these are details and not warnings.
+	for _, t := range r.targets {
+		for _, gap := range t.Guard.Blind {
+			if note := "search for live JetStream data: " + gap; !slices.Contains(v.Notes, note) {
+				v.Notes = append(slices.Clip(v.Notes), note)
+			}
+		}
+	}
+	if r.PowerCuts != nil && v.Persistence.State != system.NotPersistent {
+		v.Persistence = *r.PowerCuts
+	}
+	if !UsesCluster(r.Steps) {
+		return
+	}
+	raft := &results.Raft{Server: r.ServerVersion}
+	if r.ServerProgram == "" {
+		raft.Server, raft.Linked = r.result.Tool.NATSServer, true
+	}
+	for _, t := range r.targets[1:] {
+		switch {
+		case t.Facts.Path == "": // not inspected yet
+		case t.role == roleExtra:
+			raft.Targets = append(raft.Targets, t.Facts)
+		default:
+			raft.Peers = &t.Facts
+		}
+	}
+	r.result.Raft = raft
+}
+
+type inspectInput struct {
+	Dir    string
+	Memory bool // Dir is the memory directory; if it is empty, the worker selects one
+}
+
+// inspection is the result of inspectTask.
+type inspection struct {
+	Facts       system.Volume
+	ID          volume.Identity
+	Servers     measure.Servers // the processes and kernel threads that serve the volume
+	Leftovers   []volume.Leftover
+	Guard       volume.Guard
+	FirstCreate time.Duration // latency of creating the first file
+	FreeMemory  int64         // bytes available to this run; 0 if unknown
+}
+
+// liveSearchTimeout bounds the search for JetStream stores, so that it is not mistaken for a
+// hang. An incomplete search is noted in the result.
+const liveSearchTimeout = 5 * time.Second
+
+// inspectTask writes only one test file, which it removes.
+var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInput, out task.Out[*inspection]) error {
+	if in.Memory && in.Dir == "" {
+		in.Dir = defaultMemoryDir()
+	}
+	found, err := inspectDir(ctx, in.Dir)
+	if err != nil {
+		return err
+	}
+	if in.Memory && found.Facts.InMemory() {
+		found.FreeMemory = FreeMemory()
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
+		defer cancel()
+		if found.Guard, err = volume.LiveStores(ctx, found.Facts.Path); err != nil {
+			return err
+		}
+	}
+	out.Send(found)
+	return nil
+})
+
+// inspectDir fails if dir is unusable. A full volume with removable leftovers is accepted,
+// because preflight removes them and inspects it again.
+func inspectDir(ctx context.Context, dir string) (found *inspection, err error) {
+	start := time.Now()
+	unusable := volume.CheckTarget(dir)
+	if unusable != nil && !task.IsFull(unusable) {
+		return nil, unusable
+	}
+	found = &inspection{FirstCreate: time.Since(start)}
+	if found.Facts, err = volume.Inspect(dir); err != nil {
+		return nil, err
+	}
+	if found.ID, err = volume.Identify(found.Facts.Path); err != nil {
+		return nil, err
+	}
+	found.Servers.Processes, found.Servers.Threads = volume.Servers(found.Facts)
+	if found.Leftovers, err = leftover.Scan(ctx, found.Facts.Path); err != nil {
+		return nil, err
+	}
+	if unusable != nil && !slices.ContainsFunc(found.Leftovers, volume.Leftover.Removable) {
+		return nil, unusable
+	}
+	return found, nil
+}
+
+const sharedMemory = "/dev/shm"
+
+// defaultMemoryDir returns a directory in memory or, failing that, the temporary directory.
+func defaultMemoryDir() string {
+	if facts, err := volume.Inspect(sharedMemory); err == nil && facts.InMemory() {
+		return sharedMemory
+	}
+	return os.TempDir()
+}

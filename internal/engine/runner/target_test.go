@@ -1,0 +1,360 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// fakeProbe is a probe with a Raft group.
+type fakeProbe struct {
+	info     probes.Info
+	run      func(env *probes.Env) error
+	measured []measure.Measurement
+}
+
+func (p *fakeProbe) Info() probes.Info { return p.info }
+
+func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measurement, error) {
+	return p.measured, p.run(env)
+}
+
+// placeAll puts all servers of a Raft group on the volume.
+const placeAll = "all"
+
+// raftStep returns a cluster step whose other servers each need the given space.
+func raftStep(name, place string, peer probes.Need) *Step {
+	if place == placeAll {
+		peer = probes.Need{}
+	}
+	return &Step{
+		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}},
+		Instance: &fakeProbe{info: probes.Info{Name: "fake", Need: probes.Need{Bytes: 1 << 20, Files: 10}, Peers: peer}},
+	}
+}
+
+var smallPeer = probes.Need{Bytes: 1 << 20, Files: 10}
+
+// emptyDir returns an empty directory, in memory if possible.
+func emptyDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp(sharedMemory, "storebench-test-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
+
+// runnerOf returns a Runner that has done nothing yet.
+func runnerOf(c Config, dir string, steps ...*Step) *Runner {
+	c.Dir, c.Budget = dir, time.Minute
+	policy := Policy{StallTimeout: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
+	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
+}
+
+// openUnguarded opens the targets without the live-data guard, since other tests keep stores on
+// the same file systems.
+func openUnguarded(t *testing.T, r *Runner) error {
+	t.Helper()
+	t.Cleanup(func() { r.close(false) })
+	if err := r.inspectAll(t.Context()); err != nil {
+		return err
+	}
+	for _, g := range r.targets {
+		g.Guard = volume.Guard{}
+	}
+	if err := r.preflight(t.Context()); err != nil {
+		return err
+	}
+	return r.startSupervisors(t.Context())
+}
+
+// opened opens the targets until the test ends.
+func opened(t *testing.T, r *Runner) *Runner {
+	t.Helper()
+	must(t, openUnguarded(t, r))
+	return r
+}
+
+// scratchIn creates a scratch directory of another run, locked until the test ends.
+func scratchIn(t *testing.T, dir string) *volume.Scratch {
+	t.Helper()
+	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "other"})
+	must(t, err)
+	t.Cleanup(func() { _ = s.Release() })
+	return s
+}
+
+func entries(t *testing.T, dir string) []string {
+	t.Helper()
+	var names []string
+	found, err := os.ReadDir(dir)
+	must(t, err)
+	for _, entry := range found {
+		names = append(names, entry.Name())
+	}
+	return names
+}
+
+func requireNote(t *testing.T, r *Runner, words string) {
+	t.Helper()
+	if !slices.ContainsFunc(r.result.Notes, func(note string) bool { return strings.Contains(note, words) }) {
+		t.Errorf("no note says %q: %q", words, r.result.Notes)
+	}
+}
+
+// Each target gets a locked scratch directory, which rounds use and cleanup removes.
+func TestTargets(t *testing.T) {
+	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
+	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
+	name := "storebench-" + r.result.ID
+	for _, d := range []string{dir, target, memory} {
+		if diff := cmp.Diff([]string{name}, entries(t, d)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", d, diff)
+		}
+		if found, err := volume.Leftovers(t.Context(), d); err != nil || len(found) != 1 || !found[0].Locked && !found[0].Lockless {
+			t.Errorf("%s: %+v, %v; want one that is held", d, found, err)
+		}
+	}
+	at := func(dir string) volume.Place {
+		path := filepath.Join(dir, name)
+		return volume.Place{Path: path, ID: identified(t, path)}
+	}
+	inMemory := at(memory)
+	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &inMemory, Targets: []volume.Place{at(target)}}
+	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
+		t.Errorf("task (-want +got):\n%s", diff)
+	}
+	if c := r.result.Raft; c == nil || c.Server != "2.12.4" || c.Linked || len(c.Targets) != 1 || c.Targets[0].Path != target || c.Peers == nil || c.Peers.Path != memory {
+		t.Errorf("the run has %+v", c)
+	}
+	requireNote(t, r, "lie on one file system")
+	r.close(false)
+	for _, d := range []string{dir, target, memory} {
+		if left := entries(t, d); len(left) != 0 {
+			t.Errorf("%s holds %v", d, left)
+		}
+	}
+}
+
+// A run has only the targets that its steps need.
+func TestTargetsOfSteps(t *testing.T) {
+	plain := func() *Step {
+		return &Step{Step: results.Step{Name: "plain"}, Instance: &fakeProbe{info: probes.Info{Need: smallPeer}}}
+	}
+	leader := func() *Step { return raftStep("raft", "leader", smallPeer) }
+	all := func() *Step { return raftStep("raft-all", placeAll, smallPeer) }
+	tests := []struct {
+		name    string
+		targets []string
+		steps   []*Step
+		roles   []role
+		need    probes.Need // of the last
+		raft    bool
+	}{
+		{"no Raft group", nil, []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
+		{"all servers on the volume", nil, []*Step{plain(), all()}, []role{rolePrimary}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
+		{"two in memory", nil, []*Step{leader(), all()}, []role{rolePrimary, roleMemory}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
+		{"the largest counts in memory", nil, []*Step{leader(), raftStep("more", "follower", probes.Need{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Need{Bytes: 10 << 20, Files: 20}, true},
+		{"one in memory", []string{"b"}, []*Step{leader()}, []role{rolePrimary, roleExtra, roleMemory}, smallPeer, true},
+		{"none in memory", []string{"b", "c"}, []*Step{leader(), leader()}, []role{rolePrimary, roleExtra, roleExtra}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := runnerOf(Config{Targets: test.targets}, "a", test.steps...)
+			var roles []role
+			for _, g := range r.targets {
+				roles = append(roles, g.role)
+			}
+			if diff := cmp.Diff(test.roles, roles); diff != "" {
+				t.Errorf("targets (-want +got):\n%s", diff)
+			}
+			if diff := cmp.Diff(test.need, r.targets[len(r.targets)-1].need); diff != "" {
+				t.Errorf("need of the last (-want +got):\n%s", diff)
+			}
+			r.describeTargets()
+			if (r.result.Raft != nil) != test.raft || test.raft && (!r.result.Raft.Linked || r.result.Raft.Server != "2.15.3") {
+				t.Errorf("the run has %+v, want one: %v", r.result.Raft, test.raft)
+			}
+			for _, s := range r.Steps {
+				if in := r.clusterInput(s); (in != nil) != s.Raft {
+					t.Errorf("step %s has the task %+v", s.Name, in)
+				}
+			}
+		})
+	}
+}
+
+// A duplicate is detected by identity, not by name.
+func TestOneDirectoryTwice(t *testing.T) {
+	dir := emptyDir(t)
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(dir, link); err != nil {
+		t.Skip("no symbolic links here")
+	}
+	tests := []struct {
+		name     string
+		options  Config
+		contains string
+	}{
+		{"as a target", Config{Targets: []string{dir}}, "are one directory"},
+		{"as a target through a link", Config{Targets: []string{link}}, "are one directory"},
+		{"two targets", Config{Targets: []string{emptyDir(t), link}}, "are one directory"},
+		{"as memory", Config{MemoryDir: link}, "--memory-dir"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := runnerOf(test.options, dir, raftStep("raft", "leader", smallPeer))
+			err := openUnguarded(t, r)
+			if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.contains) {
+				t.Errorf("error %v, want a usage error and %q in it", err, test.contains)
+			}
+			if left := entries(t, dir); len(left) != 0 {
+				t.Errorf("it holds %v", left)
+			}
+		})
+	}
+}
+
+// An unusable target is rejected before anything is written.
+func TestBadTargets(t *testing.T) {
+	dir, file := emptyDir(t), filepath.Join(t.TempDir(), "file")
+	must(t, os.WriteFile(file, nil, 0o600))
+	tests := []struct {
+		name     string
+		options  Config
+		peer     probes.Need
+		usage    bool
+		contains []string
+	}{
+		{"a target that is missing", Config{Targets: []string{file + "-not"}}, smallPeer, true, []string{"file-not does not exist"}},
+		{"a target that is a file", Config{Targets: []string{file}}, smallPeer, true, []string{"is not a directory"}},
+		{"memory that is missing", Config{MemoryDir: file + "-not"}, smallPeer, true, []string{"file-not does not exist", "--memory-dir"}},
+		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Need{Bytes: 1 << 50, Files: 1}, true,
+			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir", "or skip steps"}},
+		{"a target that is too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Need{Bytes: 1 << 50, Files: 1}, false,
+			[]string{" available; this run needs up to"}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := runnerOf(test.options, dir, raftStep("raft", "leader", test.peer), raftStep("raft-b", "follower", smallPeer), raftStep("raft-b", "leader", smallPeer))
+			err := openUnguarded(t, r)
+			if err == nil || cmderr.IsUsage(err) != test.usage {
+				t.Fatalf("error %v, want a usage error: %v", err, test.usage)
+			}
+			for _, words := range test.contains {
+				if !strings.Contains(err.Error(), words) {
+					t.Errorf("error %q, want %q in it", err, words)
+				}
+			}
+			if left := entries(t, dir); len(left) != 0 {
+				t.Errorf("the volume holds %v", left)
+			}
+		})
+	}
+}
+
+// The scratch directories are removed even if their supervisor processes were killed.
+func TestSupervisorKilled(t *testing.T) {
+	dir, memory := emptyDir(t), emptyDir(t)
+	r := opened(t, runnerOf(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	for _, g := range r.targets {
+		process, err := os.FindProcess(g.supervisor.PID())
+		must(t, err)
+		must(t, process.Kill())
+	}
+	r.close(false)
+	if left := append(entries(t, dir), entries(t, memory)...); len(left) != 0 {
+		t.Errorf("%v was left behind", left)
+	}
+}
+
+// A run removes a killed run's leftovers from every target.
+func TestKilledRunsTargets(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("there are no locks on directories")
+	}
+	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
+	for _, d := range []string{dir, target, memory} {
+		dead := scratchIn(t, d)
+		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
+		must(t, dead.Release())
+	}
+	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	for _, d := range []string{dir, target, memory} {
+		requireNote(t, r, "removed "+d)
+		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, entries(t, d)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", d, diff)
+		}
+	}
+}
+
+// Only one run may use a volume at a time, but runs share the memory directory.
+func TestBesideALivingRun(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("there are no locks on directories")
+	}
+	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
+	step := raftStep("raft", "leader", smallPeer)
+	other := scratchIn(t, memory)
+	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
+	requireNote(t, r, "was not removed")
+	r.close(false)
+	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, entries(t, memory)); diff != "" {
+		t.Errorf("memory (-want +got):\n%s", diff)
+	}
+	scratchIn(t, target)
+	r = runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, step)
+	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "holds it") {
+		t.Errorf("a target under another run: %v", err)
+	}
+}
+
+// If one target cannot be locked, the other scratch directories are removed.
+func TestLockFails(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("there are no locks on directories")
+	}
+	dir, target := emptyDir(t), emptyDir(t)
+	r := runnerOf(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
+	must(t, errors.Join(r.inspectAll(t.Context()), r.checkDistinct(), r.checkSpace()))
+	late := scratchIn(t, target)
+	if err := r.startSupervisors(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {
+		t.Errorf("error %v, want one that names the other run", err)
+	}
+	r.close(false)
+	if left := entries(t, dir); len(left) != 0 {
+		t.Errorf("the volume holds %v", left)
+	}
+	if diff := cmp.Diff([]string{filepath.Base(late.Path)}, entries(t, target)); diff != "" {
+		t.Errorf("target (-want +got):\n%s", diff)
+	}
+}
+
+func TestTargetIsNamedOnce(t *testing.T) {
+	for _, text := range []string{"input/output error", "the target /mnt/b: input/output error"} {
+		if got := (targetError{errors.New(text), "/mnt/b"}).Error(); got != "the target /mnt/b: input/output error" {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}

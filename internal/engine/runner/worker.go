@@ -1,0 +1,137 @@
+package runner
+
+// This file is the worker's side of a round.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"syscall"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/probes"
+	"storebench/results/measure"
+)
+
+type roundInput struct {
+	Scratch    volume.Place // on the primary target
+	Name       string       // of the round's directory in each scratch directory
+	AbortedDir string       // directory of an aborted round, to remove first
+	Probe      string
+	Parameters map[string]string
+	Duration   time.Duration
+	Warmup     time.Duration
+	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
+	Devices    []string
+	Seed       uint64
+	Servers    measure.Servers   // of the volumes that the round writes to
+	Cluster    *clusterInput     // nil for a step without a cluster
+	Canary     map[string]string // parameters of the concurrent canary, or nil
+}
+
+// clusterInput is a cluster's nats-server and its scratch directories outside the primary target.
+type clusterInput struct {
+	Program, Version string // empty for the built-in server
+	Memory           *volume.Place
+	Targets          []volume.Place
+}
+
+type roundEvent struct {
+	Measurements []measure.Measurement
+	Canary       []measure.Measurement
+	Aborted      bool  // the round ended with writes in flight
+	PeakMemory   int64 // the worker's peak RSS in bytes
+}
+
+var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
+	defer measure.StartSentinel(in.Servers, in.Devices)()
+	probe, err := probes.With(in.Probe, in.Parameters)
+	if err != nil {
+		return err
+	}
+	return runProbe(ctx, in, probe, out.Send)
+})
+
+// runProbe runs a probe in new directories and removes them.
+func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(roundEvent)) error {
+	var dirs roundDirs
+	defer dirs.release()
+	canary, err := startCanary(in, func() error { return dirs.createPrimary(ctx, in) }, send)
+	if err != nil {
+		return err
+	}
+	env, err := dirs.prepare(ctx, in)
+	if err != nil {
+		return errors.Join(err, canary.End(false))
+	}
+	env.Probe, env.Canary = probe.Info(), canary
+	if in.AbortedDir != "" {
+		if err := dirs.removeSibling(in.AbortedDir); err != nil {
+			return err
+		}
+	}
+	measured, err := probe.Run(ctx, env)
+	if isEnvironmental(err) || suspended() != nil { // failed or delayed operations would count against the volume
+		measured = nil
+	}
+	if in.MinSlice > 0 {
+		measure.Coarsen(measured, in.MinSlice)
+	}
+	// Send the measurements first, in case the removal hangs.
+	aborted := errors.Is(err, probes.ErrCut)
+	probe.Info().Describe(measured)
+	send(roundEvent{Measurements: measured, Aborted: aborted, PeakMemory: peakMemory()})
+	if aborted {
+		err = nil // writes are in flight; the directories are removed later
+	} else {
+		err = errors.Join(err, dirs.remove())
+	}
+	return errors.Join(err, env.Canary.End(aborted), suspended())
+}
+
+// suspendedFor is a variable for tests.
+var suspendedFor = measure.Stopped
+
+// suspended returns an error if this process was suspended during the round.
+func suspended() error {
+	if d := suspendedFor(); d > 0 {
+		return fmt.Errorf("storebench itself was stopped for %.1f s, as when its container or its machine is paused", d.Seconds())
+	}
+	return nil
+}
+
+// canaryFile is relative to the scratch directory, so a canary keeps running while the round's
+// directory is removed.
+const canaryFile = "canary"
+
+// startCanary calls setup. If the round has a canary, that times setup and then starts writing.
+func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*probes.Watching, error) {
+	if in.Canary == nil {
+		return nil, setup()
+	}
+	probe, err := probes.With("canary", in.Canary)
+	if err != nil {
+		return nil, err
+	}
+	canary, report := probe.(*probes.Canary), func(r measure.Round) {
+		if suspended() == nil {
+			send(roundEvent{Canary: probes.Seen(r)})
+		}
+	}
+	if err := canary.Await(setup, in.Devices, report); err != nil {
+		return nil, err
+	}
+	return canary.Watch(canaryFile, in.Devices, report), nil
+}
+
+// isEnvironmental reports whether err could occur on a healthy volume: no space, a file that
+// someone removed, or a resource limit of this process.
+func isEnvironmental(err error) bool {
+	is := func(other error) bool { return errors.Is(err, other) }
+	return task.Classify(err) != task.KindVolume &&
+		(task.IsFull(err) || slices.ContainsFunc([]error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}, is))
+}

@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"storebench/profiles"
+)
+
+// hourly is a steady profile with a turn a minute.
+func hourly() *profiles.Profile {
+	p := testProfile()
+	p.Steady, p.Budget, p.Rounds = true, profiles.Duration(time.Hour), 60
+	p.Steps = []profiles.Step{{Name: "floor", Probe: "fsync", Duration: profiles.Duration(50 * time.Second)}}
+	return p
+}
+
+// A longer budget has more rounds of the same length; only the shortest and the longest
+// runs have others.
+func TestSteadyRounds(t *testing.T) {
+	for _, test := range []struct {
+		budget time.Duration
+		rounds int
+		each   time.Duration
+	}{
+		{0, 60, 50 * time.Second},
+		{time.Hour, 60, 50 * time.Second},
+		{30 * time.Minute, 30, 50 * time.Second},
+		{6 * time.Hour, 360, 50 * time.Second},
+		{12 * time.Hour, 360, 100 * time.Second},
+		{6 * time.Minute, 30, 10 * time.Second},
+	} {
+		s := planned(t, Options{Profile: hourly(), Budget: test.budget}).steps[0]
+		if s.Rounds != test.rounds || s.Duration != test.each {
+			t.Errorf("budget %v: %d rounds of %v, want %d of %v", test.budget, s.Rounds, s.Duration, test.rounds, test.each)
+		}
+	}
+}
+
+// A benchmark takes the workload of a steady profile, but is not steady itself.
+func TestBenchOfSteadyProfile(t *testing.T) {
+	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6}
+	b := &Bench{Probes: []string{"fsync"}, Vary: vary("concurrency=1,4"), Rounds: 3}
+	if _, _, err := b.plan(&o); err != nil {
+		t.Fatal(err)
+	}
+	if o.Profile.Steady {
+		t.Error("the benchmark is steady")
+	}
+}

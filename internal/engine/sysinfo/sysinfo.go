@@ -1,0 +1,315 @@
+// Package sysinfo collects read-only facts about a volume and the machine, for info and doctor.
+// Workers do the reading, so every call returns even if a volume hangs.
+package sysinfo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/engine/task"
+	"storebench/internal/nats/config"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/storedir"
+	"storebench/internal/sys/host"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/results/system"
+)
+
+// The timeouts are short because a person is waiting.
+const (
+	deviceTimeout    = time.Second            // for a volume to report its devices; the mount table is the fallback
+	volumeTimeout    = 12 * time.Second       // for a volume that is slow but responsive
+	hostTimeout      = 6 * time.Second        // for the machine, including disk health
+	hostMargin       = 500 * time.Millisecond // the worker stops this much earlier, to report what it has
+	storesTimeout    = 10 * time.Second       // for the sizes of all stores
+	storeIdleTimeout = 5 * time.Second        // shorter than usual: the wait for the machine came first
+
+	parallelStores = 4 // each worker takes about 50 MB
+)
+
+// Collect returns the facts of dir's volume and of the machine. If the volume hangs, its facts
+// come from the mount table and are marked Silent. Other failures are in the machine's Unread.
+func Collect(ctx context.Context, dir string) (system.Volume, host.Facts, error) {
+	_, rest := Machine(ctx, dir)
+	return rest()
+}
+
+// Machine is Collect in two phases: it returns the machine's facts without waiting for volumes,
+// and rest waits for them. With an empty dir it inspects only the servers' stores.
+func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
+	var on system.Volume
+	var err error
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		if dir != "" {
+			on, err = Volume(ctx, dir)
+		}
+	}()
+	var devices []string
+	select {
+	case <-answered:
+		if err != nil {
+			return machine, func() (system.Volume, host.Facts, error) { return on, machine, err }
+		}
+		devices = on.Devices()
+	case <-time.After(deviceTimeout):
+		if seen, err := volume.Glance(dir); err == nil {
+			devices = seen.Devices()
+		}
+	}
+	machine, failed := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
+	if failed != nil && ctx.Err() == nil {
+		machine.Unread = append(machine.Unread, host.Unread{What: "the machine", Why: failed.Error(), Incomplete: true})
+	}
+	return machine, func() (system.Volume, host.Facts, error) {
+		whole := machine
+		whole.Servers = slices.Clone(machine.Servers)
+		measureStores(ctx, &whole)
+		<-answered
+		if err == nil {
+			err = context.Cause(ctx)
+		}
+		return on, whole, err
+	}
+}
+
+// Volume returns the facts of dir's volume alone.
+func Volume(ctx context.Context, dir string) (system.Volume, error) {
+	return volumeWithin(ctx, dir, volumeTimeout)
+}
+
+func volumeWithin(ctx context.Context, dir string, timeout time.Duration) (system.Volume, error) {
+	slow := errors.New("the volume is slow")
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, slow)
+	defer cancel()
+	on, err := volumeTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
+	switch {
+	case errors.Is(err, slow):
+		// Under CPU contention this deadline can precede the idle timeout, so the volume may be hung.
+		on.Path, on.Incomplete = cmp.Or(on.Path, dir), true
+		on.Notes = append(on.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
+		return on, nil
+	case errors.Is(err, worker.ErrTimeout) && on.Path != "":
+		on.Silent = true
+		on.Notes = append(on.Notes, fmt.Sprintf("the volume gave no answer within %v", worker.IdleTimeout))
+		return on, nil
+	}
+	return on, task.RestoreUsage(err)
+}
+
+// measureStores fills in the used and free space of each server's store.
+func measureStores(ctx context.Context, machine *host.Facts) {
+	var all errgroup.Group
+	all.SetLimit(parallelStores)
+	share := min(storesTimeout, parallelStores*storesTimeout/time.Duration(max(1, len(machine.Servers))))
+	large := fmt.Errorf("it was not read within %v: it is large, or its volume is slow", share.Round(time.Millisecond))
+	failed := make([]error, len(machine.Servers))
+	for i := range machine.Servers {
+		s := &machine.Servers[i]
+		if s.StoreDir == "" {
+			continue
+		}
+		all.Go(func() error {
+			within, stop := context.WithTimeoutCause(ctx, share, large)
+			defer stop()
+			s.Store, failed[i] = storeTask.Call(within, s.StoreDir, storePath{Root: s.Reach(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
+			return nil
+		})
+	}
+	_ = all.Wait() // none returns an error
+	for i, err := range failed {
+		if err == nil {
+			continue
+		}
+		s := machine.Servers[i]
+		lost := host.Unread{What: fmt.Sprintf("the store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
+		lost.Hangs, lost.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, large)
+		if !lost.Hangs && !lost.Incomplete {
+			lost.Remedy = "run it as root or as the user of nats-server"
+		}
+		machine.Unread = append(machine.Unread, lost)
+	}
+}
+
+var (
+	volumeTask = task.Define("volume-facts", inspectVolume)
+	hostTask   = task.Define("host-facts", inspectHost)
+	storeTask  = task.Define("store-size", func(ctx context.Context, p storePath, out task.Out[*host.Store]) error {
+		return p.measure(ctx, out.Send)
+	})
+)
+
+// inspectVolume sends increasingly complete facts, the first without touching the volume.
+func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) error {
+	if seen, err := volume.Glance(dir); err == nil {
+		out.Send(seen)
+	}
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
+		return cmderr.Usagef("%s cannot be looked at (%v): name a directory on the volume", dir, errors.Unwrap(err))
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return cmderr.Usagef("%s is not a directory: name one on the volume", dir)
+	}
+	found, err := volume.Inspect(dir)
+	if err != nil {
+		return err
+	}
+	out.Send(found)
+	if found.InMemory() {
+		return nil
+	}
+	took, err := volume.DirectRead(found) // everything so far may have come from a cache
+	switch {
+	case errors.Is(err, volume.ErrNotSupported):
+		found.Notes = append(found.Notes, "whether its disk answers: there is nothing on it that this user may read past the page cache; run it as root")
+	case err != nil:
+		found.Fault = err.Error()
+	default:
+		found.Answer = took.Seconds()
+	}
+	out.Send(found)
+	return nil
+}
+
+func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]) error {
+	ctx, stop := context.WithTimeout(ctx, hostTimeout-hostMargin)
+	defer stop()
+	found := host.Look(ctx, host.Question{Devices: devices, Configured: readConfig})
+	for i := range found.Servers {
+		defaultSemaphore(&found.Servers[i])
+	}
+	out.Send(found)
+	return nil
+}
+
+// readConfig reads a server's configuration file.
+func readConfig(file string, most int64, variable func(string) (string, bool)) (host.Settings, error) {
+	c, err := config.Source{Variable: variable, Open: openAsServer, Most: most}.Read(file)
+	return host.Settings{
+		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, Slots: c.Slots,
+		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath,
+	}, err
+}
+
+// rootOfProcess matches a process's root directory at the start of a path.
+var rootOfProcess = regexp.MustCompile(`^/proc/\d+/root\b`)
+
+// openAsServer opens a regular file, resolving symbolic links within the server's root directory.
+func openAsServer(name string) (*os.File, error) {
+	if root := rootOfProcess.FindString(name); root != "" {
+		name = ResolveInRoot(root, name[len(root):])
+	}
+	return volume.OpenRegular(name)
+}
+
+// defaultSemaphore fills in the I/O semaphore size that follows from a server's version and CPUs.
+func defaultSemaphore(s *host.Server) {
+	if s.Slots > 0 || s.Version == "" {
+		return
+	}
+	cores := runtime.NumCPU()
+	if set, err := strconv.Atoi(s.MaxProcs); err == nil && set > 0 {
+		cores = set
+	} else if s.CPUs > 0 {
+		cores = max(1, int(s.CPUs))
+	}
+	if slots, _, err := natsfs.SlotsOf(s.Version, cores); err == nil {
+		s.Slots = slots
+	}
+}
+
+// maxLinks is how many links Linux follows in a path (path_resolution(7)).
+const maxLinks = 40
+
+// ResolveInRoot resolves the symbolic links of path within root. The kernel would resolve a
+// container's absolute link against our root instead. It touches the volume.
+func ResolveInRoot(root, path string) string {
+	at, rest := "/", strings.Split(path, "/")
+	for links := 0; len(rest) > 0; {
+		next := filepath.Join(at, rest[0])
+		rest = rest[1:]
+		target, err := os.Readlink(root + next)
+		switch {
+		case next == "/", errors.Is(err, syscall.EINVAL): // no link
+			at = next
+			continue
+		case err != nil, links == maxLinks: // opening it reports the error
+			return root + filepath.Join(next, strings.Join(rest, "/"))
+		}
+		if links++; filepath.IsAbs(target) {
+			at = "/"
+		}
+		rest = append(strings.Split(target, "/"), rest...)
+	}
+	return root + at
+}
+
+// storePath locates a server's store.
+type storePath struct {
+	Root string // the server's root directory, as seen by this process
+	Dir  string // as seen by the server
+}
+
+// measure sends the size of the store. Until then it sends nil once per second, as a heartbeat.
+func (p storePath) measure(ctx context.Context, send func(*host.Store)) error {
+	p.Dir = ResolveInRoot(p.Root, p.Dir)
+	on := p.Dir
+	if _, err := os.Lstat(on); errors.Is(err, fs.ErrNotExist) {
+		on = filepath.Dir(on)
+	}
+	free, err := volume.FreeSpace(on)
+	if err != nil {
+		return err
+	}
+	found := &host.Store{Available: free.Bytes, VolumeSize: free.Size, Pool: free.Pool, Inodes: free.Inodes, InodesKnown: free.InodesKnown}
+	dir, err := storedir.Find(p.Dir)
+	if _, none := errors.AsType[*storedir.NotStoreError](err); none || on != p.Dir { // no stream yet, or one behind a link
+		_, err := os.Lstat(p.Dir + "/jetstream")
+		found.Gone = errors.Is(err, fs.ErrNotExist)
+		send(found)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var last time.Time
+	read, err := storedir.Read(ctx, dir, storedir.Options{Progress: func(int64, int64) {
+		if time.Since(last) >= time.Second {
+			last = time.Now()
+			send(nil)
+		}
+	}})
+	if err != nil {
+		return err
+	}
+	unread := slices.ContainsFunc(read.Unread.Items, func(i storedir.Item) bool { return !i.Damaged })
+	found.Used, found.Gone = read.Bytes, read.Bytes == 0 && !unread
+	for _, s := range read.Streams {
+		if s.Config == nil || s.Config.MaxBytes <= 0 {
+			found.Unbounded++
+			continue
+		}
+		found.Promised += s.Config.MaxBytes
+	}
+	send(found)
+	return nil
+}

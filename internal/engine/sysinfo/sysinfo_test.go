@@ -1,0 +1,28 @@
+package sysinfo
+
+import (
+	"io"
+	"os"
+	"testing"
+	"time"
+
+	"storebench/internal/worker"
+)
+
+// TestMain makes this binary's workers hang, as on a dead volume, until the parent gives up.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == worker.Command {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// If the overall deadline precedes the idle timeout, the facts are marked as incomplete.
+func TestVolumeDeadline(t *testing.T) {
+	dir := t.TempDir()
+	on, err := volumeWithin(t.Context(), dir, time.Millisecond)
+	if err != nil || !on.Incomplete || on.Silent || on.Path != dir || len(on.Notes) != 1 {
+		t.Errorf("%+v, %v", on, err)
+	}
+}

@@ -1,0 +1,72 @@
+package task
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+)
+
+// ErrReserve reports that free space fell to the reserve.
+var ErrReserve = errors.New("the reserve of free space was reached")
+
+// RestoreUsage marks a worker's usage error as one again, and returns any other unchanged.
+func RestoreUsage(err error) error {
+	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == KindUsage {
+		return cmderr.AsUsage(we)
+	}
+	return err
+}
+
+// The causes of a worker's error.
+const (
+	KindUsage  worker.Kind = "usage"  // the directory cannot be used as requested
+	KindVolume worker.Kind = "volume" // the volume returned an I/O error, or crashed a server
+	KindSpace  worker.Kind = "space"  // the volume is full
+	KindTool   worker.Kind = ""       // anything else
+)
+
+func classified(err error) *worker.Error {
+	return &worker.Error{Text: err.Error(), Kind: Classify(err)}
+}
+
+// Classify returns the cause of an error that occurred in this process.
+func Classify(err error) worker.Kind {
+	switch {
+	case errors.Is(err, volume.ErrUnusable), cmderr.IsUsage(err):
+		return KindUsage
+	case IsFull(err), errors.Is(err, ErrReserve):
+		return KindSpace
+	}
+	is := func(fault error) bool { return errors.Is(err, fault) }
+	if slices.ContainsFunc(faults, is) || slices.ContainsFunc(systemFaults, is) || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
+		return KindVolume
+	}
+	return KindTool
+}
+
+// IsFull reports whether err means that a volume or a quota is exhausted.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// faults are the errors of a disk or its server on every system; see also systemFaults.
+var faults = []error{syscall.EIO, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT}
+
+// isDeadFUSE reports whether err comes from a file whose FUSE server died. The same error
+// numbers on a network connection are not the volume's fault.
+func isDeadFUSE(err error) bool {
+	switch e := err.(type) {
+	case *fs.PathError, *os.LinkError:
+		return errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ECONNABORTED)
+	case interface{ Unwrap() error }:
+		return isDeadFUSE(e.Unwrap())
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), isDeadFUSE)
+	}
+	return false
+}

@@ -1,0 +1,202 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/cmderr"
+	"storebench/profiles"
+	"storebench/results"
+)
+
+func parsed(t *testing.T, text string) profiles.Limit {
+	t.Helper()
+	limit, err := profiles.ParseLimit(text)
+	must(t, err)
+	return limit
+}
+
+func TestCheckThresholds(t *testing.T) {
+	tests := []struct {
+		name, text, metric string
+		labels             map[string]string
+	}{
+		{"the first metric is meant", "block-write p99 < 10ms", "store", nil},
+		{"a metric of its own", "block-sync.sync p99 < 1s", "sync", nil},
+		{"sizes in one form", "block-write{message-size=2048B} p99 < 10ms", "store", map[string]string{"message-size": "2KiB"}},
+		{"a pattern stays as it is", "block-write{message-size=*KiB} p99 < 10ms", "store", map[string]string{"message-size": "*KiB"}},
+		{"a step's name is no parameter", "fsync{step=fsync*,pattern=append} max < 2s", "fdatasync", map[string]string{"step": "fsync*", "pattern": "append"}},
+		{"a rate of latencies", "block-write rate > 1000/s", "store", nil},
+		{"a value in bytes a second", "fsync.throughput value > 10MiB/s", "throughput", nil},
+		{"a count", "term-vote.groups_elected value > 2000", "groups_elected", nil},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			limit := parsed(t, test.text)
+			written := len(limit.Labels)
+			checked, err := checkThresholds([]profiles.Limit{limit})
+			must(t, err)
+			if checked[0].Metric != test.metric {
+				t.Errorf("metric %q, want %q", checked[0].Metric, test.metric)
+			}
+			if diff := cmp.Diff(test.labels, checked[0].Labels); diff != "" {
+				t.Errorf("labels (-want +got):\n%s", diff)
+			}
+			if len(limit.Labels) != written {
+				t.Error("the caller's labels were changed")
+			}
+		})
+	}
+}
+
+func TestCheckThresholdsRefuses(t *testing.T) {
+	tests := []struct{ name, text, says string }{
+		{"a probe's typo", "block-wrte p99 < 10ms", `did you mean "block-write"?`},
+		{"no probe at all", "xyzzy p99 < 10ms", "there are: block-sync"},
+		{"a metric's typo", "block-write.stor p99 < 10ms", `did you mean "store"?`},
+		{"another probe's metric", "block-write.drain value < 4s", "it has: store, store_service"},
+		{"a label's typo", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
+		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "none of: open, closed"},
+		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
+		{"bytes for a time", "block-write p99 < 10MiB", "with a unit"},
+		{"no unit for a time", "block-write p99 < 10", "with a unit"},
+		{"a time for a count", "term-vote.groups_elected value > 4s", "bound must"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			_, err := checkThresholds([]profiles.Limit{parsed(t, "block-write p99 < 10ms"), parsed(t, test.text)})
+			if !cmderr.IsUsage(err) {
+				t.Fatalf("error %v, want a usage error", err)
+			}
+			if !strings.Contains(err.Error(), test.says) || !strings.Contains(err.Error(), test.text) {
+				t.Errorf("error %q, want %q and the limit in it", err, test.says)
+			}
+		})
+	}
+}
+
+// embeddedProfiles returns the built-in profiles and that of plan, with their conditions unresolved.
+func embeddedProfiles(t *testing.T) []*profiles.Profile {
+	t.Helper()
+	p, err := profiles.ForPlan()
+	must(t, err)
+	all := []*profiles.Profile{p}
+	for _, name := range profiles.Names() {
+		if p, err = profiles.Load(name); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+func TestBuiltinProfilesAreValid(t *testing.T) {
+	for _, p := range embeddedProfiles(t) {
+		if err := Validate(p); err != nil {
+			t.Errorf("%s: %v", p.Name, err)
+		}
+		p.Workload.Streams, p.Workload.MessageSize = maxStreams, 8<<20
+		if err := Validate(p); err != nil {
+			t.Errorf("%s with a large workload: %v", p.Name, err)
+		}
+	}
+}
+
+// TestBuiltinLimitsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
+func TestBuiltinLimitsHaveMetrics(t *testing.T) {
+	for _, p := range embeddedProfiles(t) {
+		limits, err := checkThresholds(p.Limits)
+		must(t, err)
+		plan := planned(t, Options{Profile: p})
+		for _, l := range limits {
+			for _, s := range plan.steps {
+				subject := profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: l.Metric, Labels: s.Parameters}
+				if s.Informative || !l.Matches(subject) || l.Metric == "during" && s.Parameters["mode"] == "alone" {
+					continue
+				}
+				id := profiles.MetricOf(subject).ID
+				if !slices.ContainsFunc(profiles.Metrics(), func(m profiles.Metric) bool { return m.ID == id }) {
+					t.Errorf("%s: %s has no entry in profiles.Metrics for step %s", p.Name, l, s.Name)
+				}
+			}
+		}
+	}
+}
+
+// TestSupportedThresholds: a limit below what an installed server logs from is left out, with a
+// note, and so are where the leader goes before 2.11 and what needs /raftz before
+// 2.10.18; the linked-in one logs shorter pauses.
+func TestSupportedThresholds(t *testing.T) {
+	limits, err := checkThresholds([]profiles.Limit{
+		parsed(t, "raft-stall.readloop value < 100ms"), parsed(t, "raft-stall.leaders_moved max < 10s"), parsed(t, "raft-stall.readloop value < 2s"),
+		parsed(t, "raft-stall.raftz max < 100ms"), parsed(t, "block-write p99 < 10ms"), parsed(t, "raft-election.stepped_down max < 4s"),
+		parsed(t, "raft-lag.lag value < 100"),
+	})
+	must(t, err)
+	if kept, notes := supportedThresholds(limits, Server{}); len(kept) != len(limits) || notes != nil {
+		t.Errorf("linked in: %v, notes %q", kept, notes)
+	}
+	kept, notes := supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.12.4"})
+	if diff := cmp.Diff(limits[1:], kept); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if len(notes) != 1 || !strings.Contains(notes[0], "raft-stall.readloop value < 100ms") {
+		t.Errorf("notes %q", notes)
+	}
+	if kept, notes := supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(limits)-3 || len(notes) != 3 || !strings.Contains(notes[1], "raft-stall.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
+		t.Errorf("before 2.11: %v, notes %q", kept, notes)
+	}
+	kept, notes = supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
+	if diff := cmp.Diff([]profiles.Limit{limits[1], limits[2], limits[4], limits[5]}, kept); diff != "" {
+		t.Errorf("without /raftz (-want +got):\n%s", diff)
+	}
+	if len(notes) != 3 || !strings.Contains(notes[2], "raft-lag.lag value < 100") {
+		t.Errorf("without /raftz: notes %q", notes)
+	}
+}
+
+func TestWithThresholds(t *testing.T) {
+	tests := map[string]struct {
+		added []string
+		want  []string // level and text of the limits on block-sync.stall, in order
+	}{
+		"none": {nil, []string{"fail block-sync.stall max < 2s", "warn block-sync.stall max < 100ms"}},
+		"one takes the place of both levels": {
+			[]string{"block-sync.stall max < 1s"}, []string{"fail block-sync.stall max < 1s"}},
+		"the last of two on a statistic counts": {
+			[]string{"block-sync.stall max < 1s", "block-sync.stall max < 3s"}, []string{"fail block-sync.stall max < 3s"}},
+		"another statistic is added": {
+			[]string{"block-sync.stall mean < 1s"},
+			[]string{"fail block-sync.stall max < 2s", "warn block-sync.stall max < 100ms", "fail block-sync.stall mean < 1s"}},
+		"the other direction is added": {
+			[]string{"block-sync.stall value < 1s", "block-sync.stall value > 1us"},
+			[]string{"fail block-sync.stall max < 2s", "warn block-sync.stall max < 100ms", "fail block-sync.stall value < 1s", "fail block-sync.stall value > 1us"}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			profile, err := profiles.Load("raft")
+			if err != nil {
+				t.Fatal(err)
+			}
+			all, err := WithThresholds(profile.Limits, test.added, []results.Step{{Name: "block-sync", Probe: "block-sync"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, limit := range all {
+				if limit.Probe == "block-sync" && limit.Metric == "stall" {
+					got = append(got, string(limit.Level)+" "+limit.Text)
+				}
+			}
+			if diff := cmp.Diff(test.want, got); diff != "" {
+				t.Errorf("limits (-want +got):\n%s", diff)
+			}
+			if others := len(all) - len(got); others != len(profile.Limits)-2 {
+				t.Errorf("%d other limits are left of %d", others, len(profile.Limits)-2)
+			}
+		})
+	}
+}

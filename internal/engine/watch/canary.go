@@ -1,0 +1,168 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"storebench/internal/engine/leftover"
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results/system"
+)
+
+// Canary configures a small write with fsync at a fixed rate.
+type Canary struct {
+	Dir     string
+	Every   time.Duration // between writes
+	Size    int64         // of a write and of the file, in bytes
+	Reserve int64         // writes pause while fewer bytes are free
+	Version string        // of storebench, for the scratch directory's marker
+}
+
+// Beat is one report of a canary. Exactly one of the first four fields is set.
+type Beat struct {
+	// Removed describes a leftover that was removed. These beats precede Volume.
+	Removed string
+	Volume  *system.Volume // sent when the canary's process starts
+	Free    *system.Free
+	// Fault is why the canary failed. It is then restarted.
+	Fault error `json:"-"`
+	// Wrote accompanies Free, unless there was too little free space to write.
+	Wrote *Write
+}
+
+// Write is the latency of a canary's write, in seconds.
+type Write struct {
+	Total float64 // open, write and fsync
+	Fsync float64
+}
+
+// Volume runs a canary until ctx ends, and calls beat for each report; there are none while the
+// volume hangs. It returns a usage error if the directory is unusable from the start, and an error
+// if the volume hangs at the end. The worker then removes its scratch directory when it can.
+func Volume(ctx context.Context, c Canary, beat func(Beat)) error {
+	failed := false
+	err := supervise(ctx, "canary", canaryTask, c, beat, func(err error) { failed = true; beat(Beat{Fault: err}) })
+	if errors.Is(err, worker.ErrTimeout) {
+		return fmt.Errorf("%s gives no answer (%w); its scratch directory goes when it does, or with: storebench clean %s", c.Dir, err, c.Dir)
+	}
+	if err != nil || failed {
+		err = errors.Join(err, leftover.CleanCanaries(context.WithoutCancel(ctx), c.Dir))
+	}
+	return err
+}
+
+// FaultReasons are the values of FaultReason.
+var FaultReasons = []string{"io", "full", "directory", "other"}
+
+// FaultReason returns the metric label for a Beat's Fault. "directory" means missing or not writable.
+func FaultReason(err error) string {
+	if we, ok := errors.AsType[*worker.Error](err); ok {
+		switch we.Kind {
+		case task.KindVolume:
+			return "io"
+		case task.KindSpace:
+			return "full"
+		case task.KindUsage:
+			return "directory"
+		}
+	}
+	return "other"
+}
+
+// spareInodes are left free; the canary uses three.
+const spareInodes = 16
+
+const canaryFile = "canary"
+
+var canaryTask = task.Define("canary", runCanary)
+
+// runCanary writes until ctx ends. It removes its scratch directory even if the parent was
+// killed, or the volume recovers much later.
+func runCanary(ctx context.Context, c Canary, out task.Out[Beat]) (err error) {
+	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
+	facts, err := prepare(ctx, c.Dir, out)
+	if err != nil {
+		return err
+	}
+	id, err := volume.Identify(facts.Path)
+	if err != nil {
+		return err
+	}
+	dir := volume.Place{Path: facts.Path, ID: id}
+	out.Send(Beat{Volume: &facts})
+	var scratch *volume.Scratch
+	defer func() {
+		if scratch != nil {
+			err = errors.Join(err, leftover.RemoveOwn(scratch))
+		}
+	}()
+	tick := time.NewTicker(c.Every)
+	defer tick.Stop()
+	freeSpace := volume.Gauge(facts.Path)
+	for {
+		free, err := freeSpace()
+		if err != nil {
+			return err
+		}
+		beat := Beat{Free: &free}
+		if free.Bytes >= c.Reserve+c.Size && (free.Inodes > spareInodes || !free.InodesKnown) {
+			if scratch == nil {
+				if scratch, err = volume.CreateSharedScratch(ctx, dir, c.marker()); err != nil {
+					return err
+				}
+				if err := scratch.Enter(); err != nil {
+					return err
+				}
+			}
+			total, fsync, err := probes.WriteDurably(canaryFile, c.Size)
+			if err != nil {
+				return err
+			}
+			beat.Wrote = &Write{total.Seconds(), fsync.Seconds()}
+		}
+		out.Send(beat)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+	}
+}
+
+// prepare inspects dir and removes leftovers. It fails if one cannot be removed, because each
+// restart would then add another.
+func prepare(ctx context.Context, dir string, out task.Out[Beat]) (system.Volume, error) {
+	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) {
+		return system.Volume{}, err
+	}
+	facts, err := volume.Inspect(dir)
+	if err != nil {
+		return facts, err
+	}
+	found, err := leftover.Scan(ctx, facts.Path)
+	if err != nil {
+		return facts, err
+	}
+	for _, old := range found {
+		if !old.Removable() {
+			continue
+		}
+		if err := volume.Clear(ctx, old.Path, volume.Asked{}); err != nil {
+			return facts, fmt.Errorf("the leftover %s cannot be removed: %w", old.Path, err)
+		}
+		out.Send(Beat{Removed: leftover.Removed(old)})
+	}
+	return facts, nil
+}
+
+func (c Canary) marker() volume.Marker {
+	now := time.Now().UTC()
+	return volume.Marker{Version: c.Version, Started: now, Canary: true, RunID: volume.NewRunID("watch-", now)}
+}
