@@ -96,6 +96,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
 		return err
 	}
+	f.out.baseline = req.Baseline
 	return runAndReport(cmd, *req, &f.out)
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,25 +16,29 @@ import (
 	"storebench/internal/page/html"
 	"storebench/internal/worker"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/evaluate"
 )
 
 func newCollect() *cobra.Command {
 	var dir string
+	var out outputs
 	cmd := &cobra.Command{
 		Use:   "collect [LOG...]",
 		Short: "Extract runs from container logs",
 		Long: `Extract the runs from logs that storebench check -o log wrote, such as those of the
-jobs of storebench k8s manifests. Without LOG it reads stdin. Each run is saved in a
-file of its own, which is listed with the verdict.
+jobs of storebench k8s manifests. Without LOG it reads stdin. Each run is saved in its own
+file, and the volumes are ranked as by storebench compare.
 
 Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no run.`,
 		Example: `  mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
-  storebench k8s collect --dir runs gp3.log premium.log
-  storebench compare runs`,
+  storebench k8s collect --dir runs gp3.log premium.log`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := worker.Call[any](cmd.Context(), dir, findDirectory, dir); err != nil {
+				return err
+			}
+			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}
 			found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
@@ -41,19 +46,20 @@ Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no ru
 				return err
 			}
 			if len(found) == 0 {
-				return usagef("there is no run in what was read: storebench check -o log writes one, and kubectl logs needs --tail=-1 with a selector")
+				return usagef("the input contains no run: storebench check -o log writes one, and kubectl logs needs --tail=-1 with a selector")
 			}
-			return saveCollected(cmd, dir, found)
+			return saveAndRank(cmd, &out, dir, found)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".", "where the runs are saved")
+	out.addTo(cmd, pageFormats)
 	return cmd
 }
 
-// findDirectory is the name of the work.
+// findDirectory names the worker handler sendDirectory.
 const findDirectory = "find-directory"
 
-// sendDirectory is the worker's side: nothing but an error where there is none.
+// sendDirectory runs in a worker and returns an error unless dir is a directory.
 func sendDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return usagef("--dir %s: no such directory; make it first", dir)
@@ -81,38 +87,49 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	return all, nil
 }
 
-// saveCollected saves what can be read, and fails when something could not.
-func saveCollected(cmd *cobra.Command, dir string, found []results.Collected) error {
-	var failed error
-	for _, c := range found {
+// saveAndRank saves the runs that are intact and ranks them. A damaged run is a candidate without a result.
+func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.Collected) error {
+	var sources []compare.Source
+	var damaged []compare.Group
+	var errs []error
+	for i, c := range found {
 		if c.Err != nil {
-			failed = errors.Join(failed, c.Err)
+			damaged, errs = append(damaged, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(c.Err)}), append(errs, c.Err)
 			continue
 		}
-		d := evaluate.Document(c.Run)
-		path, err := saveNamed(cmd.Context(), dir, d)
+		path, err := saveNamed(cmd.Context(), dir, c.Run)
 		if err != nil {
-			failed = errors.Join(failed, err)
-			continue
+			path, errs = "", append(errs, err)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s  %s\n", html.Visible(path), d.Verdict.Status)
+		sources = append(sources, compare.NewSource(c.Run, path))
 	}
-	return failed
+	groups, warnings := compare.ByVolume(sources, nil, compare.VolumeLabels)
+	if groups = append(groups, damaged...); len(groups) == 0 {
+		return errors.Join(errs...)
+	}
+	c, err := compare.New(groups, compare.Options{Tool: tool()})
+	if err != nil {
+		return err
+	}
+	c.Warnings = warnings
+	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
+		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.Command("storebench", "compare", "-v", dir)}}
+	}
+	return errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparison(c)))...)
 }
 
-// safeName is what a run may be called for a file to be named after it. The
-// document is from elsewhere.
+// safeName matches the run IDs and labels that may become part of a file name. They are untrusted.
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
 // saveNamed saves a run under its storage class, if it has that label, and its ID.
-func saveNamed(ctx context.Context, dir string, d results.Document) (string, error) {
-	if !safeName.MatchString(d.ID) {
-		return "", fmt.Errorf("run %q has a name that no file should have: it was changed", d.ID)
+func saveNamed(ctx context.Context, dir string, run *results.Run) (string, error) {
+	if !safeName.MatchString(run.ID) {
+		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
 	}
-	name := d.ID
-	if class := d.Labels["storage-class"]; safeName.MatchString(class) {
+	name := run.ID
+	if class := run.Labels["storage-class"]; safeName.MatchString(class) {
 		name = class + "-" + name
 	}
 	path := filepath.Join(dir, name+".json.zst")
-	return path, saveRun(ctx, path, d)
+	return path, saveRun(ctx, path, evaluate.Document(run))
 }

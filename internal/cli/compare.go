@@ -3,187 +3,191 @@ package cli
 import (
 	"context"
 	"errors"
-	"io"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/measure"
 	"storebench/results/render"
 )
 
-// comparing is what compare was asked for.
-type comparing struct {
-	outputs
-	ranking
-	failOn       string
-	interference bool
+// compareFlags are the flags of compare.
+type compareFlags struct {
+	by               []string
+	reference        string
+	failOnRegression string
+	interference     bool
+	out              outputs
 }
 
 func newCompare() *cobra.Command {
-	var c comparing
+	var f compareFlags
 	cmd := &cobra.Command{
 		Use:   "compare BASE NEW | BASE... -- NEW... | RUNS...",
-		Short: "Show what changed between saved runs, or which of many volumes to take",
-		Long: `Compare two saved runs, or two sides of several: figure by figure, whether it got better
-or worse, by how much, and whether that is more than chance. The largest change for the
-worse comes first. Rounds are the samples, so several runs on each side show smaller changes.
+		Short: "Rank saved runs, or test them for regressions",
+		Long: `Group saved runs into candidates and show the verdict, headroom and latencies of
+each. An argument is a result file, a directory of them, or a quoted pattern.
 
-More runs, a directory, or a pattern in quotes are ranked: the volumes side by side, the
-best first, for every workload that was asked: verdict, headroom of the tightest limit,
-p99s, and what each carries. With --by two runs are ranked as well.
+Two files, or two sides separated by --, are the candidates base and new, and
+new is tested for significant changes. More runs per side detect smaller ones.
 
-Runs with the same labels (check --label class=gp3 --label node=a) are of one volume, and
-are judged by all their rounds together. Without labels, path, device and host tell the
-volumes apart.
+Other arguments are grouped by volume and ranked. A volume is identified by its
+labels (check --label class=gp3), or else by path, device and host. With
+--reference, every other volume is tested for changes against that one.
 
-With --interference it says whether volumes hurt one another, as those do that share a
-backend: by the runs of each alone, and others that were under way at the same time.
-
-Exit codes: 0, with --fail-on-regression also 3 (a regression) and 4 (undecided: what may be
-one takes more rounds, as check --baseline makes them); 1 the tool failed, or a run of many
-could not be read (the others are told); 2 usage, or there is nothing to compare.`,
+Exit codes: 0 done, 1 tool error or an unreadable file among many, 2 usage or
+nothing to compare; with --fail-on-regression also 3 regression and
+4 inconclusive.`,
 		Example: `  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
-  storebench compare runs
-  storebench compare 'runs/*gp3*' 'runs/*premium*' --by class
-  storebench compare runs -o html=volumes.html --link 'reports/{run}.html'
+  storebench compare runs -o volumes.html
+  storebench compare runs --by class --reference gp3
   storebench compare --interference alone -- together`,
 		SuggestFor: []string{"diff", "rank", "benchstat"},
 		Args:       cobra.MinimumNArgs(1),
-		RunE:       c.run,
+		RunE:       f.run,
 	}
-	c.addTo(cmd, render.ComparisonNames())
+	f.out.addTo(cmd, render.ComparisonNames())
 	flags := cmd.Flags()
-	flags.StringVar(&c.failOn, "fail-on-regression", "", "exit with 3 when a figure is worse by more than this share, such as 20%, and that is significant")
-	flags.StringSliceVar(&c.by, "by", volumeLabels, "labels that tell volumes apart, as far as runs have them")
-	flags.BoolVar(&c.interference, "interference", false, "say whether volumes are slower at the same time than alone: name the runs of both, with two dashes between")
-	flags.StringVar(&c.link, "link", "", "where the report of each run is, for the HTML page of a ranking: {run} stands for its ID, {file} for its file without the ending")
+	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
+	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
+	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a metric is significantly worse by more than `PERCENT`, such as 20%")
+	flags.BoolVar(&f.interference, "interference", false, "test for a shared backend: are volumes slower in the concurrent runs after -- than alone in those before it?")
+	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every change and every run")
 	return cmd
 }
 
-func (c *comparing) run(cmd *cobra.Command, args []string) error {
-	dash := cmd.ArgsLenAtDash()
-	if dash >= 0 && slices.ContainsFunc(args[dash:], isFlag) {
-		return usagef("all behind the two dashes is taken for runs: put flags before them")
+func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
+	ctx := cmd.Context()
+	o := compare.Options{Tool: tool(), Reference: f.reference, Interference: f.interference}
+	if o.Threshold, err = parseThreshold(f.failOnRegression); err != nil {
+		return err
 	}
-	if c.interference {
-		return c.tellInterference(cmd, args, dash)
+	sides, err := f.findSides(cmd, args)
+	if err != nil {
+		return err
 	}
-	ranked := cmd.Flags().Changed("by") || cmd.Flags().Changed("link")
-	sides := dash >= 0 || c.failOn != ""
-	if sides && ranked {
-		return usagef("--by and --link are for a ranking, which has no two sides: leave them out, or the two dashes and --fail-on-regression")
+	// All runs stay in memory, so collect garbage sooner.
+	defer debug.SetGCPercent(debug.SetGCPercent(50))
+	first, unreadable := f.read(ctx, sides[0])
+	second, more := f.read(ctx, sides[1])
+	unreadable = append(unreadable, more...)
+	var unread error
+	for _, file := range unreadable {
+		unread = errors.Join(unread, file.err)
 	}
-	if !sides {
-		paths, err := findRuns(cmd.Context(), args)
-		if err != nil {
-			return err
+	if unread != nil && sides[1] != nil {
+		return unread
+	}
+
+	var groups []compare.Group
+	var warnings []string
+	if sides[1] != nil && !f.interference {
+		groups = compare.Sides(first, second)
+		o.Reference = groups[0].Name
+	} else if groups, warnings = compare.ByVolume(first, second, f.by); len(groups) < 2 {
+		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumes(first)), "\n")), unread)
+	}
+	for _, file := range unreadable {
+		groups = append(groups, compare.Group{Name: file.path, Reason: strings.TrimPrefix(errorText(file.err), file.path+": ")})
+	}
+	c, err := compare.New(groups, o)
+	if err != nil {
+		return asUsage(err)
+	}
+	c.Warnings = warnings
+	if err := f.out.check(ctx); err != nil {
+		return err
+	}
+	var code error
+	if c.Threshold != nil {
+		code = diagnosisCode(*c.Status, false)
+	}
+	if unread != nil && exitCode(code) != exitFail {
+		code = codeError(exitTool) // the report names each file
+	}
+	return ending(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c)), code)
+}
+
+// findSides returns the files on both sides of the arguments. The second side is nil if the
+// arguments are a single list of runs to rank.
+func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]string, err error) {
+	dash, gated := cmd.ArgsLenAtDash(), f.failOnRegression != ""
+	byVolume := f.reference != "" || cmd.Flags().Changed("by")
+	switch {
+	case dash >= 0 && slices.ContainsFunc(args[dash:], isFlag):
+		return sides, usagef("every argument after -- is a run: put flags before it")
+	case dash == 0 || dash == len(args):
+		return sides, usagef("expected runs on both sides of --")
+	case f.interference && (dash < 0 || gated || f.reference != ""):
+		return sides, usagef("expected --interference ALONE... -- TOGETHER..., without --reference or --fail-on-regression")
+	case dash > 0 && byVolume && !f.interference:
+		return sides, usagef("--by and --reference do not apply to two sides: remove them or the --")
+	case dash < 0 && gated && f.reference == "" && (byVolume || len(args) != 2):
+		return sides, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
+	}
+	if dash < 0 {
+		if sides[0], err = findRuns(cmd.Context(), args); err != nil {
+			return sides, err
 		}
-		if len(args) != 2 || !sameFiles(args, paths) || ranked {
-			return c.rank(cmd, paths, &c.outputs)
+		twoFiles := len(args) == 2 && slices.Contains(sides[0], args[0]) && slices.Contains(sides[0], args[1])
+		if byVolume || !twoFiles && !gated {
+			return sides, nil
 		}
+		dash = 1
 	}
-	return c.tellChanges(cmd, args, dash)
+	if sides[0], err = findRuns(cmd.Context(), args[:dash]); err == nil {
+		sides[1], err = findRuns(cmd.Context(), args[dash:])
+	}
+	return sides, err
 }
 
 func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
-// sameFiles says whether the arguments are the files themselves, and no directories or patterns.
-func sameFiles(args, paths []string) bool {
-	return !slices.ContainsFunc(args, func(arg string) bool { return !slices.Contains(paths, arg) })
+// unreadableFile is a file that is not a valid result file.
+type unreadableFile struct {
+	path string
+	err  error
 }
 
-// tellChanges tells what changed from one side to the other.
-func (c *comparing) tellChanges(cmd *cobra.Command, args []string, dash int) error {
-	threshold, err := parseThreshold(c.failOn)
-	if err != nil {
-		return err
+// read reads result files and protects them from being overwritten by -o. A file that is not a
+// run, such as an earlier comparison, may be overwritten.
+func (f *compareFlags) read(ctx context.Context, paths []string) (sources []compare.Source, unreadable []unreadableFile) {
+	if len(paths) == 0 {
+		return nil, nil
 	}
-	base, changed, err := readSides(cmd.Context(), args, dash)
-	if err != nil {
-		return err
-	}
-	compared, err := compare.Runs(tool(), base, changed, threshold)
-	if err != nil {
-		return asUsage(err)
-	}
-	if err := c.check(cmd.Context()); err != nil {
-		return err
-	}
-	unwritten := c.write(cmd.Context(), cmd.OutOrStdout(), tellComparison(compared))
-	return ending(unwritten, gateCode(compared))
-}
-
-// tellInterference tells what volumes did alone and at once, as a comparison is told.
-func (c *comparing) tellInterference(cmd *cobra.Command, args []string, dash int) error {
-	if dash <= 0 || dash == len(args) {
-		return usagef("--interference takes two sides: storebench compare --interference alone -- together")
-	}
-	var sides [2][]*results.Run
-	for i, side := range [][]string{args[:dash], args[dash:]} {
-		paths, err := findRuns(cmd.Context(), side)
-		if err != nil {
-			return err
+	runs, errs := readRuns(ctx, paths)
+	for i, path := range paths {
+		if errs[i] != nil {
+			unreadable = append(unreadable, unreadableFile{path, errs[i]})
+			continue
 		}
-		c.found = append(c.found, paths...)
-		var errs []error
-		sides[i], errs = readRuns(cmd.Context(), paths)
-		if err := errors.Join(errs...); err != nil {
-			return err
-		}
+		sources, f.out.found = append(sources, compare.NewSource(runs[i], path)), append(f.out.found, path)
 	}
-	compared, err := compare.Interference(tool(), sides[0], sides[1], c.by)
-	if err != nil {
-		return asUsage(err)
-	}
-	if err := c.check(cmd.Context()); err != nil {
-		return err
-	}
-	return c.write(cmd.Context(), cmd.OutOrStdout(), tellComparison(compared))
+	return sources, unreadable
 }
 
-func tellComparison(c *compare.Comparison) renderer {
-	return func(f render.Format, w io.Writer) error { return f.Compare(w, render.Comparison{Comparison: c}) }
+// tooFewVolumes returns the error message for runs that form fewer than two candidates.
+func tooFewVolumes(sources []compare.Source) string {
+	const message = "expected runs of at least two volumes"
+	if labels := compare.VaryingLabels(sources); len(labels) > 0 {
+		return message + "; to tell these apart use --by " + strings.Join(labels, ",")
+	}
+	return message + ", or two sides: BASE... -- NEW..."
 }
 
-// parseThreshold reads a share such as 20%. It is nil when nothing was asked.
+// parseThreshold parses a percentage such as 20% as a fraction. It returns nil for an empty string.
 func parseThreshold(text string) (*float64, error) {
 	if text == "" {
 		return nil, nil
 	}
-	number, isShare := strings.CutSuffix(text, "%")
+	number, isPercent := strings.CutSuffix(text, "%")
 	x, err := strconv.ParseFloat(number, 64)
-	if err != nil || !isShare || !(x >= 0 && x < 1e6) {
-		return nil, usagef("--fail-on-regression %q: it takes a share of at least 0%%, such as 20%%", text)
+	if err != nil || !isPercent || !(x >= 0 && x < 1e6) {
+		return nil, usagef("--fail-on-regression %q: expected a percentage such as 20%%", text)
 	}
 	return new(x / 100), nil
-}
-
-// readSides reads the runs before and after the two dashes; without these there
-// is one on each side.
-func readSides(ctx context.Context, args []string, dash int) (base, changed []*results.Run, err error) {
-	switch {
-	case dash < 0 && len(args) != 2:
-		return nil, nil, usagef("%s: put two dashes between the sides, as in: storebench compare base*.json -- new*.json", measure.Counted(len(args), "run"))
-	case dash < 0:
-		dash = 1
-	case dash == 0 || dash == len(args):
-		return nil, nil, usagef("one side has no run: storebench compare base*.json -- new*.json")
-	}
-	base, errBase := readRuns(ctx, args[:dash])
-	changed, errNew := readRuns(ctx, args[dash:])
-	return base, changed, errors.Join(append(errBase, errNew...)...)
-}
-
-// gateCode is the exit code of a comparison.
-func gateCode(c *compare.Comparison) error {
-	if c.Threshold == nil {
-		return nil
-	}
-	return diagnosisCode(c.Status(), false)
 }

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 
 	"storebench/internal/input"
@@ -173,4 +176,50 @@ func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	}
 	paths, err = worker.Call[[]string](ctx, named[0], findDocuments, named)
 	return append(open, paths...), err
+}
+
+// resultExtensions are the file extensions of result files.
+var resultExtensions = []string{".json", ".json.zst"}
+
+// runFiles expands arguments to files: a file stands for itself, a directory for the result
+// files below it, and a pattern for its matches.
+func runFiles(args []string) (paths []string, _ error) {
+	for _, arg := range args {
+		found, err := filesOf(arg)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 0 {
+			return nil, usagef("%s: no result file found; expected names ending in %s", arg, strings.Join(resultExtensions, " or "))
+		}
+		paths = append(paths, found...)
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths), nil
+}
+
+func filesOf(arg string) ([]string, error) {
+	info, err := os.Stat(arg)
+	switch {
+	case err == nil && !info.IsDir():
+		return []string{arg}, nil
+	case err != nil:
+		found, bad := filepath.Glob(arg)
+		if bad != nil || len(found) == 0 {
+			return nil, usagef("%w", err)
+		}
+		return found, nil
+	}
+	var found []string
+	err = filepath.WalkDir(arg, func(path string, entry fs.DirEntry, err error) error {
+		hasExtension := func(ext string) bool { return strings.HasSuffix(path, ext) }
+		if err == nil && !entry.IsDir() && slices.ContainsFunc(resultExtensions, hasExtension) {
+			found = append(found, path)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, usagef("find result files: %w", err)
+	}
+	return found, nil
 }

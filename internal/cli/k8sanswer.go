@@ -2,177 +2,90 @@ package cli
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"storebench/internal/k8s/kubectl"
-	"storebench/internal/page"
 	"storebench/internal/page/html"
-	"storebench/profiles"
-	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/render"
 )
 
-// classAnswer says which storage class to take.
-type classAnswer struct {
-	Tool    results.Tool     `json:"tool"`
-	Profile string           `json:"profile"`
-	Status  results.Status   `json:"status"`         // pass where a class can be taken, fail where none can
-	Take    string           `json:"take,omitempty"` // the first of the volumes, where it can be taken
-	Volumes []answeredVolume `json:"volumes"`        // the best first
-	// Together says whether the volumes slow each other down.
-	Together string   `json:"together,omitempty"`
-	Notes    []string `json:"notes,omitempty"`
-
-	choice render.Choice
-	dir    string // of the runs
-}
-
-// answeredVolume is what was found out about the volume of a class.
-type answeredVolume struct {
-	Name         string          `json:"name"`
-	StorageClass string          `json:"storage_class"`
-	Node         string          `json:"node,omitempty"` // that it was checked on
-	Verdict      *results.Status `json:"verdict,omitempty"`
-	Headroom     *float64        `json:"headroom,omitempty"`
-	Why          string          `json:"why,omitempty"`   // there is no answer
-	ToDo         string          `json:"to_do,omitempty"` // so that there is one
-	Runs         []string        `json:"runs,omitempty"`  // files
-	Kept         string          `json:"kept,omitempty"`  // the volume, where its class retains it
-	Removal      string          `json:"removal,omitempty"`
-
-	does string // what Removal does
-}
-
-// answer judges the runs, and chooses.
-func (c *classCheck) answer() classAnswer {
-	a := classAnswer{Tool: tool(), Profile: c.pods.Profile, dir: c.dir}
-	if asked, err := profiles.Load(c.pods.Profile); err == nil {
-		a.Profile = asked.ID()
-	}
-	var candidates []render.Candidate
-	told := map[string]answeredVolume{}
+// compare ranks the volumes, including those without a result.
+func (c *classCheck) compare() (*compare.Comparison, error) {
+	var groups []compare.Group
+	var warnings, files []string
 	for _, v := range c.volumes {
-		candidate := render.Candidate{Name: v.name}
-		if run := v.first(); run != nil {
-			report := render.NewReport(run)
-			candidate.Report, a.Profile = &report, run.Profile.ID()
-			a.noteVersion(run.Tool.Version)
+		g := compare.Group{Name: v.name, Labels: map[string]string{"storage-class": v.class}, Reason: v.why.What, Fix: v.why.Do}
+		if v.job.Node != "" {
+			g.Labels["node"] = v.job.Node
 		}
-		candidates, told[v.name] = append(candidates, candidate), c.answered(v, candidate)
+		for container, source := range v.runs {
+			if container == togetherCheck {
+				g.Concurrent = append(g.Concurrent, source)
+			} else {
+				g.Runs = append(g.Runs, source)
+			}
+			if source.File != "" {
+				files = append(files, source.File)
+			}
+			if image := source.Run.Tool.Version; withoutBuild(image) != withoutBuild(tool().Version) {
+				warnings = []string{"the image has storebench " + image + ", but the runs were evaluated by " + tool().Version}
+			}
+		}
+		groups = append(groups, g)
 	}
-	a.choice = render.Choose(candidates)
-	a.Status, a.Take = a.choice.Status, a.choice.Take
-	for _, candidate := range a.choice.Ranked {
-		a.Volumes = append(a.Volumes, told[candidate.Name])
+	comparison, err := compare.New(groups, compare.Options{Tool: tool(), Interference: c.together})
+	if err != nil && c.together {
+		warnings = append(warnings, "interference was not tested: "+strings.ReplaceAll(errorText(err), "\n", "; "))
+		comparison, err = compare.New(groups, compare.Options{Tool: tool()})
 	}
-	if c.together {
-		a.Together = c.interference()
+	if err != nil {
+		return nil, err
 	}
 	if c.left != nil {
-		a.Notes = append(a.Notes, errorText(c.left))
+		warnings = append(warnings, errorText(c.left))
 	}
-	return a
-}
-
-// first is the run of the volume alone.
-func (v *classVolume) first() *results.Run {
-	if run := v.runs[onlyCheck]; run != nil {
-		return run
-	}
-	return v.runs[aloneCheck]
-}
-
-// noteVersion says once where the image has another storebench.
-func (a *classAnswer) noteVersion(image string) {
-	release := func(version string) string {
-		version, _, _ = strings.Cut(version, "+")
-		return version
-	}
-	if release(image) != release(a.Tool.Version) && len(a.Notes) == 0 {
-		a.Notes = append(a.Notes, "the image has storebench "+image+", and this is "+a.Tool.Version+", which judged the runs")
-	}
-}
-
-func (c *classCheck) answered(v *classVolume, candidate render.Candidate) answeredVolume {
-	told := answeredVolume{Name: v.name, StorageClass: v.class, Node: v.job.Node, Why: v.why.What, ToDo: v.why.Do, Runs: v.files}
-	if candidate.Report != nil {
-		v := &candidate.Report.Verdict
-		told.Verdict, told.Headroom = &v.Status, v.Headroom
-	}
-	if class := c.classOf(v.class); (class.Retains() || class.Manual()) && v.job.Volume != "" {
-		told.Kept = v.job.Volume
-		told.does, told.Removal = c.removalOf(class, v.job.Volume)
-	}
-	return told
-}
-
-// removalOf is the command that has Kubernetes remove a volume with the disk behind it. One that
-// somebody made by hand can be claimed again.
-func (c *classCheck) removalOf(class kubectl.Class, volume string) (does, command string) {
-	if class.Manual() {
-		return "frees", c.kubectl.Command("patch", "pv", volume, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`)
-	}
-	return "removes", c.kubectl.Command("patch", "pv", volume, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`)
-}
-
-// interference says what the volumes did to each other.
-func (c *classCheck) interference() string {
-	var alone, together []*results.Run
-	for _, v := range c.volumes {
-		if v.runs[aloneCheck] != nil && v.runs[togetherCheck] != nil {
-			alone, together = append(alone, v.runs[aloneCheck]), append(together, v.runs[togetherCheck])
-		}
-	}
-	compared, err := compare.Interference(tool(), alone, together, volumeLabels)
-	if err != nil {
-		return "not known: " + errorText(err)
-	}
-	return compared.Conclusion
-}
-
-// kept says that the volume stays, before the command that changes that.
-func (v answeredVolume) kept() string {
-	return v.StorageClass + " retains its volumes. This " + v.does + " the one of this check:"
-}
-
-// Page begins with the class to take.
-func (a classAnswer) Page() page.Page {
-	word, text := a.choice.Answer(a.Profile)
-	p := page.Page{Command: "k8s check", Status: a.Status.String(), Lines: page.Lines{{Name: word, Value: text}}}
-	part := page.Part{Title: "Storage classes, the best first", Columns: []string{"class", "verdict", "#headroom", "closest to its limit, or over it", "node"}}
-	if a.Status == results.Fail {
-		p.Lines.Add("to do", "ask for a faster class, or put less on each server: `storebench plan DIR --requirements` says what the workload asks of a disk, and which volumes that are sold give it")
-	}
-	var files []string
-	for i, v := range a.Volumes {
-		if v.Why != "" {
-			p.Lines.Add(v.Name, v.Why+page.If(v.ToDo != "", ". To do: %s", v.ToDo))
-		}
-		if v.Kept != "" {
-			p.Lines.Add("kept", v.kept())
-			p.Lines.Add("", "`"+v.Removal+"`")
-		}
-		ranked := a.choice.Ranked[i]
-		part.Rows = append(part.Rows, []string{v.Name, ranked.Verdict(), ranked.Headroom(), ranked.Closest(), v.Node})
-		files = append(files, v.Runs...)
-	}
-	p.Lines.Add("together", a.Together)
-	p.Lines.Add("note", a.Notes...)
+	comparison.Warnings, comparison.Hints = warnings, c.retained()
 	if len(files) > 0 {
-		p.Lines.Add("reports", "`"+a.command(files)+"`")
+		comparison.Hints = append(comparison.Hints, compare.Hint{Purpose: "For details", Command: c.detailsCommand(files)})
 	}
-	p.Parts = []page.Part{part}
-	return p
+	return comparison, nil
 }
 
-// command shows more of the runs in these files.
-func (a classAnswer) command(files []string) string {
+// withoutBuild returns a version without its build metadata.
+func withoutBuild(version string) string {
+	version, _, _ = strings.Cut(version, "+")
+	return version
+}
+
+// retained returns a cleanup command for each volume that outlives its claim.
+func (c *classCheck) retained() (hints []compare.Hint) {
+	for _, v := range c.volumes {
+		i := slices.IndexFunc(c.classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.class })
+		switch pv := v.job.Volume; {
+		case i < 0 || pv == "":
+		case c.classes[i].Manual(): // nothing would provision it again, so it is only released
+			hints = append(hints, compare.Hint{
+				Purpose: "To make the volume of " + v.name + " available again",
+				Command: c.kubectl.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
+			})
+		case c.classes[i].Retains():
+			hints = append(hints, compare.Hint{
+				Purpose: "To delete the retained volume of " + v.name,
+				Command: c.kubectl.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
+			})
+		}
+	}
+	return hints
+}
+
+// detailsCommand returns the command that shows more about the runs saved in files.
+func (c *classCheck) detailsCommand(files []string) string {
 	switch {
-	case a.Together != "":
-		return html.Command("storebench", "compare", "--interference", filepath.Join(a.dir, aloneCheck), "--", filepath.Join(a.dir, togetherCheck))
 	case len(files) == 1:
 		return html.Command("storebench", "report", files[0])
+	case c.together:
+		return html.Command("storebench", "compare", "-v", "--interference", filepath.Join(c.dir, aloneCheck), "--", filepath.Join(c.dir, togetherCheck))
 	}
-	return html.Command("storebench", "compare", a.dir)
+	return html.Command("storebench", "compare", "-v", c.dir)
 }

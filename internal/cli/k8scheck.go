@@ -203,11 +203,3 @@ func (l classList) Page() page.Page {
 	p.Parts = []page.Part{part}
 	return p
 }
-
-// classOf is what is known of a class by name.
-func (c *classCheck) classOf(name string) (class kubectl.Class) {
-	if i := slices.IndexFunc(c.classes, func(c kubectl.Class) bool { return c.Metadata.Name == name }); i >= 0 {
-		class = c.classes[i]
-	}
-	return class
-}

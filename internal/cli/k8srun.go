@@ -20,8 +20,7 @@ import (
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/results"
-	"storebench/results/evaluate"
-	"storebench/results/render"
+	"storebench/results/compare"
 )
 
 // classCheck is a check of storage classes under way.
@@ -42,10 +41,9 @@ type classVolume struct {
 	job     kubectl.Job
 	told    string // of the job, last
 	ended   bool
-	fetched int                     // how often its log was asked for
-	runs    map[string]*results.Run // by the container that made them
-	why     kubectl.Why             // there is no run
-	files   []string                // that hold the runs
+	fetched int                       // how often its log was asked for
+	runs    map[string]compare.Source // by the container that made them
+	why     kubectl.Why               // there is no run
 }
 
 // The containers of a job: one alone, or two that run one after the other.
@@ -73,20 +71,22 @@ func (c *classCheck) run(cmd *cobra.Command) error {
 		c.tellKept()
 		return ending(c.left, codeError(exitInterrupted))
 	}
-	a := c.answer()
-	unwritten := c.out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(a))
+	comparison, err := c.compare()
+	if err != nil {
+		c.tellKept()
+		return errors.Join(err, c.left)
+	}
+	unwritten := c.out.write(cmd.Context(), cmd.OutOrStdout(), c.out.comparison(comparison))
 	if cmd.Context().Err() != nil {
 		return ending(unwritten, codeError(exitInterrupted))
 	}
-	return ending(unwritten, diagnosisCode(a.Status, false))
+	return ending(unwritten, diagnosisCode(*comparison.Status, false))
 }
 
 // tellKept names the volumes that stay in the cluster where there is no answer that does.
 func (c *classCheck) tellKept() {
-	for _, v := range c.volumes {
-		if told := c.answered(v, render.Candidate{}); told.Kept != "" {
-			fmt.Fprintf(os.Stderr, "storebench: %s %s\n", told.kept(), html.Visible(told.Removal))
-		}
+	for _, hint := range c.retained() {
+		fmt.Fprintf(os.Stderr, "storebench: %s: %s\n", html.Visible(hint.Purpose), html.Visible(hint.Command))
 	}
 }
 
@@ -100,7 +100,7 @@ func (c *classCheck) anyRun() bool {
 func (c *classCheck) measureAll(ctx context.Context) error {
 	each := c.pods.Each()
 	for _, o := range each {
-		c.volumes = append(c.volumes, &classVolume{name: o.Volume(), class: o.Classes[0], job: kubectl.Job{Name: o.JobName()}, runs: map[string]*results.Run{}})
+		c.volumes = append(c.volumes, &classVolume{name: o.Volume(), class: o.Classes[0], job: kubectl.Job{Name: o.JobName()}, runs: map[string]compare.Source{}})
 	}
 	if c.together {
 		return c.measure(ctx, c.pods, c.volumes)
@@ -264,13 +264,12 @@ func (c *classCheck) fetch(ctx context.Context, v *classVolume) (done bool) {
 			v.why = whyNoRun(v.job, err)
 			return !errors.Is(err, errUnread)
 		}
-		v.runs[container] = run
-		path, err := saveNamed(ctx, filepath.Join(c.dir, strings.TrimPrefix(container, onlyCheck)), evaluate.Document(run))
+		path, err := saveNamed(ctx, filepath.Join(c.dir, strings.TrimPrefix(container, onlyCheck)), run)
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "storebench: the run of %s is not saved: %s\n", v.name, errorText(err))
-			continue
+			path = ""
 		}
-		v.files = append(v.files, path)
+		v.runs[container] = compare.NewSource(run, path)
 	}
 	return true
 }

@@ -18,6 +18,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/render"
 )
 
@@ -29,11 +30,12 @@ type outputs struct {
 	quiet, verbose bool
 	summary        bool // --json
 	failOn         string
-	failOns        []string       // what --fail-on takes; nil where the command has none
-	doing          string         // what takes long before there is something to tell
-	private        bool           // they can name accounts and streams, so new files are for their owner alone
-	flags          *pflag.FlagSet // of the command
-	found          []string       // files that it reads in directories or by patterns
+	failOns        []string          // what --fail-on takes; nil where the command has none
+	doing          string            // what takes long before there is something to tell
+	private        bool              // they can name accounts and streams, so new files are for their owner alone
+	flags          *pflag.FlagSet    // of the command
+	baseline       *compare.Baseline // that a report is compared with, or nil
+	found          []string          // files that it reads in directories or by patterns
 	parsed         []output
 }
 
@@ -211,6 +213,9 @@ func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.S
 func (o *outputs) report(r render.Report) renderer {
 	r.WarningsFail = o.failOn == failWarn
 	r.Histogram = o.histogram
+	if o.baseline != nil && !r.Run.Interrupted {
+		r.Baseline, _ = o.baseline.Compare(r.Run) // an error is already an incident of the run
+	}
 	switch {
 	case o.quiet:
 		r.Detail = render.Brief
@@ -218,6 +223,15 @@ func (o *outputs) report(r render.Report) renderer {
 		r.Detail = render.Full
 	}
 	return func(f render.Format, w io.Writer) error { return f.Render(w, r) }
+}
+
+// comparison returns the renderer of a comparison.
+func (o *outputs) comparison(c *compare.Comparison) renderer {
+	view := render.Comparison{Comparison: c}
+	if o.verbose {
+		view.Detail = render.Full
+	}
+	return func(f render.Format, w io.Writer) error { return f.Compare(w, view) }
 }
 
 // write tells it in every format: what goes to stdout first, because a file may

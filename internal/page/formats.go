@@ -14,7 +14,7 @@ import (
 // Markdown writes the page for a pull request or a ticket.
 func (p Page) Markdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## %s: %s\n", markdown(p.Lines[0].Name), markdown(p.Answer()))
+	fmt.Fprintf(&out, "## %s: %s\n", markdown(p.Lines[0].Name), markdown(p.Lines[0].Value))
 	markdownLines(&out, p.Lines[1:])
 	for _, part := range p.Parts {
 		if !part.Empty() {
@@ -106,7 +106,7 @@ func (p Page) HTML(w io.Writer) error {
 	return html.Write(w, struct {
 		Page
 		Word, Sentence string
-	}{p, strings.TrimSpace(answer.Name + " " + p.Quote), answer.Value})
+	}{p, answer.Name, answer.Value})
 }
 
 // paper is how many signs a row of a table has on paper.

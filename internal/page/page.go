@@ -21,14 +21,10 @@ import (
 type Page struct {
 	Command string // that says it, such as "doctor", or what it is about
 	Status  string // of the answer, by the name that results.Status has; empty where there is none
-	Quote   string // a number that belongs to the answer, such as the name of the best volume
 	Lines   Lines  // the answer first
 	Parts   []Part
 	Script  html.Figure // what draws those of parts
 }
-
-// Answer is the first line as a person quotes it.
-func (p Page) Answer() string { return strings.TrimPrefix(p.Quote+": "+p.Lines[0].Value, ": ") }
 
 // Open is the page without its details.
 func (p Page) Open() Page {

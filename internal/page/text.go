@@ -48,8 +48,7 @@ func (p Page) Text(w io.Writer) error {
 }
 
 func (out *printer) page(p Page) {
-	if lines := slices.Clone(p.Lines); len(lines) > 0 {
-		lines[0].Value = p.Answer()
+	if lines := p.Lines; len(lines) > 0 {
 		out.marked(p.Status, lines[0].Name, func(out *printer) { out.answer(lines) })
 	}
 	for _, part := range p.Parts {

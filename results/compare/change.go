@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"golang.org/x/perf/benchmath"
 	"gonum.org/v1/gonum/stat/combin"
@@ -14,130 +15,176 @@ import (
 	"storebench/results/measure"
 )
 
-// How sure a comparison wants to be. Of pairs of runs on one volume at most one in twenty may show a regression;
-// docs/accuracy.md counts them.
+// The constants are chosen so that at most 1 in 20 pairs of runs on the same volume shows a
+// regression; docs/accuracy.md has the measured rate.
 const (
-	// MinRounds is how many rounds each side needs, or one side fewer and the other so many more that there are as many
-	// ways to part them. With 5 a side the exact Mann–Whitney test can reach p = 0.008; with 3 it cannot go below 0.1.
+	// MinRounds is the number of rounds that each side needs for the Mann–Whitney test. With 5
+	// the exact test can reach p = 0.008; with 3 it cannot go below 0.1.
 	MinRounds = 5
-	// Significant is below what an adjusted p-value shows a change.
-	Significant = 0.05
-	// MedianConfidence is the least that the interval of a median is asked for:
-	// 5 rounds give 93.75 % from the least to the greatest, and never 95 %.
-	MedianConfidence = 0.9
-	// farApart is by what factor the operations of two sides with too few rounds must lie apart, and alike by what
-	// factor the medians must differ where a side is a single run: its rounds share their time of day. Two recorded
-	// runs of one volume seldom do.
-	farApart, alike = 4, 1.6
-	// unexplained is what no lack of CPU explains: it made recorded volumes up to 16 times slower.
-	unexplained = 30
+	// significance is the adjusted p-value below which a change is significant.
+	significance = 0.05
+	// fewRoundsFactor is the separation that shows a change without enough rounds for the test.
+	fewRoundsFactor = 4
+	// singleRunFactor is how much two runs of one volume may differ. The rounds of a run are
+	// close in time, so they understate the variation between runs.
+	singleRunFactor = 1.6
+	// maxNoiseFactor is more than CPU contention explains: it made recorded runs up to 16 times slower.
+	maxNoiseFactor = 30
 )
 
-// pair is the same figure on both sides.
-type pair struct{ base, changed *series }
+// Change compares one statistic of a candidate with its base: the reference, or in an
+// interference test the candidate's own runs alone.
+type Change struct {
+	Candidate string `json:"candidate"`
+	// ID is the stable ID of the statistic, such as fsync.p99. Name adds the step and labels if
+	// the ID occurs more than once.
+	ID   string       `json:"id"`
+	Name string       `json:"name"`
+	Step string       `json:"step"`
+	Unit measure.Unit `json:"unit"`
+	Base Sample       `json:"base"`
+	New  Sample       `json:"new"`
+	// Ratio is the new median over the base median, nil if that is 0.
+	Ratio *float64 `json:"ratio"`
+	// P is the p-value of the two-sided Mann–Whitney test, and AdjustedP the same corrected for
+	// the number of tests. Both are nil if there are too few rounds.
+	P         *float64 `json:"p"`
+	AdjustedP *float64 `json:"adjusted_p"`
+	Outcome   Outcome  `json:"outcome"`
+	Reason    string   `json:"reason,omitempty"` // why the outcome is inconclusive
+	// Regression reports that the statistic is worse by more than the comparison's threshold.
+	Regression bool `json:"regression,omitempty"`
+	// PossibleRegression reports that the medians differ by as much, the outcome is
+	// inconclusive, and the metric counts for the verdict.
+	PossibleRegression bool `json:"possible_regression,omitempty"`
 
-// against compares a figure with the same of the other side.
-func (f *series) against(other *series) Change {
-	c := f.change
-	base, fresh := benchmath.NewSample(f.values, &benchmath.DefaultThresholds), benchmath.NewSample(other.values, &benchmath.DefaultThresholds)
-	c.Base, c.New = f.summary(base), other.summary(fresh)
-	if c.Base.Median != 0 {
-		c.Change = results.Finite(c.New.Median/c.Base.Median - 1)
+	base, changed *series
+}
+
+// Sample summarizes the rounds on one side of a change.
+type Sample struct {
+	Rounds int     `json:"rounds"`
+	Median float64 `json:"median"`
+	// CPUContention is the mean fraction of CPU time that was unavailable during the rounds.
+	CPUContention float64 `json:"cpu_contention,omitempty"`
+}
+
+// Outcome classifies a change.
+type Outcome string
+
+// The outcomes.
+const (
+	Worse        Outcome = "worse"
+	Better       Outcome = "better"
+	Changed      Outcome = "changed" // for a metric where neither direction is better
+	Inconclusive Outcome = "inconclusive"
+	Unchanged    Outcome = "unchanged" // no significant change
+)
+
+// changesBetween returns a change for each series that both sides have. The outcomes are not yet
+// corrected for the number of tests.
+func changesBetween(candidate string, base, changed []Source, quietOnly bool) (changes []Change) {
+	others, uses := map[string]*series{}, map[string]int{}
+	for _, s := range seriesOf(changed, quietOnly) {
+		others[s.key] = s
+		uses[s.id]++
 	}
-	c.Outcome = f.towards(c.Base.Median, c.New.Median)
-	if enoughRounds(len(f.values), len(other.values)) {
-		c.P = results.Finite(benchmath.AssumeNothing.Compare(base, fresh).P)
+	for _, s := range seriesOf(base, quietOnly) {
+		if other := others[s.key]; other != nil {
+			c := newChange(s, other)
+			c.Candidate = candidate
+			if uses[s.id] > 1 {
+				c.Name += " (" + strings.TrimSpace(s.step+" "+labelText(s.labels)) + ")"
+			}
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}
+
+func newChange(base, changed *series) Change {
+	c := Change{ID: base.id, Name: base.id, Step: base.step, Unit: base.unit, Base: base.summary(), New: changed.summary(), base: base, changed: changed}
+	c.Ratio, c.Outcome = results.Finite(c.New.Median/c.Base.Median), c.apparentOutcome()
+	if enoughRounds(c.Base.Rounds, c.New.Rounds) {
+		c.P = results.Finite(benchmath.AssumeNothing.Compare(base.sample(), changed.sample()).P)
 		return c
 	}
-	switch low, high := (pair{f, other}).ordered(c.Base.Median > c.New.Median); {
+	low, high := base, changed
+	if c.Base.Median > c.New.Median {
+		low, high = high, low
+	}
+	switch {
 	case slices.Min(high.values) <= slices.Max(low.values):
 		c.Outcome = Unchanged
-	case !low.farBelow(high):
-		c.undecided("too few rounds (%d, %d)", c.Base.Rounds, c.New.Rounds)
+	case !farApart(low, high):
+		c.markTooFewRounds()
 	}
 	return c
 }
 
-// enoughRounds says whether the test can show a change between so many rounds.
+// apparentOutcome returns the outcome that the medians suggest.
+func (c *Change) apparentOutcome() Outcome {
+	switch moved := cmp.Compare(c.New.Median, c.Base.Median); {
+	case moved == 0:
+		return Unchanged
+	case c.base.direction == 0:
+		return Changed
+	case moved == c.base.direction:
+		return Better
+	}
+	return Worse
+}
+
+func (c *Change) markTooFewRounds() {
+	c.P, c.Outcome, c.Reason = nil, Inconclusive, fmt.Sprintf("too few rounds (%d, %d)", c.Base.Rounds, c.New.Rounds)
+}
+
+// enoughRounds reports whether the test can reach as low a p-value as with MinRounds on each
+// side. More rounds on one side make up for fewer on the other.
 func enoughRounds(base, changed int) bool {
-	ways := func(a, b int) float64 { return combin.GeneralizedBinomial(float64(a+b), float64(a)) }
-	return min(base, changed) > 0 && ways(base, changed) >= ways(MinRounds, MinRounds)-.5 // it is computed by logarithms
+	orderings := func(a, b int) float64 { return combin.GeneralizedBinomial(float64(a+b), float64(a)) }
+	return orderings(base, changed) >= orderings(MinRounds, MinRounds)-.5 // allow for rounding
 }
 
-// ordered are the figures with the smaller values first.
-func (p pair) ordered(swap bool) (low, high *series) {
-	if swap {
-		return p.changed, p.base
+// farApart reports whether two latency series differ beyond doubt despite too few rounds: every
+// round of high is far above every round of low, and so is a significantly larger share of its
+// operations. A single round may be an outlier as a whole, so it needs a wider gap.
+func farApart(low, high *series) bool {
+	gap := fewRoundsFactor * slices.Max(low.values)
+	if min(len(low.values), len(high.values)) == 1 {
+		gap = maxNoiseFactor * slices.Max(low.values)
 	}
-	return p.base, p.changed
-}
-
-// farBelow says whether operations show a change that has too few rounds for the test: each round of the other side is
-// far above each of this one, and has a share of operations there that this side has not. Operations of one round
-// are no independent ones, which the intervals allow for. A single round may be odd as a whole, so it takes more.
-func (f *series) farBelow(high *series) bool {
-	bound := farApart * slices.Max(f.values)
-	if min(len(f.values), len(high.values)) == 1 {
-		bound = unexplained * slices.Max(f.values)
-	}
-	if f.change.Unit != measure.Seconds || slices.Min(high.values) <= bound {
+	if low.unit != measure.Seconds || slices.Min(high.values) <= gap {
 		return false
 	}
-	below, _, _ := measure.ShareBeyond(measure.Distributions(f.rounds), bound, measure.Final)
-	above, _, _ := measure.ShareBeyond(measure.Distributions(high.rounds), bound, measure.Final)
+	below, _, _ := measure.ShareBeyond(measure.Distributions(low.rounds), gap, measure.Final)
+	above, _, _ := measure.ShareBeyond(measure.Distributions(high.rounds), gap, measure.Final)
 	return above.Low > below.High
 }
 
-func (f *series) summary(s *benchmath.Sample) Sample {
-	sum := benchmath.AssumeNothing.Summary(s, MedianConfidence)
-	sample := Sample{Rounds: len(s.Values), Median: sum.Center, Lost: measure.MeanLost(f.rounds)}
-	if low, high := results.Finite(sum.Lo), results.Finite(sum.Hi); low != nil && high != nil { // half an interval is none
-		sample.Low, sample.High = low, high
-	}
-	return sample
-}
-
-// towards is what a change is called when it is real.
-func (f *series) towards(base, changed float64) Outcome {
-	switch {
-	case base == changed:
-		return Unchanged
-	case f.lower && changed < base, f.higher && changed > base:
-		return Better
-	case f.lower || f.higher:
-		return Worse
-	}
-	return Changed
-}
-
-func (c *Change) undecided(why string, args ...any) {
-	c.Outcome, c.Why = Unclear, fmt.Sprintf(why, args...)
-}
-
-// adjust corrects the p-values for their number (Benjamini and Hochberg,
-// Journal of the Royal Statistical Society B 57, 1995), and takes back what is not significant: of the
-// changes that are called real, at most one in twenty is not on average.
-func (c *Comparison) adjust() {
+// adjustPValues controls the false discovery rate over all tests (Benjamini and Hochberg, Journal
+// of the Royal Statistical Society B 57, 1995) and marks what is not significant as unchanged.
+func adjustPValues(changes []Change) {
 	var tested []*Change
-	for i := range c.Changes {
-		if c.Changes[i].P != nil {
-			tested = append(tested, &c.Changes[i])
+	for i := range changes {
+		if changes[i].P != nil {
+			tested = append(tested, &changes[i])
 		}
 	}
 	slices.SortFunc(tested, func(a, b *Change) int { return cmp.Compare(*a.P, *b.P) })
-	least := 1.0
-	for i := len(tested) - 1; i >= 0; i-- {
-		least = min(least, *tested[i].P*float64(len(tested))/float64(i+1))
-		tested[i].Adjusted = new(least)
-		if least >= Significant {
-			tested[i].Outcome = Unchanged
+	adjusted := 1.0
+	for i, c := range slices.Backward(tested) {
+		adjusted = min(adjusted, *c.P*float64(len(tested))/float64(i+1))
+		c.AdjustedP = new(adjusted)
+		if adjusted >= significance {
+			c.Outcome = Unchanged
 		}
 	}
 }
 
-// doubt takes a change back that two runs of one volume may show, too: where the slower one was made while the machine
-// was short of CPU, and where a side is a single run.
-func (c *Change) doubt(p pair) {
+// discountNoise marks a significant change as inconclusive if two runs of the same volume could
+// also show it: the slower side had CPU contention, or one side is a single run.
+func (c *Change) discountNoise() {
 	slower, faster := c.New, c.Base
 	switch c.Outcome {
 	case Better:
@@ -146,33 +193,26 @@ func (c *Change) doubt(p pair) {
 	default:
 		return
 	}
-	typical := c.Stat.Name == profiles.StatQuantile && c.Stat.Quantile <= .5 // a lack of CPU shows in the tail first
-	short := slower.Lost >= faster.Lost+measure.CPULittle || slower.Lost >= measure.CPUMuch && !typical
-	switch factor := c.factor(); {
-	case short && factor < unexplained:
-		c.undecided("short of CPU (%.0f %%, %.0f %%)", 100*c.Base.Lost, 100*c.New.Lost)
-	case min(p.base.runs, p.changed.runs) == 1 && factor < alike:
-		c.undecided("single runs differ as much")
+	median := c.base.stat.Name == profiles.StatQuantile && c.base.stat.Quantile <= .5 // contention affects the tail first
+	contended := slower.CPUContention >= faster.CPUContention+measure.CPULittle || slower.CPUContention >= measure.CPUMuch && !median
+	switch {
+	case contended && c.factor() < maxNoiseFactor:
+		c.Outcome, c.Reason = Inconclusive, "CPU contention"
+	case min(c.base.runs, c.changed.runs) == 1 && c.factor() < singleRunFactor:
+		c.Outcome, c.Reason = Inconclusive, "within run-to-run noise"
 	}
 }
 
-// gate marks what is worse by more than the threshold, and what looks so.
-func (c *Comparison) gate(common []pair) {
-	if c.Threshold == nil {
-		return
-	}
-	for i := range c.Changes {
-		change, f := &c.Changes[i], common[i].base
-		if f.towards(change.Base.Median, change.New.Median) != Worse || change.factor() <= 1+*c.Threshold {
-			continue
-		}
-		change.Regression = change.Outcome == Worse
-		change.Open = change.Outcome == Unclear && (f.limited || common[i].changed.limited)
+// gate marks a change that is, or may be, worse by more than threshold, if there is one.
+func (c *Change) gate(threshold *float64) {
+	if threshold != nil && c.apparentOutcome() == Worse && c.factor() > 1+*threshold {
+		c.Regression = c.Outcome == Worse
+		c.PossibleRegression = c.Outcome == Inconclusive && (c.base.metricGated || c.changed.metricGated)
 	}
 }
 
-// factor is how many times the greater of the two medians is the smaller.
-func (c Change) factor() float64 {
+// factor returns the larger median over the smaller one.
+func (c *Change) factor() float64 {
 	low, high := min(c.Base.Median, c.New.Median), max(c.Base.Median, c.New.Median)
 	if low <= 0 {
 		return math.Inf(1)
@@ -180,18 +220,17 @@ func (c Change) factor() float64 {
 	return high / low
 }
 
-// sort puts regressions first, then what looks like one, and so on, the largest change of each first.
-func (c *Comparison) sort() {
-	rank := func(x Change) int {
+// byImportance orders changes: regressions, possible regressions, then by outcome, and the
+// largest first within each.
+func byImportance(a, b Change) int {
+	rank := func(c Change) int {
 		switch {
-		case x.Regression:
+		case c.Regression:
 			return 0
-		case x.Open:
+		case c.PossibleRegression:
 			return 1
 		}
-		return 2 + slices.Index([]Outcome{Worse, Better, Changed, Unclear, Unchanged}, x.Outcome)
+		return 2 + slices.Index([]Outcome{Worse, Better, Changed, Inconclusive, Unchanged}, c.Outcome)
 	}
-	slices.SortStableFunc(c.Changes, func(a, b Change) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.factor(), a.factor()))
-	})
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.factor(), a.factor()))
 }

@@ -1,301 +1,214 @@
-// Package compare compares runs: two sides, a run with its baseline, or a ranking of many volumes.
+// Package compare compares groups of runs. Each group is a candidate with a verdict and key
+// metrics. The candidates are ranked, or tested for significant changes against one of them.
 package compare
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
-// comparisonSchema is the version of the comparison as it is written.
-const comparisonSchema = 2
+// schemaVersion is the version of a comparison's JSON encoding.
+const schemaVersion = 3
 
-// Comparison is what differs between two sides of runs.
+// Comparison is the result of comparing any number of candidates.
 type Comparison struct {
 	Schema int          `json:"comparison_schema"`
 	Tool   results.Tool `json:"tool"`
-	Base   Side         `json:"base"`
-	New    Side         `json:"new"`
-	// Threshold is the change for the worse that is a regression (0.2 is
-	// 20 %); nil when nobody asked.
-	Threshold   *float64     `json:"threshold,omitempty"`
-	Differences []Difference `json:"differences,omitempty"`
-	Changes     []Change     `json:"changes"`             // the largest for the worse first
-	OnlyBase    []string     `json:"only_base,omitempty"` // figures that the other side does not have
-	OnlyNew     []string     `json:"only_new,omitempty"`
-	Warnings    []string     `json:"warnings,omitempty"`
-	Conclusion  string       `json:"conclusion,omitempty"` // of volumes alone and together
+	// Status of a ranking is Pass if a candidate is recommended, Fail if all fail, and otherwise
+	// Inconclusive; a shared bottleneck turns Pass into Warn. With a reference it is that of the
+	// regression gate, and nil without a gate.
+	Status *results.Status `json:"status"`
+	// Recommended is the best candidate of a ranking, if it is known to sustain the workload.
+	Recommended string `json:"recommended,omitempty"`
+	// Reference and Threshold are those of the Options.
+	Reference string   `json:"reference,omitempty"`
+	Threshold *float64 `json:"threshold,omitempty"`
+	// Candidates has the reference first, then the others from best to worst.
+	Candidates []*Candidate `json:"candidates"`
+	// MixedWorkloads reports that the candidates ran different workloads, so that their verdicts
+	// and headrooms are not comparable.
+	MixedWorkloads bool `json:"mixed_workloads,omitempty"`
+	// Changes has regressions first, and the largest change of each outcome first.
+	Changes      []Change      `json:"changes,omitempty"`
+	Interference *Interference `json:"interference,omitempty"`
+	Differences  []Difference  `json:"differences,omitempty"`
+	// Warnings and Hints are set by the caller.
+	Warnings []string `json:"warnings,omitempty"`
+	Hints    []Hint   `json:"hints,omitempty"`
 }
 
-// Side is the runs of one side.
-type Side struct {
-	Runs []RunName `json:"runs"`
+// Hint is a command that the user may want to run next.
+type Hint struct {
+	Purpose string `json:"purpose"`
+	Command string `json:"command"`
 }
 
-// RunName says which run it is.
-type RunName struct {
-	ID      string         `json:"id"`
-	Started time.Time      `json:"started"`
-	Path    string         `json:"path"` // of the volume
-	Status  results.Status `json:"status"`
-}
-
-// Change is a figure on both sides. Its rounds are the samples.
-type Change struct {
-	Step   string            `json:"step"` // its title
-	Asked  string            `json:"asked,omitempty"`
-	Metric string            `json:"metric"`
+// Group is the input for one candidate.
+type Group struct {
+	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels,omitempty"`
-	Stat   profiles.Stat     `json:"stat"`
-	Unit   measure.Unit      `json:"unit"`
-	Base   Sample            `json:"base"`
-	New    Sample            `json:"new"`
-	// Change is new over base less 1; nil when the base is 0.
-	Change *float64 `json:"change,omitempty"`
-	// Low and High are the interval of the change; nil where nobody asked for one.
-	Low  *float64 `json:"change_low,omitempty"`
-	High *float64 `json:"change_high,omitempty"`
-	// P is the p-value of the two-sided Mann–Whitney test, Adjusted the same
-	// after Benjamini and Hochberg over all figures; nil with too few rounds.
-	P        *float64 `json:"p,omitempty"`
-	Adjusted *float64 `json:"adjusted_p,omitempty"`
-	Outcome  Outcome  `json:"outcome"`
-	Why      string   `json:"why,omitempty"` // it is undecided
-	// Regression says that it is worse by more than the threshold. Open says that it looks so and
-	// is undecided, of a metric that a limit is about.
-	Regression bool `json:"regression,omitempty"`
-	Open       bool `json:"open,omitempty"`
+	Runs   []Source          `json:"runs,omitempty"`
+	// Concurrent are runs of the same volume made while other candidates were also under load.
+	Concurrent []Source `json:"concurrent_runs,omitempty"`
+	// Reason explains why a result is missing, and Fix how to get one.
+	Reason string `json:"reason,omitempty"`
+	Fix    string `json:"fix,omitempty"`
 }
 
-// Sample is a figure of one side: the median of its rounds and its interval,
-// whose ends are nil when there are too few rounds for one.
-type Sample struct {
-	Rounds int      `json:"rounds"`
-	Median float64  `json:"median"`
-	Low    *float64 `json:"low,omitempty"`
-	High   *float64 `json:"high,omitempty"`
-	// Lost is the mean share of the CPUs (0 to 1) that the machine withheld meanwhile.
-	Lost float64 `json:"cpu_lost,omitempty"`
+// Source is a run and where it came from.
+type Source struct {
+	Run     *results.Run `json:"-"`
+	ID      string       `json:"id"`
+	Started time.Time    `json:"started"`
+	Path    string       `json:"path"` // on the volume
+	File    string       `json:"file,omitempty"`
 }
 
-// Outcome is what a comparison found for a figure.
-type Outcome string
+// NewSource returns the source for a run saved in file, which may be empty.
+func NewSource(run *results.Run, file string) Source {
+	return Source{run, run.ID, run.Started, run.Volume.Path, file}
+}
 
-// The outcomes.
-const (
-	Unchanged Outcome = "unchanged" // no change can be shown
-	Better    Outcome = "better"
-	Worse     Outcome = "worse"
-	Changed   Outcome = "changed"   // of a figure that has no good direction
-	Unclear   Outcome = "undecided" // Why says what it lacks
-)
+func runsOf(sources []Source) (runs []*results.Run) {
+	for _, s := range sources {
+		runs = append(runs, s.Run)
+	}
+	return runs
+}
 
-// ErrNothingCommon is in the error of runs that share no figure.
-var ErrNothingCommon = errors.New("nothing to compare")
+// Options select what a comparison tests. The zero value ranks the candidates.
+type Options struct {
+	Tool results.Tool
+	// Reference names the group that all others are tested against.
+	Reference string
+	// Threshold enables the regression gate: a metric that is significantly worse than in the
+	// reference by more than this fraction (0.2 is 20%) is a regression.
+	Threshold *float64
+	// Interference tests each group's Concurrent runs against its Runs. It excludes Reference.
+	Interference bool
+}
 
-// Runs holds the runs of two sides against each other, figure by figure.
-// threshold may be nil.
-func Runs(tool results.Tool, base, changed []*results.Run, threshold *float64) (*Comparison, error) {
-	if err := cmp.Or(distinct(" on the base side", base), distinct(" on the new side", changed),
-		distinct(": compared with itself it has not changed", slices.Concat(base, changed))); err != nil {
+// New compares groups. It returns an error if the runs cannot be compared as o requests.
+func New(groups []Group, o Options) (*Comparison, error) {
+	if err := checkDistinct(groups); err != nil {
 		return nil, err
 	}
-	c, err := compareSeries(tool, base, changed, threshold)
-	if err != nil {
-		return nil, err
+	c := newComparison(groups, o)
+	evaluateAll(c.Candidates)
+	slices.SortStableFunc(c.Candidates, byRank)
+	c.Differences = differences(groups, o.Reference != "")
+	_, workloads := workloadNumbers(allRuns(groups))
+	c.MixedWorkloads = workloads > 1
+	if o.Reference != "" {
+		return c, c.testAgainstReference()
 	}
-	c.Base, c.New = sideOf(base), sideOf(changed)
-	c.Differences = differences(base, changed)
-	c.Warnings = slices.Concat(caveats("base", base), caveats("new", changed))
+	c.recommend()
+	if o.Interference {
+		return c, c.testInterference()
+	}
 	return c, nil
 }
 
-// compareSeries is Compare without what surrounds the figures.
-func compareSeries(tool results.Tool, base, changed []*results.Run, threshold *float64) (*Comparison, error) {
-	c := &Comparison{Schema: comparisonSchema, Tool: tool, Threshold: threshold}
-	old, fresh := seriesOf(base, false), seriesOf(changed, false)
-	var common []pair
-	for _, f := range old.order {
-		other := fresh.byKey[f.key]
-		if other == nil {
-			c.OnlyBase = append(c.OnlyBase, f.name())
-			continue
-		}
-		c.Changes = append(c.Changes, f.against(other))
-		common = append(common, pair{f, other})
+// newComparison returns a comparison whose candidates are not yet evaluated.
+func newComparison(groups []Group, o Options) *Comparison {
+	c := &Comparison{Schema: schemaVersion, Tool: o.Tool, Reference: o.Reference, Threshold: o.Threshold}
+	for _, g := range groups {
+		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
-	for _, f := range fresh.order {
-		if old.byKey[f.key] == nil {
-			c.OnlyNew = append(c.OnlyNew, f.name())
-		}
-	}
-	if len(c.Changes) == 0 {
-		return nil, fmt.Errorf("%w: the two sides have no step with the same metric and parameters in common", ErrNothingCommon)
-	}
-	c.adjust()
-	for i := range c.Changes {
-		c.Changes[i].doubt(common[i])
-	}
-	c.gate(common)
-	c.sort()
-	return c, nil
+	return c
 }
 
-// distinct refuses a run that is given twice: its rounds would count as twice as
-// many samples, or show that nothing changed.
-func distinct(where string, runs []*results.Run) error {
+func allRuns(groups []Group) (runs []*results.Run) {
+	for _, g := range groups {
+		runs = slices.Concat(runs, runsOf(g.Runs), runsOf(g.Concurrent))
+	}
+	return runs
+}
+
+// checkDistinct rejects a run that is given twice: its rounds would count double, or be
+// compared with themselves.
+func checkDistinct(groups []Group) error {
 	seen := map[string]bool{}
-	for _, run := range runs {
+	for _, run := range allRuns(groups) {
 		if seen[run.ID] {
-			return fmt.Errorf("run %s is given twice%s", run.ID, where)
+			return fmt.Errorf("run %s is given twice", run.ID)
 		}
 		seen[run.ID] = true
 	}
 	return nil
 }
 
-func sideOf(runs []*results.Run) Side {
-	var s Side
-	for _, run := range runs {
-		s.Runs = append(s.Runs, nameOf(run, evaluate.Run(run)))
+// ErrNothingInCommon is returned for runs that have no metric in common.
+var ErrNothingInCommon = errors.New("nothing to compare: the runs have no metric in common")
+
+// testAgainstReference moves the reference to the front, tests every other candidate against
+// it, and applies the regression gate.
+func (c *Comparison) testAgainstReference() error {
+	var names []string
+	for _, candidate := range c.Candidates {
+		names = append(names, candidate.Name)
 	}
-	return s
+	i := slices.Index(names, c.Reference)
+	if i < 0 {
+		return fmt.Errorf("no candidate is named %q; expected one of: %s", c.Reference, strings.Join(names, ", "))
+	}
+	reference := c.Candidates[i]
+	c.Candidates = slices.Insert(slices.Delete(c.Candidates, i, i+1), 0, reference)
+
+	mayPass := true
+	for _, candidate := range c.Candidates[1:] {
+		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs, false)...)
+		if len(candidate.Runs) > 0 {
+			candidate.UnmatchedSteps = unmatchedSteps(runsOf(reference.Runs), runsOf(candidate.Runs))
+		}
+		// An I/O error or a hang fails the verdict without having to show in any metric.
+		newFailure := candidate.Fails() && !reference.Fails()
+		mayPass = mayPass && len(candidate.Runs) > 0 && len(candidate.UnmatchedSteps) == 0 && !newFailure
+	}
+	if len(c.Changes) == 0 {
+		return ErrNothingInCommon
+	}
+	adjustPValues(c.Changes)
+	for i := range c.Changes {
+		c.Changes[i].discountNoise()
+		c.Changes[i].gate(c.Threshold)
+	}
+	slices.SortStableFunc(c.Changes, byImportance)
+	switch {
+	case c.Threshold == nil:
+	case c.Changes[0].Regression:
+		c.Status = new(results.Fail)
+	case c.Changes[0].PossibleRegression || !mayPass:
+		c.Status = new(results.Inconclusive)
+	default:
+		c.Status = new(results.Pass)
+	}
+	return nil
 }
 
-func nameOf(run *results.Run, v results.Verdict) RunName {
-	return RunName{run.ID, run.Started, run.Volume.Path, v.Status}
-}
-
-// series is one statistic of a measurement, with a sample a round.
-type series struct {
-	key    string
-	change Change // what is known of it beforehand
-	lower  bool   // less is better
-	higher bool   // more is better
-	values []float64
-	rounds []measure.Round
-	runs   int
-	// limited says that a limit is about its metric, and its step is no informative one.
-	limited bool
-}
-
-func (f *series) name() string {
-	return f.change.Step + " " + f.change.Metric + " " + f.change.Stat.String()
-}
-
-// seriesSet are those of one side, in the order in which they come first.
-type seriesSet struct {
-	order []*series
-	byKey map[string]*series
-}
-
-// seriesOf are the figures of one side, of all the time or without that in which a machine
-// withheld its CPUs.
-func seriesOf(runs []*results.Run, undisturbed bool) seriesSet {
-	all := seriesSet{byKey: map[string]*series{}}
-	for _, run := range runs {
-		for step, m := range run.Measurements() {
-			for _, stat := range statsOf(run, step, m) {
-				of := m
-				if undisturbed {
-					of.Rounds = evaluate.WithoutCPUWait(stat, m.Rounds)
+// unmatchedSteps returns the titles of the steps that were measured in only one of a and b,
+// ignoring steps that cannot affect a verdict.
+func unmatchedSteps(a, b []*results.Run) (titles []string) {
+	for _, sides := range [][2][]*results.Run{{a, b}, {b, a}} {
+		for _, run := range sides[0] {
+			for _, step := range run.Measured() {
+				measures := func(other *results.Run) bool { return len(other.Step(step.Title()).Measurements) > 0 }
+				if !step.Beside && !step.Informative && !slices.ContainsFunc(sides[1], measures) {
+					titles = append(titles, step.Title())
 				}
-				all.add(run, step, of, stat)
 			}
 		}
 	}
-	return all
+	slices.Sort(titles)
+	return slices.Compact(titles)
 }
 
-func (all *seriesSet) add(run *results.Run, step results.Step, m measure.Measurement, stat profiles.Stat) {
-	values := results.FiniteStats(stat, m.Rounds)
-	if len(values) == 0 {
-		return
-	}
-	labels := step.LabelsOf(m)
-	key := strings.Join([]string{step.Name, step.Probe, m.Metric, stat.String(), identity(labels)}, "\x00")
-	f := all.byKey[key]
-	if f == nil {
-		f = &series{key: key, change: Change{Step: step.Title(), Asked: step.Asked, Metric: m.Metric, Labels: labels, Stat: stat, Unit: stat.Unit(m.Unit)}}
-		f.lower, f.higher = direction(run, step, m, stat, f.change.Unit)
-		f.limited = !step.Informative && slices.ContainsFunc(run.Profile.Limits, func(l profiles.Limit) bool { return l.Matches(step.Subject(m)) })
-		all.byKey[key] = f
-		all.order = append(all.order, f)
-	}
-	f.values, f.rounds, f.runs = append(f.values, values...), append(f.rounds, m.Rounds...), f.runs+1
-}
-
-// identity is equal for equal labels.
-func identity(labels map[string]string) string {
-	return strings.Join(results.LabelPairs(labels), "\x01")
-}
-
-// statsOf are the statistics of a measurement that are worth comparing: the
-// middle and the tail of latencies, and whatever a limit is about.
-func statsOf(run *results.Run, step results.Step, m measure.Measurement) []profiles.Stat {
-	switch { // how late the program was is no figure of the volume, the whole stands for its parts, and what goes on without a pause has no rounds
-	case m.Kind == measure.Harness, m.Kind == measure.Part, m.Kind == measure.Watch, len(m.Rounds) == 0:
-		return nil
-	}
-	if m.Rounds[0].Distribution == nil {
-		return []profiles.Stat{{Name: profiles.StatValue}}
-	}
-	stats := []profiles.Stat{{Name: profiles.StatQuantile, Quantile: .5}, {Name: profiles.StatQuantile, Quantile: .99}}
-	subject := step.Subject(m)
-	for i := range run.Profile.Limits {
-		limit := &run.Profile.Limits[i]
-		if limit.Matches(subject) && !slices.Contains(stats, limit.Stat) {
-			stats = append(stats, limit.Stat)
-		}
-	}
-	return stats
-}
-
-// direction says which way a figure gets better: as the limit about it has it,
-// else as its unit does. Of a plain number nobody knows.
-func direction(run *results.Run, step results.Step, m measure.Measurement, stat profiles.Stat, unit measure.Unit) (lower, higher bool) {
-	subject := step.Subject(m)
-	for i := range run.Profile.Limits {
-		limit := &run.Profile.Limits[i]
-		if limit.Stat == stat && limit.Matches(subject) {
-			return !limit.Op.Upward(), limit.Op.Upward()
-		}
-	}
-	switch unit {
-	case measure.Seconds, measure.Bytes:
-		return true, false
-	case measure.PerSecond, measure.BytesPerSecond:
-		return false, true
-	}
-	return false, false
-}
-
-// Count is how many figures ended in some way.
-func (c *Comparison) Count(is func(Change) bool) (n int) {
-	for _, change := range c.Changes {
-		if is(change) {
-			n++
-		}
-	}
-	return n
-}
-
-// Status is what a gate says: fail with a regression, inconclusive when there is none and what may be one is
-// undecided, else pass.
-func (c *Comparison) Status() results.Status {
-	switch {
-	case c.Count(func(x Change) bool { return x.Regression }) > 0:
-		return results.Fail
-	case c.Count(func(x Change) bool { return x.Open }) > 0:
-		return results.Inconclusive
-	}
-	return results.Pass
+// ChangesWhere returns the changes for which keep is true.
+func (c *Comparison) ChangesWhere(keep func(Change) bool) []Change {
+	return slices.DeleteFunc(slices.Clone(c.Changes), func(x Change) bool { return !keep(x) })
 }

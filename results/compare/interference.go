@@ -1,194 +1,120 @@
 package compare
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
+
+	"storebench/results"
 
 	"gonum.org/v1/gonum/stat/distuv"
-
-	"storebench/profiles"
-	"storebench/results"
-	"storebench/results/measure"
 )
 
-// What runs of several volumes say when they were made one after the other, and at once.
-const (
-	sharedWords    = "these volumes share a bottleneck: at once each is slower than alone: %s"
-	noneWords      = "no interference seen at this load"
-	undecidedWords = "undecided: %s"
-)
-
-// Interference holds what volumes did alone against what they did at the same time, for each
-// volume the figures that its limits are about. Volumes are told apart as in a survey.
-// What happened while a machine withheld its CPUs says nothing of a volume, and is left out.
-func Interference(tool results.Tool, alone, concurrent []*results.Run, by []string) (*Comparison, error) {
-	runs, by, note := located(slices.Concat(alone, concurrent), by)
-	alone, concurrent = runs[:len(alone)], runs[len(alone):]
-	if err := errors.Join(distinct(" on the alone side", alone), distinct(" on the together side", concurrent), checkOverlap(alone, concurrent, by)); err != nil {
-		return nil, err
-	}
-	c := &Comparison{Schema: comparisonSchema, Tool: tool, Base: sideOf(alone), New: sideOf(concurrent)}
-	names := volumeNames(concurrent, by)
-	changes := func(undisturbed bool) []Change {
-		all := []Change{}
-		for _, name := range names {
-			all = append(all, changesOf(name, ofVolume(alone, by, name), ofVolume(concurrent, by, name), undisturbed)...)
-		}
-		return all
-	}
-	if c.Changes = changes(true); len(c.Changes) == 0 && len(changes(false)) == 0 {
-		return nil, fmt.Errorf("%w: no volume has a figure on both sides that a limit is about", ErrNothingCommon)
-	}
-	c.adjust()
-	c.sort()
-	c.Warnings = slices.Concat(caveats("alone", alone), caveats("together", concurrent))
-	if note != "" {
-		c.Warnings = append(c.Warnings, note)
-	}
-	c.Conclusion = c.conclude(names)
-	return c, nil
+// Interference tells whether the candidates slow each other down, as volumes on a shared backend do.
+type Interference struct {
+	// Shared is true if at least two candidates are slower under concurrent load, false if none
+	// is, and nil if that is inconclusive.
+	Shared *bool    `json:"shared"`
+	Slower []string `json:"slower,omitempty"`
+	// Inconclusive are the candidates whose rounds are too few or too noisy to rule out a slowdown.
+	Inconclusive []string `json:"inconclusive,omitempty"`
 }
 
-// changesOf are the figures of a volume alone and at once that a limit is about, of all the
-// time or without that in which its machine withheld its CPUs.
-func changesOf(name string, alone, concurrent []*results.Run, undisturbed bool) (changes []Change) {
-	before, after := seriesOf(alone, undisturbed), seriesOf(concurrent, undisturbed)
-	for _, f := range before.order {
-		if other := after.byKey[f.key]; other != nil && limited(alone[0], f.change) {
-			change := f.against(other)
-			if min(change.Base.Rounds, change.New.Rounds) < MinRounds { // some moments were set aside, so few rounds are not all that there was
-				change.P = nil
-				change.undecided("too few rounds (%d, %d)", change.Base.Rounds, change.New.Rounds)
-			}
-			change.Step = name + ": " + change.Step
-			change.Low, change.High = ratioInterval(f.values, other.values)
-			changes = append(changes, change)
-		}
-	}
-	return changes
-}
-
-// minSlowdown is how many times slower a volume is at once, at least, for others to be to blame:
-// less is what neighbours on one machine do to each other's CPU caches and memory.
+// minSlowdown is the smallest slowdown that is blamed on a shared backend. Processes on one
+// machine cause smaller ones through CPU caches and memory.
 const minSlowdown = 1.2
 
-// conclude says whether the volumes hurt one another.
-func (c *Comparison) conclude(names []string) string {
-	var slower, unknown []string
-	for _, name := range names {
-		of := slices.DeleteFunc(slices.Clone(c.Changes), func(x Change) bool { return !strings.HasPrefix(x.Step, name+": ") })
+// testInterference tests each candidate's concurrent runs against its runs alone, on the
+// statistics that have a threshold. Time with CPU contention is left out on both sides.
+func (c *Comparison) testInterference() error {
+	if err := checkOverlap(c.Candidates); err != nil {
+		return err
+	}
+	for _, candidate := range c.Candidates {
+		for _, change := range changesBetween(candidate.Name, candidate.Runs, candidate.Concurrent, true) {
+			if min(change.Base.Rounds, change.New.Rounds) < MinRounds { // what remains of the rounds may be unrepresentative
+				change.markTooFewRounds()
+			}
+			if change.base.statGated {
+				c.Changes = append(c.Changes, change)
+			}
+		}
+	}
+	adjustPValues(c.Changes)
+	slices.SortStableFunc(c.Changes, byImportance)
+
+	result := &Interference{}
+	for _, candidate := range c.Candidates {
+		changes := c.ChangesWhere(func(x Change) bool { return x.Candidate == candidate.Name })
 		switch {
-		case slices.ContainsFunc(of, func(x Change) bool { return x.Outcome == Worse && x.factor() >= minSlowdown }):
-			slower = append(slower, name)
-		case !slices.ContainsFunc(of, Change.notDoubled):
-			unknown = append(unknown, name)
+		case len(candidate.Concurrent) == 0:
+		case slices.ContainsFunc(changes, func(x Change) bool { return x.Outcome == Worse && x.factor() >= minSlowdown }):
+			result.Slower = append(result.Slower, candidate.Name)
+		case !slices.ContainsFunc(changes, rulesOutDoubling):
+			result.Inconclusive = append(result.Inconclusive, candidate.Name)
 		}
 	}
 	switch {
-	case len(slower) > 1:
-		return fmt.Sprintf(sharedWords, strings.Join(slower, ", "))
-	case len(unknown) > 0:
-		return fmt.Sprintf(undecidedWords, fmt.Sprintf("too few rounds of %s, or too different ones, without the moments in which a machine withheld its CPUs: run each again",
-			strings.Join(unknown, ", ")))
-	case len(slower) == 1:
-		return fmt.Sprintf(undecidedWords, "of all volumes only "+slower[0]+" is slower at once")
+	case len(result.Slower) > 1:
+		result.Shared, c.Status = new(true), new(max(*c.Status, results.Warn))
+	case len(result.Slower) == 0 && len(result.Inconclusive) == 0:
+		result.Shared = new(false)
 	}
-	return noneWords
+	c.Interference = result
+	return nil
 }
 
-// notDoubled says whether a figure shows that it did not change by a factor of two, as it does
-// where two volumes take turns on one device.
-func (c Change) notDoubled() bool {
-	return c.P != nil && c.Low != nil && c.High != nil && *c.Low > -.5 && *c.High < 1
-}
-
-// checkOverlap refuses runs that cannot show whether volumes hurt one another.
-func checkOverlap(alone, concurrent []*results.Run, by []string) error {
-	names := volumeNames(concurrent, by)
-	if len(names) < 2 {
-		return fmt.Errorf("the runs that were made together are of %s by the labels %s: it takes two", measure.Counted(len(names), "volume"), strings.Join(by, ", "))
+// checkOverlap rejects runs whose timing cannot show interference.
+func checkOverlap(candidates []*Candidate) error {
+	overlaps := func(own *Candidate, run Source, side func(*Candidate) []Source) bool {
+		return slices.ContainsFunc(candidates, func(other *Candidate) bool {
+			return other != own && slices.ContainsFunc(side(other), func(s Source) bool {
+				return run.Started.Before(s.Run.Ended) && s.Started.Before(run.Run.Ended)
+			})
+		})
 	}
 	var errs []error
-	for _, name := range names {
-		if len(ofVolume(alone, by, name)) == 0 {
-			errs = append(errs, fmt.Errorf("there is no run of %s alone", name))
+	tested := 0
+	for _, c := range candidates {
+		if len(c.Concurrent) > 0 {
+			if tested++; len(c.Runs) == 0 {
+				errs = append(errs, fmt.Errorf("%s has no run alone", c.Name))
+			}
+		}
+		for _, run := range c.Runs {
+			if overlaps(c, run, func(c *Candidate) []Source { return c.Runs }) {
+				errs = append(errs, fmt.Errorf("run %s of %s was not alone: it overlaps a run of another volume", run.ID, c.Name))
+			}
+		}
+		for _, run := range c.Concurrent {
+			if !overlaps(c, run, func(c *Candidate) []Source { return c.Concurrent }) {
+				errs = append(errs, fmt.Errorf("run %s of %s overlaps no run of another volume: start them together with check --start-at", run.ID, c.Name))
+			}
 		}
 	}
-	for _, run := range concurrent {
-		if !meetsAnother(run, concurrent, by) {
-			errs = append(errs, fmt.Errorf("run %s of %s never overlapped with one of another volume: start them at the same moment", run.ID, volumeName(run, by)))
-		}
-	}
-	for _, run := range alone {
-		if meetsAnother(run, alone, by) {
-			errs = append(errs, fmt.Errorf("run %s of %s was not alone: it overlapped with one of another volume", run.ID, volumeName(run, by)))
-		}
+	if tested < 2 {
+		return fmt.Errorf("an interference test needs concurrent runs of at least two volumes, got %d", tested)
 	}
 	return errors.Join(errs...)
 }
 
-// meetsAnother says whether a run was under way at the same time as one of another volume.
-func meetsAnother(run *results.Run, all []*results.Run, by []string) bool {
-	return slices.ContainsFunc(all, func(other *results.Run) bool {
-		return volumeName(other, by) != volumeName(run, by) && run.Started.Before(other.Ended) && other.Started.Before(run.Ended)
-	})
-}
-
-// volumeName are the values of the labels that tell a run's volume from others.
-func volumeName(run *results.Run, by []string) string {
-	var values []string
-	for _, name := range by {
-		if value := run.Labels[name]; value != "" {
-			values = append(values, value)
-		}
+// rulesOutDoubling reports whether the 95% confidence interval of a change's ratio lies between
+// 1/2 and 2. Two volumes that take turns on one device change by that much. The interval is the
+// one that belongs to the Mann–Whitney test (Hollander, Wolfe and Chicken, Nonparametric
+// Statistical Methods, 2014, section 4.3).
+func rulesOutDoubling(c Change) bool {
+	if c.P == nil || min(slices.Min(c.base.values), slices.Min(c.changed.values)) <= 0 {
+		return false
 	}
-	return cmp.Or(strings.Join(values, " "), "a volume without a label")
-}
-
-// volumeNames are those of some runs, each once.
-func volumeNames(runs []*results.Run, by []string) (names []string) {
-	for _, run := range runs {
-		if name := volumeName(run, by); !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-func ofVolume(runs []*results.Run, by []string, name string) []*results.Run {
-	return slices.DeleteFunc(slices.Clone(runs), func(run *results.Run) bool { return volumeName(run, by) != name })
-}
-
-// limited says whether a limit of the run is about a figure.
-func limited(run *results.Run, c Change) bool {
-	step := run.Step(c.Step)
-	return !step.Informative && slices.ContainsFunc(run.Profile.Limits, func(limit profiles.Limit) bool {
-		return limit.Stat == c.Stat && limit.Matches(profiles.Subject{Step: step.Name, Probe: step.Probe, Metric: c.Metric, Labels: c.Labels})
-	})
-}
-
-// ratioInterval is what the change from base to changed lies in with 95 % confidence, as a
-// share: the interval of the shift that belongs to the Mann–Whitney test, on logarithms
-// (Hollander, Wolfe and Chicken, Nonparametric Statistical Methods, 2014, section 4.3). It is
-// nil with too few values.
-func ratioInterval(base, changed []float64) (low, high *float64) {
 	var ratios []float64
-	for _, x := range base {
-		for _, y := range changed {
-			if x > 0 && y > 0 {
-				ratios = append(ratios, math.Log(y/x))
-			}
+	for _, x := range c.base.values {
+		for _, y := range c.changed.values {
+			ratios = append(ratios, y/x)
 		}
-	}
-	n, m := float64(len(base)), float64(len(changed))
-	at := int(n*m/2 - distuv.UnitNormal.Quantile(.975)*math.Sqrt(n*m*(n+m+1)/12))
-	if len(ratios) < len(base)*len(changed) || min(len(base), len(changed)) < MinRounds || at < 1 {
-		return nil, nil
 	}
 	slices.Sort(ratios)
-	return results.Finite(math.Exp(ratios[at-1]) - 1), results.Finite(math.Exp(ratios[len(ratios)-at]) - 1)
+	n, m := float64(c.Base.Rounds), float64(c.New.Rounds)
+	rank := int(n*m/2 - distuv.UnitNormal.Quantile(.975)*math.Sqrt(n*m*(n+m+1)/12))
+	return rank >= 1 && ratios[rank-1] > .5 && ratios[len(ratios)-rank] < 2
 }

@@ -1,4 +1,4 @@
-package compare_test
+package compare
 
 import (
 	"slices"
@@ -6,122 +6,72 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"storebench/results"
-	"storebench/results/compare"
 	"storebench/results/measure"
 )
 
-// sides are recorded runs as if two volumes had been measured one after the other, and then
-// at once: alone are sound volumes, together those of the given names.
-func sides(t *testing.T, concurrent ...string) (alone, overlapping []*results.Run) {
-	t.Helper()
-	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	location := func(sources []compare.Source, apart time.Duration) (runs []*results.Run) {
-		for i, s := range sources {
-			s.Run.Labels = map[string]string{"node": []string{"a", "b"}[i%2]}
-			s.Run.Started = start.Add(time.Duration(i) * apart)
-			s.Run.Ended = s.Run.Started.Add(time.Minute)
-			runs = append(runs, s.Run)
-		}
-		return runs
-	}
-	sound := recorded(t, "healthy ext4", "healthy xfs")
-	slow := recorded(t, concurrent...)
-	if len(slow) < 4 {
-		slow, sound = sound[4:], sound[:4]
-	}
-	return location(sound[:4], time.Hour), location(slow[:4], time.Second)
+// timedRuns returns a run of node a and one of node b that starts after delay.
+func timedRuns(t *testing.T, delay time.Duration, a, b []time.Duration, edits ...func(*results.Run)) []Source {
+	first := newRun(t, "a"+delay.String(), a, append(edits, labeled("node", "a"))...)
+	second := newRun(t, "b"+delay.String(), b, append(edits, labeled("node", "b"))...)
+	second.Started, second.Ended = second.Started.Add(delay), second.Ended.Add(delay)
+	return sources(first, second)
 }
 
-// steal lets hypervisors take this share of the CPUs for some seconds of each round.
-func steal(runs []*results.Run, share, during float64) {
-	for _, run := range runs {
-		for _, m := range run.Measurements() {
-			for i := range m.Rounds {
-				r := &m.Rounds[i]
-				w := &measure.Withheld{Start: r.Start, Width: .1, Seen: []string{"steal"}}
-				for index := 0; float64(index)*w.Width < during; index++ {
-					w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Steal: share * w.Width})
-				}
-				r.Context = measure.Context{Withheld: w}
-			}
-		}
-	}
+func interference(alone, together []Source) (*Comparison, error) {
+	groups, _ := ByVolume(alone, together, []string{"node"})
+	return New(groups, Options{Interference: true})
 }
 
-// TestInterference tells volumes that are slower at once from those that are not, by the time
-// in which their machines had their CPUs.
 func TestInterference(t *testing.T) {
-	t.Parallel()
-	slower := []string{"directory sync does nothing", "flush 15 ms"}
-	const shared = "these volumes share a bottleneck: at once each is slower than alone: a, b"
-	const whole = 60 // longer than any round
+	usual, slow := latencies(6, 10), latencies(6, 20)
+	noisy := slices.Concat(latencies(3, 3), latencies(3, 30))
+	stolen := func(run *results.Run) {
+		for i, r := range run.Steps[0].Measurements[0].Rounds {
+			w := &measure.Withheld{Start: r.Start, Width: .1, Seen: []string{"steal"}}
+			for index := range 11 {
+				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Steal: .05})
+			}
+			run.Steps[0].Measurements[0].Rounds[i].Context.Withheld = w
+		}
+	}
+	both := []string{"a", "b"}
 	for _, test := range []struct {
-		name           string
-		concurrent     []string
-		stolen, during float64
-		of             int // the first runs at once
-		want           string
+		name     string
+		together []Source
+		want     Interference
 	}{
-		{"a shared backend", slower, 0, 0, 4, shared},
-		{"volumes of their own", nil, 0, 0, 4, "no interference seen at this load"},
-		{"a little is stolen", slower, .04, whole, 4, shared},
-		{"much is stolen for a moment", slower, .5, .1, 4, shared},
-		{"much is stolen all the time", nil, .5, whole, 4,
-			"undecided: too few rounds of a, b, or too different ones, without the moments in which a machine withheld its CPUs: run each again"},
-		{"much is stolen from half of the runs", slower, .5, whole, 2,
-			"undecided: too few rounds of b, or too different ones, without the moments in which a machine withheld its CPUs: run each again"},
+		{"shared backend", timedRuns(t, 0, slow, slow), Interference{Shared: new(true), Slower: both}},
+		{"separate backends", timedRuns(t, 0, usual, usual), Interference{Shared: new(false)}},
+		{"slightly slower", timedRuns(t, 0, latencies(6, 11), latencies(6, 11)), Interference{Shared: new(false)}},
+		{"one is slower", timedRuns(t, 0, usual, slow), Interference{Slower: both[1:]}},
+		{"too few rounds", timedRuns(t, 0, slow[:4], usual[:4]), Interference{Inconclusive: both}},
+		{"noisy rounds", timedRuns(t, 0, noisy, usual), Interference{Inconclusive: both[:1]}},
+		{"CPU contention", timedRuns(t, 0, slow, slow, stolen), Interference{Inconclusive: both}},
 	} {
-		alone, concurrent := sides(t, test.concurrent...)
-		steal(alone, 0, 0)
-		steal(concurrent, 0, 0)
-		steal(concurrent[:test.of], test.stolen, test.during)
-		c, err := compare.Interference(results.Tool{}, alone, concurrent, []string{"class", "node"})
+		c, err := interference(timedRuns(t, time.Hour, usual, usual), test.together)
 		if err != nil {
 			t.Fatalf("%s: %v", test.name, err)
 		}
-		for _, x := range c.Changes {
-			if x.Low != nil && (x.High == nil || *x.Low > *x.High) {
-				t.Errorf("%s: %s %s: the interval is upside down", test.name, x.Step, x.Metric)
-			}
-		}
-		if c.Conclusion != test.want {
-			t.Errorf("%s: %s, of %+v", test.name, c.Conclusion, c.Changes)
+		if diff := cmp.Diff(test.want, *c.Interference); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
 	}
 }
 
-func TestInterferenceRefuses(t *testing.T) {
-	alone, concurrent := sides(t)
-	for name, sides := range map[string][2][]*results.Run{
-		"never overlapped with one of another volume": {alone, alone},
-		"was not alone":               {concurrent, concurrent},
-		"it takes two":                {alone, concurrent[:1]},
-		"there is no run of b alone":  {alone[:1], concurrent},
-		"given twice on the together": {alone, slices.Concat(concurrent, concurrent)},
+func TestInterferenceErrors(t *testing.T) {
+	alone, together := timedRuns(t, time.Hour, nil, nil), timedRuns(t, 0, nil, nil)
+	for want, sides := range map[string][2][]Source{
+		"overlaps no run":      {alone, timedRuns(t, 2*time.Hour, nil, nil)},
+		"was not alone":        {timedRuns(t, time.Second, nil, nil), together},
+		"at least two volumes": {alone, together[:1]},
+		"b has no run alone":   {alone[:1], together},
+		"given twice":          {together, together},
 	} {
-		_, err := compare.Interference(results.Tool{}, sides[0], sides[1], []string{"node"})
-		if err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v", name, err)
+		if _, err := interference(sides[0], sides[1]); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
-	}
-}
-
-// TestInterferenceWithoutLabels: where runs have no labels their paths tell the volumes apart.
-func TestInterferenceWithoutLabels(t *testing.T) {
-	alone, concurrent := sides(t)
-	for _, run := range slices.Concat(alone, concurrent) {
-		run.Volume.Path, run.Volume.FileSystem = "/mnt/"+run.Labels["node"], "ext4"
-		run.Host, run.Labels = results.Host{}, nil
-	}
-	c, err := compare.Interference(results.Tool{}, alone, concurrent, []string{"class", "node"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if step := c.Changes[0].Step; !strings.HasPrefix(step, "/mnt/") {
-		t.Errorf("a figure is of %q", step)
-	}
-	if !slices.ContainsFunc(c.Warnings, func(w string) bool { return strings.Contains(w, "8 runs without the labels class, node") }) {
-		t.Errorf("warnings %q", c.Warnings)
 	}
 }

@@ -1,7 +1,11 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
+	"io"
+	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -12,183 +16,307 @@ import (
 	"storebench/results/measure"
 )
 
-// What every format says of a comparison in the same words.
+// maxChangeRows is the number of changes shown outside the details.
+const maxChangeRows = 8
 
-// because is what the outcome rests on, or lacks.
-func because(x compare.Change) string {
-	switch {
-	case x.Why != "":
-		return x.Why
-	case x.Adjusted != nil:
-		return fmt.Sprintf("p %.3f", *x.Adjusted)
-	case x.Outcome == compare.Unchanged:
-		return "rounds overlap"
-	}
-	return "operations far apart"
+// metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
+var metricColumns = []struct{ id, header, title string }{
+	{profiles.Fsync, "fsync", "fsync"},
+	{profiles.BlockWrite, "write", "block write"},
+	{profiles.LastChecksum, "checksum", "lastChecksum"},
+	{profiles.WriteFullState, "state", "WriteFullState"},
+	{profiles.PublishAck, "ack", "publish ack"},
 }
 
-// sides are the names of both sides.
-func (c Comparison) sides() (base, changed string) {
-	if c.Conclusion != "" {
-		return "alone", "together"
+// compareText writes the conclusion last, next to the prompt.
+func compareText(w io.Writer, c Comparison) error {
+	p := comparePage(c)
+	body := page.Page{Lines: p.Lines[1:], Parts: p.Parts}
+	if c.Detail != Full {
+		body = body.Open()
 	}
-	return "base", "new"
+	if err := body.Text(w); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(w, "\n"); err != nil {
+		return err
+	}
+	return page.Page{Status: p.Status, Lines: p.Lines[:1]}.Text(w)
 }
 
-// sampleWords are the median of a side with its interval.
-func sampleWords(x compare.Change, s compare.Sample) string {
-	return strings.TrimSpace(figure(&s.Median, x.Unit) + " " + bracketed(span(s.Low, s.High, x.Unit)))
-}
+// comparePage lays out a comparison. Its first line is the conclusion.
+func comparePage(c Comparison) page.Page {
+	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Result", Value: conclusion(c)}}}
+	if c.Status != nil {
+		p.Status, p.Lines[0].Name = c.Status.String(), strings.ToUpper(c.Status.String())
+	}
+	if runs := c.Candidates[0].Runs; c.MixedWorkloads {
+		p.Lines.Add("Workload", "differs between the runs")
+	} else if len(runs) > 0 && runs[0].Run.Kind() == results.Check {
+		profile := runs[0].Run.Profile
+		p.Lines.Add("Workload", workload(profile.Workload)+"; profile "+profile.Name)
+	}
 
-// changeWords are a change, with its interval where there is one.
-func changeWords(x compare.Change) string {
-	if x.Low == nil || x.High == nil {
-		return percent(x.Change)
+	var problems []string
+	for _, candidate := range c.Candidates {
+		if problem := candidateProblem(candidate); problem != "" {
+			problems = append(problems, candidate.Name+": "+problem)
+		}
 	}
-	return fmt.Sprintf("%s [%s to %s]", percent(x.Change), percent(x.Low), percent(x.High))
-}
-
-// percent writes a change; from twice as much on, as a factor.
-func percent(change *float64) string {
-	switch {
-	case change == nil:
-		return ""
-	case *change >= 1:
-		return "×" + measure.Number(1+*change)
+	p.Parts = []page.Part{candidateTable(c), page.Items("Problems", problems...), mainChanges(c), compareWarnings(c)}
+	for _, hint := range c.Hints {
+		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
-	return fmt.Sprintf("%+.0f %%", 100**change)
-}
-
-func outcomeWord(x compare.Change) string {
-	if x.Regression {
-		return "REGRESSION"
-	}
-	return capital(string(x.Outcome))
-}
-
-// sideWords name the runs of a side with their verdicts.
-func sideWords(s compare.Side) string {
-	var words []string
-	for _, run := range s.Runs {
-		words = append(words, fmt.Sprintf("%s of %s (%s)", run.ID, run.Path, run.Status))
-	}
-	return strings.Join(words, ", ")
-}
-
-// outcomeSentence says what the comparison found, in one sentence.
-func outcomeSentence(c Comparison) string {
-	count := func(outcome compare.Outcome) int {
-		return c.Count(func(x compare.Change) bool { return x.Outcome == outcome })
-	}
-	parts := []string{
-		fmt.Sprintf("%s: %d worse, %d better, %d unchanged", measure.Counted(len(c.Changes), "figure"),
-			count(compare.Worse), count(compare.Better), count(compare.Unchanged)),
-	}
-	if n := count(compare.Changed); n > 0 {
-		parts = append(parts, fmt.Sprintf("%d changed without being better or worse", n))
-	}
-	if n := count(compare.Unclear); n > 0 {
-		parts = append(parts, fmt.Sprintf("%d undecided", n))
-	}
-	sentence := strings.Join(parts, ", ")
-	if c.Conclusion != "" {
-		sentence = c.Conclusion + " (" + sentence + ")"
-	}
-	if c.Threshold == nil {
-		return sentence
-	}
-	return regressionWords(c) + "; " + sentence
-}
-
-// regressionWords say how much is worse by more than the threshold, and what most.
-func regressionWords(c Comparison) string {
-	regressions, open := c.Count(func(x compare.Change) bool { return x.Regression }), c.Count(func(x compare.Change) bool { return x.Open })
-	words := fmt.Sprintf("%s (worse by over %g %%)", measure.Counted(regressions, "regression"), 100**c.Threshold)
-	if regressions > 0 {
-		words += fmt.Sprintf(", the largest in %s: %s", comparedName(c.Changes[0]), changeWords(c.Changes[0]))
-	}
-	if open > 0 {
-		words += fmt.Sprintf(", and %d that may be: check --baseline decides with more rounds", open)
-	}
-	return words
-}
-
-// outcomeHead is the word before the sentence.
-func outcomeHead(c Comparison) string {
-	if c.Threshold == nil {
-		return "COMPARED"
-	}
-	return strings.ToUpper(c.Status().String())
-}
-
-// comparisonNote says how the table is to be read.
-const comparisonNote = "Each round is one sample. A figure is the median of the rounds%s. " +
-	"p is from the Mann–Whitney test, adjusted for the number of figures (Benjamini–Hochberg). A change counts when p is under 0.05, " +
-	"or when too few rounds for the test lie far apart; and when it is more than two runs of one volume may differ by."
-
-// figureName is the metric with the statistic; a value has only the one.
-func figureName(x compare.Change) string {
-	if x.Stat.Name == profiles.StatValue {
-		return x.Metric
-	}
-	return x.Metric + " " + x.Stat.String()
-}
-
-// comparedName names a figure among those of all steps.
-func comparedName(x compare.Change) string { return x.Step + " " + figureName(x) }
-
-// comparePage has the outcome first, then what may explain it: an environment that differs; then the figures by
-// their outcome. The intervals of both sides need more room than a terminal has.
-func comparePage(c Comparison, intervals bool) page.Page {
-	base, changed := c.sides()
-	p := page.Page{Command: "compare", Lines: page.Lines{{Name: outcomeHead(c), Value: outcomeSentence(c)}}}
-	if c.Threshold != nil { // without one there is nothing to pass
-		p.Status = c.Status().String()
-	}
-	p.Lines.Add(base, sideWords(c.Base))
-	p.Lines.Add(changed, sideWords(c.New))
-	differs := page.Part{Title: "What else differs", Columns: []string{"environment", base, changed}}
-	for _, d := range c.Differences {
-		differs.Rows = append(differs.Rows, []string{d.What, d.Base, d.New})
-	}
-	note := fmt.Sprintf(comparisonNote, page.If(intervals, ", with its confidence interval (at least 90 %%) in brackets"))
-	p.Parts = slices.Concat([]page.Part{differs, page.Items("Notes", c.Warnings...)}, c.outcomes(intervals), folded([]page.Part{
-		page.Items("Only in "+base, c.OnlyBase...), page.Items("Only in "+changed, c.OnlyNew...), page.Items("How it was compared", note),
-	}))
+	p.Parts = append(p.Parts, folded([]page.Part{changeTable(c, "All changes", c.Changes, true), runTable(c)})...)
 	return p
 }
 
-// outcomes are a table for each outcome, in the order of the changes.
-func (c Comparison) outcomes(intervals bool) (parts []page.Part) {
-	base, changed := c.sides()
-	for _, x := range c.Changes {
-		i := slices.IndexFunc(parts, func(p page.Part) bool { return p.Title == outcomeWord(x) })
-		if i < 0 {
-			i, parts = len(parts), append(parts, page.Part{
-				Status: outcomeStatus(x), Title: outcomeWord(x), Folded: x.Outcome == compare.Unchanged,
-				Columns: []string{"figure", "#change", "#" + base, "#" + changed, "because"}, Whole: true,
-			})
-		}
-		before, now := figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit)
-		if intervals {
-			before, now = sampleWords(x, x.Base), sampleWords(x, x.New)
-		}
-		parts[i].Rows = append(parts[i].Rows, []string{comparedName(x), changeWords(x), before, now, because(x)})
+// baselineParts returns the section of a check's report that compares it with its baseline.
+func baselineParts(r Report) []page.Part {
+	if r.Baseline == nil {
+		return nil
 	}
-	return parts
+	c := Comparison{Comparison: r.Baseline}
+	candidates, all := candidateTable(c), changeTable(c, "All changes", c.Changes, true)
+	candidates.Title, candidates.Text, all.Folded = "Baseline", conclusion(c), r.Detail != Full
+	return []page.Part{candidates, mainChanges(c), compareWarnings(c), all}
 }
 
-// outcomeStatus is the status in whose colour an outcome is shown.
-func outcomeStatus(x compare.Change) string {
-	switch {
-	case x.Regression:
-		return results.Fail.String()
-	case x.Outcome == compare.Worse:
-		return results.Warn.String()
-	case x.Outcome == compare.Better:
-		return results.Pass.String()
-	case x.Outcome == compare.Unclear:
-		return results.Inconclusive.String()
+// compareWarnings lists what limits the meaning of a comparison.
+func compareWarnings(c Comparison) page.Part {
+	var warnings, contended []string
+	for _, candidate := range c.Candidates {
+		if candidate.CPUContention >= measure.CPULittle {
+			contended = append(contended, fmt.Sprintf("%s (%s)", candidate.Name, percent(&candidate.CPUContention)))
+		}
+		if steps := candidate.UnmatchedSteps; len(steps) > 0 {
+			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.Names(steps)))
+		}
 	}
-	return ""
+	for _, d := range c.Differences {
+		var values []string
+		for _, value := range slices.Sorted(maps.Keys(d.Values)) {
+			values = append(values, value+" for "+page.Names(d.Values[value]))
+		}
+		warnings = append(warnings, d.Setting+" differs: "+strings.Join(values, "; "))
+	}
+	warnings = append(warnings, page.If(len(contended) > 0, "CPU contention may have slowed %s", page.Names(contended)))
+	return page.Items("Warnings", append(warnings, c.Warnings...)...)
+}
+
+// candidateTable has a row per candidate, and a latency column for each metric that any measured.
+func candidateTable(c Comparison) page.Part {
+	p := page.Part{Columns: []string{"candidate", "verdict", "#headroom"}, Whole: true}
+	for _, candidate := range c.Candidates {
+		verdict, status, bar := "NO RESULT", "", math.NaN()
+		switch {
+		case candidate.Verdict != nil:
+			status = candidate.Verdict.String()
+			verdict = strings.ToUpper(status)
+		case len(candidate.Runs) > 0:
+			verdict = missing
+		}
+		if candidate.Headroom != nil {
+			bar = *candidate.Headroom
+		}
+		p.Rows = append(p.Rows, []string{candidate.Name, verdict, headroomText(candidate)})
+		p.Marks, p.Headroom = append(p.Marks, status), append(p.Headroom, bar)
+	}
+	var titles []string
+	for _, column := range metricColumns {
+		if !slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return c.Metrics[column.id].Count > 0 }) {
+			continue
+		}
+		p.Columns, titles = append(p.Columns, "#"+column.header), append(titles, column.title)
+		for i, candidate := range c.Candidates {
+			m := candidate.Metrics[column.id]
+			m.P99 = cmp.Or(m.P99, m.Max) // the p99 of fewer than 100 samples is their maximum
+			p.Rows[i] = append(p.Rows[i], percentileCells(m)[1])
+		}
+	}
+	p.Rest = page.If(len(titles) > 0, "p99 in ms: %s", strings.Join(titles, ", "))
+	return p
+}
+
+// headroomText formats a candidate's headroom as a factor that is below 1 for a failure.
+func headroomText(c *compare.Candidate) string {
+	switch {
+	case c.Headroom == nil:
+		return missing
+	case *c.Headroom < .01:
+		return "<0.01×"
+	}
+	return page.If(c.Tightest.AtLeast, "≤") + factorText(*c.Headroom)
+}
+
+func factorText(x float64) string {
+	switch {
+	case x < 9.995:
+		return fmt.Sprintf("%.2f×", x)
+	case x < 99.95:
+		return fmt.Sprintf("%.1f×", x)
+	case x < 1e6:
+		return measure.Number(x) + "×"
+	}
+	return ">1e6×"
+}
+
+// candidateProblem returns why a candidate did not pass; empty if it did.
+func candidateProblem(c *compare.Candidate) string {
+	var reasons []string
+	switch f := c.Problem; {
+	case c.Verdict != nil && *c.Verdict == results.Incomplete:
+		reasons = append(reasons, "a run skipped steps or was interrupted")
+	case f != nil && f.Cause != nil:
+		reasons = append(reasons, result(*f)+"; cause: "+strings.TrimPrefix(causeOf(*f, 0), "cause "))
+	case f != nil:
+		reasons = append(reasons, result(*f))
+	case c.Verdict != nil && !c.Sustains():
+		reasons = append(reasons, "no threshold was evaluated")
+	}
+	if c.Reason != "" {
+		reasons = append(reasons, c.Reason+page.If(c.Fix != "", ". Fix: %s", c.Fix))
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// mainChanges has the most important changes that are significant or may be regressions.
+func mainChanges(c Comparison) page.Part {
+	changes := c.ChangesWhere(func(x compare.Change) bool {
+		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive
+	})
+	p := changeTable(c, "Changes", changes[:min(len(changes), maxChangeRows)], false)
+	p.Rest = page.If(len(changes) > maxChangeRows, "%d more with -v", len(changes)-maxChangeRows)
+	return p
+}
+
+func changeTable(c Comparison, title string, changes []compare.Change, withEvidence bool) page.Part {
+	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, Whole: true}
+	if c.Interference != nil {
+		p.Columns[1], p.Columns[2] = "#alone", "#together"
+	}
+	for _, x := range changes {
+		outcome, status := string(x.Outcome), ""
+		switch {
+		case x.Regression:
+			outcome, status = "regression", results.Fail.String()
+		case x.Outcome == compare.Inconclusive:
+			status = results.Inconclusive.String()
+		}
+		switch {
+		case withEvidence && x.Reason != "":
+			outcome += ", " + x.Reason
+		case withEvidence && x.AdjustedP != nil:
+			outcome += fmt.Sprintf(", p=%.3f", *x.AdjustedP)
+		}
+		p.Rows = append(p.Rows, []string{changeName(c, x), figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
+		p.Marks = append(p.Marks, status)
+	}
+	return p
+}
+
+// changeName names the metric of a change, and its candidate if several were tested.
+func changeName(c Comparison, x compare.Change) string {
+	return page.If(c.Interference != nil || len(c.Candidates) > 2, "%s: ", x.Candidate) + x.Name
+}
+
+// ratioText formats a ratio as a percentage, or as a factor if it is large.
+func ratioText(ratio *float64) string {
+	switch {
+	case ratio == nil:
+		return missing
+	case *ratio >= 2:
+		return factorText(*ratio)
+	}
+	return fmt.Sprintf("%+.0f%%", 100*(*ratio-1))
+}
+
+// runTable lists the runs behind each candidate.
+func runTable(c Comparison) page.Part {
+	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, Whole: true}
+	for _, candidate := range c.Candidates {
+		for _, s := range slices.Concat(candidate.Runs, candidate.Concurrent) {
+			labels := map[string]string{}
+			maps.Copy(labels, s.Run.Labels)
+			maps.Copy(labels, candidate.Labels)
+			p.Rows = append(p.Rows, []string{candidate.Name, cmp.Or(s.File, s.ID), strings.TrimSpace(s.Path + " " + joinLabels(labels))})
+		}
+	}
+	return p
+}
+
+// conclusion states the result of a comparison in one sentence, after that of an interference test.
+func conclusion(c Comparison) string {
+	switch {
+	case c.Reference != "":
+		return changeConclusion(c) + "."
+	case c.Interference != nil:
+		return interferenceConclusion(c.Interference) + ". " + rankingConclusion(c) + "."
+	}
+	return rankingConclusion(c) + "."
+}
+
+func rankingConclusion(c Comparison) string {
+	best, qualified := c.Candidates[0], 0
+	for _, candidate := range c.Candidates {
+		qualified += btoi(candidate.Sustains())
+	}
+	details := page.If(best.Problem != nil, " with warnings")
+	if best.Tightest != nil {
+		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), cmp.Or(best.Tightest.ID, best.Tightest.Name))
+	}
+	switch {
+	case *c.Status == results.Fail:
+		return "No candidate sustains the workload"
+	case c.MixedWorkloads:
+		return "No recommendation, because the candidates ran different workloads"
+	case c.Recommended == "":
+		return "No candidate is known to sustain the workload"
+	case len(c.Candidates) == 1:
+		return best.Name + " sustains the workload" + details
+	case qualified == 1:
+		return fmt.Sprintf("Of %d candidates, only %s is known to sustain the workload%s", len(c.Candidates), best.Name, details)
+	}
+	return fmt.Sprintf("%d of %d candidates sustain the workload, and %s ranks first%s", qualified, len(c.Candidates), best.Name, details)
+}
+
+func changeConclusion(c Comparison) string {
+	first := c.Changes[0]
+	largest := fmt.Sprintf("the largest is %s at %s", changeName(c, first), ratioText(first.Ratio))
+	if c.Threshold == nil {
+		count := map[compare.Outcome]int{}
+		for _, x := range c.Changes {
+			count[x.Outcome]++
+		}
+		summary := "no significant change"
+		if count[compare.Worse]+count[compare.Better]+count[compare.Changed] > 0 {
+			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better]) + page.If(count[compare.Changed] > 0, ", %d changed", count[compare.Changed])
+		}
+		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Counted(len(c.Changes), "metric"), page.List(summary,
+			page.If(count[compare.Inconclusive] > 0, "%d inconclusive (see -v)", count[compare.Inconclusive])))
+	}
+	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
+	switch {
+	case first.Regression:
+		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.Regression }))
+		return fmt.Sprintf("%s %s; %s", measure.Counted(n, "regression"), over, largest)
+	case first.PossibleRegression:
+		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.PossibleRegression }))
+		return fmt.Sprintf("%s %s; %s, and inconclusive: %s", measure.Counted(n, "possible regression"), over, largest, first.Reason)
+	case *c.Status != results.Pass:
+		return "No significant regression " + over + ", but a candidate fails or lacks measurements"
+	}
+	return "No significant regression " + over + " in " + measure.Counted(len(c.Changes), "metric")
+}
+
+func interferenceConclusion(i *compare.Interference) string {
+	switch {
+	case i.Shared != nil && *i.Shared:
+		return "Shared bottleneck: " + page.Names(i.Slower) + " are slower under concurrent load"
+	case i.Shared != nil:
+		return "No interference was seen at this load"
+	case len(i.Inconclusive) > 0:
+		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.Names(i.Inconclusive)
+	}
+	return "Interference is inconclusive: only " + i.Slower[0] + " is slower under concurrent load"
 }

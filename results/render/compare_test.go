@@ -2,159 +2,135 @@ package render
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
 
-	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/measure"
 )
 
-// comparisons are pairs of sides that between them have all that a comparison
-// can tell.
-var comparisons = []struct {
-	name   string
-	want   results.Status
-	make   func(t testing.TB) (base, changed []*results.Run)
-	gate   bool
-	phrase string // a part of the text
-}{
-	{"compare-same", results.Pass, func(t testing.TB) (_, _ []*results.Run) {
-		return five(t, "a", 1), five(t, "b", 1)
-	}, true, "0 regressions (worse by over 20 %)"},
-	{"compare-slower", results.Fail, func(t testing.TB) (_, _ []*results.Run) {
-		return five(t, "a", 1), five(t, "b", 2)
-	}, true, "REGRESSION"},
-	{"compare-ungated", results.Pass, func(t testing.TB) (_, _ []*results.Run) {
-		return five(t, "a", 2), five(t, "b", 1)
-	}, false, "better"},
-	{"compare-few", results.Fail, func(t testing.TB) (_, _ []*results.Run) {
-		other := sick(t)
-		other.ID, other.Volume.FileSystem, other.Host.Kernel = "20260401T120000Z-beef", "xfs\x1b[31m", "6.13.0"
-		other.Steps[0].Parameters["size"] = "4096B"
-		return []*results.Run{healthy(t)}, []*results.Run{other}
-	}, true, "operations far apart"},
-}
-
-// five is a side of two runs with rounds that lie apart, some times slower than
-// the healthy one.
-func five(t testing.TB, id string, times int) []*results.Run {
-	var runs []*results.Run
-	for n, rounds := range []int{3, 2} {
-		run := healthy(t)
-		run.ID += "-" + id + string(rune('1'+n))
-		for _, step := range run.Steps {
-			for i := range step.Measurements {
-				m := &step.Measurements[i]
-				m.Rounds = slower(m.Rounds[:rounds], times, n)
-			}
-		}
-		runs = append(runs, run)
+// scaledRun returns a healthy run with five rounds of fsyncs that take some times as long.
+func scaledRun(t *testing.T, times int) *results.Run {
+	run := healthy(t)
+	run.Steps, run.Profile.Limits, run.Profile.Figures = run.Steps[:1], run.Profile.Limits[1:], nil
+	m := run.Steps[0].Measurements[0]
+	m.Rounds = nil
+	for i := range 5 {
+		took := time.Duration(times*(400+10*i)) * time.Microsecond
+		m.Rounds = append(m.Rounds, round(i, took, 2*took, 1000))
 	}
-	return runs
+	run.Steps[0].Measurements = append(run.Steps[0].Measurements[:0], m)
+	return run
 }
 
-// slower are the rounds of the run of that number with figures that are some times as slow.
-func slower(rounds []measure.Round, times, number int) []measure.Round {
-	rounds = slices.Clone(rounds)
-	for k := range rounds {
-		took := time.Duration(times) * (400 + time.Duration(10*k+5*number)) * time.Microsecond
-		if rounds[k].Value != nil {
-			rounds[k].Value = new(float64(100+k+5*number) / float64(times))
-		} else {
-			rounds[k] = round(k, took, 2*took, 1000)
-		}
+func group(name string, runs ...*results.Run) compare.Group {
+	g := compare.Group{Name: name}
+	for i, run := range runs {
+		run.ID = fmt.Sprint(name, "-", i)
+		g.Runs = append(g.Runs, compare.NewSource(run, ""))
 	}
-	return rounds
+	return g
 }
 
-func compared(t *testing.T, i int) Comparison {
+func newComparison(t *testing.T, o compare.Options, groups ...compare.Group) Comparison {
 	t.Helper()
-	base, changed := comparisons[i].make(t)
-	var threshold *float64
-	if comparisons[i].gate {
-		threshold = new(.2)
-	}
-	c, err := compare.Runs(results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2"}, base, changed, threshold)
+	c, err := compare.New(groups, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Comparison{Comparison: c}
 }
 
-// TestComparisonGolden compares every comparison in every format that tells one
-// with the file that a person has looked at.
-func TestComparisonGolden(t *testing.T) {
-	for i, fixture := range comparisons {
-		for _, name := range ComparisonNames() {
-			t.Run(fixture.name+"/"+name, func(t *testing.T) {
-				c := compared(t, i)
-				if got := c.Status(); got != fixture.want {
-					t.Errorf("status %s, want %s", got, fixture.want)
-				}
-				format, err := Find(name)
-				if err != nil {
-					t.Fatal(err)
-				}
-				var out bytes.Buffer
-				if err := format.Compare(&out, c); err != nil {
-					t.Fatal(err)
-				}
-				got := readable(out.Bytes())
-				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
-					if bytes.Contains(got, []byte(bad)) {
-						t.Errorf("%q is in it", bad)
-					}
-				}
-				if name == "text" && !strings.Contains(string(got), fixture.phrase) {
-					t.Errorf("%q is not in it", fixture.phrase)
-				}
-				compareGolden(t, fixture.name+extension(format), got)
-			})
-		}
-	}
-}
+var gate = compare.Options{Reference: "base", Threshold: new(.2)}
 
-// TestComparisonWidth keeps the text's lines of a usual length.
-func TestComparisonWidth(t *testing.T) {
-	for i, fixture := range comparisons {
-		var out bytes.Buffer
-		if err := compareText(&out, compared(t, i)); err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(out.String()) {
-			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 80 {
-				t.Errorf("%s: %d columns: %s", fixture.name, n, line)
+func TestComparisonGolden(t *testing.T) {
+	ranking := newComparison(t, compare.Options{},
+		group("<b>*slow*</b>\x1b[31m", sick(t)), group("gp3", healthy(t), healthy(t)), group("io2", warned(t)), group("local-path", partial(t)),
+		compare.Group{Name: "nfs", Reason: "exceeded quota", Fix: "request less with --size"})
+	ranking.Hints = []compare.Hint{{Purpose: "For details", Command: "storebench compare -v runs"}}
+
+	slower := scaledRun(t, 3)
+	slower.Volume.FileSystem = "xfs"
+	regression := newComparison(t, gate, group("base", scaledRun(t, 1)), group("new", slower))
+
+	a, b := group("a", scaledRun(t, 1)), group("b", scaledRun(t, 1))
+	b.Runs[0].Run.Ended, b.Runs[0].Started = started.Add(2*time.Hour), started.Add(time.Hour)
+	a.Concurrent, b.Concurrent = group("c", scaledRun(t, 2)).Runs, group("d", scaledRun(t, 2)).Runs
+	interference := newComparison(t, compare.Options{Interference: true}, a, b)
+
+	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression, "interference": interference} {
+		for _, formatName := range ComparisonNames() {
+			format, _ := Find(formatName)
+			file := name + extension(format)
+			var out bytes.Buffer
+			if err := format.Compare(&out, c); err != nil {
+				t.Fatalf("%s: %v", file, err)
+			}
+			got := out.String()
+			compareGolden(t, file, out.Bytes())
+			for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
+				if strings.Contains(got, bad) {
+					t.Errorf("%s contains %q", file, bad)
+				}
+			}
+			switch formatName {
+			case "html", "markdown":
+				if strings.Contains(got, "<b>*slow") {
+					t.Errorf("%s does not escape a name", file)
+				}
+			case "json":
+				if _, err := results.Read(file, &out); !errors.Is(err, results.ErrDocument) {
+					t.Errorf("%s is accepted as a run: %v", file, err)
+				}
+			case "text":
+				if slices.ContainsFunc(strings.Split(got, "\n"), func(line string) bool { return utf8.RuneCountInString(line) > screenColumns }) {
+					t.Errorf("%s is wider than %d columns", file, screenColumns)
+				}
 			}
 		}
 	}
 }
 
-// TestComparisonIsNoRun shows that a comparison is not taken for a run.
-func TestComparisonIsNoRun(t *testing.T) {
-	var out bytes.Buffer
-	if err := compareJSON(&out, compared(t, 0)); err != nil {
-		t.Fatal(err)
-	}
-	if !json.Valid(out.Bytes()) {
-		t.Error("it is no JSON")
-	}
-	if _, err := results.Read("comparison.json", &out); !errors.Is(err, results.ErrDocument) {
-		t.Errorf("it reads as a run: %v", err)
+func TestConclusion(t *testing.T) {
+	base, none := group("base", scaledRun(t, 2)), compare.Group{Name: "none"}
+	changed := func(times int) compare.Group { return group("new", scaledRun(t, times)) }
+	other := healthy(t)
+	other.Profile.Workload.Rate++
+	for want, c := range map[string]Comparison{
+		"a sustains the workload (2.00× headroom on fsync.rate).": newComparison(t, compare.Options{}, group("a", healthy(t))),
+		"Of 2 candidates, only a is known to sustain":             newComparison(t, compare.Options{}, none, group("a", healthy(t))),
+		"No candidate sustains":                                   newComparison(t, compare.Options{}, group("a", sick(t))),
+		"No candidate is known to sustain":                        newComparison(t, compare.Options{}, none),
+		"No recommendation":                                       newComparison(t, compare.Options{}, base, group("a", other)),
+		"4 metrics: 0 worse, 3 better":                            newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
+		"regression of more than 20% from base in 4 metrics":      newComparison(t, gate, base, changed(2)),
+		"3 possible regressions":                                  newComparison(t, gate, base, changed(3)),
+		"lacks measurements":                                      newComparison(t, gate, base, changed(2), none),
+	} {
+		if got := conclusion(c); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 
-// TestComparisonStatus shows that a regression has the colour of a failure.
-func TestComparisonStatus(t *testing.T) {
-	p := comparePage(compared(t, 1), false)
-	i := slices.IndexFunc(p.Parts, func(part page.Part) bool { return part.Title == "REGRESSION" })
-	if p.Status != "fail" || i < 0 || p.Parts[i].Status != "fail" {
-		t.Errorf("it is no failure: %+v", p)
+func TestBaselineSection(t *testing.T) {
+	baseline, run := &compare.Baseline{Run: scaledRun(t, 1), Threshold: .2}, scaledRun(t, 3)
+	run.ID = "later"
+	baseline.Apply(run)
+	report := NewReport(run)
+	var err error
+	if report.Baseline, err = baseline.Compare(run); err != nil {
+		t.Fatal(err)
+	}
+	compareGolden(t, "baseline.txt", renderReport(t, "text", report))
+	for _, format := range []string{"summary", "markdown", "html"} {
+		if got := string(renderReport(t, format, report)); !strings.Contains(got, "regression") || !strings.Contains(got, "fsync.p99") {
+			t.Errorf("%s lacks the comparison", format)
+		}
 	}
 }

@@ -95,8 +95,6 @@ func margin(f results.Finding) string {
 	return prefix + measure.Number(factor) + "×" + suffix
 }
 
-func bracketed(s string) string { return page.If(s != "", "[%s]", s) }
-
 func btoi(b bool) int {
 	if b {
 		return 1

@@ -64,21 +64,18 @@ func levelOf(r Report, f results.Finding) string {
 	return ghError
 }
 
-// compareGitHub annotates each regression; without a threshold there are none, and it tells what was found.
+// compareGitHub annotates the conclusion, as an error if the regression gate did not pass, and
+// then each regression.
 func compareGitHub(w io.Writer, c Comparison) error {
-	title := "storebench compare: " + outcomeHead(c)
-	var all []annotation
+	const title = "storebench compare"
+	all := []annotation{{ghNotice, title, conclusion(c)}}
+	if c.Threshold != nil && *c.Status != results.Pass {
+		all[0].level = ghError
+	}
 	for _, x := range c.Changes {
 		if x.Regression {
-			all = append(all, annotation{ghError, title, fmt.Sprintf("%s: %s, %s before and %s now", comparedName(x), changeWords(x), sampleWords(x, x.Base), sampleWords(x, x.New))})
+			all = append(all, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), figure(&x.New.Median, x.Unit), figure(&x.Base.Median, x.Unit), ratioText(x.Ratio))})
 		}
-	}
-	if len(all) == 0 {
-		level := ghNotice
-		if c.Status() != results.Pass && c.Threshold != nil {
-			level = ghError
-		}
-		all = []annotation{{level, title, outcomeSentence(c)}}
 	}
 	return annotate(w, all)
 }

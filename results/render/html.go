@@ -8,7 +8,7 @@ import (
 	"storebench/results/measure"
 )
 
-var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML, Survey: surveyHTML})
+var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML})
 
 func renderHTML(w io.Writer, r Report) error {
 	d := &drawing{}
@@ -19,7 +19,7 @@ func renderHTML(w io.Writer, r Report) error {
 	return p.HTML(w)
 }
 
-func compareHTML(w io.Writer, c Comparison) error { return comparePage(c, true).HTML(w) }
+func compareHTML(w io.Writer, c Comparison) error { return comparePage(c).HTML(w) }
 
 // drawing are the charts of a page, by number.
 type drawing struct{ charts []chart }

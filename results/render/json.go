@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-var _ = register(Format{Name: "json", Render: renderJSON, Compare: compareJSON, Survey: surveyJSON})
+var _ = register(Format{Name: "json", Render: renderJSON, Compare: compareJSON})
 
 // renderJSON writes the run document, which storebench report reads again.
 func renderJSON(w io.Writer, r Report) error {
@@ -20,9 +20,6 @@ func renderJSON(w io.Writer, r Report) error {
 // compareJSON writes the comparison. It is no run document: a reader of those
 // refuses it.
 func compareJSON(w io.Writer, c Comparison) error { return writeJSON(w, c.Comparison) }
-
-// surveyJSON writes the survey, which is no run document either.
-func surveyJSON(w io.Writer, s Survey) error { return writeJSON(w, s.Survey) }
 
 func writeJSON(w io.Writer, data any) error {
 	enc := json.NewEncoder(w)

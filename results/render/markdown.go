@@ -2,8 +2,8 @@ package render
 
 import "io"
 
-var _ = register(Format{Name: "markdown", Render: renderMarkdown, Compare: compareMarkdown, Survey: surveyMarkdown})
+var _ = register(Format{Name: "markdown", Render: renderMarkdown, Compare: compareMarkdown})
 
 func renderMarkdown(w io.Writer, r Report) error { return pageOf(r.whole(), nil).Markdown(w) }
 
-func compareMarkdown(w io.Writer, c Comparison) error { return comparePage(c, true).Markdown(w) }
+func compareMarkdown(w io.Writer, c Comparison) error { return comparePage(c).Markdown(w) }

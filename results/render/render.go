@@ -22,6 +22,8 @@ type Report struct {
 	Histogram bool
 	// WarningsFail says that the exit code counts a warning as a failure, and so does JUnit.
 	WarningsFail bool
+	// Baseline is the comparison of the run with its baseline, if it has one.
+	Baseline *compare.Comparison
 }
 
 // NewReport judges a run.
@@ -46,15 +48,17 @@ func (r Report) whole() Report {
 	return r
 }
 
-// Comparison is how two sides of runs differ.
-type Comparison struct{ *compare.Comparison }
+// Comparison is a comparison with the level of detail for its text format.
+type Comparison struct {
+	*compare.Comparison
+	Detail Detail
+}
 
-// Format writes reports, and some formats also comparisons and surveys; nil for what one has not.
+// Format writes reports. Compare is nil for a format that cannot write comparisons.
 type Format struct {
 	Name    string
 	Render  func(w io.Writer, r Report) error
 	Compare func(w io.Writer, c Comparison) error
-	Survey  func(w io.Writer, s Survey) error
 }
 
 // formats holds every format by name; each format's file adds its own.
@@ -76,9 +80,6 @@ func namesOf(tells func(Format) bool) []string {
 
 // ComparisonNames returns the names of the formats that tell a comparison.
 func ComparisonNames() []string { return namesOf(func(f Format) bool { return f.Compare != nil }) }
-
-// SurveyNames returns the names of the formats that tell a survey.
-func SurveyNames() []string { return namesOf(func(f Format) bool { return f.Survey != nil }) }
 
 // Find returns the format of that name, or an error that names all.
 func Find(name string) (Format, error) {

@@ -31,7 +31,7 @@ func pageOf(r Report, d *drawing) page.Page {
 		latency, thresholds := latencyPart(r), resultsPart(r)
 		latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.draw(operationCharts(r)...)
 		thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
-		p.Parts = []page.Part{latency, thresholds}
+		p.Parts = append([]page.Part{latency, thresholds}, baselineParts(r)...)
 	}
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, details(r, d)...)

@@ -62,3 +62,11 @@ func contextCells(c measure.Context) []string {
 	}
 	return cells
 }
+
+// percent formats a fraction; empty if it is unknown.
+func percent(fraction *float64) string {
+	if fraction == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.0f%%", 100**fraction)
+}

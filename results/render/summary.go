@@ -7,6 +7,7 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/compare"
 	"storebench/results/measure"
 )
 
@@ -31,6 +32,8 @@ type summaryJSON struct {
 	Metrics      map[string]results.Percentiles `json:"metrics"`
 	Thresholds   []thresholdJSON                `json:"thresholds"`
 	SkippedSteps []string                       `json:"skipped_steps"`
+	// Baseline has the shape of storebench compare -o json.
+	Baseline *compare.Comparison `json:"baseline,omitempty"`
 }
 
 type volumeJSON struct {
@@ -68,6 +71,7 @@ func renderSummary(w io.Writer, r Report) error {
 		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Slots.Judged},
 		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, string(v.Persistence.State)},
 		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
+		Baseline: r.Baseline,
 	}
 	for _, line := range explanation(r) {
 		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	_ = register(Format{Name: "text", Render: renderText, Compare: compareText, Survey: surveyText})
+	_ = register(Format{Name: "text", Render: renderText, Compare: compareText})
 	_ = register(Format{Name: "brief", Render: renderBrief})
 )
 
@@ -48,6 +48,12 @@ func renderText(w io.Writer, r Report) error {
 		}
 		lines = append([]string{""}, lines...)
 	}
+	if r.Baseline != nil && r.Detail != Brief {
+		if err := (page.Page{Parts: baselineParts(r)}).Open().Text(w); err != nil {
+			return err
+		}
+		lines = append([]string{""}, lines...)
+	}
 	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
 	return err
 }
@@ -57,8 +63,6 @@ func renderBrief(w io.Writer, r Report) error {
 	r.Detail = Brief
 	return renderText(w, r)
 }
-
-func compareText(w io.Writer, c Comparison) error { return comparePage(c, false).Text(w) }
 
 // summaryLines returns the summary of a check. By default it fits screenLines: texts are cut to
 // a few lines each, and notes and the second table take what is left.

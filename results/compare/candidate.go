@@ -1,0 +1,132 @@
+package compare
+
+import (
+	"cmp"
+	"math"
+	"runtime"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// Candidate is an evaluated group of runs.
+type Candidate struct {
+	Group
+	// Verdict is that of the rounds of all Runs together, and at best Incomplete if one of them
+	// skipped steps or was interrupted. It is nil without runs, or if one is not a check.
+	Verdict *results.Status `json:"verdict"`
+	// Headroom is the factor by which the tightest threshold is passed (below 1: missed), or nil
+	// if no single number describes the verdict. For a candidate that sustains the workload it
+	// is that of the median run, because a maximum over all rounds would penalize more runs.
+	Headroom *float64 `json:"headroom"`
+	// Tightest is the finding that Headroom comes from.
+	Tightest *results.Finding `json:"-"`
+	// Problem is the most severe finding that did not pass.
+	Problem *results.Finding `json:"problem,omitempty"`
+	// Metrics has the latencies of a check's latency table by metric ID, over all Runs.
+	Metrics map[string]results.Percentiles `json:"metrics,omitempty"`
+	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
+	CPUContention float64 `json:"cpu_contention,omitempty"`
+	// UnmatchedSteps were measured for only one of this candidate and the reference.
+	UnmatchedSteps []string `json:"unmatched_steps,omitempty"`
+}
+
+// byRank orders candidates from best to worst: by verdict, then by headroom. Candidates
+// without a verdict come last.
+func byRank(a, b *Candidate) int {
+	verdict := func(c *Candidate) results.Status { return *cmp.Or(c.Verdict, new(results.Fail+1)) }
+	return cmp.Or(
+		cmp.Compare(verdict(a), verdict(b)),
+		cmp.Compare(headroomOf(b.Tightest), headroomOf(a.Tightest)),
+	)
+}
+
+// headroomOf returns the headroom of f for sorting; an unknown one is the lowest.
+func headroomOf(f *results.Finding) float64 {
+	if f == nil || f.Headroom == nil {
+		return math.Inf(-1)
+	}
+	return *f.Headroom
+}
+
+// Sustains reports whether the candidate is known to sustain its workload.
+func (c *Candidate) Sustains() bool { return c.Verdict != nil && *c.Verdict <= results.Warn }
+
+// Fails reports whether the candidate is known not to sustain its workload.
+func (c *Candidate) Fails() bool { return c.Verdict != nil && *c.Verdict == results.Fail }
+
+// recommend sets the status of a ranking and picks its first candidate if that qualifies.
+func (c *Comparison) recommend() {
+	c.Status = new(results.Inconclusive)
+	switch {
+	case len(c.Candidates) == 0:
+	case !slices.ContainsFunc(c.Candidates, func(c *Candidate) bool { return !c.Fails() }):
+		c.Status = new(results.Fail)
+	case c.Candidates[0].Sustains() && !c.MixedWorkloads:
+		c.Status, c.Recommended = new(results.Pass), c.Candidates[0].Name
+	}
+}
+
+func evaluateAll(candidates []*Candidate) {
+	var workers errgroup.Group
+	workers.SetLimit(runtime.GOMAXPROCS(0))
+	for _, c := range candidates {
+		workers.Go(func() error {
+			c.evaluate()
+			return nil
+		})
+	}
+	_ = workers.Wait() // no worker fails
+}
+
+// evaluate sets the verdict, headroom and metrics from the candidate's runs.
+func (c *Candidate) evaluate() {
+	for _, run := range allRuns([]Group{c.Group}) {
+		c.CPUContention = max(c.CPUContention, measure.MeanLost(run.Rounds()))
+	}
+	runs := runsOf(c.Runs)
+	if len(runs) == 0 {
+		return
+	}
+	if slices.ContainsFunc(runs, func(run *results.Run) bool { return run.Kind() != results.Check }) {
+		c.Reason = "only runs of storebench check have a verdict"
+		return
+	}
+	var all results.Document
+	var tightest []*results.Finding // of each run that has one
+	best := results.Pass
+	for _, run := range runs {
+		all = evaluate.Document(run)
+		if run.Interrupted || all.Verdict.Status == results.Incomplete || len(all.Verdict.Skipped) > 0 {
+			best = results.Incomplete
+		}
+		if f := all.Verdict.Tightest(); f != nil {
+			tightest = append(tightest, f)
+		}
+	}
+	if len(runs) > 1 {
+		all.Run, all.Verdict = evaluate.Merged(runs)
+	}
+	all.Verdict.Status = max(all.Verdict.Status, best)
+	c.Verdict, c.Tightest = new(all.Verdict.Status), all.Verdict.Tightest()
+	if c.Sustains() && len(tightest) > 0 {
+		slices.SortFunc(tightest, func(a, b *results.Finding) int { return cmp.Compare(headroomOf(a), headroomOf(b)) })
+		c.Tightest = tightest[(len(tightest)-1)/2]
+	}
+	if c.Tightest != nil {
+		c.Headroom = c.Tightest.Headroom
+	}
+	if problems := all.Verdict.Problems(); len(problems) > 0 {
+		c.Problem = &problems[0]
+	}
+	c.Metrics = map[string]results.Percentiles{}
+	for _, op := range all.Operations() {
+		if op.Count > 0 {
+			c.Metrics[op.ID] = op.Percentiles
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// VolumeLabels are the labels that identify a volume by default: those that users commonly
+// set, and those of the Kubernetes jobs.
+var VolumeLabels = []string{"class", "storage-class", "node", "zone"}
+
+// Sides returns two groups, of which the first is meant to be the reference.
+func Sides(base, changed []Source) []Group {
+	return []Group{{Name: "base", Runs: base}, {Name: "new", Runs: changed}}
+}
+
+// ByVolume returns a group for each combination of volume and workload. Runs are of the same
+// volume if they agree in the labels named by by; those with none of these labels are told
+// apart by location. The warnings report runs that were left out or had no such label.
+func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings []string) {
+	runs, warnings = usable(runs)
+	concurrent, more := usable(concurrent)
+	warnings = append(warnings, more...)
+	all := slices.Concat(runs, concurrent)
+
+	unlabeled := slices.DeleteFunc(runsOf(all), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
+	if len(unlabeled) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot tell identical machines apart (use check --label)",
+			measure.Counted(len(unlabeled), "run"), strings.Join(by, "/")))
+	}
+	locations := locationNames(unlabeled)
+	workloads, _ := workloadNumbers(runsOf(all))
+	volumeOf := func(s Source) string { return cmp.Or(locations[s.Run], labelText(selectLabels(s.Run, by))) }
+	taken := map[string]bool{}
+	for _, volume := range results.GroupBy(all, volumeOf) {
+		labels := selectLabels(volume[0].Run, by)
+		name := labelValues(labels, by)
+		if name == "" || taken[name] { // class=a and node=a have the same values
+			name = volumeOf(volume[0])
+		}
+		taken[name] = true
+		byWorkload := results.GroupBy(volume, func(s Source) int { return workloads[s.Run] })
+		for _, sources := range byWorkload {
+			g := Group{Name: name, Labels: labels}
+			if len(byWorkload) > 1 {
+				g.Name += fmt.Sprintf(" (workload %d)", workloads[sources[0].Run])
+			}
+			for _, s := range sources {
+				if slices.Contains(runs, s) {
+					g.Runs = append(g.Runs, s)
+				}
+				if slices.Contains(concurrent, s) {
+					g.Concurrent = append(g.Concurrent, s)
+				}
+			}
+			groups = append(groups, g)
+		}
+	}
+	return groups, warnings
+}
+
+// usable drops duplicates and runs that are not checks, with a warning for each.
+func usable(sources []Source) (kept []Source, warnings []string) {
+	files := map[string]string{}
+	for _, s := range sources {
+		switch first, duplicate := files[s.ID]; {
+		case s.Run.Kind() != results.Check:
+			warnings = append(warnings, s.File+" is ignored: only runs of storebench check can be ranked")
+		case duplicate:
+			warnings = append(warnings, s.File+" is ignored: it is the same run as "+first)
+		default:
+			files[s.ID], kept = s.File, append(kept, s)
+		}
+	}
+	return kept, warnings
+}
+
+// VaryingLabels returns the names of the labels in which the runs differ, sorted.
+func VaryingLabels(sources []Source) (names []string) {
+	for _, s := range sources {
+		for name, value := range s.Run.Labels {
+			if !slices.Contains(names, name) && slices.ContainsFunc(sources, func(o Source) bool { return o.Run.Labels[name] != value }) {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// selectLabels returns the non-empty labels of run that have one of the given names.
+func selectLabels(run *results.Run, names []string) map[string]string {
+	labels := maps.Clone(run.Labels)
+	maps.DeleteFunc(labels, func(name, value string) bool { return value == "" || !slices.Contains(names, name) })
+	return labels
+}
+
+func labelText(labels map[string]string) string { return strings.Join(results.LabelPairs(labels), " ") }
+
+// labelValues joins the values of labels in the order of names.
+func labelValues(labels map[string]string, names []string) string {
+	var values []string
+	for _, name := range names {
+		if labels[name] != "" {
+			values = append(values, labels[name])
+		}
+	}
+	return strings.Join(values, " ")
+}
+
+// locationDetails distinguish volumes that are mounted at the same path. A result file has no
+// host name.
+var locationDetails = []func(*results.Run) string{
+	func(run *results.Run) string { return labelText(run.Labels) },
+	func(run *results.Run) string { return run.Volume.FileSystem },
+	func(run *results.Run) string { return cmp.Or(run.Volume.Device.Source, run.Volume.Device.Name) },
+	func(run *results.Run) string { return run.Host.OS + "/" + run.Host.Arch },
+	func(run *results.Run) string { return run.Host.Kernel },
+	func(run *results.Run) string { return measure.Counted(run.Host.CPUs, "CPU") },
+	func(run *results.Run) string { return measure.Size(run.Host.Memory).Human() },
+}
+
+// locationNames names the volume of each run by its path, followed by the details in which
+// the runs with that path differ.
+func locationNames(runs []*results.Run) map[*results.Run]string {
+	names := map[*results.Run]string{}
+	for _, samePath := range results.GroupBy(runs, func(run *results.Run) string { return run.Volume.Path }) {
+		for _, run := range samePath {
+			names[run] = run.Volume.Path
+		}
+		for _, detail := range locationDetails {
+			if len(distinctValues(samePath, detail)) > 1 {
+				for _, run := range samePath {
+					names[run] = strings.TrimSpace(names[run] + " " + detail(run))
+				}
+			}
+		}
+	}
+	return names
+}
+
+// workloadNumbers numbers the different workloads of runs from 1, and returns each run's number.
+func workloadNumbers(runs []*results.Run) (numbers map[*results.Run]int, count int) {
+	// A run records no I/O semaphore size if none of its steps uses the semaphore.
+	var semaphore []int
+	if i := slices.IndexFunc(runs, func(run *results.Run) bool { return len(run.Slots.Judged) > 0 }); i >= 0 {
+		semaphore = runs[i].Slots.Judged
+	}
+	groups := results.GroupBy(runs, func(run *results.Run) string {
+		sizes := run.Slots.Judged
+		if len(sizes) == 0 {
+			sizes = semaphore
+		}
+		return fmt.Sprintf("%s %+v %v", run.Profile.Name, run.Profile.Workload, sizes)
+	})
+	numbers = map[*results.Run]int{}
+	for i, group := range groups {
+		for _, run := range group {
+			numbers[run] = i + 1
+		}
+	}
+	return numbers, len(groups)
+}
+
+// distinctValues returns the different values of runs in order of first appearance.
+func distinctValues(runs []*results.Run, value func(*results.Run) string) (values []string) {
+	for _, same := range results.GroupBy(runs, value) {
+		values = append(values, value(same[0]))
+	}
+	return values
+}
