@@ -67,7 +67,7 @@ func (c *Comparison) recommend() {
 	case !slices.ContainsFunc(c.Candidates, func(c *Candidate) bool { return !c.Fails() }):
 		c.Status = new(results.Fail)
 	case c.Candidates[0].Sustains() && !c.MixedWorkloads:
-		c.Status, c.Recommended = new(results.Pass), c.Candidates[0].Name
+		c.Status, c.Recommended = c.Candidates[0].Verdict, c.Candidates[0].Name
 	}
 }
 

@@ -2,7 +2,6 @@ package compare
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -136,7 +135,7 @@ func (c *Change) apparentOutcome() Outcome {
 }
 
 func (c *Change) markTooFewRounds() {
-	c.P, c.Outcome, c.Reason = nil, Inconclusive, fmt.Sprintf("too few rounds (%d, %d)", c.Base.Rounds, c.New.Rounds)
+	c.P, c.Outcome, c.Reason = nil, Inconclusive, "too few rounds"
 }
 
 // enoughRounds reports whether the test can reach as low a p-value as with MinRounds on each
@@ -199,7 +198,7 @@ func (c *Change) discountNoise() {
 	case contended && c.factor() < maxNoiseFactor:
 		c.Outcome, c.Reason = Inconclusive, "CPU contention"
 	case min(c.base.runs, c.changed.runs) == 1 && c.factor() < singleRunFactor:
-		c.Outcome, c.Reason = Inconclusive, "within run-to-run noise"
+		c.Outcome, c.Reason = Inconclusive, "within noise"
 	}
 }
 

@@ -19,7 +19,7 @@ const schemaVersion = 3
 type Comparison struct {
 	Schema int          `json:"comparison_schema"`
 	Tool   results.Tool `json:"tool"`
-	// Status of a ranking is Pass if a candidate is recommended, Fail if all fail, and otherwise
+	// Status of a ranking is the verdict of the recommended candidate, Fail if all fail, and otherwise
 	// Inconclusive; a shared bottleneck turns Pass into Warn. With a reference it is that of the
 	// regression gate, and nil without a gate.
 	Status *results.Status `json:"status"`

@@ -91,7 +91,7 @@ func TestRanking(t *testing.T) {
 		recommended string
 	}{
 		{"verdict, then headroom", []Group{group("a", 10), group("b", 50), group("warn", 5, warns), group("partial", 1, skipsStep), empty, group("slow", 2000), group("slower", 4000), none}, results.Pass, "a"},
-		{"a warning qualifies", []Group{group("warn", 5, warns), group("slow", 2000)}, results.Pass, "warn"},
+		{"a warning qualifies", []Group{group("warn", 5, warns), group("slow", 2000)}, results.Warn, "warn"},
 		{"all fail", []Group{group("slow", 2000), group("slower", 4000)}, results.Fail, ""},
 		{"a failure and no result", []Group{group("slow", 2000), none}, results.Inconclusive, ""},
 		{"no data", []Group{empty, none}, results.Inconclusive, ""},

@@ -67,7 +67,7 @@ func comparePage(c Comparison) page.Page {
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
-	p.Parts = append(p.Parts, folded([]page.Part{changeTable(c, "All changes", c.Changes, true), runTable(c)})...)
+	p.Parts = append(p.Parts, folded([]page.Part{changeTable(c, "All changes", c.Changes), runTable(c)})...)
 	return p
 }
 
@@ -77,7 +77,7 @@ func baselineParts(r Report) []page.Part {
 		return nil
 	}
 	c := Comparison{Comparison: r.Baseline}
-	candidates, all := candidateTable(c), changeTable(c, "All changes", c.Changes, true)
+	candidates, all := candidateTable(c), changeTable(c, "All changes", c.Changes)
 	candidates.Title, candidates.Text, all.Folded = "Baseline", conclusion(c), r.Detail != Full
 	return []page.Part{candidates, mainChanges(c), compareWarnings(c), all}
 }
@@ -167,10 +167,11 @@ func candidateProblem(c *compare.Candidate) string {
 	switch f := c.Problem; {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
-	case f != nil && f.Cause != nil:
-		reasons = append(reasons, result(*f)+"; cause: "+strings.TrimPrefix(causeOf(*f, 0), "cause "))
 	case f != nil:
-		reasons = append(reasons, result(*f))
+		reasons = append(reasons, result(*f)+page.If(f.Limit != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
+		if f.Cause != nil {
+			reasons = append(reasons, "cause: "+strings.TrimPrefix(causeOf(*f, 0), "cause "))
+		}
 	case c.Verdict != nil && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
 	}
@@ -185,12 +186,12 @@ func mainChanges(c Comparison) page.Part {
 	changes := c.ChangesWhere(func(x compare.Change) bool {
 		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive
 	})
-	p := changeTable(c, "Changes", changes[:min(len(changes), maxChangeRows)], false)
+	p := changeTable(c, "Changes", changes[:min(len(changes), maxChangeRows)])
 	p.Rest = page.If(len(changes) > maxChangeRows, "%d more with -v", len(changes)-maxChangeRows)
 	return p
 }
 
-func changeTable(c Comparison, title string, changes []compare.Change, withEvidence bool) page.Part {
+func changeTable(c Comparison, title string, changes []compare.Change) page.Part {
 	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, Whole: true}
 	if c.Interference != nil {
 		p.Columns[1], p.Columns[2] = "#alone", "#together"
@@ -201,13 +202,9 @@ func changeTable(c Comparison, title string, changes []compare.Change, withEvide
 		case x.Regression:
 			outcome, status = "regression", results.Fail.String()
 		case x.Outcome == compare.Inconclusive:
-			status = results.Inconclusive.String()
-		}
-		switch {
-		case withEvidence && x.Reason != "":
-			outcome += ", " + x.Reason
-		case withEvidence && x.AdjustedP != nil:
-			outcome += fmt.Sprintf(", p=%.3f", *x.AdjustedP)
+			outcome, status = x.Reason, results.Inconclusive.String()
+		case x.Outcome == compare.Unchanged:
+			outcome = "not significant"
 		}
 		p.Rows = append(p.Rows, []string{changeName(c, x), figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
 		p.Marks = append(p.Marks, status)
@@ -261,7 +258,7 @@ func rankingConclusion(c Comparison) string {
 	for _, candidate := range c.Candidates {
 		qualified += btoi(candidate.Sustains())
 	}
-	details := page.If(best.Problem != nil, " with warnings")
+	details := page.If(best.Problem != nil, ", with warnings")
 	if best.Tightest != nil {
 		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), cmp.Or(best.Tightest.ID, best.Tightest.Name))
 	}
@@ -302,7 +299,7 @@ func changeConclusion(c Comparison) string {
 		return fmt.Sprintf("%s %s; %s", measure.Counted(n, "regression"), over, largest)
 	case first.PossibleRegression:
 		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.PossibleRegression }))
-		return fmt.Sprintf("%s %s; %s, and inconclusive: %s", measure.Counted(n, "possible regression"), over, largest, first.Reason)
+		return fmt.Sprintf("%s %s; %s (%s)", measure.Counted(n, "possible regression"), over, largest, first.Reason)
 	case *c.Status != results.Pass:
 		return "No significant regression " + over + ", but a candidate fails or lacks measurements"
 	}
