@@ -15,11 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/engine/runner"
+	"storebench/internal/k8s"
 	"storebench/internal/k8s/kubectl"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/profiles"
+	"storebench/results/compare"
 )
 
 // k8sCheckFlags are the flags of k8s check as they were typed.
@@ -36,21 +39,21 @@ func newK8sCheck() *cobra.Command {
 	f := &k8sCheckFlags{}
 	cmd := &cobra.Command{
 		Use:   "check [--storage-class CLASS[,CLASS...]|all] [-- FLAG...]",
-		Short: "Say which storage class of a cluster to take",
-		Long: `Check storage classes through your own kubectl, one after the other, and say which one
-to take. For each class, and with --node or --zone for each of these, it starts a job
-whose pod has a new volume and runs storebench check on it, waits, and fetches the run.
-Without --storage-class it lists the classes; all stands for all of them.
+		Short: "Check and rank the storage classes of a cluster",
+		Long: `Check storage classes with your own kubectl, one at a time, and rank them. For
+each class (and each --node or --zone) a job runs storebench check on a new
+volume. Without --storage-class, list the classes. Flags after -- are passed to
+storebench check.
 
-It removes what it made: at the end, after an error, and after Ctrl-C. What a killed
-storebench left is named by the next one. Its jobs end by themselves, and Kubernetes
-removes them with their volumes an hour later.
+Jobs and volumes are removed at the end, after an error and after Ctrl-C. If
+storebench is killed, Kubernetes removes them an hour after they finish.
 
-With --together all volumes are checked once more at the same time, and the answer says
-whether they slow each other down. What follows two dashes goes to storebench check.
+With --together, all volumes are checked a second time, concurrently, to test
+whether they share a backend.
 
-Exit codes: 0 a class can be taken, 1 the tool, kubectl or the cluster failed, 2 usage,
-3 every class fails, 4 undecided: none is known to carry the profile, 130 interrupted.`,
+Exit codes: 0 a class sustains the workload, 1 tool, kubectl or cluster error,
+2 usage, 3 every class fails, 4 no class is known to sustain the workload,
+130 interrupted.`,
 		Example: `  storebench k8s check
   storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
   storebench k8s check --storage-class all --namespace storage-checks -o markdown=classes.md
@@ -113,8 +116,42 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	for _, run := range client.Others(cmd.Context()) {
 		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs here. If nobody waits for them, remove them: %s\n", html.Visible(run), html.Visible(client.Removal(run)))
 	}
-	c := &classCheck{k8sCheckFlags: f, kubectl: client, classes: classes, turn: turn}
-	return c.run(cmd)
+	return f.runAndReport(cmd, &k8s.Check{
+		Kubectl: client, Pods: f.pods, Classes: classes, Tool: tool(), Together: f.together,
+		RunTime: turn, StartTimeout: f.wait, Dir: f.dir, Save: saveNamed, ErrorText: errorText,
+	})
+}
+
+// runAndReport runs the check with a progress display and writes the comparison.
+func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error {
+	ctx := cmd.Context()
+	progress := newProgress(os.Stderr, f.out.quiet, "starting the first job")
+	check.Status = func(message string) { progress.observe(runner.Progress{Step: message}) }
+	check.Log = func(message string) {
+		if !f.out.quiet {
+			progress.observe(runner.Progress{Note: message})
+		}
+	}
+	err := check.Run(ctx)
+	progress.end()
+	var c *compare.Comparison
+	if err == nil && (ctx.Err() == nil || check.HasResults()) {
+		c, err = check.Compare()
+	}
+	if c == nil { // there is no report to list what remains in the cluster
+		for _, hint := range check.RetainedVolumes() {
+			fmt.Fprintf(os.Stderr, "%s: %s\n", html.Visible(hint.Purpose), html.Visible(hint.Command))
+		}
+		if err != nil {
+			return errors.Join(err, check.CleanupErr())
+		}
+		return ending(check.CleanupErr(), codeError(exitInterrupted))
+	}
+	unwritten := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c))
+	if ctx.Err() != nil {
+		return ending(unwritten, codeError(exitInterrupted))
+	}
+	return ending(unwritten, diagnosisCode(*c.Status, false))
 }
 
 // prepare finds mistakes before the cluster is asked, and says how long a check takes at most.

@@ -1,0 +1,92 @@
+package k8s
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"storebench/internal/k8s/kubectl"
+	"storebench/internal/page/html"
+	"storebench/results/compare"
+)
+
+// Compare ranks the volumes, including those without a result.
+func (c *Check) Compare() (*compare.Comparison, error) {
+	var groups []compare.Group
+	var files []string
+	warnings := slices.Clone(c.warnings)
+	for _, v := range c.volumes {
+		g := compare.Group{Name: v.name, Labels: map[string]string{"storage-class": v.class}, Reason: v.failure.What, Fix: v.failure.Do}
+		if v.job.Node != "" {
+			g.Labels["node"] = v.job.Node
+		}
+		for container, source := range v.runs {
+			if container == togetherContainer {
+				g.Concurrent = append(g.Concurrent, source)
+			} else {
+				g.Runs = append(g.Runs, source)
+			}
+			if source.File != "" {
+				files = append(files, source.File)
+			}
+			if image := source.Run.Tool.Version; withoutBuild(image) != withoutBuild(c.Tool.Version) {
+				warnings = append(warnings, "the image has storebench "+image+", but the runs were evaluated by "+c.Tool.Version)
+			}
+		}
+		groups = append(groups, g)
+	}
+	comparison, err := compare.New(groups, compare.Options{Tool: c.Tool, Interference: c.Together})
+	if err != nil && c.Together {
+		warnings = append(warnings, "interference was not tested: "+strings.ReplaceAll(c.ErrorText(err), "\n", "; "))
+		comparison, err = compare.New(groups, compare.Options{Tool: c.Tool})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c.cleanupErr != nil {
+		warnings = append(warnings, c.ErrorText(c.cleanupErr))
+	}
+	comparison.Warnings, comparison.Hints = slices.Compact(warnings), c.RetainedVolumes()
+	if len(files) > 0 {
+		comparison.Hints = append(comparison.Hints, compare.Hint{Purpose: "For details", Command: c.detailsCommand(files)})
+	}
+	return comparison, nil
+}
+
+// withoutBuild returns a version without its build metadata.
+func withoutBuild(version string) string {
+	version, _, _ = strings.Cut(version, "+")
+	return version
+}
+
+// RetainedVolumes returns a cleanup command for each volume that outlives its claim.
+func (c *Check) RetainedVolumes() (hints []compare.Hint) {
+	for _, v := range c.volumes {
+		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.class })
+		switch pv := v.job.Volume; {
+		case i < 0 || pv == "":
+		case c.Classes[i].Manual(): // nothing would provision it again, so it is only released
+			hints = append(hints, compare.Hint{
+				Purpose: "To make the volume of " + v.name + " available again",
+				Command: c.Kubectl.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
+			})
+		case c.Classes[i].Retains():
+			hints = append(hints, compare.Hint{
+				Purpose: "To delete the retained volume of " + v.name,
+				Command: c.Kubectl.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
+			})
+		}
+	}
+	return hints
+}
+
+// detailsCommand returns the command that shows more about the runs saved in files.
+func (c *Check) detailsCommand(files []string) string {
+	switch {
+	case len(files) == 1:
+		return html.Command("storebench", "report", files[0])
+	case c.Together:
+		return html.Command("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, aloneContainer), "--", filepath.Join(c.Dir, togetherContainer))
+	}
+	return html.Command("storebench", "compare", "-v", c.Dir)
+}
