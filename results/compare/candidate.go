@@ -99,8 +99,9 @@ func (c *Candidate) evaluate() {
 	var all results.Document
 	var tightest []*results.Finding // of each run that has one
 	best := results.Pass
-	for _, run := range runs {
+	for i, run := range runs {
 		all = evaluate.Document(run)
+		c.Runs[i].Verdict = new(all.Verdict.Status)
 		if run.Interrupted || all.Verdict.Status == results.Incomplete || len(all.Verdict.Skipped) > 0 {
 			best = results.Incomplete
 		}

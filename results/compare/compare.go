@@ -67,11 +67,13 @@ type Source struct {
 	Started time.Time    `json:"started"`
 	Path    string       `json:"path"` // on the volume
 	File    string       `json:"file,omitempty"`
+	// Verdict is that of this run on its own. New sets it for the Runs of a candidate with a verdict.
+	Verdict *results.Status `json:"verdict,omitempty"`
 }
 
 // NewSource returns the source for a run saved in file, which may be empty.
 func NewSource(run *results.Run, file string) Source {
-	return Source{run, run.ID, run.Started, run.Volume.Path, file}
+	return Source{Run: run, ID: run.ID, Started: run.Started, Path: run.Volume.Path, File: file}
 }
 
 func runsOf(sources []Source) (runs []*results.Run) {
@@ -118,6 +120,7 @@ func New(groups []Group, o Options) (*Comparison, error) {
 func newComparison(groups []Group, o Options) *Comparison {
 	c := &Comparison{Schema: schemaVersion, Tool: o.Tool, Reference: o.Reference, Threshold: o.Threshold}
 	for _, g := range groups {
+		g.Runs = slices.Clone(g.Runs)
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
 	return c

@@ -175,6 +175,11 @@ func candidateProblem(c *compare.Candidate) string {
 	case c.Verdict != nil && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
 	}
+	for _, run := range c.Runs {
+		if run.Verdict != nil && *run.Verdict == results.Fail && !c.Fails() {
+			reasons = append(reasons, cmp.Or(run.File, run.ID)+" fails on its own")
+		}
+	}
 	if c.Reason != "" {
 		reasons = append(reasons, c.Reason+page.If(c.Fix != "", ". Fix: %s", c.Fix))
 	}
@@ -202,7 +207,7 @@ func changeTable(c Comparison, title string, changes []compare.Change) page.Part
 		case x.Regression:
 			outcome, status = "regression", results.Fail.String()
 		case x.Outcome == compare.Inconclusive:
-			outcome, status = x.Reason, results.Inconclusive.String()
+			outcome, status = "? "+x.Reason, results.Inconclusive.String()
 		case x.Outcome == compare.Unchanged:
 			outcome = "not significant"
 		}

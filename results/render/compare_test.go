@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
 )
@@ -115,6 +116,18 @@ func TestConclusion(t *testing.T) {
 		if got := conclusion(c); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// A failed run must not disappear in the rounds of the candidate's other runs.
+func TestFailedRunIsNamed(t *testing.T) {
+	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
+	for _, s := range g.Runs {
+		s.Run.Profile.Limits[0] = limit(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
+	}
+	c := newComparison(t, compare.Options{}, g)
+	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails on its own") {
+		t.Errorf("verdict %s, problem %q", c.Candidates[0].Verdict, got)
 	}
 }
 
