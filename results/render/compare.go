@@ -106,7 +106,7 @@ func compareWarnings(c Comparison) page.Part {
 
 // candidateTable has a row per candidate, and a latency column for each metric that any measured.
 func candidateTable(c Comparison) page.Part {
-	p := page.Part{Columns: []string{"candidate", "verdict", "#headroom"}, Whole: true}
+	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "verdict", "#headroom"}, Whole: true}
 	for _, candidate := range c.Candidates {
 		verdict, status, bar := "NO RESULT", "", math.NaN()
 		switch {

@@ -20,29 +20,29 @@ import (
 	"storebench/results/measure"
 )
 
-// Many run documents are read by a few workers: to start one takes longer than to read one.
+// Result files are read in batches, because starting a worker takes longer than reading a file.
 
-// documentsTask asks for what is in files, one after another.
+// documentsTask requests the content of several files, in order.
 type documentsTask struct {
 	Names []string `json:"names"`
 }
 
-// documentEvent begins or ends a file; what is in it comes between the two.
+// documentEvent marks the start or the end of a file; its content is sent in between.
 type documentEvent struct {
 	End    bool   `json:"end,omitempty"`
-	Failed string `json:"failed,omitempty"` // why it could not be read, or not to its end
+	Failed string `json:"failed,omitempty"` // the read error, if any
 }
 
-// readDocuments is the name of the work.
+// readDocuments names the worker handler sendDocuments.
 const readDocuments = "read-documents"
 
-// sendDocuments is the worker's side.
+// sendDocuments runs in a worker and streams each file.
 func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) error {
 	for _, name := range t.Names {
 		out.Send(documentEvent{})
 		f, err := input.File{Name: name, Kind: "run document"}.OpenDirect(func() { out.Send(nil) })
 		if err == nil {
-			_, err = io.Copy(out, io.LimitReader(f, results.MaxDocument+1)) // one that is larger is refused
+			_, err = io.Copy(out, io.LimitReader(f, results.MaxDocument+1)) // the reader rejects a larger file
 			err = errors.Join(err, f.Close())
 		}
 		end := documentEvent{End: true}
@@ -54,73 +54,73 @@ func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) erro
 	return nil
 }
 
-// readRuns reads documents, and says of each why it cannot be read.
+// readRuns reads result files. For each path it returns either a run or an error.
 func readRuns(ctx context.Context, paths []string) ([]*results.Run, []error) {
-	statusLine.begin(os.Stderr, "reading and judging "+measure.Counted(len(paths), "run"))
+	statusLine.begin(os.Stderr, "reading and evaluating "+measure.Counted(len(paths), "run"))
 	read := documents{paths, make([]*results.Run, len(paths)), make([]error, len(paths))}
-	shares := make([][]int, min(len(paths), runtime.GOMAXPROCS(0)))
+	batches := make([][]int, min(len(paths), runtime.GOMAXPROCS(0)))
 	for i, path := range paths {
 		if _, open := userfile.Descriptor(path); !open {
-			shares[i%len(shares)] = append(shares[i%len(shares)], i)
+			batches[i%len(batches)] = append(batches[i%len(batches)], i)
 			continue
 		}
 		f, err := input.Open(ctx, path, "run document")
 		if read.errs[i] = err; err == nil {
-			read.take(i, f)
+			read.decode(i, f)
 			_ = f.Close()
 		}
 	}
 	var all sync.WaitGroup
-	for _, share := range shares {
-		if share != nil {
-			all.Go(func() { read.share(ctx, share) })
+	for _, batch := range batches {
+		if batch != nil {
+			all.Go(func() { read.readBatch(ctx, batch) })
 		}
 	}
 	all.Wait()
 	return read.runs, read.errs
 }
 
-// documents are read at the same time, each into its place.
+// documents collects the results of concurrent reads by index.
 type documents struct {
 	paths []string
 	runs  []*results.Run
 	errs  []error
 }
 
-func (d documents) take(i int, in io.Reader) {
+func (d documents) decode(i int, in io.Reader) {
 	var err error
 	if d.runs[i], err = results.Read(d.paths[i], in); err != nil {
 		d.errs[i] = asUsage(err)
 	}
 }
 
-// share has one worker read some of them.
-func (d documents) share(ctx context.Context, share []int) {
+// readBatch reads the files with the given indexes through one worker.
+func (d documents) readBatch(ctx context.Context, batch []int) {
 	var names []string
-	for _, i := range share {
+	for _, i := range batch {
 		names = append(names, d.paths[i])
 	}
-	var data *io.PipeWriter // of the first one of the share, while it is read
+	var data *io.PipeWriter // content of batch[0] while it is being read
 	read := make(chan struct{})
 	begin := func() {
 		var in *io.PipeReader
 		in, data = io.Pipe()
-		i := share[0]
+		i := batch[0]
 		go func() {
-			d.take(i, in)
-			_ = in.Close() // it may have had enough
+			d.decode(i, in)
+			_ = in.Close() // the decoder may stop before the end
 			read <- struct{}{}
 		}()
 	}
 	end := func(err error) {
 		if data != nil {
-			_ = data.CloseWithError(err) // io.EOF for none
+			_ = data.CloseWithError(err) // nil becomes io.EOF
 			<-read
 		}
 		if err != nil {
-			d.runs[share[0]], d.errs[share[0]] = nil, err
+			d.runs[batch[0]], d.errs[batch[0]] = nil, err
 		}
-		data, share = nil, share[1:]
+		data, batch = nil, batch[1:]
 	}
 	p, err := worker.Start[*documentEvent](filepath.Dir(names[0]), readDocuments, documentsTask{names})
 	if err == nil {
@@ -128,7 +128,7 @@ func (d documents) share(ctx context.Context, share []int) {
 			switch {
 			case m.Data != nil:
 				_, _ = data.Write(m.Data)
-			case m.Event == nil: // it waits for a pipe
+			case m.Event == nil: // heartbeat while the worker waits for a pipe
 			case !m.Event.End:
 				begin()
 			case m.Event.Failed != "":
@@ -140,33 +140,33 @@ func (d documents) share(ctx context.Context, share []int) {
 		p.Stop(0)
 		err = worker.CommandError(ctx, err)
 	}
-	for err != nil && len(share) > 0 {
-		end(fmt.Errorf("%s: %w", d.paths[share[0]], err))
+	for err != nil && len(batch) > 0 {
+		end(fmt.Errorf("%s: %w", d.paths[batch[0]], err))
 	}
 }
 
-// readRun reads one document.
+// readRun reads one result file.
 func readRun(ctx context.Context, path string) (*results.Run, error) {
 	runs, errs := readRuns(ctx, []string{path})
 	return runs[0], errs[0]
 }
 
-// findDocuments is the name of the work that looks for run documents.
+// findDocuments names the worker handler sendFiles.
 const findDocuments = "find-documents"
 
-// sendFiles is the worker's side of findRuns.
+// sendFiles runs in a worker for findRuns.
 func sendFiles(_ context.Context, args []string, out *worker.Encoder) error {
 	paths, err := runFiles(args)
 	out.Send(paths)
 	return err
 }
 
-// findRuns has a worker look for the files that arguments name, as runFiles does.
+// findRuns runs runFiles in a worker, so that a dead volume cannot block it.
 func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	var open, named []string
 	for _, arg := range args {
 		if _, ok := userfile.Descriptor(arg); ok {
-			open = append(open, arg) // the worker has none of them
+			open = append(open, arg) // a worker does not inherit descriptors
 		} else {
 			named = append(named, arg)
 		}
