@@ -4,15 +4,17 @@ import (
 	"fmt"
 
 	"golang.org/x/sys/unix"
+
+	"storebench/results/system"
 )
 
 // ownSpace is the room that the file system of dir tells.
-func ownSpace(dir string) (Free, error) {
+func ownSpace(dir string) (system.Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
+		return system.Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
 	}
-	return Free{
+	return system.Free{
 		Bytes:       times(st.Bavail, uint64(st.Bsize)),
 		Size:        times(st.Blocks, uint64(st.Bsize)),
 		Inodes:      times(st.Ffree, 1),
@@ -20,7 +22,7 @@ func ownSpace(dir string) (Free, error) {
 	}, nil
 }
 
-func addSpace(f *Facts, path string) error {
+func addSpace(f *system.Volume, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return fmt.Errorf("ask %s for its free space: %w", path, err)

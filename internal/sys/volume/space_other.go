@@ -5,14 +5,16 @@ package volume
 import (
 	"fmt"
 	"runtime"
+
+	"storebench/results/system"
 )
 
 // ownSpace is not known on this operating system.
-func ownSpace(dir string) (Free, error) {
-	return Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
+func ownSpace(dir string) (system.Free, error) {
+	return system.Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
 }
 
-func addSpace(*Facts, string) error {
+func addSpace(f *system.Volume, _ string) error {
 	f.Notes = append(f.Notes, "free space is not looked at on "+runtime.GOOS)
 	return nil
 }
