@@ -8,9 +8,9 @@ import (
 	"storebench/results/evaluate"
 )
 
-// A saved run is judged again, anywhere: the document has all that the verdict rests on.
+// A saved run can be evaluated again on any machine.
 func ExampleRun() {
-	const name = "../testdata/corpus/flush-300-ms-raft-1.json.zst"
+	const name = "../testdata/corpus/fsync-300ms.json.zst"
 	in, err := os.Open(name)
 	if err != nil {
 		fmt.Println(err)
@@ -31,5 +31,6 @@ func ExampleRun() {
 	}
 	// Output:
 	// fail
-	// Election storm of 2,000 Raft groups: device
+	// election, 48 Raft groups, max: device
+	// write throughput: device
 }

@@ -61,7 +61,7 @@ func checkSummary(t *testing.T, r Report) {
 }
 
 func TestSummaryOfRecordedRuns(t *testing.T) {
-	files, err := filepath.Glob("../testdata/corpus/*-raft-1.json.zst")
+	files, err := filepath.Glob("../testdata/corpus/*.json.zst")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no recorded runs", err)
 	}
@@ -97,7 +97,7 @@ func TestSummaryOfFixtures(t *testing.T) {
 }
 
 func TestSummaryJSON(t *testing.T) {
-	data := rendered(t, "summary", readRun(t, "../testdata/corpus/flush-15-ms-raft-1.json.zst"))
+	data := rendered(t, "summary", readRun(t, "../testdata/corpus/stall-5s.json.zst"))
 	var got struct {
 		Verdict string
 		Metrics map[string]struct {
@@ -112,8 +112,8 @@ func TestSummaryJSON(t *testing.T) {
 	if err := json.Unmarshal(data, &got); err != nil {
 		t.Fatal(err)
 	}
-	if got.Verdict != "incomplete" {
-		t.Errorf("verdict %q, want incomplete", got.Verdict)
+	if got.Verdict != "fail" {
+		t.Errorf("verdict %q, want fail", got.Verdict)
 	}
 	for _, id := range []string{"fsync", "block_write", "last_checksum", "write_full_state"} {
 		if _, ok := got.Metrics[id]; !ok {
@@ -121,8 +121,8 @@ func TestSummaryJSON(t *testing.T) {
 		}
 	}
 	fsync := got.Metrics["fsync"]
-	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil || *fsync.P50 < .015 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
-		t.Errorf("fsync on a volume with a 15 ms flush: %s", data)
+	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil || *fsync.P50 <= 0 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
+		t.Errorf("fsync metric: %s", data)
 	}
 	seen := map[string]bool{}
 	for _, threshold := range got.Thresholds {
@@ -134,7 +134,7 @@ func TestSummaryJSON(t *testing.T) {
 			t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
 		}
 	}
-	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "restart.max"} {
+	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "io_stall.max"} {
 		if !seen[id] {
 			t.Errorf("threshold %s is missing", id)
 		}

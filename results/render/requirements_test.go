@@ -12,7 +12,7 @@ import (
 // TestNeedsInCheck: the verbose report of a check has the disk requirements of the workload, and no report says
 // that a volume took the time after which it was given up.
 func TestNeedsInCheck(t *testing.T) {
-	const name = "../testdata/corpus/flush-300-ms-raft-1.json.zst"
+	const name = "../testdata/corpus/fsync-300ms.json.zst"
 	file, err := os.Open(name)
 	if err != nil {
 		t.Fatal(err)

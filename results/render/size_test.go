@@ -61,7 +61,7 @@ func TestPageSize(t *testing.T) {
 // TestTextFits keeps the default report of a slow volume on a screen of 60 lines and 100
 // columns.
 func TestTextFits(t *testing.T) {
-	names, err := filepath.Glob("../testdata/corpus/flush-300-ms-*")
+	names, err := filepath.Glob("../testdata/corpus/fsync-300ms*")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no recorded runs: %v", err)
 	}
