@@ -40,12 +40,12 @@ func (o observed) context() measure.Context {
 // sides of each threshold.
 func TestFind(t *testing.T) {
 	tests := []struct {
-		name       string
-		fileSystem string
-		seconds    float64
-		seen       observed
-		want       Name
-		evidence   string // a part of it
+		name        string
+		fileSystem  string
+		seconds     float64
+		observation observed
+		want        Name
+		evidence    string // a part of it
 	}{
 		// One writer that calls fdatasync again and again.
 		{"a healthy virtual disk, beyond a bound by something else", "ext4", 0.012, observed{io: .46, device: .68, request: 90e-6}, Unknown, "vdb was at 68% utilization"},
@@ -99,8 +99,8 @@ func TestFind(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			round := measure.Round{Elapsed: 1, Context: tt.seen.context()}
-			check(t, Find(Case{FileSystems: strings.Fields(tt.fileSystem), Seconds: tt.seconds, Over: 1.24, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
+			round := measure.Round{Elapsed: 1, Context: tt.observation.context()}
+			check(t, Find(Case{FileSystems: strings.Fields(tt.fileSystem), Seconds: tt.seconds, Excess: 1.24, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
 	}
 }
@@ -119,15 +119,15 @@ func check(t *testing.T, got Cause, want Name, evidence string) {
 	}
 }
 
-// TestFindSlots holds the rule for slots against storms of operations that each
+// TestFindSemaphore holds the rule for slots against storms of operations that each
 // took a second.
-func TestFindSlots(t *testing.T) {
+func TestFindSemaphore(t *testing.T) {
 	tests := []struct {
-		name             string
-		done, unfinished int64
-		waits            *measure.SlotWaits
-		want             Name
-		evidence         string
+		name              string
+		done, unfinished  int64
+		addSemaphoreWaits *measure.SlotWaits
+		want              Name
+		evidence          string
 	}{
 		{"nearly all of the time was spent in line", 100, 0, &measure.SlotWaits{Slots: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
 		{"half of the time", 100, 0, &measure.SlotWaits{Slots: 6, Waits: 60, Seconds: 50, Max: 1}, Slots, ""},
@@ -149,7 +149,7 @@ func TestFindSlots(t *testing.T) {
 			d := recorder.Distribution()
 			d.Unfinished = tt.unfinished
 			around := slow.context()
-			around.Slots = tt.waits
+			around.Slots = tt.addSemaphoreWaits
 			round := measure.Round{Elapsed: 1, Context: around, Distribution: d}
 			check(t, Find(Case{FileSystems: []string{"ext4"}, Seconds: 1, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
@@ -167,7 +167,7 @@ func TestStormOnABusyMachine(t *testing.T) {
 		around := observed{steal: steal}.context()
 		around.Slots = &measure.SlotWaits{Slots: 6, Waiters: 84}
 		round := measure.Round{Elapsed: 4, Context: around, Distribution: d}
-		check(t, Find(Case{FileSystems: []string{"ext4"}, Over: 3, Rounds: []measure.Round{round}}), want, "")
+		check(t, Find(Case{FileSystems: []string{"ext4"}, Excess: 3, Rounds: []measure.Round{round}}), want, "")
 	}
 }
 
@@ -177,7 +177,7 @@ func TestStormSlowedByOthers(t *testing.T) {
 	around := observed{busy: .98, cpuPressure: .92, io: .91, device: .96, request: .02}.context()
 	around.CPU.Own = .29
 	for drain, want := range map[float64]Name{3.58: CPU, 8: Device} {
-		c := Case{FileSystems: []string{"ext4"}, Seconds: 4, Over: drain, Rounds: []measure.Round{{Elapsed: 4, Context: around}}}
+		c := Case{FileSystems: []string{"ext4"}, Seconds: 4, Excess: drain, Rounds: []measure.Round{{Elapsed: 4, Context: around}}}
 		check(t, Find(c), want, "")
 	}
 }
@@ -193,7 +193,7 @@ func TestStormEndsInStall(t *testing.T) {
 		d := recorder.Distribution()
 		d.Unfinished = 90
 		round := measure.Round{Elapsed: 4, Context: observed{io: .9, device: .88, request: .0002}.context(), Distribution: d}
-		check(t, Find(Case{FileSystems: []string{"ext4"}, Seconds: 4, Over: 2, Rounds: []measure.Round{round}}), want, "")
+		check(t, Find(Case{FileSystems: []string{"ext4"}, Seconds: 4, Excess: 2, Rounds: []measure.Round{round}}), want, "")
 	}
 }
 
@@ -237,16 +237,16 @@ func TestCPUMustExplain(t *testing.T) {
 		{"operations are slow, and little is lost", Case{}, nil, .19, Unknown},
 		{"operations are slow, much is lost, and nothing else was seen", Case{}, nil, .2, CPU},
 		{"operations are slow, much is lost, and the device is busy", Case{}, busy, .5, Device},
-		{"a stall, and little is lost", Case{Longest: true}, nil, .19, Unknown},
-		{"a stall, much is lost, and nothing else was seen", Case{Longest: true}, nil, .2, CPU},
-		{"a stall of a busy device, and much is lost", Case{Longest: true}, busy, .5, Device},
+		{"a stall, and little is lost", Case{Max: true}, nil, .19, Unknown},
+		{"a stall, much is lost, and nothing else was seen", Case{Max: true}, nil, .2, CPU},
+		{"a stall of a busy device, and much is lost", Case{Max: true}, busy, .5, Device},
 		{"a leader was lost, and little time with it", Case{Kind: measure.Event}, busy, .19, Device},
 		{"a leader was lost, and much of the time with it", Case{Kind: measure.Event}, busy, .2, CPU},
-		{"writes that would have kept their bound, with much lost", Case{Over: 1.3}, busy, .2, CPU},
-		{"writes that would have kept their bound, with little lost", Case{Over: 1.01}, busy, .04, Device},
-		{"a storm that would have drained in time", Case{Over: 3}, busy, .5, CPU},
-		{"a storm that would not have", Case{Over: 3}, busy, .2, Device},
-		{"a storm that would have, on a device that is full", Case{Over: 3}, full, .5, Device},
+		{"writes that would have kept their bound, with much lost", Case{Excess: 1.3}, busy, .2, CPU},
+		{"writes that would have kept their bound, with little lost", Case{Excess: 1.01}, busy, .04, Device},
+		{"a storm that would have drained in time", Case{Excess: 3}, busy, .5, CPU},
+		{"a storm that would not have", Case{Excess: 3}, busy, .2, Device},
+		{"a storm that would have, on a device that is full", Case{Excess: 3}, full, .5, Device},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -286,7 +286,7 @@ func TestOfHost(t *testing.T) {
 
 // A device that is slow for a fifth of the time is mostly idle and fast on average. It is the cause where
 // operations were slow just then.
-func TestSpells(t *testing.T) {
+func TestSlowPeriods(t *testing.T) {
 	const tenth = 100 * time.Millisecond
 	recorder := measure.NewRecorder(1, time.Second)
 	for i := range time.Duration(10) {
@@ -311,7 +311,45 @@ func TestSpells(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			round := measure.Round{Elapsed: 1, Distribution: recorder.Distribution(), Context: observed{io: .3, device: .2, request: tt.mean}.context()}
 			round.Context.Withheld.Slices = []measure.WithheldSlice{{Index: tt.at, Request: tt.request}, {Index: tt.at + 1, Request: tt.request}}
-			check(t, Find(Case{Seconds: .04, Over: 2, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
+			check(t, Find(Case{Seconds: .04, Excess: 2, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
+	}
+}
+
+// TestDeviceStall: a stall of the device is its own, however quick it is on average; one that is too short explains nothing.
+func TestDeviceStall(t *testing.T) {
+	for worstRequest, want := range map[float64]Name{0.3: Device, 0.11: Unknown, 0.001: Unknown} {
+		round := measure.Round{Elapsed: 6, Context: measure.Context{
+			Device:   &measure.Device{Name: "sda", Busy: 0.25, WriteSeconds: 0.0007, FlushSeconds: 0.0002},
+			Withheld: &measure.Withheld{Width: 0.1, Slices: []measure.WithheldSlice{{Index: 7, Threads: 0.002, Request: worstRequest}}},
+		}}
+		if got := Find(Case{Rounds: []measure.Round{round}, Seconds: 0.28}); got.Name != want {
+			t.Errorf("requests of %v s at one moment: %+v, want %s", worstRequest, got, want)
+		}
+	}
+}
+
+// TestBlocked: a write that stood still beside an idle device is put down to neither, unless it was seen that nothing waited for one.
+func TestBlocked(t *testing.T) {
+	idle := &measure.Device{Name: "sda", Busy: 0.01, WriteSeconds: 0.0007}
+	for name, test := range map[string]struct {
+		around measure.Context
+		want   Name
+	}{
+		"nothing waits":       {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
+		"a request stood":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}, Withheld: &measure.Withheld{Slices: []measure.WithheldSlice{{Request: 2.9}}}}, Device},
+		"a step wrote before": {measure.Context{Device: &measure.Device{Name: "sda", Busy: 0.13}, Pressure: &measure.Pressure{IO: 0.17}}, Blocked},
+		"tasks wait":          {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
+		"nobody saw if":       {measure.Context{Device: idle}, Unknown},
+		"no device is seen":   {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
+	} {
+		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.around}}, Kind: measure.Watch, Max: true, Seconds: 3}
+		if got := Find(c); got.Name != test.want {
+			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+		c.IOLimit = "a cgroup lets this run do no more"
+		if got := Find(c); got.Name == Blocked {
+			t.Errorf("%s, at a limit: %+v", name, got)
+		}
 	}
 }

@@ -21,14 +21,14 @@ func findCause(o outcome) cause.Cause {
 	}
 	rounds := o.violatingRounds()
 	c := causeCase(o.run, o.step, rounds)
-	c.Kind, c.Longest, c.Always = o.m.Kind, o.limit.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
+	c.Kind, c.Max, c.FailsWithoutCPUWait = o.m.Kind, o.limit.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
 	if o.unit() == measure.Seconds && o.value != nil {
 		c.Seconds = max(*o.value, o.limit.Bound)
 	}
-	if c.Longest && o.m.Kind == measure.Whole {
-		c.Over = projectedDuration(rounds) / o.limit.Bound
+	if c.Max && o.m.Kind == measure.Whole {
+		c.Excess = projectedDuration(rounds) / o.limit.Bound
 	} else if !o.perRound() { // an average loss of CPU time says nothing about one operation
-		c.Over = c.Seconds / o.limit.Bound
+		c.Excess = c.Seconds / o.limit.Bound
 	}
 	return cause.Find(c)
 }
@@ -36,7 +36,7 @@ func findCause(o outcome) cause.Cause {
 // causeCase returns the input of cause.Find for some rounds of a step.
 func causeCase(run *results.Run, step results.Step, rounds []measure.Round) cause.Case {
 	c := cause.Case{FileSystems: results.FileSystems(run.Volumes(step)), Rounds: rounds}
-	c.Held, c.HeldBelow = reachedIOLimit(run, rounds)
+	c.IOLimit, c.IOLimitBelow = reachedIOLimit(run, rounds)
 	return c
 }
 

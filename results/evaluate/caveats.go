@@ -20,16 +20,16 @@ func Caveats(run *results.Run) []string {
 	}
 	caveats := []string{
 		fmt.Sprintf("burst credits, throttling or neighbours that show only after more than %v (%s longer)", took, longer),
-		"a cache that loses acknowledged flushes in a power cut (docs/limits.md)",
+		"a cache that loses acknowledged writes on power loss (docs/limits.md)",
 	}
 	if written := bytesWritten(run); written > 0 && !run.Profile.Steady {
-		caveats = append(caveats, fmt.Sprintf("what the volume does once a cache of more than %s is full: the device wrote no more while something was measured", measure.Size(written).Human()))
+		caveats = append(caveats, fmt.Sprintf("performance once a cache of more than %s is full: the measurements wrote no more than that", measure.Size(written).Human()))
 	}
 	if run.Volume.Device.Name == "" {
 		caveats = append(caveats, "the device: this volume has no block device in /proc/diskstats, so no cause below the file system can be named")
 	}
 	if !run.Observed(func(c measure.Context) bool { return c.Withheld != nil }) {
-		caveats = append(caveats, "at which moments this process had no CPU: no slow operation could be excused by it")
+		caveats = append(caveats, "when this process waited for a CPU, so no slow operation could be attributed to that")
 	}
 	if run.Raft != nil {
 		return append(caveats, "the network between servers: the three servers of the Raft groups ran on this machine and shared its CPUs")

@@ -10,8 +10,7 @@ import (
 	"storebench/results/system"
 )
 
-// TestCPUQuota: a Raft group that ran into a CPU quota leaves its limits open, with how many
-// CPUs they need.
+// A Raft step throttled by a CPU quota is inconclusive, and reports how many CPUs it needs.
 func TestCPUQuota(t *testing.T) {
 	slow := latencies(ops(1000, 20*ms))
 	slow.Context.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
@@ -29,8 +28,7 @@ func TestCPUQuota(t *testing.T) {
 	}
 }
 
-// TestShareOfCPUs: how much of the CPUs was lost on average explains a quantile, and says nothing of
-// a single time.
+// An average loss of CPU time can explain a quantile, but not a single value.
 func TestShareOfCPUs(t *testing.T) {
 	around := measure.Context{CPU: &measure.CPU{Steal: .3}, Device: &measure.Device{Name: "vdb", Busy: .6, Flushes: 9, FlushSeconds: .05}}
 	many, longest := latencies(ops(1000, 15*ms)), .15
@@ -52,7 +50,7 @@ func TestShareOfCPUs(t *testing.T) {
 	}
 }
 
-// A logical volume is busy while the disk below it holds requests back.
+// A logical volume looks busy while the disk below it is throttled.
 func TestIOLimitBelow(t *testing.T) {
 	slow := latencies(ops(100, 100*ms))
 	slow.Elapsed = 1
@@ -70,8 +68,7 @@ func TestIOLimitBelow(t *testing.T) {
 	}
 }
 
-// TestIOLimit: a cgroup's limit on the volume's device is named as the cause, with its value, where the
-// requests came near to it.
+// A cgroup I/O limit is the cause if the requests came close to it.
 func TestIOLimit(t *testing.T) {
 	slow := latencies(ops(100, 100*ms))
 	slow.Elapsed = 1

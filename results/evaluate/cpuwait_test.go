@@ -14,9 +14,8 @@ import (
 	"storebench/results/measure"
 )
 
-// disturbedRound is 2 s of 500 quick operations a second. In the slices from on to before
-// until the machine withheld 30 ms each, and there one operation in five took late. One
-// in so many of all others took slow; 0 is none.
+// disturbedRound returns 2 s at 500 operations per second. The slices in [from, until) have a CPU
+// wait of 30 ms, and every fifth operation in them takes late. Of the others, one in oneIn takes slow.
 func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measure.Round {
 	recorder := measure.NewRecorder(1, 2*time.Second)
 	w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal", "sentinel"}}
@@ -40,14 +39,13 @@ func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measur
 	}}
 }
 
-// starved is the round on a machine that kept a share of its CPUs from it.
+// starved returns r with the given CPU pressure.
 func starved(share float64, r measure.Round) measure.Round {
 	r.Context.Pressure = &measure.Pressure{CPU: share}
 	return r
 }
 
-// TestDisturbed: what the machine disturbed is set aside, so that neither a volume
-// that is quick otherwise is blamed for it, nor one that is slow otherwise excused by it.
+// Excluding samples under CPU contention neither blames a fast volume nor excuses a slow one.
 func TestDisturbed(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -77,9 +75,8 @@ func TestDisturbed(t *testing.T) {
 	}
 }
 
-// TestBacklog: messages at a rate that are slow just after the CPUs were missing wait for those before them. That
-// explains nothing of a later moment, of a writer without a queue, or of a longest operation.
-func TestBacklog(t *testing.T) {
+// In an open loop, a CPU wait explains the backlog right after it, and nothing else.
+func TestBacklogAfterCPUWait(t *testing.T) {
 	for _, tt := range []struct {
 		name, limit string
 		atRate      bool
@@ -117,9 +114,8 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
-// TestSlowInStep: a volume whose device is slow in just the moments that lack CPU never passes.
-// Where the device has hardware of its own, no CPU slowed it, and the volume fails.
-func TestSlowInStep(t *testing.T) {
+// A device that is slow exactly during CPU contention never passes. A hardware device fails.
+func TestSlowDeviceUnderContention(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		request time.Duration
@@ -149,8 +145,7 @@ func TestSlowInStep(t *testing.T) {
 	}
 }
 
-// TestRateDisturbed: a rate is judged by the time in which the machine disturbed nothing,
-// if that is at least half of it.
+// A rate uses the time without CPU contention, if that is at least half.
 func TestRateDisturbed(t *testing.T) {
 	round := func(disturbed int, otherwise int64) measure.Round { // 2 s, with 10 operations in each disturbed slice
 		recorder := measure.NewRecorder(1, 2*time.Second)
@@ -188,9 +183,7 @@ func TestRateDisturbed(t *testing.T) {
 	}
 }
 
-// TestLongestDisturbed: a longest operation is the machine's doing where it would have kept
-// its bound with the time that was withheld while it was under way: not that of other seconds, and
-// not of one that never ended.
+// Only CPU waits during the slowest operation can explain a maximum.
 func TestLongestDisturbed(t *testing.T) {
 	during := measure.WithheldSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
 	for _, tt := range []struct {
@@ -226,9 +219,8 @@ func TestLongestDisturbed(t *testing.T) {
 	}
 }
 
-// TestStandstillOnABusyMachine: the mean share of lost CPUs does not excuse a write of the canary that lost little
-// itself. It does excuse an operation of many steps, and one beside which nobody saw when CPUs were missing.
-func TestStandstillOnABusyMachine(t *testing.T) {
+// An average loss of CPU time does not explain a canary write that hardly waited.
+func TestStallUnderContention(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		kind       measure.Kind
@@ -266,22 +258,19 @@ func TestStandstillOnABusyMachine(t *testing.T) {
 	}
 }
 
-// TestCaveatWithheld: a run that does not know when the machine withheld its CPUs
-// says so.
 func TestCaveatWithheld(t *testing.T) {
 	for _, withheld := range []*measure.Withheld{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
 		r := latencies(ops(1000, ms))
 		r.Context.Withheld = withheld
-		told := strings.Contains(strings.Join(Caveats(runOf(t, []measure.Round{r}, "disk.write p99 < 10ms")), "\n"), "at which moments this process had no CPU")
+		told := strings.Contains(strings.Join(Caveats(runOf(t, []measure.Round{r}, "disk.write p99 < 10ms")), "\n"), "when this process waited for a CPU")
 		if told != (withheld == nil) {
 			t.Errorf("observed %v, and it is told: %v", withheld != nil, told)
 		}
 	}
 }
 
-// TestExcusesNothingByNothing: where nothing was withheld no machine is to blame for an
-// operation that took just as long as the bound.
-func TestExcusesNothingByNothing(t *testing.T) {
+// Without a CPU wait, the host is not the cause of a latency equal to the threshold.
+func TestNoCPUWait(t *testing.T) {
 	fast := latencies(ops(1000, ms))
 	fast.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
 	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
@@ -289,8 +278,7 @@ func TestExcusesNothingByNothing(t *testing.T) {
 	}
 }
 
-// TestOpenOnABusyMachine: what has too few operations on a machine that keeps a
-// fifth of its CPUs has the CPU as its cause.
+// With too few samples and a fifth of the CPU time lost, the cause is CPU.
 func TestOpenOnABusyMachine(t *testing.T) {
 	few, late := ops(20, ms), ops(1, 50*ms)
 	for _, c := range []struct {
@@ -321,9 +309,8 @@ func TestOpenOnABusyMachine(t *testing.T) {
 	}
 }
 
-// TestWhatNeverEnded: a volume that stands still for a whole round, in which a CPU was missing for a moment,
-// does not reach its rate. Nor does a round without figures keep a run from being judged.
-func TestWhatNeverEnded(t *testing.T) {
+// A short CPU wait does not explain a round that stalled throughout.
+func TestStalledRound(t *testing.T) {
 	held := measure.Context{CPU: &measure.CPU{Steal: .05}, Withheld: &measure.Withheld{
 		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.WithheldSlice{{Index: 3, Steal: .05}},
 	}}
@@ -342,7 +329,7 @@ func TestWhatNeverEnded(t *testing.T) {
 	}
 }
 
-// TestCaveatCache: the bytes of a round count once, whatever its metrics and whoever watched.
+// The bytes of a round count once.
 func TestCaveatCache(t *testing.T) {
 	r := latencies(ops(100, ms))
 	r.Context.Device = &measure.Device{Name: "vdb", WrittenBytes: 64 << 20}
@@ -356,8 +343,7 @@ func TestCaveatCache(t *testing.T) {
 	}
 }
 
-// TestWaitOfOwnThreads: a thread that only sleeps is not late at each moment at which the run's own
-// ones wait. What these can have lost blames no volume.
+// CPU waits of the worker's own threads count even if the jitter monitor saw none.
 func TestWaitOfOwnThreads(t *testing.T) {
 	r := disturbedRound(5, 10, 20*ms, 0, 0)
 	for i := range r.Context.Withheld.Slices[1:] {
@@ -369,8 +355,7 @@ func TestWaitOfOwnThreads(t *testing.T) {
 	}
 }
 
-// TestEarlyFailureWithDelaysElsewhere: what another step showed of this machine excuses a step before its run ends
-// early, too.
+// Scheduling delays seen in another step prevent an early failure too.
 func TestEarlyFailureWithDelaysElsewhere(t *testing.T) {
 	delayed := disturbedRound(5, 10, 20*ms, 0, 0)
 	r := delayed
@@ -395,8 +380,7 @@ func TestEarlyFailureWithDelaysElsewhere(t *testing.T) {
 	}
 }
 
-// TestRateWithoutCPU: a rate is judged by the time in which there was a CPU, whether or not an operation ended
-// in the rest. Where the device was slow in the rest as well, that does not pass.
+// Slices without a CPU are excluded from a rate, unless the device was slow in them.
 func TestRateWithoutCPU(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -429,8 +413,7 @@ func TestRateWithoutCPU(t *testing.T) {
 	}
 }
 
-// TestFlushesOnABusyMachine: flushes of one writer are excused by what each can have waited, and by no mean share of
-// the CPUs. Where nobody saw the waits, a device that is quick on average is not blamed for the tail.
+// Only their own CPU waits explain sequential fsyncs, not an average.
 func TestFlushesOnABusyMachine(t *testing.T) {
 	served := starved(.9, disturbedRound(5, 10, 200*ms, 0, 0))
 	served.Context.Withheld.Served = true

@@ -10,7 +10,6 @@ import (
 	"storebench/results/measure"
 )
 
-// TestStatistics holds one limit against rounds, for every statistic.
 func TestStatistics(t *testing.T) {
 	fast := latencies(ops(1000, 1*ms))
 	slow := latencies(ops(1000, 50*ms))
@@ -58,6 +57,7 @@ func TestStatistics(t *testing.T) {
 		{"rate on both sides", "disk.write rate > 1000/s", []measure.Round{fast, latencies(ops(900, ms)), latencies(ops(1500, ms))}, results.Inconclusive, true, "the threshold lies within the 95% CI"},
 		{"rate of no time", "disk.write rate > 1/s", []measure.Round{{Distribution: fast.Distribution}}, results.Inconclusive, false, "no data"},
 
+		{"one round without operations", "disk.write max < 10ms", []measure.Round{fast, latencies(), fast}, results.Inconclusive, false, "only 2 of 3 rounds"},
 		{"a round without operations", "disk.write p99 < 10ms", []measure.Round{latencies()}, results.Inconclusive, false, "no data"},
 		{"a round of nothing", "disk.write max < 10ms", []measure.Round{{}}, results.Inconclusive, false, "no data"},
 		{"another metric", "disk.read p99 < 10ms", times(3, fast), results.Inconclusive, false, "no data: no round of this step got this far"},
@@ -86,8 +86,7 @@ func TestStatistics(t *testing.T) {
 	}
 }
 
-// TestThroughput: what a volume takes a second is judged by all rounds together. One in
-// which it stood still does not show that it takes too little.
+// Throughput uses all rounds together, or those after a lasting drop.
 func TestThroughput(t *testing.T) {
 	for name, tt := range map[string]struct {
 		rounds []measure.Round
@@ -108,8 +107,7 @@ func TestThroughput(t *testing.T) {
 	}
 }
 
-// TestColdReads: what the page cache answered does not make a volume fast
-// enough; but what is too slow even so is too slow.
+// A warm page cache withholds a pass, but does not excuse a failure.
 func TestColdReads(t *testing.T) {
 	fast, slow := latencies(ops(1000, 1*ms)), latencies(ops(1000, 50*ms))
 	tests := []struct {
@@ -120,6 +118,7 @@ func TestColdReads(t *testing.T) {
 		reason string
 	}{
 		{"cold", fast, []*measure.Cache{{Pages: 10}, {Pages: 10}}, results.Pass, "met"},
+		{"files in metadata on a fast device", around(fast, measure.Context{Device: &measure.Device{ReadSeconds: 1e-4}}), []*measure.Cache{{Pages: 10, InMetadata: 10}}, results.Pass, "met"},
 		{"need not be cold", fast, []*measure.Cache{nil, nil}, results.Pass, "met"},
 		{"warm in one round", fast, []*measure.Cache{{Pages: 10}, {Pages: 1000, Resident: 3}}, results.Inconclusive, "3 of 1,000 pages were still in it"},
 		{"nobody can tell", fast, []*measure.Cache{{Unknown: "it cannot be asked"}, nil}, results.Inconclusive, "it cannot be asked"},
@@ -133,7 +132,7 @@ func TestColdReads(t *testing.T) {
 				r.Context.Cache = c
 				rounds = append(rounds, r)
 			}
-			f := Run(runOf(t, rounds, "disk.write p99 < 10ms")).Findings[0]
+			f := Run(runOf(t, rounds, "disk.write max < 10ms")).Findings[0]
 			if f.Status != tt.want || f.Undecided || !strings.Contains(f.Reason(), tt.reason) {
 				t.Errorf("%s (undecided %v): %s; want %s: %s", f.Status, f.Undecided, f.Reason(), tt.want, tt.reason)
 			}
@@ -141,21 +140,7 @@ func TestColdReads(t *testing.T) {
 	}
 }
 
-// TestFilesInMetadata: btrfs keeps small files where they cannot be forgotten. Where reads are slow, a quick
-// restart says nothing then of one after a reboot.
-func TestFilesInMetadata(t *testing.T) {
-	for read, want := range map[float64]results.Status{.2e-3: results.Pass, .5: results.Inconclusive} {
-		restarts := around(latencies(ops(2, 900*ms)), measure.Context{
-			Cache: &measure.Cache{Pages: 100, InMetadata: 2 * 300}, Device: &measure.Device{Reads: 32, ReadSeconds: read},
-		})
-		if f := Run(runOf(t, times(3, restarts), "disk.write max < 10s")).Findings[0]; f.Status != want {
-			t.Errorf("reads of %v s: %s (%s), want %s", read, f.Status, f.Reason(), want)
-		}
-	}
-}
-
-// TestLostOperations shows that an operation without a latency counts as
-// slower than every bound.
+// An operation without a latency exceeds every threshold.
 func TestLostOperations(t *testing.T) {
 	failed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Failed = n } }
 	missed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Missed = n } }
@@ -200,7 +185,6 @@ func TestLostOperations(t *testing.T) {
 	}
 }
 
-// TestNothingButLost is a round in which no operation came to an end.
 func TestNothingButLost(t *testing.T) {
 	for text, want := range map[string]results.Status{
 		"disk.write p99 < 10ms": results.Fail, "disk.write max < 10ms": results.Fail, "disk.write mean < 10ms": results.Fail,
@@ -219,8 +203,7 @@ func TestNothingButLost(t *testing.T) {
 	}
 }
 
-// TestFigures checks the numbers that a finding shows.
-func TestFigures(t *testing.T) {
+func TestFindingValues(t *testing.T) {
 	tests := []struct {
 		name                          string
 		limit                         string
@@ -282,20 +265,9 @@ func TestByParameter(t *testing.T) {
 	}
 }
 
-// A round in which nothing was done says nothing, and the others do not speak
-// for it.
-func TestRoundWithoutData(t *testing.T) {
-	for _, limit := range []string{"disk.write p99 < 10ms", "disk.write max < 2s", "disk.write rate > 1/s"} {
-		run := runOf(t, append(times(3, latencies(ops(1000, ms))), latencies()), limit)
-		if v := Run(run); v.Status != results.Inconclusive {
-			t.Errorf("%s: %s (%s), want inconclusive", limit, v.Status, v.Findings[0].Reason())
-		}
-	}
-}
-
-// TestCutStorm: how long a storm that was cut would have taken is told by its
+// TestStormTimeout: how long a storm that was cut would have taken is told by its
 // writes, since its groups end late; lost CPUs are held against that.
-func TestCutStorm(t *testing.T) {
+func TestStormTimeout(t *testing.T) {
 	for _, test := range []struct {
 		progress, steal float64
 		want            results.Status
@@ -318,10 +290,10 @@ func TestCutStorm(t *testing.T) {
 	}
 }
 
-// TestGivenUp: an operation that was given up took at least as long as it had been
+// TestShortTimeout: an operation that was given up took at least as long as it had been
 // under way. So it breaks the bounds up to there, and of those beyond nothing is known,
 // whatever its metric is called.
-func TestGivenUp(t *testing.T) {
+func TestShortTimeout(t *testing.T) {
 	tests := []struct {
 		name   string
 		limit  string
@@ -368,8 +340,7 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// TestTooLittleData: where data are too few whatever became of an operation that was
-// given up, another look could decide, and the reason does not blame that operation.
+// If there are too few samples anyway, a timed-out operation does not prevent more rounds.
 func TestTooLittleData(t *testing.T) {
 	for limit, took := range map[string][2]time.Duration{
 		"disk.write p99 < 10ms":  {ms, ms},
@@ -383,8 +354,7 @@ func TestTooLittleData(t *testing.T) {
 	}
 }
 
-// TestUnknownTime: an operation that did not finish, and of which no time is known, neither breaks a limit on
-// the longest one nor hides one that does.
+// An unfinished operation of unknown duration neither violates a maximum nor hides a violation.
 func TestUnknownTime(t *testing.T) {
 	unknown := lost(latencies(), func(d *measure.Distribution) { d.Unfinished = 1 })
 	for _, tt := range []struct {

@@ -7,7 +7,6 @@ import (
 	"storebench/results"
 )
 
-// TestExtrapolated: a workload that is too large to be measured is judged by what it would take.
 func TestExtrapolated(t *testing.T) {
 	for _, test := range []struct {
 		asked  float64

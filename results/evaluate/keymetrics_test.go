@@ -10,8 +10,6 @@ import (
 	"storebench/results/measure"
 )
 
-// TestKeyMetrics: a profile's figures are taken from what was measured, told apart where
-// several steps have them, and held against the workload.
 func TestKeyMetrics(t *testing.T) {
 	run := runOf(t, []measure.Round{latencies(ops(1000, 2*ms)), latencies(ops(1000, 4*ms))})
 	run.Profile.Workload.Groups = 2000
@@ -60,8 +58,7 @@ func TestKeyMetrics(t *testing.T) {
 	}
 }
 
-// TestKeyMetricMatchesFinding: where a limit sets operations aside that the machine disturbed, the
-// figure of the same statistic does so, too.
+// A key metric excludes the same samples as the threshold on it.
 func TestKeyMetricMatchesFinding(t *testing.T) {
 	var rounds []measure.Round
 	for range 3 {

@@ -21,8 +21,7 @@ func madeOf(who string, whole []float64, parts map[string][]float64) []measure.M
 	return all
 }
 
-// TestPartsOf: parts go with the measurement that has the same labels, the largest first,
-// and a round without a part has none of it.
+// Parts belong to the measurement with the same labels, largest first.
 func TestPartsOf(t *testing.T) {
 	step := results.Step{Measurements: append(
 		madeOf("a", []float64{10, 10}, map[string][]float64{"stones": {8, 8}, "feathers": {4}}),
@@ -36,9 +35,8 @@ func TestPartsOf(t *testing.T) {
 	}
 }
 
-// TestTitlesTellWhose: where a step has several measurements of a metric, the titles of
-// their findings tell them apart.
-func TestTitlesTellWhose(t *testing.T) {
+// Titles distinguish the measurements of one metric by their labels.
+func TestTitlesHaveLabels(t *testing.T) {
 	run := runOf(t, values(10), "disk.weight value < 20B")
 	run.Profile.Limits[0].Title = "Weight"
 	run.Steps[0].Measurements = append(madeOf("a", []float64{10}, nil), madeOf("b", []float64{10}, nil)...)
@@ -47,8 +45,7 @@ func TestTitlesTellWhose(t *testing.T) {
 	}
 }
 
-// TestLargestPartIsToBlame: a limit that is broken names the largest part and what makes
-// it smaller; one that is met names nothing.
+// A violated threshold names the largest part and its fix.
 func TestLargestPartIsToBlame(t *testing.T) {
 	for bound, want := range map[string]results.Status{"5B": results.Fail, "20B": results.Pass} {
 		run := runOf(t, values(10), "disk.weight value < "+bound)
@@ -69,8 +66,7 @@ func TestLargestPartIsToBlame(t *testing.T) {
 	}
 }
 
-// TestMemoryIsNotTheVolumes: a volume that is busy beside it does not explain the memory of a
-// server, whose parts nobody knows.
+// A busy volume does not explain a server's memory use.
 func TestMemoryIsNotTheVolumes(t *testing.T) {
 	run := runOf(t, values(10), "disk.weight value < 5B")
 	weight := measure.Measurement{Metric: "weight", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}

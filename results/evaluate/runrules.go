@@ -169,7 +169,7 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	c := cause.Case{FileSystems: results.FileSystems(volumes)}
 	if in.Kind == results.Stalled {
 		c.Rounds = run.Rounds()
-		c.Held, _ = reachedIOLimit(run, c.Rounds) // without HeldBelow: a hung device is busy too
+		c.IOLimit, _ = reachedIOLimit(run, c.Rounds) // without IOLimitBelow: a hung device is busy too
 	}
 	found := cause.Find(c)
 	if found.Name != cause.Network && found.Name != cause.Throttle {

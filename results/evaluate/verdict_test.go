@@ -14,7 +14,7 @@ import (
 	"storebench/results/system"
 )
 
-// TestRun changes a run that passes and holds what the verdict becomes.
+// TestRun modifies a passing run and checks the verdict.
 func TestRun(t *testing.T) {
 	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, Withheld: &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}}
 	for index := range 10 {
@@ -169,8 +169,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestInformative shows that an informative step is held against the same
-// limits and changes nothing.
+// An informative step is evaluated, but does not affect the verdict.
 func TestInformative(t *testing.T) {
 	for _, took := range []time.Duration{ms, 50 * ms} {
 		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
@@ -195,8 +194,7 @@ func TestInformative(t *testing.T) {
 	})
 }
 
-// TestEveryMeasurement shows that a limit must hold for all that it
-// matches.
+// A threshold must hold for every measurement that it matches.
 func TestEveryMeasurement(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 	other := run.Steps[0]
@@ -212,7 +210,6 @@ func TestEveryMeasurement(t *testing.T) {
 	}
 }
 
-// TestStalledCause blames the layer that gave no answer or an error.
 func TestStalledCause(t *testing.T) {
 	held := latencies(ops(100, ms))
 	held.Context.Pressure = &measure.Pressure{IO: .6}
@@ -239,8 +236,7 @@ func TestStalledCause(t *testing.T) {
 	}
 }
 
-// TestVolumesOfAStep: what a further target did can explain a Raft group, and nothing
-// else.
+// Additional targets can explain only a Raft step.
 func TestVolumesOfAStep(t *testing.T) {
 	facts := func(path, fileSystem, device string) system.Volume {
 		return system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Name: device}}
@@ -273,7 +269,6 @@ func TestVolumesOfAStep(t *testing.T) {
 	}
 }
 
-// TestOverlappingStalls joins the stalls of operations that waited for the same.
 func TestOverlappingStalls(t *testing.T) {
 	r := latencies(ops(1000, ms))
 	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
@@ -287,7 +282,7 @@ func TestOverlappingStalls(t *testing.T) {
 	}
 }
 
-// TestEarlyFailure: more rounds can take back what one round says of a quantile, and no maximum.
+// More rounds can reverse a quantile of one round, but not a maximum.
 func TestEarlyFailure(t *testing.T) {
 	slow, fast := latencies(ops(1000, 50*ms)), latencies(ops(1000, ms))
 	for _, tt := range []struct {

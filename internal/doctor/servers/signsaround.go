@@ -37,7 +37,7 @@ func busyDevice(s *server) string {
 // fullDevice: it always has a request to do, and these take very long or do not end.
 func fullDevice(s *server) string {
 	d, slowest := s.device()
-	if d.Busy >= cause.DeviceFull && slowest >= cause.DeviceStands {
+	if d.Busy >= cause.DeviceFull && slowest >= cause.DeviceStall {
 		return busyDevice(s)
 	}
 	return page.If(d.Busy >= cause.DeviceFull && d.Reads+d.Writes+d.Flushes == 0, "its device %s was busy all the time and ended no request", d.Name)
