@@ -49,6 +49,12 @@ linters:
           allow: [storebench/results/measure, storebench/results/system, storebench/internal/load, storebench/internal/nats, storebench/internal/sys]
           deny:
             - { pkg: storebench, desc: "probes know nothing of profiles, thresholds or the runner" }
+        runner:
+          files: ["**/internal/engine/runner/*.go", "!$test"]
+          deny:
+            - { pkg: storebench/profiles, desc: only drivers know what a run is for }
+            - { pkg: storebench/results/evaluate, desc: only drivers know what a run is for }
+            - { pkg: storebench/results/compare, desc: only drivers know what a run is for }
         results:
           list-mode: lax
           files: ["**/results/**", "!$test"]

@@ -17,7 +17,7 @@ import (
 	"storebench/results/measure"
 )
 
-// testProfile asks for one step of each kind that a plan treats differently.
+// testProfile has one step of each kind that planning treats differently.
 func testProfile() *profiles.Profile {
 	return &profiles.Profile{
 		Name: "test", Budget: profiles.Duration(20 * time.Second), Rounds: 5,
@@ -65,7 +65,7 @@ func (p *plan) step(t *testing.T, title string) *runner.Step {
 }
 
 func TestPlanChooses(t *testing.T) {
-	queues := testProfile() // with an informative step that has nothing to do with slots
+	queues := testProfile() // with an informative step that does not set the semaphore
 	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"work-queue": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
 	tests := []struct {
 		name    string
@@ -101,7 +101,7 @@ func TestPlanChooses(t *testing.T) {
 	}
 }
 
-// A canary runs beside the rounds of the others, takes no time of theirs, and has none of its own.
+// A canary has no planned rounds and takes no time from the other steps.
 func TestPlanBeside(t *testing.T) {
 	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
@@ -204,7 +204,7 @@ func TestPlanVariants(t *testing.T) {
 	}
 }
 
-func TestPlanSlotsNote(t *testing.T) {
+func TestPlanSemaphoreNote(t *testing.T) {
 	p := planned(t, Options{CPUs: 64})
 	s := p.step(t, "storm-older")
 	if !s.Informative || s.Parameters["io-semaphore"] != "32" || !strings.Contains(s.Note, "2.12.12") {
@@ -239,8 +239,7 @@ func TestPlanTimes(t *testing.T) {
 	}
 }
 
-// TestPlanTimesWithoutRaft: what Raft steps give back is never more than the profile
-// has, and rounds are not stretched into what is left for undecided limits.
+// Skipping cluster steps reduces the planned time, but not below what the other steps measure.
 func TestPlanTimesWithoutRaft(t *testing.T) {
 	for _, test := range []struct {
 		planned, raft time.Duration // the profile's, and a Raft step's
@@ -329,13 +328,13 @@ func TestPlanRefuses(t *testing.T) {
 	}
 }
 
-// TestPlanTargets: a further volume needs a server to stand on it.
+// An extra target needs a server that uses it.
 func TestPlanTargets(t *testing.T) {
 	tests := []struct {
 		name    string
 		targets []string
 		steps   []*runner.Step
-		says    string // empty where it is taken
+		says    string // empty if it is accepted
 	}{
 		{"none", nil, nil, ""},
 		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
@@ -358,7 +357,7 @@ func TestPlanTargets(t *testing.T) {
 	}
 }
 
-// TestPlanUnused: what nothing is made of is told.
+// Cluster options that have no effect are noted.
 func TestPlanUnused(t *testing.T) {
 	given := Options{MemoryDir: "/mem", Server: Server{Program: "/bin/server", Version: "2.12.4"}}
 	tests := []struct {
@@ -382,9 +381,8 @@ func TestPlanUnused(t *testing.T) {
 	}
 }
 
-// TestPlanOwnSlots: a server that does not take max_concurrent_io has its own,
-// whatever is asked of the other steps.
-func TestPlanOwnSlots(t *testing.T) {
+// A server without max_concurrent_io keeps its fixed semaphore size, whatever the other steps use.
+func TestPlanFixedSemaphore(t *testing.T) {
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
 	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
@@ -394,7 +392,7 @@ func TestPlanOwnSlots(t *testing.T) {
 		name    string
 		options Options
 		steps   []string
-		own     string // slots of the step raft, when it has no variants
+		own     string // semaphore size of the step raft, if it has no variants
 		judged  []int
 		notes   int
 	}{
@@ -425,7 +423,7 @@ func TestPlanOwnSlots(t *testing.T) {
 	}
 }
 
-// TestPlanLinked: what needs the linked-in nats-server is left out beside another.
+// Steps that need the built-in nats-server are dropped if another is named.
 func TestPlanLinked(t *testing.T) {
 	variants := func() []*runner.Step {
 		linked := raftStep("raft", "leader")

@@ -126,9 +126,8 @@ func TestBuiltinLimitsHaveMetrics(t *testing.T) {
 	}
 }
 
-// TestSupportedThresholds: a limit below what an installed server logs from is left out, with a
-// note, and so are where the leader goes before 2.11 and what needs /raftz before
-// 2.10.18; the linked-in one logs shorter pauses.
+// An installed server cannot evaluate pauses shorter than it logs, leader transfers before 2.11,
+// or anything that needs /raftz before 2.10.18. Each dropped threshold gets a note.
 func TestSupportedThresholds(t *testing.T) {
 	limits, err := checkThresholds([]profiles.Limit{
 		parsed(t, "raft-stall.readloop value < 100ms"), parsed(t, "raft-stall.leaders_moved max < 10s"), parsed(t, "raft-stall.readloop value < 2s"),

@@ -29,7 +29,7 @@ func dimensionValues(text string) map[string]string {
 	return values
 }
 
-// TestApplyWorkload: limits that come from the workload grow with it, the others stay.
+// Only the thresholds that derive from the workload scale with it.
 func TestApplyWorkload(t *testing.T) {
 	p := loaded(t, "raft")
 	words, err := ApplyWorkload(p, dimensionValues("rate=5000,size=2KiB,streams=20,groups=4000,consumers=100"))
@@ -50,8 +50,7 @@ func TestApplyWorkload(t *testing.T) {
 	}
 }
 
-// TestWorkloadGroups: who asks for more streams or consumers asks for their Raft groups, and who asks
-// for one replica asks for none but the meta group, and for half of the bytes.
+// More streams or consumers add Raft groups. One replica leaves only the meta group, and halves the bytes.
 func TestWorkloadGroups(t *testing.T) {
 	for want, groups := range map[string]int{"streams=20": 64, "consumers=100": 105, "replicas=1": 1, "replicas=5": 48} {
 		p := loaded(t, "quick")
@@ -65,7 +64,7 @@ func TestWorkloadGroups(t *testing.T) {
 	}
 }
 
-// TestFlushes: messages of replicated streams share flushes from nats-server 2.15.0 on.
+// Messages of replicated streams share fsyncs since nats-server 2.15.0.
 func TestFlushes(t *testing.T) {
 	always := profiles.Workload{Sync: "always", Replicas: 3}
 	single, byDefault := always, always

@@ -30,7 +30,7 @@ func TestCheckSpace(t *testing.T) {
 		peer     probes.Need
 		reserve  Reserve
 		usage    bool
-		contains []string // none: there is room
+		contains []string // in the error; nil if the run fits
 	}{
 		{"room for all", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Share: 0.05}, false, nil},
 		{"nobody knows the memory", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},

@@ -9,7 +9,7 @@ import (
 	"storebench/results/system"
 )
 
-// TestAwaitStart: measuring begins at the moment asked for, and the budget counts from then.
+// Measuring and the budget start at the requested time.
 func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := runnerOf(Config{}, t.TempDir())
