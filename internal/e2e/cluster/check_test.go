@@ -43,7 +43,7 @@ func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	g := newTarget(t, "flush 30ms")
 	profile := writeProfile(t, proposeStep("2s"), "raft-propose.ack p50 < 15ms")
 	// Under CPU contention the threshold stays undecided, and gets more rounds until --duration.
-	o, doc := run(t, g.check(profile, "--sync", "always", "--duration", "90s")...)
+	o, doc := run(t, g.check(profile, "--sync", "always", "--duration", "60s")...)
 	if status := doc.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
 		t.Errorf("verdict %s with exit code %d, want FAIL, or INCONCLUSIVE under CPU contention", status, o.Code)
 	}

@@ -96,9 +96,12 @@ func (g target) check(profile string, more ...string) []string {
 	return append([]string{"check", g.dir, "--memory-dir", g.memory, "--profile", profile}, more...)
 }
 
-// storesMessages reports whether a server on the volume has a message block.
-func (g target) storesMessages() bool {
-	return exists(g.dir, "storebench-*", "*", "server-0", "jetstream", natscluster.Account, "streams", "*", "msgs", "*.blk")
+// serversStarted reports whether all three servers have created their stores. Unlike the
+// forming of a cluster, that has no deadline which a busy machine could miss.
+func (g target) serversStarted() bool {
+	return exists(g.dir, "storebench-*", "*", "server-0", "jetstream") &&
+		exists(g.memory, "storebench-*", "*", "server-1", "jetstream") &&
+		exists(g.memory, "storebench-*", "*", "server-2", "jetstream")
 }
 
 func exists(pattern ...string) bool {
@@ -121,7 +124,7 @@ func start(t *testing.T, ready func() bool, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := clitest.Command(t, clitest.Path, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Stderr = t.Output()
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"storebench/results"
 )
 
-// longCheck returns the arguments of a check that is still publishing when it is signaled.
+// longCheck returns the arguments of a check that is still running when it is signaled.
 func longCheck(t *testing.T, g target, more ...string) []string {
 	return g.check(writeProfile(t, proposeStep("2m"), ackThreshold), more...)
 }
@@ -23,7 +23,7 @@ func longCheck(t *testing.T, g target, more ...string) []string {
 func TestInterruptStopsServers(t *testing.T) {
 	t.Parallel()
 	g := newTarget(t)
-	cmd := start(t, g.storesMessages, longCheck(t, g)...)
+	cmd := start(t, g.serversStarted, longCheck(t, g)...)
 	if n := len(servers(t)); n != natscluster.Size {
 		t.Errorf("%d servers are running, want %d", n, natscluster.Size)
 	}
@@ -42,7 +42,7 @@ func TestKilledServersMakeTheRunInconclusive(t *testing.T) {
 	t.Parallel()
 	g := newTarget(t)
 	path := filepath.Join(t.TempDir(), "run.json")
-	cmd := start(t, g.storesMessages, g.check(writeProfile(t, proposeStep("5s"), ackThreshold), "-o", "json="+path)...)
+	cmd := start(t, g.serversStarted, longCheck(t, g, "-o", "json="+path)...)
 	signal(syscall.SIGKILL, servers(t)...)
 	if code := wait(cmd); code != 4 {
 		t.Errorf("exit code %d, want 4", code)
@@ -79,7 +79,7 @@ func TestKillLeavesNothing(t *testing.T) {
 	for name, sign := range map[string]int{"process": 1, "group": -1} {
 		t.Run(name, func(t *testing.T) {
 			g := newTarget(t)
-			cmd := start(t, g.storesMessages, longCheck(t, g)...)
+			cmd := start(t, g.serversStarted, longCheck(t, g)...)
 			signal(syscall.SIGKILL, sign*cmd.Process.Pid)
 			wait(cmd)
 		})
@@ -89,7 +89,7 @@ func TestKillLeavesNothing(t *testing.T) {
 func TestKilledWorkersNeverPass(t *testing.T) {
 	t.Parallel()
 	g := newTarget(t)
-	cmd := start(t, g.storesMessages, longCheck(t, g)...)
+	cmd := start(t, g.serversStarted, longCheck(t, g)...)
 	signal(syscall.SIGKILL, slices.DeleteFunc(processes(t), func(pid int) bool { return pid == cmd.Process.Pid })...)
 	if wait(cmd) == 0 {
 		t.Error("exit code 0")
@@ -117,7 +117,7 @@ func TestCleanFindsWhatKilledCommandsLeave(t *testing.T) {
 		args  func(*testing.T, target) []string
 		ready func(target) bool
 	}{
-		{"check", func(t *testing.T, g target) []string { return longCheck(t, g) }, target.storesMessages},
+		{"check", func(t *testing.T, g target) []string { return longCheck(t, g) }, target.serversStarted},
 		{"check --precondition", func(t *testing.T, g target) []string { return longCheck(t, g, "--precondition") }, hasScratchFiles},
 		{"bench", func(_ *testing.T, g target) []string { return []string{"bench", g.dir, "--probe", "fsync"} }, hasScratchFiles},
 		{"plan", func(t *testing.T, g target) []string {
@@ -144,7 +144,7 @@ func TestCleanFindsWhatKilledCommandsLeave(t *testing.T) {
 func TestNextRunRemovesWhatAKilledRunLeft(t *testing.T) {
 	t.Parallel()
 	g := newTarget(t)
-	cmd := start(t, g.storesMessages, longCheck(t, g)...)
+	cmd := start(t, g.serversStarted, longCheck(t, g)...)
 	killAll(t)
 	wait(cmd)
 	if !exists(g.dir, "storebench-*") || !exists(g.memory, "storebench-*") {
