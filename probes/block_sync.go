@@ -55,13 +55,13 @@ func (p *BlockSync) Info() Info {
 			{Name: "store_outside_sync", Unit: measure.Seconds, Help: "storing a message while no sync runs, from when it was due"},
 			{Name: "store_during", Unit: measure.Seconds, Help: "storing a message during a sync, from when it was due"},
 		},
-		Need:      p.room(),
-		Memory:    p.keysMemory(),
-		Watchable: p.Sync != "always",
-		Extra:     syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*int64(p.dirty()+p.share())),
+		Footprint:   p.room(),
+		Memory:      p.keysMemory(),
+		NeedsCanary: p.Sync != "always",
+		Extra:       syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*int64(p.dirty()+p.share())),
 		// What is made dirty first is bulk: no rate caps it.
-		Gentle: p.DirtyFor == 0 && p.gentle(p.Rate),
-		Gently: p.gently(),
+		RateLimited:     p.DirtyFor == 0 && p.gentle(p.Rate),
+		RateLimitParams: p.gently(),
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *BlockSync) share() measure.Size {
 }
 
 // room is what a round takes on the volume.
-func (p *BlockSync) room() Need {
+func (p *BlockSync) room() Footprint {
 	q := *p
 	q.adjust()
 	n := q.need()
@@ -246,7 +246,7 @@ func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	}()
 	outcomes, runErr := r.streams.run(ctx, func(i int) load.Config { return r.config(env, i) })
 	around := sampler.Stop()
-	around.Slots = r.streams.slotWaits()
+	around.Semaphore = r.streams.slotWaits()
 	all, err := merge(outcomes)
 	if err != nil {
 		return nil, err
@@ -256,7 +256,7 @@ func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	syncErr := r.err
 	r.mu.Unlock()
 	if syncErr == nil && r.end.Load() == math.MaxInt64 {
-		syncErr = ErrCut
+		syncErr = ErrAborted
 	}
 	return measured, cutOr(runErr, syncErr, ending(all))
 }
@@ -356,7 +356,7 @@ func (r *syncRound) measured(start time.Time, origin time.Duration, around measu
 	r.mu.Unlock()
 	stalls, whole := stall.Distribution(), syncs.Distribution()
 	for _, s := range stuck {
-		stalls.GiveUp(s.At, s.Seconds, 1)
+		stalls.Censor(s.At, s.Seconds, 1)
 	}
 	r.giveUp(whole, origin, elapsed, ended)
 	return []measure.Measurement{
@@ -385,5 +385,5 @@ func (r *syncRound) giveUp(whole *measure.Distribution, origin, elapsed time.Dur
 			began, last = began+1, max(last, begin)
 		}
 	}
-	whole.GiveUp(elapsed.Seconds(), (origin + elapsed - time.Duration(last)).Seconds(), began-ended)
+	whole.Censor(elapsed.Seconds(), (origin + elapsed - time.Duration(last)).Seconds(), began-ended)
 }

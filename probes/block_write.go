@@ -35,16 +35,16 @@ func (p *BlockWrite) Info() Info {
 		{Name: "remove", Unit: measure.Seconds, Help: "removing a message of a work queue, from when its acknowledgement was due (open loop)"},
 	}
 	return Info{
-		Name:      "block-write",
-		Topic:     "storing messages",
-		Summary:   "store messages in file-based streams, at a rate or as fast as possible",
-		Why:       "StoreMsg runs under the locks of the stream and its store: while one write waits, everything on that stream waits, and in a replicated stream the leader's proposals queue up behind it.",
-		Metrics:   metrics,
-		Need:      p.room(),
-		Memory:    p.keysMemory(),
-		Extra:     grace + closeWait + p.keptTime(),
-		Watchable: p.Mode == "open" && p.Sync != "always",
-		Gentle:    p.Mode == "open" && p.gentle(p.Rate*p.Burst),
+		Name:        "block-write",
+		Topic:       "storing messages",
+		Summary:     "store messages in file-based streams, at a rate or as fast as possible",
+		Why:         "StoreMsg runs under the locks of the stream and its store: while one write waits, everything on that stream waits, and in a replicated stream the leader's proposals queue up behind it.",
+		Metrics:     metrics,
+		Footprint:   p.room(),
+		Memory:      p.keysMemory(),
+		Extra:       grace + closeWait + p.keptTime(),
+		NeedsCanary: p.Mode == "open" && p.Sync != "always",
+		RateLimited: p.Mode == "open" && p.gentle(p.Rate*p.Burst),
 	}
 }
 
@@ -67,7 +67,7 @@ func (p *BlockWrite) logged() bool {
 func (p *BlockWrite) countsEntries() bool { return p.Mode == "closed" && p.Flushes == "shared" }
 
 // room is what a round takes on the volume: a Raft log is as large as its stream.
-func (p *BlockWrite) room() Need {
+func (p *BlockWrite) room() Footprint {
 	n := p.need()
 	if p.logged() {
 		n.Bytes, n.Files = 2*n.Bytes, 2*n.Files
@@ -108,7 +108,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, 
 		return load.Config{Workers: p.writers(i), Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace}
 	})
 	around := sampler.Stop()
-	around.Slots = waits()
+	around.Semaphore = waits()
 	all, err := merge(outcomes)
 	if err != nil {
 		return nil, err

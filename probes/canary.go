@@ -56,7 +56,7 @@ func (p *Canary) Info() Info {
 		Metrics: []Metric{
 			{Name: "write", Unit: measure.Seconds, Kind: measure.Watch, Help: "a durable write, without the time in which the device completed what others asked for; a long one counts for as many as would have fitted into its time"},
 		},
-		Need: Need{Bytes: int64(p.Size) + 4096, Files: 1},
+		Footprint: Footprint{Bytes: int64(p.Size) + 4096, Files: 1},
 	}
 }
 
@@ -66,28 +66,28 @@ func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, erro
 	w := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
 	_ = wait(ctx, env.Warmup+env.Duration) // an early end is returned below
 	err := w.End(false)
-	return Seen(rounds...), errors.Join(context.Cause(ctx), err)
+	return CanaryMeasurements(rounds...), errors.Join(context.Cause(ctx), err)
 }
 
-// Seen is what a canary has measured in some rounds.
-func Seen(rounds ...measure.Round) []measure.Measurement {
+// CanaryMeasurements is what a canary has measured in some rounds.
+func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 	if len(rounds) == 0 {
 		return nil
 	}
 	return []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: rounds}}
 }
 
-// Watched is a volume as a canary sees it. That of a test may exist in virtual time alone.
-type Watched struct {
+// CanaryTarget is a volume as a canary sees it. That of a test may exist in virtual time alone.
+type CanaryTarget struct {
 	Write     func() (waited time.Duration, err error) // a small durable write, and how long its thread had no CPU
 	Completed func() (requests uint64, more bool)      // measure.Completions of its device
 	Sample    func() (stop func() measure.Context)
 }
 
-// Watching is a canary at work.
-type Watching struct {
+// CanaryHandle is a canary at work.
+type CanaryHandle struct {
 	probe     Canary
-	volume    Watched
+	volume    CanaryTarget
 	measuring atomic.Pointer[Info] // of the step that measures; nil while none does
 	writing   chan struct{}        // holds one for each write
 	stop      chan struct{}
@@ -107,7 +107,7 @@ type Watching struct {
 
 // Watch begins to write to a file, whose volume has these devices. It goes on until End or an error, and
 // tells each of its rounds at once: a sick volume shows here long before a step is through.
-func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) *Watching {
+func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) *CanaryHandle {
 	return p.WatchVolume(realVolume(devices, func() error {
 		_, _, err := WriteDurably(file, int64(p.Size))
 		return err
@@ -118,7 +118,7 @@ func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) 
 // while no canary was at work is waited out in it, so it is told as a round where the volume stood still for a
 // second or more. A shorter time says nothing: it is not that of one write.
 func (p *Canary) Await(prepare func() error, devices []string, tell func(measure.Round)) error {
-	w := &Watching{probe: *p, volume: realVolume(devices, prepare)}
+	w := &CanaryHandle{probe: *p, volume: realVolume(devices, prepare)}
 	start, sampled := time.Now(), w.volume.Sample()
 	took, _, err := w.write(start)
 	if took >= silent {
@@ -130,18 +130,18 @@ func (p *Canary) Await(prepare func() error, devices []string, tell func(measure
 }
 
 // realVolume is one with these devices, to which write is done.
-func realVolume(devices []string, write func() error) Watched {
+func realVolume(devices []string, write func() error) CanaryTarget {
 	completed := func() (uint64, bool) { return 0, false }
 	if len(devices) > 0 {
 		completed = measure.Completions(devices[0])
 	}
-	return Watched{
+	return CanaryTarget{
 		Write: func() (time.Duration, error) {
 			runtime.LockOSThread() // whose figures are read
 			defer runtime.UnlockOSThread()
-			before := measure.ThreadWaited()
+			before := measure.ThreadCPUWait()
 			err := write()
-			return measure.ThreadWaited() - before, err
+			return measure.ThreadCPUWait() - before, err
 		},
 		Completed: completed,
 		Sample:    func() func() measure.Context { return measure.StartContext(devices).Stop },
@@ -149,8 +149,8 @@ func realVolume(devices []string, write func() error) Watched {
 }
 
 // WatchVolume is Watch with any volume.
-func (p *Canary) WatchVolume(v Watched, tell func(measure.Round)) *Watching {
-	w := &Watching{
+func (p *Canary) WatchVolume(v CanaryTarget, tell func(measure.Round)) *CanaryHandle {
+	w := &CanaryHandle{
 		probe: *p, volume: v, tell: tell, quickest: longestRest / restShare, next: p.Every,
 		writing: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}),
 	}
@@ -161,7 +161,7 @@ func (p *Canary) WatchVolume(v Watched, tell func(measure.Round)) *Watching {
 // End has the canary write once more, tells its last round, and returns the error of a write that
 // failed. Where a step was cut, its writes are still in flight: then the last write is only waited for
 // while the volume stands still, and not for long. Nothing watches where w is nil.
-func (w *Watching) End(cut bool) error {
+func (w *CanaryHandle) End(cut bool) error {
 	if w == nil {
 		return nil
 	}
@@ -173,7 +173,7 @@ func (w *Watching) End(cut bool) error {
 
 // Pause keeps the canary from a volume that is busy, until resume: a step measures. A write that
 // is under way ends before. Where no device is seen, a volume counts as busy unless the step is Info.Watchable.
-func (w *Watching) Pause(step Info) (resume func()) {
+func (w *CanaryHandle) Pause(step Info) (resume func()) {
 	w.measuring.Store(&step)
 	w.writing <- struct{}{}
 	<-w.writing
@@ -182,13 +182,13 @@ func (w *Watching) Pause(step Info) (resume func()) {
 
 // Answered tells that an operation of a step that flushes has ended, which keeps the canary away as a request of the device
 // does. So a step that times its flushes can be Info.Watchable. It is safe for concurrent use, and w may be nil.
-func (w *Watching) Answered() {
+func (w *CanaryHandle) Answered() {
 	if w != nil {
 		w.answers.Add(1)
 	}
 }
 
-func (w *Watching) watch() {
+func (w *CanaryHandle) watch() {
 	defer close(w.ended)
 	w.last = w.sight()
 	for on := true; on && w.err == nil; {
@@ -205,7 +205,7 @@ type sight struct {
 	asked     bool
 }
 
-func (w *Watching) sight() sight {
+func (w *CanaryHandle) sight() sight {
 	s := sight{at: time.Now(), answers: w.answers.Load()}
 	s.since = s.at
 	s.requests, s.asked = w.volume.Completed()
@@ -217,7 +217,7 @@ func (w *Watching) sight() sight {
 }
 
 // round looks for a lap, and for as long as its last write takes. It says whether to go on.
-func (w *Watching) round() (on bool, err error) {
+func (w *CanaryHandle) round() (on bool, err error) {
 	recorder, looked := measure.NewRecorder(1, lap), time.Duration(0)
 	start, sampled, until := w.last.at, w.volume.Sample(), time.Now().Add(lap)
 	before := w.quickest
@@ -249,7 +249,7 @@ func (w *Watching) round() (on bool, err error) {
 }
 
 // rest waits, and says whether the canary is to go on.
-func (w *Watching) rest() bool {
+func (w *CanaryHandle) rest() bool {
 	select {
 	case <-w.stop:
 		return false
@@ -260,14 +260,14 @@ func (w *Watching) rest() bool {
 
 // turn writes once, unless a step measures and the volume answers it. The time in which it does is
 // left out of what the canary has seen.
-func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
+func (w *CanaryHandle) turn() (took time.Duration, wrote bool, err error) {
 	w.writing <- struct{}{}
 	defer func() { <-w.writing }()
 	now := w.sight()
 	step, unseen := w.measuring.Load(), now.requests == 0
 	if step != nil {
 		wait := idle
-		if now.requests != w.last.requests || unseen && (!step.Watchable || now.answers != w.last.answers) {
+		if now.requests != w.last.requests || unseen && (!step.NeedsCanary || now.answers != w.last.answers) {
 			w.last = now
 		} else if now.asked && !step.Small {
 			wait = silent
@@ -289,7 +289,7 @@ func (w *Watching) turn() (took time.Duration, wrote bool, err error) {
 // volume. If the volume stands still from the beginning, it has done so since then. The time in which the
 // writer had no CPU is left out. Where a step was cut, and the device was not seen to stand still, nobody knows how
 // long the write would have taken: it does not count as one.
-func (w *Watching) write(since time.Time) (took time.Duration, known bool, err error) {
+func (w *CanaryHandle) write(since time.Time) (took time.Duration, known bool, err error) {
 	type end struct {
 		at     time.Time
 		waited time.Duration

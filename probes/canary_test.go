@@ -21,10 +21,10 @@ type pacedVolume struct {
 	seen     []measure.Round
 }
 
-func (v *pacedVolume) watch() *probes.Watching {
+func (v *pacedVolume) watch() *probes.CanaryHandle {
 	v.began = time.Now()
 	canary := probes.Canary{Size: probes.CanaryBytes, Every: 20 * time.Millisecond}
-	return canary.WatchVolume(probes.Watched{
+	return canary.WatchVolume(probes.CanaryTarget{
 		Write: func() (time.Duration, error) {
 			took := v.takes(time.Since(v.began))
 			time.Sleep(took)
@@ -71,7 +71,7 @@ func TestCanaryCountsTime(t *testing.T) {
 				t.Fatal(err)
 			}
 			d := measure.MergedRounds(v.seen)
-			slow, busy := float64(d.Beyond(.01))/float64(d.Count()), float64(v.busy.Load())/float64(lasts)
+			slow, busy := float64(d.CountAbove(.01))/float64(d.Count()), float64(v.busy.Load())/float64(lasts)
 			if math.Abs(slow-tt.slow) > .02 || busy > tt.busy {
 				t.Errorf("%s: %.2f of %d writes are slow, and took %.2f of the time; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
 			}
@@ -85,7 +85,7 @@ func TestCanaryBesideAStep(t *testing.T) {
 		const lasts = 20 * time.Second
 		v := &pacedVolume{takes: func(time.Duration) time.Duration { return 150 * time.Millisecond }, unseen: true}
 		w := v.watch()
-		resume := w.Pause(probes.Info{Watchable: true})
+		resume := w.Pause(probes.Info{NeedsCanary: true})
 		time.Sleep(lasts)
 		busy := float64(v.busy.Load()) / float64(lasts)
 		resume()
@@ -127,7 +127,7 @@ func TestCanaryEndedBehindOthers(t *testing.T) {
 			stuck := func() bool { return time.Since(began) > 500*time.Millisecond }
 			canary := probes.Canary{Size: probes.CanaryBytes, Every: 20 * time.Millisecond}
 			var all []measure.Round
-			w := canary.WatchVolume(probes.Watched{
+			w := canary.WatchVolume(probes.CanaryTarget{
 				Write: func() (time.Duration, error) {
 					if stuck() {
 						time.Sleep(time.Minute)

@@ -187,7 +187,7 @@ const (
 )
 
 // fit makes the stream smaller until there is room for it.
-func (p *Catchup) fit(r Room) string {
+func (p *Catchup) fit(r Limits) string {
 	if p.Scale != "fit" {
 		return ""
 	}
@@ -202,7 +202,7 @@ func (p *Catchup) fit(r Room) string {
 		p.StreamSize.Human(), asked.Human())
 }
 
-func (p *Catchup) fits(r Room) bool {
+func (p *Catchup) fits(r Limits) bool {
 	info := p.Info()
 	memory := int64(r.Beside)*info.Peers.Bytes + natscluster.Size*(int64(p.StreamSize)+fitServer)
 	speed := measure.Size(fitSpeed)
@@ -210,5 +210,5 @@ func (p *Catchup) fits(r Room) bool {
 		speed = min(speed, measure.Size(p.Bandwidth))
 	}
 	time := fitTime + p.Settle + time.Duration(p.StreamSize/speed)*time.Second
-	return info.Need.Bytes <= r.Volume && (r.Memory == 0 || memory <= r.Memory) && time <= r.Time
+	return info.Footprint.Bytes <= r.Volume && (r.Memory == 0 || memory <= r.Memory) && time <= r.Time
 }

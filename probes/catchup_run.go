@@ -142,7 +142,7 @@ func (c *catchup) leave(ctx context.Context) (had uint64, err error) {
 	}
 	c.peak = c.peaks()
 	if err := c.cluster.Node(target).Kill(ctx); err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrCut, err)
+		return 0, fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	if c.Cause != "wipe" {
 		return state.Bytes, nil

@@ -24,19 +24,19 @@ func TestCatchupGuard(t *testing.T) {
 // asked for.
 func TestCatchupFits(t *testing.T) {
 	const much = 1 << 50
-	roomy := probes.Room{Volume: much, Memory: much, Beside: 2, Time: time.Hour}
+	roomy := probes.Limits{Volume: much, Memory: much, Beside: 2, Time: time.Hour}
 	tests := map[string]struct {
 		scale  string
-		change func(*probes.Room)
+		change func(*probes.Limits)
 		want   string
 	}{
-		"room for all":      {"fit", func(*probes.Room) {}, "1GiB"},
-		"memory unknown":    {"fit", func(r *probes.Room) { r.Memory = 0 }, "1GiB"},
-		"a small volume":    {"fit", func(r *probes.Room) { r.Volume = 1 << 30 }, "smaller"},
-		"little memory":     {"fit", func(r *probes.Room) { r.Memory = 4 << 30 }, "smaller"},
-		"little time":       {"fit", func(r *probes.Room) { r.Time = time.Minute }, "smaller"},
-		"asked as it is":    {"exact", func(r *probes.Room) { r.Volume = 1 << 30 }, "1GiB"},
-		"no room for a run": {"fit", func(r *probes.Room) { r.Volume = 0 }, "16MiB"},
+		"room for all":      {"fit", func(*probes.Limits) {}, "1GiB"},
+		"memory unknown":    {"fit", func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
+		"a small volume":    {"fit", func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
+		"little memory":     {"fit", func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
+		"little time":       {"fit", func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
+		"asked as it is":    {"exact", func(r *probes.Limits) { r.Volume = 1 << 30 }, "1GiB"},
+		"no room for a run": {"fit", func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
 	}
 	for name, test := range tests {
 		p, room := newProbe(t, "catchup"), roomy

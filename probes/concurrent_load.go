@@ -81,7 +81,7 @@ func together(ctx context.Context, env *Env, s *streams, duration time.Duration,
 	}
 	_ = group.Wait() // each part's error is in errs
 	around := sampler.Stop()
-	around.Slots = slotWaits(s.server.SlotWaits().Sub(before))
+	around.Semaphore = slotWaits(s.server.SlotWaits().Sub(before))
 	var measured []measure.Measurement
 	for i, p := range parts {
 		if o := outcomes[i]; o.Response != nil {

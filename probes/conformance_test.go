@@ -98,7 +98,7 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 				for other, value := range needed[parameter.Name] {
 					set(t, p, other, value)
 				}
-				if p.Info().Unfit == "" {
+				if p.Info().InvalidReason == "" {
 					all[parameter.Name+"="+choice] = p
 				}
 			}
@@ -174,7 +174,7 @@ func TestNeed(t *testing.T) {
 	each(t, func(t *testing.T, name string) {
 		for variant, p := range variants(t, name) {
 			info := p.Info()
-			if need := info.Need; need.Bytes <= 0 || need.Files <= 0 {
+			if need := info.Footprint; need.Bytes <= 0 || need.Files <= 0 {
 				t.Errorf("%s: need %+v, want bytes and files above zero", variant, need)
 			}
 			beside := p.Info().Raft && variant != "place=all"
@@ -332,11 +332,11 @@ func TestCanonical(t *testing.T) {
 func TestGently(t *testing.T) {
 	each(t, func(t *testing.T, name string) {
 		for variant, p := range variants(t, name) {
-			gently := p.Info().Gently
+			gently := p.Info().RateLimitParams
 			for parameter, value := range gently {
 				set(t, p, parameter, value)
 			}
-			if len(gently) > 0 && !p.Info().Gentle {
+			if len(gently) > 0 && !p.Info().RateLimited {
 				t.Errorf("%s: not gentle with %v", variant, gently)
 			}
 		}
@@ -363,11 +363,11 @@ func TestGentleIsCapped(t *testing.T) {
 	}
 	for _, tt := range tests {
 		p := newProbe(t, tt.probe)
-		for parameter, value := range p.Info().Gently {
+		for parameter, value := range p.Info().RateLimitParams {
 			set(t, p, parameter, value)
 		}
 		set(t, p, tt.parameter, tt.value)
-		if got := p.Info().Gentle; got != tt.want {
+		if got := p.Info().RateLimited; got != tt.want {
 			t.Errorf("%s with %s=%s: gentle %v, want %v", tt.probe, tt.parameter, tt.value, got, tt.want)
 		}
 	}
@@ -424,7 +424,7 @@ func TestErrorHasItsCause(t *testing.T) {
 	for _, name := range []string{"block-write", "block-sync", "full-state", "recovery", "last-checksum", "mixed", "consumer-state", "raft-propose", "meta-snapshot"} {
 		p := newProbe(t, name)
 		_, err := p.Run(t.Context(), env(t, p, dir, time.Second))
-		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrCut) {
+		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
 			t.Errorf("%s in a file: %v; want ENOTDIR", name, err)
 		}
 	}
@@ -485,11 +485,11 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	}
 	used, beside := watchRoom(t, dir), watchRoom(t, around.Raft.Memory)
 	measured, err := p.Run(t.Context(), around)
-	if err != nil && !errors.Is(err, probes.ErrCut) {
+	if err != nil && !errors.Is(err, probes.ErrAborted) {
 		t.Fatalf("run: %v", err)
 	}
-	checkRoom(t, "on the volume", used(), info.Need)
-	checkRoom(t, "beside it", beside(), probes.Need{Bytes: 2 * info.Peers.Bytes, Files: 2 * info.Peers.Files})
+	checkRoom(t, "on the volume", used(), info.Footprint)
+	checkRoom(t, "beside it", beside(), probes.Footprint{Bytes: 2 * info.Peers.Bytes, Files: 2 * info.Peers.Files})
 	seen, series := map[string]bool{}, map[string]bool{}
 	for _, m := range measured {
 		one := fmt.Sprint(m.Metric, m.Labels)
@@ -509,7 +509,7 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	return metrics
 }
 
-func checkRoom(t *testing.T, where string, took, said probes.Need) {
+func checkRoom(t *testing.T, where string, took, said probes.Footprint) {
 	t.Helper()
 	if took.Bytes > said.Bytes || took.Files > said.Files {
 		t.Errorf("it took %+v %s and said %+v", took, where, said)
@@ -707,12 +707,12 @@ func tempDir(t *testing.T, in string) string {
 
 // watchRoom looks again and again at what lies in dir. The function returned
 // ends that and says how much it was at most.
-func watchRoom(t *testing.T, dir string) func() probes.Need {
+func watchRoom(t *testing.T, dir string) func() probes.Footprint {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	found := make(chan probes.Need, 1)
+	found := make(chan probes.Footprint, 1)
 	go func() {
-		var most probes.Need
+		var most probes.Footprint
 		tick := time.NewTicker(10 * time.Millisecond)
 		defer tick.Stop()
 		for last := false; !last; {
@@ -726,7 +726,7 @@ func watchRoom(t *testing.T, dir string) func() probes.Need {
 		}
 		found <- most
 	}()
-	return func() probes.Need { stop(); return <-found }
+	return func() probes.Footprint { stop(); return <-found }
 }
 
 // block is the unit in which file systems give out room.
@@ -734,8 +734,8 @@ const block = 4096
 
 // room counts what lies below dir, in whole blocks. What vanishes meanwhile is
 // not counted.
-func room(dir string) probes.Need {
-	var n probes.Need
+func room(dir string) probes.Footprint {
+	var n probes.Footprint
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || path == dir {
 			return nil

@@ -83,17 +83,17 @@ func (p *ConsumerState) Info() Info {
 			{Name: "store_alone", Unit: measure.Seconds, Help: "the same without consumers", Absent: together},
 			{Name: "written", Unit: measure.BytesPerSecond, Help: "what all consumers write, with messages being stored"},
 		},
-		Need:      n,
-		Unfit:     p.unfit(),
-		Needless:  states < fewStates,
-		Capped:    p.Busy > 0,
-		Busy:      busy.Consumers,
-		Memory:    busy.statesMemory() + p.keysMemory(),
-		Small:     int64(busy.Consumers)*int64(p.Pending)*pendingBytes <= syncEvery,
-		Watchable: p.Sync != "always",
-		Extra:     5*grace + closeWait + p.keptTime() + busy.statesTime() + 3*queueing,
+		Footprint:       n,
+		InvalidReason:   p.unfit(),
+		NotApplicable:   states < fewStates,
+		Capped:          p.Busy > 0,
+		ActiveConsumers: busy.Consumers,
+		Memory:          busy.statesMemory() + p.keysMemory(),
+		Small:           int64(busy.Consumers)*int64(p.Pending)*pendingBytes <= syncEvery,
+		NeedsCanary:     p.Sync != "always",
+		Extra:           5*grace + closeWait + p.keptTime() + busy.statesTime() + 3*queueing,
 		// On ext4 each state is a write of the disk.
-		Gentle: p.gentle(p.Rate) && p.Sync == "default" && states*max(1, float64(p.Pending)/100) <= gentleRate/100,
+		RateLimited: p.gentle(p.Rate) && p.Sync == "default" && states*max(1, float64(p.Pending)/100) <= gentleRate/100,
 	}
 }
 

@@ -26,16 +26,16 @@ var _ = register(func() Probe { return &DirSync{Concurrency: 1} })
 // Info describes the probe.
 func (p *DirSync) Info() Info {
 	info := Info{
-		Name:    "dir-sync",
-		Topic:   "device",
-		Summary: "rename a file and sync its directory, without any NATS code",
-		Why:     "A term, a vote and a snapshot become durable by a rename; on a volume whose directory sync does nothing, a power cut brings the old ones back, and a server votes twice in a term.",
-		Metrics: []Metric{{Name: "rename", Unit: measure.Seconds, Help: "the rename and the fsync of the directory together"}},
-		Need:    Need{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
-		Extra:   grace,
+		Name:      "dir-sync",
+		Topic:     "device",
+		Summary:   "rename a file and sync its directory, without any NATS code",
+		Why:       "A term, a vote and a snapshot become durable by a rename; on a volume whose directory sync does nothing, a power cut brings the old ones back, and a server votes twice in a term.",
+		Metrics:   []Metric{{Name: "rename", Unit: measure.Seconds, Help: "the rename and the fsync of the directory together"}},
+		Footprint: Footprint{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
+		Extra:     grace,
 
-		Small:     true,
-		Watchable: p.Concurrency <= fewAhead,
+		Small:       true,
+		NeedsCanary: p.Concurrency <= fewAhead,
 	}
 	if p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.DirSync
@@ -72,7 +72,7 @@ func (p *DirSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 	}, func(worker int, _ int64) error { return renamers[worker].rename() })
 	around := sampler.Stop()
 	ended := ending(out)
-	if !errors.Is(ended, ErrCut) {
+	if !errors.Is(ended, ErrAborted) {
 		for _, r := range renamers {
 			err = errors.Join(err, r.dir.Close())
 		}

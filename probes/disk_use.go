@@ -66,8 +66,8 @@ func (p *DiskUse) Info() Info {
 			{Name: "demand", Unit: measure.PerSecond, Kind: measure.Demand, Help: "reads, writes and flushes of the device a second, and bytes that it writes in the long run; for all consumers that were asked for"},
 			{Name: "files", Unit: measure.Count, Kind: measure.Demand, Help: "files and directories of the server, for all streams and consumers"},
 		},
-		Need:  Need{Bytes: int64(p.reading()) << 20, Files: int64(p.reading()) * 20},
-		Extra: 2*grace + 2*raftWait + quietFor,
+		Footprint: Footprint{Bytes: int64(p.reading()) << 20, Files: int64(p.reading()) * 20},
+		Extra:     2*grace + 2*raftWait + quietFor,
 	})
 }
 

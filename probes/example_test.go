@@ -23,10 +23,10 @@ type Touch struct {
 func (p *Touch) Info() Info {
 	return Info{
 		Name: "touch", Topic: "device", Summary: "make empty files",
-		Why:     "A new block of a stream is a new file.",
-		Metrics: []Metric{{Name: "create", Unit: measure.Seconds, Help: "one new empty file"}},
-		Need:    Need{Files: 1 << 16},
-		Extra:   grace,
+		Why:       "A new block of a stream is a new file.",
+		Metrics:   []Metric{{Name: "create", Unit: measure.Seconds, Help: "one new empty file"}},
+		Footprint: Footprint{Files: 1 << 16},
+		Extra:     grace,
 	}
 }
 
@@ -53,7 +53,7 @@ func Example() {
 	p := &Touch{Concurrency: 2}
 	measured, err := p.Run(context.Background(), &Env{Dir: dir, Duration: 20 * time.Millisecond})
 	fmt.Println(measured[0].Metric, measured[0].Rounds[0].Distribution.Count() > 0, err)
-	fmt.Println(Asked(p))
+	fmt.Println(DescribeLoad(p))
 	// Output:
 	// create true <nil>
 	// 2 writers

@@ -50,18 +50,18 @@ func (p *Fsync) Info() Info {
 			{Name: "append", Unit: measure.Seconds, Help: "write and sync together"},
 			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes written and synced a second, in the second half of a round: a cache may take the first (pattern sequential)", Absent: p.Pattern != "sequential"},
 		},
-		Need:   Need{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
-		Extra:  grace,
-		Gentle: p.Pattern == "append" && p.Rate > 0,
+		Footprint:   Footprint{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
+		Extra:       grace,
+		RateLimited: p.Pattern == "append" && p.Rate > 0,
 
-		Small:     small || p.Concurrency == 1 && p.Size <= syncEvery,
-		Watchable: small && p.Concurrency <= fewAhead || p.Concurrency == 1 && p.Size <= littleAhead,
+		Small:       small || p.Concurrency == 1 && p.Size <= syncEvery,
+		NeedsCanary: small && p.Concurrency <= fewAhead || p.Concurrency == 1 && p.Size <= littleAhead,
 	}
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync
 	}
 	if p.Pattern == "append" {
-		info.Gently = map[string]string{"writes-per-second": "100"}
+		info.RateLimitParams = map[string]string{"writes-per-second": "100"}
 	}
 	return info
 }
@@ -123,7 +123,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 	around := sampler.Stop()
 	start = start.Add(env.Warmup)
 	ended := ending(out)
-	if !errors.Is(ended, ErrCut) {
+	if !errors.Is(ended, ErrAborted) {
 		for _, w := range writers {
 			err = errors.Join(err, w.file.Close())
 		}

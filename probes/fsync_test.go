@@ -33,7 +33,7 @@ func TestThroughputBehindACache(t *testing.T) {
 
 // Each write tells the canary to keep away, which else would write among the flushes that are judged.
 func TestFsyncAnswersTheCanary(t *testing.T) {
-	canary := &Watching{writing: make(chan struct{}, 1)}
+	canary := &CanaryHandle{writing: make(chan struct{}, 1)}
 	p := &Fsync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2)), Canary: canary})
 	if err != nil {

@@ -52,12 +52,12 @@ func (p *FullState) Info() Info {
 			{Name: "slot_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
 			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file of a stream"},
 		},
-		Unfit: p.unfit(),
-		Need:  p.room(),
-		Extra: syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+		InvalidReason: p.unfit(),
+		Footprint:     p.room(),
+		Extra:         syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
 
-		Small:     p.Mode == "alone" && p.Streams <= fewAhead && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
-		Watchable: p.Sync != "always" && p.Streams <= fewAhead && int64(p.Syncs)*int64(p.Dirty) <= littleAhead,
+		Small:       p.Mode == "alone" && p.Streams <= fewAhead && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
+		NeedsCanary: p.Sync != "always" && p.Streams <= fewAhead && int64(p.Syncs)*int64(p.Dirty) <= littleAhead,
 	}
 }
 
@@ -108,7 +108,7 @@ func (p *FullState) content() int64 {
 
 // room is what a round takes on the volume: small blocks are many files, each
 // perhaps with one for its key.
-func (p *FullState) room() Need {
+func (p *FullState) room() Footprint {
 	q := *p
 	q.adjust()
 	n := q.need()
@@ -234,7 +234,7 @@ func (p *FullState) meetSyncs(ctx context.Context, env *Env, s *streams) ([]meas
 			measured = append(measured, m)
 		}
 	}
-	if !errors.Is(err, ErrCut) {
+	if !errors.Is(err, ErrAborted) {
 		measured = append(measured, stateSize(s, synced[0].Rounds[0]))
 	}
 	return measured, cutOr(err, met.failure())
@@ -331,8 +331,8 @@ func (m *meetings) measured(r measure.Round) []measure.Measurement {
 	longest, every := during.Distribution(), call.Distribution()
 	now := m.clock.Now()
 	for _, began := range m.under {
-		longest.GiveUp((now - m.origin).Seconds(), (now - began).Seconds(), 1)
-		every.GiveUp((now - m.origin).Seconds(), (now - began).Seconds(), 1)
+		longest.Censor((now - m.origin).Seconds(), (now - began).Seconds(), 1)
+		every.Censor((now - m.origin).Seconds(), (now - began).Seconds(), 1)
 	}
 	longest.Unfinished = m.begun - int64(len(m.worst)) // of those between two calls no time is known
 	every.Unfinished = longest.Unfinished
@@ -363,14 +363,14 @@ func (p *FullState) alone(ctx context.Context, env *Env, s *streams) ([]measure.
 		return err
 	})
 	around := sampler.Stop()
-	around.Slots = waits()
+	around.Semaphore = waits()
 	start = start.Add(env.Warmup)
 	d := calls.Distribution()
 	d.AddLost(out.Response)
 	measured := []measure.Measurement{timed("alone", start, out.Elapsed, around, d)}
 	ended := ending(out)
-	if n := d.Count(); n > 0 && !errors.Is(ended, ErrCut) {
-		measured = append(measured, single("slot_wait", measure.Seconds, start, out.Elapsed, around, around.Slots.Seconds/float64(n)),
+	if n := d.Count(); n > 0 && !errors.Is(ended, ErrAborted) {
+		measured = append(measured, single("slot_wait", measure.Seconds, start, out.Elapsed, around, around.Semaphore.Seconds/float64(n)),
 			stateSize(s, measured[0].Rounds[0]))
 	}
 	return measured, cutOr(runErr, ended)

@@ -12,14 +12,14 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// Replicated is how messages of a replicated stream become durable with sync_interval: always on
+// GroupCommitModel is how messages of a replicated stream become durable with sync_interval: always on
 // nats-server 2.15.0 and newer. The leader of its Raft group does one thing at a time, and takes turns at random
 // (runAsLeader in raft.go): it flushes the messages that wait into its log together and sends them on, or it
 // reads all that followers answered. So an answer that comes during a flush waits for its end, and half of the
 // time for that of the next one. A message is acknowledged once the faster of two followers has it.
 //
 // There are no followers here. They are taken to be as fast as this volume usually is.
-type Replicated struct {
+type GroupCommitModel struct {
 	flush     func(messages int) error
 	alone     *rand.Rand       // not nil where there are no followers to wait for: see take
 	acks      []chan error     // the way to each publisher
@@ -43,31 +43,31 @@ type entry struct {
 // three equal volumes it was 0.95: the leader has more to do.
 const ofLeader = 0.95
 
-// NewReplicated returns a log for so many publishers, whose messages flush makes durable, so many at once.
-func NewReplicated(publishers int, flush func(messages int) error) *Replicated {
-	r := &Replicated{flush: flush, proposed: make(chan struct{}, 1), answers: make(chan *entry, publishers)}
+// NewGroupCommitModel returns a log for so many publishers, whose messages flush makes durable, so many at once.
+func NewGroupCommitModel(publishers int, flush func(messages int) error) *GroupCommitModel {
+	r := &GroupCommitModel{flush: flush, proposed: make(chan struct{}, 1), answers: make(chan *entry, publishers)}
 	for range publishers {
 		r.acks = append(r.acks, make(chan error, 1))
 	}
 	return r
 }
 
-// newAlone is NewReplicated for a stream with one replica. Its server takes turns in the same way: it stores all messages
+// newAlone is NewGroupCommitModel for a stream with one replica. Its server takes turns in the same way: it stores all messages
 // that wait, or it sends the acknowledgements of those that it has stored (internalLoop in stream.go).
-func newAlone(publishers int, random *rand.Rand, store func(messages int) error) *Replicated {
-	r := NewReplicated(publishers, store)
+func newAlone(publishers int, random *rand.Rand, store func(messages int) error) *GroupCommitModel {
+	r := NewGroupCommitModel(publishers, store)
 	r.alone = rand.New(rand.NewPCG(random.Uint64(), random.Uint64()))
 	return r
 }
 
 // Publish returns once a message is durable on two servers. Publishers count from 0, and each has one message at a time.
-func (r *Replicated) Publish(publisher int) error {
+func (r *GroupCommitModel) Publish(publisher int) error {
 	r.join(r.acks[publisher])
 	return <-r.acks[publisher]
 }
 
 // join adds a message to those that wait.
-func (r *Replicated) join(ack chan error) {
+func (r *GroupCommitModel) join(ack chan error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.waiting) == 0 {
@@ -81,7 +81,7 @@ func (r *Replicated) join(ack chan error) {
 }
 
 // lead is the leader until all messages are acknowledged.
-func (r *Replicated) lead() {
+func (r *GroupCommitModel) lead() {
 	for sent, woken := 0, true; sent > 0 || !r.rests(); woken = false {
 		select {
 		case <-r.proposed:
@@ -100,7 +100,7 @@ func (r *Replicated) lead() {
 
 // take returns the messages that wait, or some of them. Publishers that were answered together send again one after
 // the other, so a server that was idle finds any number of them, and the longest waits depend on that.
-func (r *Replicated) take(some bool) []chan error {
+func (r *GroupCommitModel) take(some bool) []chan error {
 	if some {
 		runtime.Gosched() // else Go's scheduler chooses the number
 	}
@@ -118,7 +118,7 @@ func (r *Replicated) take(some bool) []chan error {
 }
 
 // answered is one more entry that a follower has; nil where there is none.
-func (r *Replicated) answered() *entry {
+func (r *GroupCommitModel) answered() *entry {
 	select {
 	case e := <-r.answers:
 		return e
@@ -128,7 +128,7 @@ func (r *Replicated) answered() *entry {
 }
 
 // rests ends the leader where nothing waits.
-func (r *Replicated) rests() bool {
+func (r *GroupCommitModel) rests() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.leads = len(r.waiting) > 0
@@ -136,7 +136,7 @@ func (r *Replicated) rests() bool {
 }
 
 // send flushes an entry, and gives it to the followers.
-func (r *Replicated) send(e *entry) {
+func (r *GroupCommitModel) send(e *entry) {
 	start := time.Now()
 	e.err = r.flush(len(e.messages))
 	if r.alone != nil {
@@ -163,7 +163,7 @@ func (r *Replicated) send(e *entry) {
 const usualTimes = 3
 
 // usual is the median of the last flushes.
-func (r *Replicated) usual() time.Duration {
+func (r *GroupCommitModel) usual() time.Duration {
 	sorted := r.earlier
 	slices.Sort(sorted[:])
 	known := slices.IndexFunc(sorted[:], func(took time.Duration) bool { return took > 0 })
@@ -175,7 +175,7 @@ const maxEntry = 256 << 10
 
 // raftLog is the Raft log of a stream.
 type raftLog struct {
-	*Replicated
+	*GroupCommitModel
 	store *natsfs.Store
 }
 
@@ -192,7 +192,7 @@ func (s *streams) openLogs(p streamParams) error {
 		if err != nil {
 			return fmt.Errorf("open the Raft log of stream %d: %w", i, err)
 		}
-		s.logs = append(s.logs, raftLog{store: store, Replicated: NewReplicated(p.writers(i), func(messages int) error {
+		s.logs = append(s.logs, raftLog{store: store, GroupCommitModel: NewGroupCommitModel(p.writers(i), func(messages int) error {
 			s.entries.Add(1)
 			for bytes := messages * int(p.MessageSize); bytes > 0; bytes -= len(block) {
 				if _, err := store.StoreMsg("", nil, block[:min(bytes, len(block))]); err != nil {

@@ -16,7 +16,7 @@ func TestReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		takes := []time.Duration{20, 10, 30, 40}
 		var entries []int
-		log := NewReplicated(6, func(messages int) error {
+		log := NewGroupCommitModel(6, func(messages int) error {
 			time.Sleep(takes[len(entries)] * time.Millisecond)
 			entries = append(entries, messages)
 			return nil
@@ -57,7 +57,7 @@ func TestReplicatedBadMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bad = 10
 		n := 0
-		log := NewReplicated(1, func(int) error {
+		log := NewGroupCommitModel(1, func(int) error {
 			if time.Sleep(time.Millisecond); n == bad {
 				time.Sleep(time.Second)
 			}
@@ -77,7 +77,7 @@ func TestReplicatedBadMoment(t *testing.T) {
 func TestReplicatedWithoutPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
-		log := NewReplicated(16, func(int) error {
+		log := NewGroupCommitModel(16, func(int) error {
 			time.Sleep(time.Duration(98+random.IntN(5)) * time.Millisecond)
 			return nil
 		})
@@ -111,7 +111,7 @@ func TestAlone(t *testing.T) {
 func TestReplicatedFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := errors.New("broken")
-		log := NewReplicated(3, func(int) error { time.Sleep(time.Second); return broken })
+		log := NewGroupCommitModel(3, func(int) error { time.Sleep(time.Second); return broken })
 		var all sync.WaitGroup
 		for i := range 3 {
 			all.Go(func() {
@@ -136,7 +136,7 @@ func TestAloneWaits(t *testing.T) {
 }
 
 // waits are those of 16 publishers without pause.
-func waits(log *Replicated) (p50, p99 time.Duration) {
+func waits(log *GroupCommitModel) (p50, p99 time.Duration) {
 	var mu sync.Mutex
 	var took []time.Duration
 	var all sync.WaitGroup

@@ -39,11 +39,11 @@ func (p *LastChecksum) Info() Info {
 			{Name: "warm", Unit: measure.Seconds, Help: "the same read again, from the page cache"},
 			{Name: "drain", Unit: measure.Seconds, Help: "how long all reads with the page cache empty take together, on average"},
 		},
-		Need:  Need{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
-		Extra: 2*grace + closeWait + preparation(stored),
+		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
+		Extra:     2*grace + closeWait + preparation(stored),
 
-		Small:     stored <= syncEvery,
-		Watchable: p.Concurrency <= fewAhead && stored <= littleAhead,
+		Small:       stored <= syncEvery,
+		NeedsCanary: p.Concurrency <= fewAhead && stored <= littleAhead,
 	}
 }
 
@@ -65,7 +65,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 		err = w.pair(ctx, true)
 	}
 	around := sampler.Stop()
-	around.Slots = slotWaits(w.waits)
+	around.Semaphore = slotWaits(w.waits)
 	return s.warn(w.measured(around)), cutOr(err, s.close(ctx))
 }
 
@@ -190,7 +190,7 @@ func (w *waves) read(ctx context.Context) ([]time.Duration, error) {
 			return nil, context.Cause(ctx)
 		case <-cut.C:
 			w.lost, w.given = int64(len(w.stores)-ended), time.Since(start)
-			return nil, ErrCut
+			return nil, ErrAborted
 		}
 	}
 	durations := make([]time.Duration, len(took))
@@ -213,7 +213,7 @@ func (w *waves) measured(around measure.Context) []measure.Measurement {
 	}
 	elapsed := time.Since(w.start)
 	warmed := around
-	warmed.Slots = nil
+	warmed.Semaphore = nil
 	around.Cache = w.cache
 	var measured []measure.Measurement
 	for _, m := range []struct {
@@ -222,7 +222,7 @@ func (w *waves) measured(around measure.Context) []measure.Measurement {
 		context  measure.Context
 	}{{"disk", w.disk, around}, {"cold", w.cold, around}, {"warm", w.warm, warmed}} {
 		d := m.recorder.Distribution()
-		d.GiveUp(elapsed.Seconds(), w.given.Seconds(), w.lost)
+		d.Censor(elapsed.Seconds(), w.given.Seconds(), w.lost)
 		measured = append(measured, timed(m.metric, w.start, elapsed, m.context, d))
 	}
 	if w.pairs > 0 {

@@ -50,8 +50,8 @@ var askedWords = []struct{ parameter, one, more, unsaid string }{
 	{"route-delay", "", "routes with a delay of %s", "0s"},
 }
 
-// Asked says in words what a probe asks of the volume with the parameters it holds.
-func Asked(p Probe) string {
+// DescribeLoad says in words what a probe asks of the volume with the parameters it holds.
+func DescribeLoad(p Probe) string {
 	parameters := map[string]string{}
 	for _, parameter := range Parameters(p) {
 		parameters[parameter.Name] = parameter.Value
@@ -60,26 +60,26 @@ func Asked(p Probe) string {
 }
 
 // LoopOf says how the operations of a probe follow each other, with its current parameters:
-// without a pause (measure.Closed), all of them once in each round (measure.Once), or at a
+// without a pause (measure.ClosedLoop), all of them once in each round (measure.Once), or at a
 // rate or all at the same time (empty).
 func LoopOf(p Probe) measure.Loop {
 	value := func(name string) (string, bool) { return Value(p, name) }
 	_, writers := value("concurrency")
 	closed := measure.Once
 	if writers {
-		closed = measure.Closed
+		closed = measure.ClosedLoop
 	}
 	if mode, has := value("mode"); has {
 		if mode == "closed" || mode == "write" {
 			return closed
 		}
-		return measure.AtRate
+		return measure.OpenLoop
 	}
 	if _, has := value("rate"); has {
-		return measure.AtRate
+		return measure.OpenLoop
 	}
 	if rate, has := value("writes-per-second"); has && rate != "0" {
-		return measure.AtRate
+		return measure.OpenLoop
 	}
 	return closed
 }
@@ -97,11 +97,11 @@ func askedOf(parameters map[string]string) string {
 		case (w.parameter == "rate" || w.parameter == "concurrency") && mode == "alone": // nobody writes
 		case w.parameter == "block-size" && parameters["of"] == "server": // it chooses its own
 		case w.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // of readers
-			words = append(words, measure.Readable(value)+" at once")
+			words = append(words, measure.FormatParameter(value)+" at once")
 		case value == "1" && w.one != "":
 			words = append(words, w.one)
 		default:
-			words = append(words, fmt.Sprintf(w.more, measure.Readable(value)))
+			words = append(words, fmt.Sprintf(w.more, measure.FormatParameter(value)))
 		}
 	}
 	return strings.Join(words, ", ")

@@ -41,12 +41,12 @@ func TestLoopOf(t *testing.T) {
 		set   map[string]string
 		want  measure.Loop
 	}{
-		{"block-write", map[string]string{"mode": "open"}, measure.AtRate},
-		{"block-write", map[string]string{"mode": "closed"}, measure.Closed},
-		{"block-sync", nil, measure.AtRate},
-		{"fsync", nil, measure.Closed},
-		{"fsync", map[string]string{"writes-per-second": "100"}, measure.AtRate},
-		{"term-vote", map[string]string{"mode": "storm"}, measure.AtRate},
+		{"block-write", map[string]string{"mode": "open"}, measure.OpenLoop},
+		{"block-write", map[string]string{"mode": "closed"}, measure.ClosedLoop},
+		{"block-sync", nil, measure.OpenLoop},
+		{"fsync", nil, measure.ClosedLoop},
+		{"fsync", map[string]string{"writes-per-second": "100"}, measure.OpenLoop},
+		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
 		{"recovery", nil, measure.Once},
 	} {
 		p, err := New(tt.probe)

@@ -48,7 +48,7 @@ func ending(o load.Outcome) error {
 	case o.FirstError != nil:
 		return fmt.Errorf("%d operations failed, the first with: %w", max(1, o.Failed), o.FirstError)
 	case o.Unfinished > 0:
-		return ErrCut
+		return ErrAborted
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func cutOr(errs ...error) error {
 	cut := false
 	var rest []error
 	for _, err := range errs {
-		if errors.Is(err, ErrCut) {
+		if errors.Is(err, ErrAborted) {
 			cut = true
 		} else {
 			rest = append(rest, err)
@@ -68,7 +68,7 @@ func cutOr(errs ...error) error {
 	if err := errors.Join(rest...); err != nil || !cut {
 		return err
 	}
-	return ErrCut
+	return ErrAborted
 }
 
 // timed is a round of latencies.

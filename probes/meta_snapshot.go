@@ -43,10 +43,10 @@ func (p *MetaSnapshot) Info() Info {
 			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged, while snapshots are taken"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
-		Need:   Need{Bytes: 2 * consumers.consumerBytes(), Files: 24 * int64(p.Consumers)},
-		Extra:  p.consumersWait() + 2*raftWait, // in each half a change may stay unanswered
-		Linked: true,
-		Unfit:  p.unfit(),
+		Footprint:     Footprint{Bytes: 2 * consumers.consumerBytes(), Files: 24 * int64(p.Consumers)},
+		Extra:         p.consumersWait() + 2*raftWait, // in each half a change may stay unanswered
+		Linked:        true,
+		InvalidReason: p.unfit(),
 	})
 }
 
@@ -170,7 +170,7 @@ func (g *raftGroup) snapshots(ctx context.Context, suffix string, duration time.
 	whole := timed("whole"+suffix, start, elapsed, around, taken.whole.Distribution())
 	if lost != nil {
 		d := whole.Rounds[0].Distribution
-		d.GiveUp(elapsed.Seconds(), time.Since(began).Seconds(), 1)
+		d.Censor(elapsed.Seconds(), time.Since(began).Seconds(), 1)
 		whole.Warnings = append(whole.Warnings, lost.Error())
 	}
 	return []measure.Measurement{

@@ -27,29 +27,29 @@ type Probe interface {
 
 // Info describes a probe with the parameters it holds at the time of the call.
 type Info struct {
-	Name    string   // kebab-case
-	Topic   string   // what of a server it is about; reports group by it
-	Summary string   // one line: what it does
-	Why     string   // what breaks in NATS when this is slow
-	Metrics []Metric // the first is the one that a limit without a metric means
-	Need    Need     // what a round with these parameters takes at most
+	Name      string    // kebab-case
+	Topic     string    // what of a server it is about; reports group by it
+	Summary   string    // one line: what it does
+	Why       string    // what breaks in NATS when this is slow
+	Metrics   []Metric  // the first is the one that a limit without a metric means
+	Footprint Footprint // what a round with these parameters takes at most
 	// Memory is how many bytes the process of a round takes at most besides the 200 MB
 	// that any may take; 0 where that is all.
 	Memory int64
 	Raft   bool // a round runs a real Raft group of three servers
 	// Peers is what each server of that group that does not stand on the volume takes at
 	// most; zero where there is none.
-	Peers Need
+	Peers Footprint
 	// Linked says that the probe makes calls that only the linked-in nats-server
 	// takes.
 	Linked bool
-	// Unfit says why no round can run with these parameters; empty where one can.
-	Unfit string
-	// Needless says that a workload with these parameters does next to nothing of what the probe measures, so that
+	// InvalidReason says why no round can run with these parameters; empty where one can.
+	InvalidReason string
+	// NotApplicable says that a workload with these parameters does next to nothing of what the probe measures, so that
 	// a verdict lacks nothing without it.
-	Needless bool
-	// Busy is how many consumers write their states in a round.
-	Busy int
+	NotApplicable bool
+	// ActiveConsumers is how many consumers write their states in a round.
+	ActiveConsumers int
 	// Capped says that a larger workload makes its load no larger from some point on, so that a plan
 	// cannot find by it how much a volume carries.
 	Capped bool
@@ -58,27 +58,27 @@ type Info struct {
 	Logged []string
 	// Raftz are the metrics that need the endpoint /raftz of a Raft group's servers.
 	Raftz []string
-	// Foretold is the size, in bytes, of a store that the round makes an estimate for
+	// ProjectedBytes is the size, in bytes, of a store that the round makes an estimate for
 	// without creating it; it cannot be larger than the volume.
-	Foretold int64
+	ProjectedBytes int64
 	// Extra is what a round may take on a volume that answers, besides its
 	// warm-up and duration: preparation, and what is waited for until it is cut.
 	Extra time.Duration
-	// Watchable says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
+	// NeedsCanary says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
 	// no limit is held against its single flushes unless it tells of each (Watching.Answered), and it has too little under way to hold the canary up for long.
-	Watchable bool
+	NeedsCanary bool
 	// Small says that it flushes little at a time, at most what a volume of 25 MB/s takes within a fifth of a second: a device
 	// that answers none of that for so long stands still.
 	Small bool
-	// Gentle says that the load is capped by a rate, so that it may run beside
+	// RateLimited says that the load is capped by a rate, so that it may run beside
 	// live data; Gently are the parameters that make it so.
-	Gentle bool
-	Gently map[string]string
+	RateLimited     bool
+	RateLimitParams map[string]string
 }
 
-// ErrCut is returned beside the measurements of a round that was ended with
+// ErrAborted is returned beside the measurements of a round that was ended with
 // writes in flight: the worker must exit and leave its directory.
-var ErrCut = errors.New("cut with writes in flight")
+var ErrAborted = errors.New("cut with writes in flight")
 
 // Metric is one thing a probe measures. The first of a probe's metrics is its
 // primary one: a limit that names no metric is on it.
@@ -109,9 +109,9 @@ func (i Info) Describe(measured []measure.Measurement) {
 	}
 }
 
-// Need is the room that a round takes on a volume at its largest. The run is
+// Footprint is the room that a round takes on a volume at its largest. The run is
 // refused where that is not free, so it may be too much and never too little.
-type Need struct {
+type Footprint struct {
 	Bytes int64 // of contents, such as 2 << 30
 	Files int64 // files and directories, each an inode
 }
@@ -124,7 +124,7 @@ type Env struct {
 	Devices  []string      // the block devices of the volumes as /proc/diskstats names them, as far as they are known
 	Rand     *rand.Rand    // seeded
 	// Canary watches the volume beside the round; nil where nothing does.
-	Canary *Watching
+	Canary *CanaryHandle
 	// Probe is what the canary knows of the round.
 	Probe Info
 	// Raft is what a Raft group stands on besides Dir, which is the first server's.
@@ -159,8 +159,8 @@ type RaftEnv struct {
 	Targets []string // directories on further volumes, for the second and the third server
 }
 
-// Room is what there is for one round of a probe.
-type Room struct {
+// Limits is what there is for one round of a probe.
+type Limits struct {
 	Volume int64         // bytes on the volume
 	Memory int64         // bytes that this machine, or a limit on this container, leaves; 0 where nobody can tell
 	Beside int           // servers of a Raft group that store in memory
@@ -168,11 +168,11 @@ type Room struct {
 }
 
 // fitter is a probe that can ask for less than it was told.
-type fitter interface{ fit(Room) string }
+type fitter interface{ fit(Limits) string }
 
 // Fit makes a probe that was told to fit smaller where there is no room for all that it
 // asks, and says what it did; it is empty where nothing had to be done.
-func Fit(p Probe, r Room) string {
+func Fit(p Probe, r Limits) string {
 	if f, can := p.(fitter); can {
 		return f.fit(r)
 	}

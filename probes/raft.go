@@ -46,19 +46,19 @@ const raftWait = 15 * time.Second
 
 // oneServer is the room that one server takes: its streams, their Raft logs until a
 // snapshot compacts them (8 MB), a block being written in each.
-func (p raftParams) oneServer() Need {
+func (p raftParams) oneServer() Footprint {
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + 16<<20
-	return Need{Bytes: int64(p.Streams)*perStream + 8<<20, Files: int64(p.Streams)*96 + 256}
+	return Footprint{Bytes: int64(p.Streams)*perStream + 8<<20, Files: int64(p.Streams)*96 + 256}
 }
 
 // info puts what all these probes have in common into a description, whose need is
 // what each server takes besides its streams.
 func (p raftParams) info(i Info) Info {
 	one := p.oneServer()
-	one.Bytes, one.Files = one.Bytes+i.Need.Bytes, one.Files+i.Need.Files
-	i.Raft, i.Need, i.Peers = true, one, one
+	one.Bytes, one.Files = one.Bytes+i.Footprint.Bytes, one.Files+i.Footprint.Files
+	i.Raft, i.Footprint, i.Peers = true, one, one
 	if p.Place == "all" {
-		i.Need, i.Peers = Need{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Need{}
+		i.Footprint, i.Peers = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
 	}
 	i.Extra += p.FormBound + 3*raftWait + grace + closeWait
 	i.Metrics = append(i.Metrics,
@@ -197,7 +197,7 @@ func operation(took time.Duration, done bool) *measure.Distribution {
 	}
 	d := r.Distribution()
 	if !done {
-		d.GiveUp(took.Seconds(), took.Seconds(), 1)
+		d.Censor(took.Seconds(), took.Seconds(), 1)
 	}
 	return d
 }
@@ -267,7 +267,7 @@ func (g *raftGroup) close(ctx context.Context) error {
 	err := closeCluster(ctx, g.cluster)
 	var left *natscluster.LeftError
 	if errors.As(err, &left) && slices.ContainsFunc(left.Nodes, g.onVolume) {
-		return fmt.Errorf("%w: %w", ErrCut, err)
+		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err
 }

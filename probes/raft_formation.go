@@ -51,7 +51,7 @@ func (g *raftGroup) blames(ctx context.Context, e *natscluster.FormError) string
 	}
 	g.peak = g.peaks()
 	switch {
-	case errors.Is(g.close(ctx), ErrCut):
+	case errors.Is(g.close(ctx), ErrAborted):
 		return "a server on it is blocked in the kernel"
 	case g.env.Raft.Memory != "" && g.formsInMemory(ctx):
 		return "with all files in memory the same three servers form one"

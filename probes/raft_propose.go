@@ -21,11 +21,11 @@ var _ = register(func() Probe { return &RaftPropose{Mode: "open", Replicas: nats
 // Info describes the probe.
 func (p *RaftPropose) Info() Info {
 	return p.info(Info{
-		Name:      "raft-propose",
-		Topic:     "Raft group",
-		Summary:   "publish to streams of three replicas, with this volume under one server of a real group",
-		Why:       "A publish is acknowledged when a majority of the servers has it in its Raft log. The leader writes it too, and holds the group's lock meanwhile: every publisher feels a slow volume under the leader, and none feels one under a follower as long as the other two servers keep up.",
-		Watchable: p.Mode == "open" && p.Sync != "always",
+		Name:        "raft-propose",
+		Topic:       "Raft group",
+		Summary:     "publish to streams of three replicas, with this volume under one server of a real group",
+		Why:         "A publish is acknowledged when a majority of the servers has it in its Raft log. The leader writes it too, and holds the group's lock meanwhile: every publisher feels a slow volume under the leader, and none feels one under a follower as long as the other two servers keep up.",
+		NeedsCanary: p.Mode == "open" && p.Sync != "always",
 		Metrics: []Metric{
 			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due (closed loop: begun) until it is acknowledged"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},

@@ -46,9 +46,9 @@ func (p *RaftStall) Info() Info {
 			{Name: "subscription", Unit: measure.Seconds, Help: "longest pause of an internal subscription that it logged, in the same way"},
 			{Name: "raftz", Unit: measure.Seconds, Help: "how long the server on the volume takes to answer /raftz, which needs the locks of its Raft groups; unfinished after 5 s"},
 		},
-		Watchable: p.Sync != "always",
-		Logged:    []string{"readloop", "subscription"},
-		Raftz:     []string{"raftz"},
+		NeedsCanary: p.Sync != "always",
+		Logged:      []string{"readloop", "subscription"},
+		Raftz:       []string{"raftz"},
 	})
 }
 
@@ -246,7 +246,7 @@ func lengths(windows []window, elapsed time.Duration) *measure.Distribution {
 	d := r.Distribution()
 	for _, w := range windows {
 		if w.unanswered {
-			d.GiveUp(w.end.Seconds(), (w.end - w.begin).Seconds(), 1)
+			d.Censor(w.end.Seconds(), (w.end - w.begin).Seconds(), 1)
 		}
 	}
 	return d

@@ -56,11 +56,11 @@ func (p *Recovery) Info() Info {
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
 			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},
 		},
-		Need:     p.need(),
-		Foretold: int64(p.StoreSize),
-		Extra:    p.CutAfter + 2*closeWait + preparation(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupPreparation + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+		Footprint:      p.need(),
+		ProjectedBytes: int64(p.StoreSize),
+		Extra:          p.CutAfter + 2*closeWait + preparation(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupPreparation + time.Duration(p.Streams*p.Deletes)*deletePreparation,
 
-		Watchable: p.Streams <= fewAhead && int64(p.Streams)*int64(p.Stored) <= littleAhead,
+		NeedsCanary: p.Streams <= fewAhead && int64(p.Streams)*int64(p.Stored) <= littleAhead,
 	}
 }
 
@@ -87,7 +87,7 @@ func (p *Recovery) record() int64 { return recordBytes(streamSubject(0), p.Messa
 
 // need is the room for the streams, each with a block that is being compressed (8 MB at most),
 // and a few small files a block and a consumer.
-func (p *Recovery) need() Need {
+func (p *Recovery) need() Footprint {
 	const smallest, small = 32000, 4096 // nats-server's smallest block; a block of the file system
 	q := *p
 	q.adjust()
@@ -98,7 +98,7 @@ func (p *Recovery) need() Need {
 	}
 	blocks := stored/block + 4
 	files := int64(p.Streams)*(2*blocks+32) + int64(p.Consumers)*10 + int64(p.groups())*12 + 64
-	return Need{Bytes: int64(p.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*small, Files: files}
+	return Footprint{Bytes: int64(p.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*small, Files: files}
 }
 
 // Run measures one round: recoveries until its time is over, one at least.
@@ -116,7 +116,7 @@ func (p *Recovery) Run(ctx context.Context, env *Env) ([]measure.Measurement, er
 		err = n.again(ctx, &r)
 	}
 	r.elapsed, r.around = time.Since(r.start), sampler.Stop()
-	if !errors.Is(err, ErrCut) {
+	if !errors.Is(err, ErrAborted) {
 		if err != nil {
 			err = withCause(ctx, env.Dir, err)
 		}
@@ -135,7 +135,7 @@ type restarts struct {
 	total   time.Duration
 	cut     time.Duration // how long the one took that was given up; 0 for none
 	lost    uint64        // messages, of all restarts
-	slots   measure.SlotWaits
+	slots   measure.SemaphoreWaits
 	cache   *measure.Cache // nil when it may be warm
 	logged  []string       // warnings of the servers
 }
@@ -143,10 +143,10 @@ type restarts struct {
 // measured makes the measurements of a round.
 func (p *Recovery) measured(n *node, r restarts) []measure.Measurement {
 	read := r.around // whether the cache was cold says nothing of what is lost
-	read.Slots, read.Cache = &r.slots, r.cache
+	read.Semaphore, read.Cache = &r.slots, r.cache
 	took := r.took.Distribution()
 	if r.cut > 0 {
-		took.GiveUp(r.elapsed.Seconds(), r.cut.Seconds(), 1)
+		took.Censor(r.elapsed.Seconds(), r.cut.Seconds(), 1)
 	}
 	measured := []measure.Measurement{timed("restart", r.start, r.elapsed, read, took)}
 	measured[0].Warnings = r.logged

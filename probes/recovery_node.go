@@ -185,7 +185,7 @@ func (n *node) again(ctx context.Context, r *restarts) error {
 	took := time.Since(begin)
 	if err != nil {
 		if ctx.Err() == nil && within.Err() != nil {
-			r.cut, err = took, ErrCut
+			r.cut, err = took, ErrAborted
 		}
 		return err
 	}
@@ -206,8 +206,8 @@ func (n *node) slotWaits() natsfs.SlotWaits {
 	return n.server.SlotWaits()
 }
 
-func (r *restarts) addSlots(w *measure.SlotWaits) {
-	r.slots.Slots, r.slots.Waits, r.slots.Seconds = w.Slots, r.slots.Waits+w.Waits, r.slots.Seconds+w.Seconds
+func (r *restarts) addSlots(w *measure.SemaphoreWaits) {
+	r.slots.Size, r.slots.Waits, r.slots.Seconds = w.Size, r.slots.Waits+w.Waits, r.slots.Seconds+w.Seconds
 	r.slots.Max = max(r.slots.Max, w.Max)
 }
 
@@ -358,7 +358,7 @@ func (n *node) close(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWait)
 	defer cancel()
 	if n.server.Close(ctx) != nil {
-		return cutOr(err, ErrCut)
+		return cutOr(err, ErrAborted)
 	}
 	n.server = nil
 	return err

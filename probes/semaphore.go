@@ -8,11 +8,11 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// SlotsOf reads a value of io-semaphore: a number of I/O slots, or a
+// ParseSemaphore reads a value of io-semaphore: a number of I/O slots, or a
 // version of nats-server ("2.12.12"), which stands for the slots that such a
 // server takes by itself on a machine with so many CPUs. The note says
 // whose slots they are; it is empty for a number.
-func SlotsOf(value string, cpus int) (slots int, note string, err error) {
+func ParseSemaphore(value string, cpus int) (slots int, note string, err error) {
 	if !strings.ContainsRune(value, '.') {
 		slots, err = strconv.Atoi(value)
 		if err != nil {

@@ -61,10 +61,10 @@ func defaultStreams() streamParams {
 
 // need is the room for the streams: what they hold, a quarter more for the
 // block that is being discarded, and a block being written or compressed.
-func (p streamParams) need() Need {
+func (p streamParams) need() Footprint {
 	p.adjust()
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + p.removedBytes()
-	return Need{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
+	return Footprint{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
 }
 
 // adjust raises the writers to one a stream. Fewer are no error: the flag --concurrency
@@ -213,11 +213,11 @@ func (s *streams) close(ctx context.Context) error {
 	select {
 	case err := <-closed:
 		if s.server.Close(ctx) != nil {
-			return cutOr(err, ErrCut)
+			return cutOr(err, ErrAborted)
 		}
 		return err
 	case <-ctx.Done():
-		return ErrCut
+		return ErrAborted
 	}
 }
 
@@ -247,11 +247,11 @@ func (s *streams) store(stream int) error {
 }
 
 // slotWaits is the server's counters as a round's context carries them.
-func (s *streams) slotWaits() *measure.SlotWaits { return slotWaits(s.server.SlotWaits()) }
+func (s *streams) slotWaits() *measure.SemaphoreWaits { return slotWaits(s.server.SlotWaits()) }
 
 // waitsAfter returns a function that reports the I/O semaphore waits since the end of a
 // warm-up that begins now.
-func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SlotWaits {
+func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWaits {
 	var before atomic.Pointer[natsfs.SlotWaits]
 	mark := func() {
 		w := s.server.SlotWaits()
@@ -260,12 +260,12 @@ func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SlotWaits {
 	if mark(); warmup > 0 {
 		time.AfterFunc(warmup, mark)
 	}
-	return func() *measure.SlotWaits { return slotWaits(s.server.SlotWaits().Sub(*before.Load())) }
+	return func() *measure.SemaphoreWaits { return slotWaits(s.server.SlotWaits().Sub(*before.Load())) }
 }
 
-func slotWaits(w natsfs.SlotWaits) *measure.SlotWaits {
-	return &measure.SlotWaits{
-		Slots: w.Slots, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
+func slotWaits(w natsfs.SlotWaits) *measure.SemaphoreWaits {
+	return &measure.SemaphoreWaits{
+		Size: w.Slots, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
 	}
 }
 

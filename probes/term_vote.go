@@ -59,11 +59,11 @@ func (p *TermVote) Info() Info {
 			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can store term and vote in time"},
 		},
 		// A group takes a directory, its file and the temporary one, a block each.
-		Need:  Need{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
-		Extra: waits + time.Duration(groups)*groupPreparation,
+		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
+		Extra:     waits + time.Duration(groups)*groupPreparation,
 
-		Small:     true,
-		Watchable: min(groups, int64(p.Slots)) <= fewAhead,
+		Small:       true,
+		NeedsCanary: min(groups, int64(p.Slots)) <= fewAhead,
 	}
 }
 
@@ -109,7 +109,7 @@ func (p *TermVote) write(ctx context.Context, env *Env, slots *natsfs.Slots) ([]
 	out, runErr := load.Run(ctx, load.Config{Workers: 1, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
 		func(_ int, n int64) error { return slots.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
 	around := sampler.Stop()
-	around.Slots = slotWaits(slots.Waits())
+	around.Semaphore = slotWaits(slots.Waits())
 	return []measure.Measurement{timed("write", start.Add(env.Warmup), out.Elapsed, around, out.Response)}, cutOr(runErr, ending(out))
 }
 
@@ -142,7 +142,7 @@ func (p *TermVote) storm(ctx context.Context, env *Env, slots *natsfs.Slots) ([]
 	sampler, start := env.Measure(), time.Now()
 	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
 	around := sampler.Stop()
-	around.Slots = slotWaits(slots.Waits())
+	around.Semaphore = slotWaits(slots.Waits())
 	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
 	measured := []measure.Measurement{timed("election", start, s.elapsed, around, s.distribution())}
 	measured[0].Rounds[0].Progress = s.progress
@@ -179,7 +179,7 @@ func (p *TermVote) capacity(ctx context.Context, env *Env) ([]measure.Measuremen
 		sampler, start := env.Measure(), time.Now()
 		s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
 		around := sampler.Stop()
-		around.Slots = slotWaits(slots.Waits())
+		around.Semaphore = slotWaits(slots.Waits())
 		if groups < maxGroups && s.ending(ctx) == nil {
 			continue
 		}
@@ -215,7 +215,7 @@ func (s stormResult) ending(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case !s.drained():
-		return ErrCut
+		return ErrAborted
 	}
 	return nil
 }
@@ -229,7 +229,7 @@ func (s stormResult) distribution() *measure.Distribution {
 	}
 	d := recorder.Distribution()
 	d.Failed = s.failed
-	d.GiveUp(s.elapsed.Seconds(), s.elapsed.Seconds(), int64(s.groups-s.finished)-s.failed)
+	d.Censor(s.elapsed.Seconds(), s.elapsed.Seconds(), int64(s.groups-s.finished)-s.failed)
 	return d
 }
 

@@ -58,7 +58,7 @@ func TestEveryProfileMeasuresFourOperations(t *testing.T) {
 						t.Errorf("%s, step %s: %s is %q, want %q", name, step.Name, parameter, got, want)
 					}
 				}
-				if !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Metric == m.of.Metric && l.MayMatch(step) }) {
+				if !slices.ContainsFunc(p.Thresholds, func(l Threshold) bool { return l.Metric == m.of.Metric && l.MayMatch(step) }) {
 					t.Errorf("%s with sync %s has no threshold on %s", name, sync, m.ID)
 				}
 			}
@@ -107,7 +107,7 @@ func TestSettingsKeepThresholds(t *testing.T) {
 			p := resolved(t, name, tc.sync, tc.failOnWarn)
 			for level, texts := range map[Level][]string{LevelFail: slices.Concat(common, tc.fail), LevelWarn: tc.warn} {
 				for _, text := range texts {
-					if !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Level == level && l.String() == text }) {
+					if !slices.ContainsFunc(p.Thresholds, func(l Threshold) bool { return l.Level == level && l.String() == text }) {
 						t.Errorf("%s, profile %s: no threshold %q at level %s", tc.name, name, text, level)
 					}
 				}
@@ -123,7 +123,7 @@ func TestSettingsKeepThresholds(t *testing.T) {
 func TestBuiltinLimitTexts(t *testing.T) {
 	firstSentence := regexp.MustCompile(`^[A-Z].*?\.( |$)`)
 	for _, p := range embeddedProfiles(t) {
-		for _, l := range p.Limits {
+		for _, l := range p.Thresholds {
 			if impact := firstSentence.FindString(l.Why); impact == "" || len(impact) > 130 {
 				t.Errorf("%s: %s: the first sentence must have 1 to 130 characters: %q", p.Name, l, impact)
 			}
@@ -165,14 +165,14 @@ limits:
 		p.Resolve(tc.failOnWarn)
 		p.Resolve(!tc.failOnWarn) // has no effect
 		var limits []string
-		for _, l := range p.Limits {
+		for _, l := range p.Thresholds {
 			limits = append(limits, string(l.Level)+" "+l.String())
 		}
 		if !slices.Equal(limits, tc.limits) {
 			t.Errorf("sync %s: limits %q, want %q", tc.sync, limits, tc.limits)
 		}
-		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.planned) || p.Budget != Duration(tc.budget) {
-			t.Errorf("sync %s: steps %v, planned %s, budget %s", tc.sync, p.Steps, p.Planned, p.Budget)
+		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.planned) || p.MaxDuration != Duration(tc.budget) {
+			t.Errorf("sync %s: steps %v, planned %s, budget %s", tc.sync, p.Steps, p.Planned, p.MaxDuration)
 		}
 		if diff := cmp.Diff(parsed(t, text), written); diff != "" {
 			t.Errorf("Resolve modified the original of a copy:\n%s", diff)

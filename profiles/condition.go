@@ -41,17 +41,17 @@ func (c Condition) overlaps(other Condition) bool {
 // Planned and Budget are written for a run with default settings. If the remaining steps
 // take longer, Planned grows by the difference and Budget by twice the difference.
 func (p *Profile) Resolve(failOnWarn bool) {
-	syncAlways, before := p.Workload.Sync == "always", p.Measuring()
+	syncAlways, before := p.Workload.Sync == "always", p.MeasuringTime()
 	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(syncAlways, failOnWarn) })
-	p.Limits = slices.DeleteFunc(slices.Clone(p.Limits), func(l Limit) bool { return !l.When.holds(syncAlways, failOnWarn) })
+	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(l Threshold) bool { return !l.When.holds(syncAlways, failOnWarn) })
 	for i := range p.Steps {
 		p.Steps[i].When = ""
 	}
-	for i := range p.Limits {
-		p.Limits[i].When = ""
+	for i := range p.Thresholds {
+		p.Thresholds[i].When = ""
 	}
-	if extra := Duration(p.Measuring() - before); extra > 0 && !p.Steady {
-		p.Budget += 2 * extra
+	if extra := Duration(p.MeasuringTime() - before); extra > 0 && !p.Soak {
+		p.MaxDuration += 2 * extra
 		if p.Planned > 0 {
 			p.Planned += extra
 		}

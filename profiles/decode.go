@@ -39,7 +39,7 @@ type profileFile struct {
 func (f *profileFile) profile() (*Profile, []*FieldError) {
 	p := &Profile{
 		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Workload: f.Workload,
-		Budget: f.Budget, Planned: f.Planned, Steady: f.Steady, Rounds: f.Rounds,
+		MaxDuration: f.Budget, Planned: f.Planned, Soak: f.Steady, Rounds: f.Rounds,
 	}
 	for _, s := range f.Steps {
 		if len(s.Set) == 0 {
@@ -50,21 +50,21 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 	var v validator
 	for i, text := range f.Limits {
 		at := fmt.Sprintf("limits[%d]", i)
-		l, err := ParseLimit(text.Limit)
+		l, err := ParseThreshold(text.Limit)
 		l.Level, l.When, l.Title, l.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
 		v.require(l.Why != "", at+".why", "is missing; say what breaks and where the number comes from")
 		v.require(text.Limit != "", at+".limit", "is missing; %s", limitExample)
 		v.require(text.Limit == "" || err == nil, at+".limit", "%v", err)
-		p.Limits = append(p.Limits, l)
+		p.Thresholds = append(p.Thresholds, l)
 	}
 	for i, text := range f.Figures {
 		at := fmt.Sprintf("figures[%d]", i)
 		text.Title = strings.TrimSpace(text.Title)
-		var figure Figure
+		var figure KeyMetric
 		err := figure.read(text)
 		v.require(text.Title != "", at+".title", "is missing; say what a reader sees")
 		v.require(err == nil, at+".figure", "%v", err)
-		p.Figures = append(p.Figures, figure)
+		p.KeyMetrics = append(p.KeyMetrics, figure)
 	}
 	return p, v.found
 }

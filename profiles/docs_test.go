@@ -43,7 +43,7 @@ func builtInLimits(t *testing.T) map[string]map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, limit := range p.Limits {
+		for _, limit := range p.Thresholds {
 			key := limit.String() + " " + string(limit.When)
 			if levels[key] == nil {
 				levels[key] = map[string]string{}

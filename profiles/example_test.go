@@ -7,12 +7,12 @@ import (
 )
 
 // A limit reads back as what it prints; a fault is shown where it is.
-func ExampleParseLimit() {
-	limit, err := profiles.ParseLimit("block-write.store{ mode = open } p99<10ms")
+func ExampleParseThreshold() {
+	limit, err := profiles.ParseThreshold("block-write.store{ mode = open } p99<10ms")
 	fmt.Println(limit, err)
 	fmt.Println(limit.Probe, limit.Metric, limit.Stat, limit.Op, limit.Bound, limit.Unit)
-	fmt.Println(limit.Holds(.002))
-	_, err = profiles.ParseLimit("block-write p99 = 10ms")
+	fmt.Println(limit.Passes(.002))
+	_, err = profiles.ParseThreshold("block-write p99 = 10ms")
 	fmt.Println(err)
 	// Output:
 	// block-write.store{mode=open} p99 < 10ms <nil>

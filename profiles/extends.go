@@ -131,7 +131,7 @@ func entryID(entry *yaml.Node) string {
 			continue
 		}
 		text := n.Value
-		if limit, err := ParseLimit(text); key == "limit" && err == nil {
+		if limit, err := ParseThreshold(text); key == "limit" && err == nil {
 			text = limit.selection()
 		}
 		parts = append(parts, text)

@@ -72,7 +72,7 @@ func TestExtendsOrdersAndRemovesEntries(t *testing.T) {
 		for _, s := range p.Steps {
 			got = append(got, s.Name)
 		}
-		for _, l := range p.Limits {
+		for _, l := range p.Thresholds {
 			got = append(got, string(l.Level))
 		}
 		if got := strings.Join(got, " "); got != want {

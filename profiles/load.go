@@ -187,7 +187,7 @@ func Parse(file string, data []byte) (*Profile, error) {
 
 // overBudget says that the steps cannot be done in time.
 func (p *Profile) overBudget() []*FieldError {
-	need, field := p.Measuring(), "budget"
+	need, field := p.MeasuringTime(), "budget"
 	if p.Planned > 0 {
 		field = "planned"
 	}

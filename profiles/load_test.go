@@ -30,17 +30,17 @@ func TestBuiltinProfiles(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if p.Name != name || p.Description == "" || len(p.Limits) == 0 {
-				t.Errorf("name %q, description %q, %d limits", p.Name, p.Description, len(p.Limits))
+			if p.Name != name || p.Description == "" || len(p.Thresholds) == 0 {
+				t.Errorf("name %q, description %q, %d limits", p.Name, p.Description, len(p.Thresholds))
 			}
 			// What is left pays for starting workers and for one extension, which a steady
 			// profile does not have.
-			most := time.Duration(p.Budget) * 3 / 4
-			if p.Steady {
-				most = time.Duration(p.Budget) * 19 / 20
+			most := time.Duration(p.MaxDuration) * 3 / 4
+			if p.Soak {
+				most = time.Duration(p.MaxDuration) * 19 / 20
 			}
-			if got := p.Measuring(); got > most {
-				t.Errorf("steps measure for %v of %s; at most %v leave room", got, p.Budget, most)
+			if got := p.MeasuringTime(); got > most {
+				t.Errorf("steps measure for %v of %s; at most %v leave room", got, p.MaxDuration, most)
 			}
 			if err := p.Validate(); err != nil {
 				t.Error(err)
@@ -284,7 +284,7 @@ m.yaml:25: unknown key "levle" (did you mean "level"?)`
 
 func TestValidateNamesFields(t *testing.T) {
 	p := parse(t, sound)
-	p.Workload.Slots, p.Steps[1].Duration = 9000, 0
+	p.Workload.Semaphore, p.Steps[1].Duration = 9000, 0
 	err := p.Validate()
 	var fault *profiles.FieldError
 	if !errors.As(err, &fault) || fault.Field != "workload.io-semaphore" {
@@ -320,7 +320,7 @@ func TestMeasuring(t *testing.T) {
 	p.Steps[0].Set["slots"] = "4,6,16"
 	p.Steps[0].Warmup = profiles.Duration(100 * time.Millisecond)
 	p.Steps[1].Rounds = 4
-	if got, want := p.Measuring(), 3*2*1100*time.Millisecond+4*500*time.Millisecond; got != want {
+	if got, want := p.MeasuringTime(), 3*2*1100*time.Millisecond+4*500*time.Millisecond; got != want {
 		t.Errorf("measures for %v, want %v", got, want)
 	}
 }

@@ -12,9 +12,9 @@ import (
 // Metric is a measurement with a stable name. Reports, the JSON summary and
 // --threshold refer to measurements by these names.
 type Metric struct {
-	ID    string // snake_case, such as block_write
-	Title string // row label in a report; {name} expands to that parameter of the step
-	of    Limit  // the probe, probe metric and labels that it selects
+	ID    string    // snake_case, such as block_write
+	Title string    // row label in a report; {name} expands to that parameter of the step
+	of    Threshold // the probe, probe metric and labels that it selects
 }
 
 // IDs of the metrics in a report's latency table. The first four are the filestore
@@ -76,7 +76,7 @@ var metrics = []Metric{
 // metric builds an entry of metrics. A selection that does not parse selects nothing,
 // which TestMetrics reports.
 func metric(id, title, selection string) Metric {
-	f, _ := ParseFigure(selection + " max")
+	f, _ := ParseKeyMetric(selection + " max")
 	return Metric{ID: id, Title: title, of: f.Of}
 }
 
@@ -92,7 +92,7 @@ func MetricOf(s Subject) Metric {
 		}
 	}
 	name := s.Probe + " " + s.Metric
-	return Metric{ID: strings.NewReplacer("-", "_", " ", "_").Replace(name), Title: name, of: Limit{Probe: s.Probe, Metric: s.Metric}}
+	return Metric{ID: strings.NewReplacer("-", "_", " ", "_").Replace(name), Title: name, of: Threshold{Probe: s.Probe, Metric: s.Metric}}
 }
 
 // ThresholdID returns the stable ID of a threshold on a statistic of m: fsync.p99, or
@@ -110,19 +110,19 @@ var singleValues = []string{
 	"leaders_lost_election", "replica_lag", "catchup_memory", "catchup_missing", "catchup_errors",
 }
 
-// Threshold is a threshold that a user adds to a profile.
-type Threshold struct {
-	Metric string // ID of the metric; empty in the long form, where Limit selects the measurements
-	Limit  Limit
+// Override is a threshold that a user adds to a profile.
+type Override struct {
+	Metric    string // ID of the metric; empty in the long form, where Limit selects the measurements
+	Threshold Threshold
 }
 
 // shortThreshold matches ID[.STAT] OP BOUND.
 var shortThreshold = regexp.MustCompile(`^\s*(\w+)(?:\.([\w.]+))?\s*([` + opCharacters + `].*)?$`)
 
-// ParseThreshold parses a threshold at level fail: ID.STAT<BOUND as in fsync.p99<10ms,
-// ID>BOUND for a single value, or the long form of ParseLimit. Its error is one line.
-func ParseThreshold(text string) (Threshold, error) {
-	var t Threshold
+// ParseOverride parses a threshold at level fail: ID.STAT<BOUND as in fsync.p99<10ms,
+// ID>BOUND for a single value, or the long form of ParseThreshold. Its error is one line.
+func ParseOverride(text string) (Override, error) {
+	var t Override
 	if m := shortThreshold.FindStringSubmatch(text); m != nil {
 		id, stat := m[1], m[2]
 		single := slices.Contains(singleValues, id)
@@ -139,8 +139,8 @@ func ParseThreshold(text string) (Threshold, error) {
 		t.Metric, text = id, "probe "+stat+" "+m[3] // Apply selects the measurements
 	}
 	var err error
-	t.Limit, err = ParseLimit(text)
-	if fault, ok := errors.AsType[*LimitError](err); ok {
+	t.Threshold, err = ParseThreshold(text)
+	if fault, ok := errors.AsType[*ThresholdError](err); ok {
 		if fault.Hint == limitExample || strings.Contains(fault.Reason, "name of a") {
 			fault.Hint = "expected METRIC.STAT<BOUND, such as fsync.p99<10ms"
 		}
@@ -152,12 +152,12 @@ func ParseThreshold(text string) (Threshold, error) {
 // Apply returns limits with t in place of those on the same statistic of the same measurements,
 // at any level. steps are the steps that the limits evaluate, with all their parameters. It is an
 // error if none of them measures t.
-func (t Threshold) Apply(limits []Limit, steps []Step) ([]Limit, error) {
+func (t Override) Apply(limits []Threshold, steps []Step) ([]Threshold, error) {
 	if t.Metric == "" {
-		if !slices.ContainsFunc(steps, t.Limit.MayMatch) {
+		if !slices.ContainsFunc(steps, t.Threshold.MayMatch) {
 			return nil, fmt.Errorf("no step measures it; expected one of %s", strings.Join(measuredIDs(steps), ", "))
 		}
-		return replaceLimits(limits, []Limit{t.Limit}, func(old Limit) ([]Limit, bool) { return nil, maps.Equal(old.Labels, t.Limit.Labels) }), nil
+		return replaceLimits(limits, []Threshold{t.Threshold}, func(old Threshold) ([]Threshold, bool) { return nil, maps.Equal(old.Labels, t.Threshold.Labels) }), nil
 	}
 	metric, own := findMetric(t.Metric, steps)
 	if len(own) == 0 {
@@ -170,15 +170,15 @@ func (t Threshold) Apply(limits []Limit, steps []Step) ([]Limit, error) {
 	others := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
 		return slices.ContainsFunc(own, func(o Step) bool { return o.Name == s.Name })
 	})
-	limit := t.Limit
+	limit := t.Threshold
 	limit.Probe, limit.Metric, limit.Labels = metric.of.Probe, metric.of.Metric, maps.Clone(metric.of.Labels)
 	limit.Text = limit.String()
-	added := []Limit{limit}
+	added := []Threshold{limit}
 	if slices.ContainsFunc(others, limit.MayMatch) { // an earlier metric claims some of the selection
 		added = limit.perStep(own)
 	}
 	// A limit that also covers the steps of another metric stays in force for those.
-	return replaceLimits(limits, added, func(old Limit) ([]Limit, bool) {
+	return replaceLimits(limits, added, func(old Threshold) ([]Threshold, bool) {
 		return old.perStep(others), slices.ContainsFunc(own, old.MayMatch)
 	}), nil
 }
@@ -209,10 +209,10 @@ func measuredIDs(steps []Step) []string {
 }
 
 // perStep returns a copy of l for each of the steps that it matches, restricted to that step.
-func (l Limit) perStep(steps []Step) []Limit {
-	var all []Limit
+func (l Threshold) perStep(steps []Step) []Threshold {
+	var all []Threshold
 	for _, s := range steps {
-		if !l.MayMatch(s) || slices.ContainsFunc(all, func(have Limit) bool { return have.Labels[stepLabel] == s.Name }) {
+		if !l.MayMatch(s) || slices.ContainsFunc(all, func(have Threshold) bool { return have.Labels[stepLabel] == s.Name }) {
 			continue
 		}
 		one := l
@@ -228,12 +228,12 @@ func (l Limit) perStep(steps []Step) []Limit {
 // replaceLimits returns limits with added, which share a statistic, in place of the limits on that
 // statistic that overlap reports; rest is what remains of such a limit. The added limits take the
 // position, title and rationale of the first one replaced.
-func replaceLimits(limits, added []Limit, overlap func(old Limit) (rest []Limit, ok bool)) []Limit {
-	var all []Limit
+func replaceLimits(limits, added []Threshold, overlap func(old Threshold) (rest []Threshold, ok bool)) []Threshold {
+	var all []Threshold
 	like := added[0]
 	for _, old := range limits {
 		rest, ok := overlap(old)
-		if !ok || old.Probe != like.Probe || old.Metric != like.Metric || old.Stat != like.Stat || old.Op.Upward() != like.Op.Upward() {
+		if !ok || old.Probe != like.Probe || old.Metric != like.Metric || old.Stat != like.Stat || old.Op.HigherIsBetter() != like.Op.HigherIsBetter() {
 			all = append(all, old)
 			continue
 		}

@@ -23,20 +23,20 @@ type Profile struct {
 	Changed     bool     `yaml:"-" json:"changed,omitempty"`
 	Description string   `yaml:"description" json:"description"`
 	Workload    Workload `yaml:"workload" json:"workload"`
-	// Budget is the most that the whole run takes, and its deadline, such as 3 min.
-	Budget Duration `yaml:"budget" json:"budget"`
+	// MaxDuration is the most that the whole run takes, and its deadline, such as 3 min.
+	MaxDuration Duration `yaml:"budget" json:"budget"`
 	// Planned is what the planned rounds take on a healthy volume, such as 87 s; 0 is the
 	// whole budget. The rest of the budget is for limits that are undecided after them.
 	Planned Duration `yaml:"planned,omitempty" json:"planned,omitempty"`
-	// Steady says that the steps take turns until the budget ends, whatever is decided by
+	// Soak says that the steps take turns until the budget ends, whatever is decided by
 	// then: it is the hours that are tested. The number of rounds grows with the budget.
-	Steady bool `yaml:"steady,omitempty" json:"steady,omitempty"`
+	Soak bool `yaml:"steady,omitempty" json:"steady,omitempty"`
 	// Rounds is how many rounds a step has, typically 5, 3 in a quick profile.
-	Rounds int     `yaml:"rounds" json:"rounds"`
-	Steps  []Step  `yaml:"steps" json:"steps"`
-	Limits []Limit `yaml:"limits" json:"limits"`
-	// Figures are what a report says in plain numbers of what the volume carries.
-	Figures []Figure `yaml:"figures,omitempty" json:"figures,omitempty"`
+	Rounds     int         `yaml:"rounds" json:"rounds"`
+	Steps      []Step      `yaml:"steps" json:"steps"`
+	Thresholds []Threshold `yaml:"limits" json:"limits"`
+	// KeyMetrics are what a report says in plain numbers of what the volume carries.
+	KeyMetrics []KeyMetric `yaml:"figures,omitempty" json:"figures,omitempty"`
 }
 
 // Workload is what the operator's server does to the disk. Findings name it, and
@@ -53,8 +53,8 @@ type Workload struct {
 	Sync        string       `yaml:"sync" json:"sync"`                                 // default or always
 	Cipher      string       `yaml:"cipher" json:"cipher"`                             // none, chacha or aes
 	Compression string       `yaml:"compression" json:"compression"`                   // none or s2
-	// Slots is max_concurrent_io; 0 is today's default.
-	Slots int `yaml:"io-semaphore" json:"max_concurrent_io"`
+	// Semaphore is max_concurrent_io; 0 is today's default.
+	Semaphore int `yaml:"io-semaphore" json:"max_concurrent_io"`
 }
 
 // Replicas are those of a stream where a workload names none.
@@ -74,9 +74,9 @@ func (w Workload) RaftGroups() int {
 	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
 }
 
-// Written is how many bytes of messages the server writes a second: each message goes into its
+// WriteThroughput is how many bytes of messages the server writes a second: each message goes into its
 // stream, and with replicas into the stream's Raft log as well.
-func (w Workload) Written() float64 {
+func (w Workload) WriteThroughput() float64 {
 	once := w.Rate * float64(w.MessageSize)
 	if w.Replicated() {
 		return 2 * once
@@ -84,9 +84,9 @@ func (w Workload) Written() float64 {
 	return once
 }
 
-// StateWrites is how often a second a consumer that reads writes its state: after a delivery and after an
+// StateWriteRate is how often a second a consumer that reads writes its state: after a delivery and after an
 // acknowledgement, and at most every 100 ms (flushLoop of consumerFileStore in nats-server's filestore.go).
-func (w Workload) StateWrites() float64 { return min(10, 2*w.Rate/float64(max(1, w.Streams))) }
+func (w Workload) StateWriteRate() float64 { return min(10, 2*w.Rate/float64(max(1, w.Streams))) }
 
 // Step is a probe with its parameters, as a profile runs it.
 type Step struct {
@@ -104,9 +104,9 @@ type Step struct {
 	Warmup Duration `yaml:"warmup,omitempty" json:"warmup,omitempty"`
 	// Rounds is the profile's when 0.
 	Rounds int `yaml:"rounds,omitempty" json:"rounds,omitempty"`
-	// Beside steps have no planned rounds: they run beside those of all others, and need
+	// Background steps have no planned rounds: they run beside those of all others, and need
 	// no duration. Only a canary can.
-	Beside bool `yaml:"beside,omitempty" json:"beside,omitempty"`
+	Background bool `yaml:"beside,omitempty" json:"beside,omitempty"`
 	// Informative steps are measured and shown and change neither the status
 	// nor the exit code.
 	Informative bool `yaml:"informative,omitempty" json:"informative,omitempty"`
@@ -114,7 +114,7 @@ type Step struct {
 
 // RoundsOf is how many rounds the step has in a profile.
 func (s Step) RoundsOf(p *Profile) int {
-	if s.Beside {
+	if s.Background {
 		return 0
 	}
 	return cmp.Or(s.Rounds, p.Rounds)
@@ -129,13 +129,13 @@ const (
 	LevelWarn Level = "warn"
 )
 
-// Limit is a bound on a statistic of a metric:
+// Threshold is a bound on a statistic of a metric:
 //
 //	probe ["." metric] ["{" label "=" value, … "}"] stat op bound
 //
 // Its text form prints back what was parsed. It holds when every measurement
 // that it matches holds.
-type Limit struct {
+type Threshold struct {
 	Level Level  `json:"level"`
 	Why   string `json:"why"` // what breaks in NATS, and the source of the number
 	// When restricts the limit to some runs; see Profile.Resolve.
@@ -164,8 +164,8 @@ const (
 	GreaterEqual Op = ">="
 )
 
-// Upward says whether more is better.
-func (o Op) Upward() bool { return o == Greater || o == GreaterEqual }
+// HigherIsBetter says whether more is better.
+func (o Op) HigherIsBetter() bool { return o == Greater || o == GreaterEqual }
 
 // Stat is what is taken of a measurement: a quantile, or one of the named ones.
 type Stat struct {

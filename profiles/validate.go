@@ -49,9 +49,9 @@ func (p *Profile) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Measuring is how long all rounds of all variants of all steps measure and
+// MeasuringTime is how long all rounds of all variants of all steps measure and
 // warm up, one after another. Before Resolve it counts the steps of a run with default settings.
-func (p *Profile) Measuring() time.Duration {
+func (p *Profile) MeasuringTime() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
 		if !s.When.holds(false, false) {
@@ -68,7 +68,7 @@ func (p *Profile) Measuring() time.Duration {
 
 // PlannedTime is what the planned rounds take on a healthy volume.
 func (p *Profile) PlannedTime() time.Duration {
-	return time.Duration(cmp.Or(p.Planned, p.Budget))
+	return time.Duration(cmp.Or(p.Planned, p.MaxDuration))
 }
 
 // validator gathers faults; its methods look at one part each.
@@ -86,8 +86,8 @@ func (p *Profile) faults() []*FieldError {
 	var v validator
 	v.name("name", p.Name)
 	v.require(p.Version >= 0, "version", "must be 1 or more, or left out")
-	v.require(p.Budget > 0, "budget", "must be over 0, such as 55s")
-	v.require(p.Planned >= 0 && p.Planned <= p.Budget, "planned", "must be at most the budget, %s", p.Budget)
+	v.require(p.MaxDuration > 0, "budget", "must be over 0, such as 55s")
+	v.require(p.Planned >= 0 && p.Planned <= p.MaxDuration, "planned", "must be at most the budget, %s", p.MaxDuration)
 	v.require(p.Rounds >= 1, "rounds", "must be 1 or more")
 	v.workload(p.Workload)
 	v.require(len(p.Steps) > 0, "steps", "must have at least one step")
@@ -117,7 +117,7 @@ func (v *validator) workload(w Workload) {
 	v.value(at+"sync", "sync", w.Sync)
 	v.value(at+"cipher", "cipher", w.Cipher)
 	v.value(at+"compression", "compression", w.Compression)
-	v.value(at+"io-semaphore", "io-semaphore", strconv.Itoa(w.Slots))
+	v.value(at+"io-semaphore", "io-semaphore", strconv.Itoa(w.Semaphore))
 }
 
 // parameterChecks say what is wrong with a value ("" if nothing) of the
@@ -195,7 +195,7 @@ func (v *validator) steps(steps []Step) {
 		}
 		v.condition(at+".when", s.When)
 		v.name(at+".probe", s.Probe)
-		v.require(s.Duration > 0 || s.Beside, at+".duration", "must be over 0, such as 1.5s")
+		v.require(s.Duration > 0 || s.Background, at+".duration", "must be over 0, such as 1.5s")
 		v.require(s.Warmup >= 0, at+".warmup", "must be 0 or more")
 		v.require(s.Rounds >= 0, at+".rounds", "must be 0 (the profile's) or more")
 		v.parameters(at+".set", s)
@@ -263,8 +263,8 @@ func (s Step) Variants() []map[string]string {
 }
 
 func (v *validator) limits(p *Profile) {
-	texts := make([]string, len(p.Limits))
-	for i, l := range p.Limits {
+	texts := make([]string, len(p.Thresholds))
+	for i, l := range p.Thresholds {
 		at := fmt.Sprintf("limits[%d]", i)
 		v.require(l.Level == LevelFail || l.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(l.Level))
 		v.title(at+".title", l.Title)
@@ -273,7 +273,7 @@ func (v *validator) limits(p *Profile) {
 			continue
 		}
 		texts[i] = l.String()
-		for earlier, o := range p.Limits[:i] {
+		for earlier, o := range p.Thresholds[:i] {
 			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(l.When), at+".limit", "%q is limits[%d] already", texts[i], earlier) {
 				break
 			}
@@ -284,7 +284,7 @@ func (v *validator) limits(p *Profile) {
 }
 
 // unmet says why no step can have what the limit is about; empty if one can.
-func (l Limit) unmet(steps []Step) string {
+func (l Threshold) unmet(steps []Step) string {
 	var probes, names []string
 	for _, s := range steps {
 		probes = append(probes, s.Probe)

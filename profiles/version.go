@@ -41,11 +41,11 @@ func (p Profile) versioned() string {
 // asks is a hash of what a profile asks as it is written: its workload, steps and limits, with
 // the times and rounds that they have. Comments, texts, figures and any order are no part of it.
 func (p Profile) asks() string {
-	parts := []string{part(p.Workload), part([]any{p.Budget, p.Planned, p.Steady, p.Rounds})}
+	parts := []string{part(p.Workload), part([]any{p.MaxDuration, p.Planned, p.Soak, p.Rounds})}
 	for _, s := range p.Steps {
 		parts = append(parts, part(s))
 	}
-	for _, l := range p.Limits {
+	for _, l := range p.Thresholds {
 		parts = append(parts, string(l.Level)+" "+l.String()+string(l.When))
 	}
 	slices.Sort(parts)

@@ -22,8 +22,8 @@ const (
 // combination of that operation's axis values. capacity.Matrices derives the results from them.
 type Bench struct {
 	Operations []BenchOp `json:"operations"`
-	// Wanted is the value to extrapolate to, or nil.
-	Wanted *Wanted `json:"wanted,omitempty"`
+	// Target is the value to extrapolate to, or nil.
+	Target *Target `json:"wanted,omitempty"`
 }
 
 // BenchOp is one probe of a benchmark.
@@ -163,9 +163,9 @@ type SemaphoreEffect struct {
 	Limited bool `json:"limited"`
 }
 
-// Wanted is a value of a varied parameter, beyond all that were measured, at which figures
+// Target is a value of a varied parameter, beyond all that were measured, at which figures
 // are to be extrapolated.
-type Wanted struct {
+type Target struct {
 	Parameter string `json:"parameter"`
 	Value     string `json:"value"`
 }

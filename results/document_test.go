@@ -229,12 +229,12 @@ func mustBeEarned(t *testing.T, run *results.Run, v results.Verdict) {
 		t.Fatalf("%s of %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
 	}
 	for _, in := range run.Incidents {
-		if in.Kind != results.OutOfTime && !(in.Kind == results.Cut && run.Bench != nil) {
+		if in.Kind != results.OutOfTime && !(in.Kind == results.Aborted && run.Bench != nil) {
 			t.Fatalf("%s after an incident: %+v", v.Status, in)
 		}
 	}
 	for _, found := range v.Findings {
-		if found.Limit == nil && found.Name != results.RuleAllCells || found.Observed == nil {
+		if found.Threshold == nil && found.Name != results.RuleAllCells || found.Observed == nil {
 			t.Fatalf("%s with a finding that shows no figure: %+v", v.Status, found)
 		}
 	}

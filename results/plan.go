@@ -24,7 +24,7 @@ type Dimension struct {
 	Title     string       `json:"title"`     // what a person reads
 	Parameter string       `json:"parameter"` // of the probes
 	Unit      measure.Unit `json:"unit"`
-	Asked     float64      `json:"asked"`  // by the profile
+	Required  float64      `json:"asked"`  // by the profile
 	Points    []Point      `json:"points"` // in the order in which they were tried
 	// Setting is what of nats.conf its figure speaks for; empty where it is none.
 	Setting string `json:"setting,omitempty"`
@@ -51,12 +51,12 @@ const PlanProbe = "plan"
 
 // Planned says whether a finding holds what a volume carries against what the profile asks.
 // No user can set such a limit.
-func (f Finding) Planned() bool { return f.Limit != nil && f.Limit.Probe == PlanProbe }
+func (f Finding) Planned() bool { return f.Threshold != nil && f.Threshold.Probe == PlanProbe }
 
 // Dimension is the one that a finding of a plan is about.
 func (p *Plan) Dimension(f Finding) Dimension {
 	i := slices.IndexFunc(p.Dimensions, func(d Dimension) bool {
-		return f.Planned() && f.Limit.Metric == d.Name && maps.Equal(f.Limit.Labels, d.With)
+		return f.Planned() && f.Threshold.Metric == d.Name && maps.Equal(f.Threshold.Labels, d.With)
 	})
 	if i < 0 {
 		return Dimension{}
@@ -65,8 +65,8 @@ func (p *Plan) Dimension(f Finding) Dimension {
 }
 
 // GrowsWith says whether a limit asks for more when this part of the workload is larger.
-func (d Dimension) GrowsWith(l profiles.Limit) bool {
-	return l.Level == profiles.LevelFail && l.Op.Upward() &&
+func (d Dimension) GrowsWith(l profiles.Threshold) bool {
+	return l.Level == profiles.LevelFail && l.Op.HigherIsBetter() &&
 		(l.Unit == measure.BytesPerSecond && d.Written || l.Unit == measure.PerSecond && d.Unit == measure.PerSecond)
 }
 
@@ -98,14 +98,14 @@ func (d Dimension) Amount(x float64) string {
 	if d.Unit == measure.Count {
 		return measure.Number(x) + " " + d.Name
 	}
-	return measure.Amount(x, d.Unit)
+	return measure.FormatValue(x, d.Unit)
 }
 
 // FormatParameters formats parameter values, such as "concurrency 64, size 4 KiB".
 func FormatParameters(at map[string]string) string {
 	var words []string
 	for _, name := range slices.Sorted(maps.Keys(at)) {
-		words = append(words, name+" "+measure.Readable(at[name]))
+		words = append(words, name+" "+measure.FormatParameter(at[name]))
 	}
 	return strings.Join(words, ", ")
 }

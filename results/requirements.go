@@ -6,17 +6,17 @@ import (
 
 // Requirements is what the run's workload asks of a disk, in the words of whoever sells or runs disks.
 type Requirements struct {
-	// Always is what it asks all of the time; nil where no step counted it.
-	Always *IORate `json:"always,omitempty"`
+	// Sustained is what it asks all of the time; nil where no step counted it.
+	Sustained *IORate `json:"always,omitempty"`
 	// Files are those and directories that it takes, each an inode, without those of further blocks; 0 where
 	// they were not counted. Room is what it stores with what a server needs besides, in bytes; 0 where the
 	// workload does not say how much it stores.
 	Files float64 `json:"files,omitempty"`
-	Room  int64   `json:"room_bytes,omitempty"`
-	// Moments are what must be done at once now and then, in the time that a limit at level fail leaves.
-	Moments []Burst `json:"moments,omitempty"`
-	// Flushes are the limits on how long one may take.
-	Flushes []FsyncRequirement `json:"flushes,omitempty"`
+	Bytes int64   `json:"room_bytes,omitempty"`
+	// Bursts are what must be done at once now and then, in the time that a limit at level fail leaves.
+	Bursts []Burst `json:"moments,omitempty"`
+	// Fsyncs are the limits on how long one may take.
+	Fsyncs []FsyncRequirement `json:"flushes,omitempty"`
 	// Volumes are types of volume with published limits, and from which size on these are enough. There
 	// are none without Always.
 	Volumes []VolumeType `json:"volumes,omitempty"`
@@ -36,9 +36,9 @@ type Burst struct {
 	IORate `json:"work"`
 	// Within is the time that the limit leaves, in seconds, and Took what this volume took; both are 0 for
 	// a limit on bytes a second, of which this volume did Gave.
-	Within float64 `json:"within_seconds,omitempty"`
-	Took   float64 `json:"took_seconds,omitempty"`
-	Gave   float64 `json:"gave_bytes,omitempty"`
+	Within   float64 `json:"within_seconds,omitempty"`
+	Took     float64 `json:"took_seconds,omitempty"`
+	Measured float64 `json:"gave_bytes,omitempty"`
 	// AtLeast says that a round was given up, so that this volume takes longer than Took.
 	AtLeast bool `json:"at_least,omitempty"`
 }

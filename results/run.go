@@ -29,28 +29,28 @@ type Run struct {
 	Schema int `json:"schema"`
 	// Rules is the version of the judging rules by which the verdict in the document was found; 0
 	// is unknown, as in documents from before there were versions.
-	Rules   int               `json:"judging_rules,omitempty"`
-	Tool    Tool              `json:"tool"`
-	ID      string            `json:"id"`
-	StartAt time.Time         `json:"start_at,omitzero"` // the moment asked for (--start-at)
-	Started time.Time         `json:"started"`
-	Ended   time.Time         `json:"ended"`
-	Seed    uint64            `json:"seed"`
-	Labels  map[string]string `json:"labels,omitempty"` // the user's own
-	Host    Host              `json:"host"`
-	Volume  system.Volume     `json:"volume"`
-	Profile profiles.Profile  `json:"profile"` // as in force
-	Budget  float64           `json:"budget_seconds"`
-	Steps   []Step            `json:"steps"`             // with what each measured
-	Skipped []string          `json:"skipped,omitempty"` // steps that the user left out
-	// Needless are steps that did not run, since the workload does next to nothing of what they measure.
-	Needless []string `json:"needless,omitempty"`
-	Slots    Slots    `json:"slots"`
-	Raft     *Raft    `json:"raft,omitempty"`   // set where a step runs a Raft group
-	Bench    *Bench   `json:"bench,omitempty"`  // set if the run is a benchmark
-	Plan     *Plan    `json:"plan,omitempty"`   // set where it is a plan
-	Needs    bool     `json:"needs,omitempty"`  // it counts what its workload asks of a disk, and judges no volume
-	Wanted   string   `json:"wanted,omitempty"` // the workload that a plan was asked about, in words
+	Rules       int               `json:"judging_rules,omitempty"`
+	Tool        Tool              `json:"tool"`
+	ID          string            `json:"id"`
+	StartAt     time.Time         `json:"start_at,omitzero"` // the moment asked for (--start-at)
+	Started     time.Time         `json:"started"`
+	Ended       time.Time         `json:"ended"`
+	Seed        uint64            `json:"seed"`
+	Labels      map[string]string `json:"labels,omitempty"` // the user's own
+	Host        Host              `json:"host"`
+	Volume      system.Volume     `json:"volume"`
+	Profile     profiles.Profile  `json:"profile"` // as in force
+	MaxDuration float64           `json:"budget_seconds"`
+	Steps       []Step            `json:"steps"`             // with what each measured
+	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
+	// NotApplicable are steps that did not run, since the workload does next to nothing of what they measure.
+	NotApplicable []string  `json:"needless,omitempty"`
+	Semaphore     Semaphore `json:"slots"`
+	Raft          *Raft     `json:"raft,omitempty"`   // set where a step runs a Raft group
+	Bench         *Bench    `json:"bench,omitempty"`  // set if the run is a benchmark
+	Plan          *Plan     `json:"plan,omitempty"`   // set where it is a plan
+	Needs         bool      `json:"needs,omitempty"`  // it counts what its workload asks of a disk, and judges no volume
+	Wanted        string    `json:"wanted,omitempty"` // the workload that a plan was asked about, in words
 	// Extrapolated is what of the workload is too large to be measured; nil where nothing is.
 	Extrapolated *Dimension `json:"extrapolated,omitempty"`
 	Incidents    []Incident `json:"incidents,omitempty"`
@@ -112,10 +112,10 @@ type Host struct {
 	Clock  *system.Clock  `json:"clock,omitempty"`
 }
 
-// Slots says whose max_concurrent_io the run is judged at.
-type Slots struct {
-	Judged []int  `json:"judged"`
-	Source string `json:"source"` // how they are known
+// Semaphore says whose max_concurrent_io the run is judged at.
+type Semaphore struct {
+	Evaluated []int  `json:"judged"`
+	Source    string `json:"source"` // how they are known
 	// Version is the nats-server that the user named; empty for the one that is linked in.
 	Version string `json:"nats_server,omitempty"`
 }
@@ -135,26 +135,26 @@ type Raft struct {
 
 // Step is a step of the run with all its parameters in force, and what it measured.
 type Step struct {
-	Name        string            `json:"name"`
-	Probe       string            `json:"probe"`
-	Variant     string            `json:"variant,omitempty"` // what distinguishes it from other variants
-	Labels      map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
-	Parameters  map[string]string `json:"parameters"`
-	Topic       string            `json:"topic,omitempty"` // what of a server it is about, such as elections
-	Asked       string            `json:"asked,omitempty"` // the parameters that matter, in words
-	Raft        bool              `json:"raft,omitempty"`  // it runs a Raft group
-	Loop        measure.Loop      `json:"loop,omitempty"`
-	Slots       int               `json:"slots,omitempty"`          // I/O slots (max_concurrent_io); 0 where it has no such parameter
-	Writers     int               `json:"writers,omitempty"`        // at once; 0 where it has no such parameter
-	Shared      bool              `json:"shared_flushes,omitempty"` // messages that come at once share a flush
-	Busy        int               `json:"busy_consumers,omitempty"` // so many write their states in it
-	Informative bool              `json:"informative,omitempty"`
-	Beside      bool              `json:"beside,omitempty"` // it ran beside the rounds of all others
-	Note        string            `json:"note,omitempty"`   // whose slots these are
-	Rounds      int               `json:"rounds"`           // as planned; an extension may double them
-	Extended    bool              `json:"extended,omitempty"`
-	Duration    time.Duration     `json:"duration_ns"`
-	Warmup      time.Duration     `json:"warmup_ns,omitempty"`
+	Name            string            `json:"name"`
+	Probe           string            `json:"probe"`
+	Variant         string            `json:"variant,omitempty"` // what distinguishes it from other variants
+	Labels          map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
+	Parameters      map[string]string `json:"parameters"`
+	Topic           string            `json:"topic,omitempty"` // what of a server it is about, such as elections
+	Load            string            `json:"asked,omitempty"` // the parameters that matter, in words
+	Raft            bool              `json:"raft,omitempty"`  // it runs a Raft group
+	Loop            measure.Loop      `json:"loop,omitempty"`
+	Semaphore       int               `json:"slots,omitempty"`          // I/O slots (max_concurrent_io); 0 where it has no such parameter
+	Writers         int               `json:"writers,omitempty"`        // at once; 0 where it has no such parameter
+	Shared          bool              `json:"shared_flushes,omitempty"` // messages that come at once share a flush
+	ActiveConsumers int               `json:"busy_consumers,omitempty"` // so many write their states in it
+	Informative     bool              `json:"informative,omitempty"`
+	Background      bool              `json:"beside,omitempty"` // it ran beside the rounds of all others
+	Note            string            `json:"note,omitempty"`   // whose slots these are
+	Rounds          int               `json:"rounds"`           // as planned; an extension may double them
+	Extended        bool              `json:"extended,omitempty"`
+	Duration        time.Duration     `json:"duration_ns"`
+	Warmup          time.Duration     `json:"warmup_ns,omitempty"`
 	// Peak is the largest resident memory of a worker of this step.
 	Peak int64 `json:"peak_memory_bytes,omitempty"`
 	// Measurements are in the order in which its probe told them first; there are none
@@ -212,7 +212,7 @@ func (run *Run) Measurements() iter.Seq2[Step, measure.Measurement] {
 // Watched is for how many seconds steps looked at the volume beside the rounds of all others.
 func (run *Run) Watched() (all float64) {
 	for step, m := range run.Measurements() {
-		if step.Beside {
+		if step.Background {
 			all += measure.Elapsed(m.Rounds)
 		}
 	}
@@ -282,7 +282,7 @@ const (
 	LiveImpact  IncidentKind = "live-data"   // the canary's fsyncs slowed down beside live data
 	Interrupted IncidentKind = "interrupted" // the user ended the run
 	OutOfTime   IncidentKind = "out-of-time" // the budget ended before all rounds were run
-	Cut         IncidentKind = "cut"         // a round was ended with writes in flight
+	Aborted     IncidentKind = "cut"         // a round was ended with writes in flight
 	Waited      IncidentKind = "waited"      // a volume took seconds for what no step measures
 	Regressed   IncidentKind = "regression"  // it is slower than its baseline
 	Uncompared  IncidentKind = "baseline"    // whether it is slower than its baseline is undecided
@@ -308,7 +308,7 @@ func (run *Run) SkippedSteps() []string {
 
 // MayMeasure says whether a step could measure what a limit is judged by. Informative ones
 // cannot: no limit is judged by them.
-func (s Step) MayMeasure(limit *profiles.Limit) bool {
+func (s Step) MayMeasure(limit *profiles.Threshold) bool {
 	return !s.Informative && limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 }
 
@@ -346,7 +346,7 @@ func (s Step) Same(other Step) bool {
 func (s Step) Fill(title string) string {
 	return profiles.Fill(title, func(name string) (string, bool) {
 		value, has := s.Parameters[name]
-		return measure.Readable(value), has
+		return measure.FormatParameter(value), has
 	})
 }
 
@@ -406,7 +406,7 @@ func FormatIOLimit(l system.IOLimit) string {
 		n    int64
 		text string
 	}{
-		{l.Reads, measure.Grouped(l.Reads) + " reads"}, {l.Writes, measure.Grouped(l.Writes) + " writes"},
+		{l.Reads, measure.Comma(l.Reads) + " reads"}, {l.Writes, measure.Comma(l.Writes) + " writes"},
 		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + " read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + " written"},
 	} {
 		if one.n > 0 {

@@ -29,7 +29,7 @@ func (run *Run) checkSize() error {
 			points += len(d.Points)
 		}
 	}
-	findings := measurements * len(run.Profile.Limits) * max(1, len(run.Slots.Judged))
+	findings := measurements * len(run.Profile.Thresholds) * max(1, len(run.Semaphore.Evaluated))
 	for _, of := range []struct {
 		things     string
 		have, most int
@@ -37,16 +37,16 @@ func (run *Run) checkSize() error {
 		{"steps", len(run.Steps), 2000},
 		{"measurements", measurements, 10_000},
 		{"rounds of measurements", parts, 500_000},
-		{"limits", len(run.Profile.Limits), 1000},
+		{"limits", len(run.Profile.Thresholds), 1000},
 		{"measurements to hold against limits", findings, 200_000},
-		{"figures", len(run.Profile.Figures), 1000},
+		{"figures", len(run.Profile.KeyMetrics), 1000},
 		{"incidents", len(run.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
 		{"cells of a benchmark", cells, maxCells},
 		{"points of a plan", points, 2000},
 	} {
 		if of.have > of.most {
-			return fmt.Errorf("it has too many %s: %s, where at most %s are read", of.things, measure.Grouped(int64(of.have)), measure.Grouped(int64(of.most)))
+			return fmt.Errorf("it has too many %s: %s, where at most %s are read", of.things, measure.Comma(int64(of.have)), measure.Comma(int64(of.most)))
 		}
 	}
 	return nil

@@ -57,12 +57,12 @@ func Finite(x float64) *float64 {
 
 // Headroom returns the factor between an observed value and its threshold; below 1 the
 // threshold is violated. For a lower bound (atLeast) it is known only in that case.
-func Headroom(limit *profiles.Limit, observed *float64, atLeast bool) *float64 {
+func Headroom(limit *profiles.Threshold, observed *float64, atLeast bool) *float64 {
 	if observed == nil || *observed <= 0 || limit.Bound <= 0 {
 		return nil
 	}
 	ratio := limit.Bound / *observed
-	if limit.Op.Upward() {
+	if limit.Op.HigherIsBetter() {
 		ratio = 1 / ratio
 	}
 	if atLeast && ratio >= 1 {

@@ -14,7 +14,7 @@ import (
 func BySeverity(a, b Finding) int {
 	rank := func(f Finding) int {
 		switch {
-		case f.Limit == nil && (f.Status != Inconclusive || f.Change != ""):
+		case f.Threshold == nil && (f.Status != Inconclusive || f.Change != ""):
 			return 0
 		case f.Status == Warn && f.Undecided:
 			return 2
@@ -37,9 +37,9 @@ func (v Verdict) Problems() []Finding {
 	return all
 }
 
-// Threshold is the outcome of all findings with the same ID: the warn and the fail level of a
+// ThresholdResult is the outcome of all findings with the same ID: the warn and the fail level of a
 // statistic, over all steps that measured it.
-type Threshold struct {
+type ThresholdResult struct {
 	Finding // the most severe one
 	// Warn and Fail are the bounds of the two levels in the base unit, nil if there is none.
 	Warn, Fail *float64
@@ -47,25 +47,25 @@ type Threshold struct {
 
 // Thresholds returns one entry for each threshold ID that was evaluated, in the order of
 // profiles.Metrics.
-func (v Verdict) Thresholds() []Threshold {
+func (v Verdict) Thresholds() []ThresholdResult {
 	evaluated := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.ID == "" })
-	var all []Threshold
+	var all []ThresholdResult
 	for _, group := range GroupBy(evaluated, func(f Finding) string { return f.ID }) {
-		t := Threshold{Finding: slices.MinFunc(group, BySeverity)}
+		t := ThresholdResult{Finding: slices.MinFunc(group, BySeverity)}
 		for _, f := range append(group, t.Finding) { // of several bounds at a level, the deciding one
-			if f.Limit.Level == profiles.LevelWarn {
-				t.Warn = &f.Limit.Bound
+			if f.Threshold.Level == profiles.LevelWarn {
+				t.Warn = &f.Threshold.Bound
 			} else {
-				t.Fail = &f.Limit.Bound
+				t.Fail = &f.Threshold.Bound
 			}
 		}
 		all = append(all, t)
 	}
 	metrics := profiles.Metrics()
-	order := func(t Threshold) uint { // unnamed metrics last
+	order := func(t ThresholdResult) uint { // unnamed metrics last
 		return uint(slices.IndexFunc(metrics, func(m profiles.Metric) bool { return m.ID == t.Metric }))
 	}
-	slices.SortStableFunc(all, func(a, b Threshold) int { return cmp.Compare(order(a), order(b)) })
+	slices.SortStableFunc(all, func(a, b ThresholdResult) int { return cmp.Compare(order(a), order(b)) })
 	return all
 }
 

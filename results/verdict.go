@@ -45,13 +45,13 @@ func (s *Status) UnmarshalText(text []byte) error {
 type Finding struct {
 	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
 	// it was evaluated on (see profiles.Metrics). Both are empty for a rule about the run.
-	ID     string          `json:"id,omitempty"`
-	Metric string          `json:"metric,omitempty"`
-	Name   string          `json:"name"`            // the limit's text, or the rule's name
-	Title  string          `json:"title,omitempty"` // what a person reads in the name's place
-	Topic  string          `json:"topic,omitempty"` // what of a server it is about, such as elections
-	Limit  *profiles.Limit `json:"limit,omitempty"`
-	Status Status          `json:"status"`
+	ID        string              `json:"id,omitempty"`
+	Metric    string              `json:"metric,omitempty"`
+	Name      string              `json:"name"`            // the limit's text, or the rule's name
+	Title     string              `json:"title,omitempty"` // what a person reads in the name's place
+	Topic     string              `json:"topic,omitempty"` // what of a server it is about, such as elections
+	Threshold *profiles.Threshold `json:"limit,omitempty"`
+	Status    Status              `json:"status"`
 	// Undecided says that there was data, and not enough of it: another look could
 	// decide. A limit at level warn that is undecided is a warning, the worst that it
 	// could have become, whether too little data or the machine's own trouble left it so.
@@ -60,7 +60,7 @@ type Finding struct {
 	NoData   bool              `json:"no_data,omitempty"`
 	Step     string            `json:"step,omitempty"` // its title
 	Labels   map[string]string `json:"labels,omitempty"`
-	Asked    string            `json:"asked,omitempty"` // the workload that the figure was found at
+	Load     string            `json:"asked,omitempty"` // the workload that the figure was found at
 	Unit     measure.Unit      `json:"unit,omitempty"`
 	OfMemory bool              `json:"of_memory,omitempty"` // of servers: the volume has no part in it
 	Observed *float64          `json:"observed,omitempty"`  // base unit
@@ -126,8 +126,8 @@ type Verdict struct {
 	KeyMetrics []KeyMetric `json:"carries,omitempty"`
 	// Saturation is what the volume gives at most, where a plan searched for a rate.
 	Saturation *Saturation `json:"saturation,omitempty"`
-	// Needs are what the run's workload asks of a disk, as far as it was counted.
-	Needs *Requirements `json:"needs,omitempty"`
+	// Requirements are what the run's workload asks of a disk, as far as it was counted.
+	Requirements *Requirements `json:"needs,omitempty"`
 	// FirstTouch is what was slower in the first round than later. It changes no
 	// status.
 	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
@@ -147,9 +147,9 @@ func (v Verdict) Tightest() *Finding {
 	for i := range v.Findings {
 		f := &v.Findings[i]
 		switch {
-		case f.Limit == nil && f.Status == Fail, f.Planned():
+		case f.Threshold == nil && f.Status == Fail, f.Planned():
 			return nil
-		case f.Limit == nil, f.Limit.Level != profiles.LevelFail, f.Headroom == nil, v.Status == Fail && f.Status != Fail:
+		case f.Threshold == nil, f.Threshold.Level != profiles.LevelFail, f.Headroom == nil, v.Status == Fail && f.Status != Fail:
 		case edge == nil || *f.Headroom < *edge.Headroom:
 			edge = f
 		}
@@ -166,7 +166,7 @@ func worst(findings []Finding) Status {
 	worst, judged := Pass, false
 	for _, f := range findings {
 		worst = max(worst, f.Status)
-		judged = judged || f.Limit != nil || f.Name == RuleAllCells || f.Name == RuleCounted
+		judged = judged || f.Threshold != nil || f.Name == RuleAllCells || f.Name == RuleCounted
 	}
 	if !judged {
 		return max(worst, Inconclusive)
@@ -180,8 +180,8 @@ type KeyMetric struct {
 	Value float64      `json:"value"` // base unit
 	Unit  measure.Unit `json:"unit"`
 	// AtLeast says that the value is a lower bound: operations were given up.
-	AtLeast bool     `json:"at_least,omitempty"`
-	Asked   *float64 `json:"asked,omitempty"` // by the workload, or the bound of a limit; absent where there is neither
+	AtLeast  bool     `json:"at_least,omitempty"`
+	Required *float64 `json:"asked,omitempty"` // by the workload, or the bound of a limit; absent where there is neither
 }
 
 // ChangePoint is the time from which a volume stayed slower until the end of the run.

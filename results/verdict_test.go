@@ -30,7 +30,7 @@ func TestStatusText(t *testing.T) {
 // TestTightest says which number stands for a verdict, and where none does.
 func TestTightest(t *testing.T) {
 	finding := func(status results.Status, level profiles.Level, headroom float64) results.Finding {
-		f := results.Finding{Status: status, Limit: &profiles.Limit{Level: level}}
+		f := results.Finding{Status: status, Threshold: &profiles.Threshold{Level: level}}
 		if headroom > 0 {
 			f.Headroom = &headroom
 		}

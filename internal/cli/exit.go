@@ -40,7 +40,7 @@ func exitCode(err error) int {
 		return int(code)
 	case errors.Is(err, cmderr.ErrInterrupted):
 		return exitInterrupted
-	case cmderr.IsUsage(err), errors.As(err, new(*profiles.LimitError)):
+	case cmderr.IsUsage(err), errors.As(err, new(*profiles.ThresholdError)):
 		return exitUsage
 	}
 	return exitTool

@@ -183,7 +183,7 @@ func turnOf(o manifest.Options) (time.Duration, error) {
 	profile.Workload.Sync = cmp.Or(check.Flags().Lookup("sync").Value.String(), profile.Workload.Sync)
 	profile.Resolve(false) // sync always takes longer
 	budget, err := check.Flags().GetDuration("duration")
-	return cmp.Or(budget, time.Duration(profile.Budget)) + turnRoom, err
+	return cmp.Or(budget, time.Duration(profile.MaxDuration)) + turnRoom, err
 }
 
 // sidecarFlags are those that say something of the sidecar alone.

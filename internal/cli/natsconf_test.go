@@ -26,15 +26,15 @@ func TestPlanIsNATSConf(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := &results.Run{
-		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Sync: "default"}, Limits: limits},
-		Volume: system.Volume{AvailableBytes: 100 << 30}, Slots: results.Slots{Judged: []int{64}},
+		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Sync: "default"}, Thresholds: limits},
+		Volume: system.Volume{AvailableBytes: 100 << 30}, Semaphore: results.Semaphore{Evaluated: []int{64}},
 		Steps: []results.Step{
 			{Name: "storm", Probe: "term-vote", Measurements: measured("election", 1)},
 			{Name: "write", Probe: "block-write", Measurements: measured("store", 1)},
 		},
 		Plan: &results.Plan{Reserve: 5 << 30, Dimensions: []results.Dimension{
-			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Asked: 2000, Points: []results.Point{{Value: 2000, Of: "storm", Step: "storm"}}},
-			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Asked: 1000, Points: []results.Point{{Value: 1000, Of: "write", Step: "write"}}},
+			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Required: 2000, Points: []results.Point{{Value: 2000, Of: "storm", Step: "storm"}}},
+			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Required: 1000, Points: []results.Point{{Value: 1000, Of: "write", Step: "write"}}},
 		}},
 	}
 	conf := pasted(t, run)

@@ -35,7 +35,7 @@ func newProfiles() *cobra.Command {
 					if err := engine.Validate(p); err != nil {
 						return fmt.Errorf("%s: %w", name, err)
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d limits\n", name, len(p.Steps), len(p.Limits))
+					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d limits\n", name, len(p.Steps), len(p.Thresholds))
 				}
 				return nil
 			},
@@ -93,7 +93,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 		return nil, err
 	}
 	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultSlots) {
-		if p.Workload.Slots, err = strconv.Atoi(req.Semaphores[0]); err != nil {
+		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
 			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
 		}
 	}

@@ -32,7 +32,7 @@ everything comes from the run document. Without RUN it takes the newest saved ru
 			if err != nil {
 				return err
 			}
-			if run.Profile.Limits, err = engine.WithThresholds(run.Profile.Limits, limits, run.Steps); err != nil {
+			if run.Profile.Thresholds, err = engine.WithThresholds(run.Profile.Thresholds, limits, run.Steps); err != nil {
 				return err
 			}
 			run.Profile.Changed = run.Profile.Changed || len(limits) > 0

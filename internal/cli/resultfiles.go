@@ -56,7 +56,7 @@ func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) erro
 
 // readRuns reads result files. For each path it returns either a run or an error.
 func readRuns(ctx context.Context, paths []string) ([]*results.Run, []error) {
-	statusLine.begin(os.Stderr, "reading and evaluating "+measure.Counted(len(paths), "run"))
+	statusLine.begin(os.Stderr, "reading and evaluating "+measure.Plural(len(paths), "run"))
 	read := documents{paths, make([]*results.Run, len(paths)), make([]error, len(paths))}
 	batches := make([][]int, min(len(paths), runtime.GOMAXPROCS(0)))
 	for i, path := range paths {

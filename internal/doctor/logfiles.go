@@ -128,7 +128,7 @@ func recognised(lines *logs.Lines, names []string) error {
 		return cmderr.Usagef("%s: no line in it; name the log that nats-server writes", strings.Join(names, ", "))
 	case ours == 0 && !lines.Answered():
 		return cmderr.Usagef("%s: %s read, and none is nats-server's%s; how the server is, and why a client meets an error, stands in the server's log, "+
-			"with lines such as \"[7] 2026/11/22 06:31:08.123456 [INF] Server is ready\": kubectl logs POD -c nats, docker logs NAME, or journalctl -u nats-server", strings.Join(names, ", "), measure.Counted(all, "line"), page.If(lines.Strangers() != "", ": %s", lines.Strangers()))
+			"with lines such as \"[7] 2026/11/22 06:31:08.123456 [INF] Server is ready\": kubectl logs POD -c nats, docker logs NAME, or journalctl -u nats-server", strings.Join(names, ", "), measure.Plural(all, "line"), page.If(lines.Strangers() != "", ": %s", lines.Strangers()))
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (b *Bench) newJob(req *Request) (*job, error) {
 		return nil, err
 	}
 	profile := *req.Profile
-	profile.Limits = []profiles.Limit{}
+	profile.Thresholds = []profiles.Threshold{}
 	j := baseJob(req, profile, p)
 	j.driver, j.result.Bench = benchDriver{p.specs, b.Rounds}, matrix
 	j.policy.ReuseSpace = true
@@ -83,9 +83,9 @@ func (b *Bench) newJob(req *Request) (*job, error) {
 // workload and a step for each probe.
 func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 	profile := *o.Profile
-	profile.Name, profile.Description, profile.Limits, profile.Figures = "bench", "probes over a matrix of parameters", nil, nil
+	profile.Name, profile.Description, profile.Thresholds, profile.KeyMetrics = "bench", "probes over a matrix of parameters", nil, nil
 	profile.Version, profile.Hash, profile.Changed = 0, "", false
-	profile.Planned, profile.Steady, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
+	profile.Planned, profile.Soak, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
 	o.Profile = &profile
 	p, matrix := &plan{}, &results.Bench{}
 	if err := b.addSteps(p, matrix, o); err != nil {
@@ -269,7 +269,7 @@ func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.
 	nameVariants(cells, axes)
 	op.OpenLoop = slices.ContainsFunc(cells, func(cell *runner.Step) bool {
 		mode := cell.Parameters["mode"]
-		return cell.Loop == measure.AtRate && mode != "alone" && mode != "storm"
+		return cell.Loop == measure.OpenLoop && mode != "alone" && mode != "storm"
 	})
 	if s.Probe == "last-checksum" {
 		op.BatchMetric = "drain" // a round also drops the page cache and reads warm
@@ -305,8 +305,8 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 	}
 	ran, info := cell.Parameters, cell.Info()
 	switch {
-	case info.Unfit != "":
-		return nil, fmt.Errorf("%s", info.Unfit)
+	case info.InvalidReason != "":
+		return nil, fmt.Errorf("%s", info.InvalidReason)
 	case info.Linked && o.Server.Program != "":
 		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the linked-in server")
 	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
@@ -344,7 +344,7 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Extra + slowRound)
 	}
 	o.Budget = cmp.Or(o.Budget, deadline)
-	o.Profile.Budget = profiles.Duration(o.Budget)
+	o.Profile.MaxDuration = profiles.Duration(o.Budget)
 	for _, s := range p.specs {
 		s.Duration = profiles.Duration(p.steps[0].Duration)
 		o.Profile.Steps = append(o.Profile.Steps, s.Step)
@@ -360,7 +360,7 @@ func (b *Bench) addPrediction(p *plan, matrix *results.Bench) error {
 	name := b.Predict.Parameter
 	value, err := probes.Canonical(p.steps[0].Instance, name, b.Predict.Value)
 	if err == nil {
-		matrix.Wanted, err = capacity.PredictionTarget(matrix.Operations[0], name, value)
+		matrix.Target, err = capacity.PredictionTarget(matrix.Operations[0], name, value)
 	}
 	if err != nil {
 		return fmt.Errorf("--predict %s=%s: %w", name, b.Predict.Value, err)

@@ -16,12 +16,12 @@ func (o Options) changesProfile() bool {
 	}
 	shorter := o.Budget > 0 && o.Budget < original.PlannedTime()
 	return shorter || o.Profile.Workload != original.Workload ||
-		!slices.Equal(thresholdTexts(o.Profile.Limits), thresholdTexts(original.Limits)) ||
+		!slices.Equal(thresholdTexts(o.Profile.Thresholds), thresholdTexts(original.Thresholds)) ||
 		!slices.EqualFunc(o.evaluatedSteps(), Options{Profile: original, CPUs: o.CPUs}.evaluatedSteps(), maps.Equal)
 }
 
 // thresholdTexts returns the level and canonical text of each threshold.
-func thresholdTexts(thresholds []profiles.Limit) (texts []string) {
+func thresholdTexts(thresholds []profiles.Threshold) (texts []string) {
 	checked, _ := checkThresholds(thresholds) // checkedProfile reports the error
 	for _, l := range checked {
 		texts = append(texts, string(l.Level)+" "+l.Text)

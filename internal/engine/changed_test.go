@@ -26,9 +26,9 @@ func TestChangesProfile(t *testing.T) {
 		{"--skip", func(_ *testing.T, o *Options) { o.Skip = []string{"recovery"} }, true},
 		{"--allow-live", func(_ *testing.T, o *Options) { o.AllowLive = true }, true},
 		{"--threshold", func(t *testing.T, o *Options) {
-			o.Profile.Limits = append(o.Profile.Limits, parsed(t, "block-write mean < 1ms"))
+			o.Profile.Thresholds = append(o.Profile.Thresholds, parsed(t, "block-write mean < 1ms"))
 		}, true},
-		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Limits = o.Profile.Limits[1:] }, true},
+		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Thresholds = o.Profile.Thresholds[1:] }, true},
 		{"--rate", func(t *testing.T, o *Options) {
 			if _, err := ApplyWorkload(o.Profile, dimensionValues("rate=2000")); err != nil {
 				t.Fatal(err)

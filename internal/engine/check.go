@@ -75,12 +75,12 @@ func profileJob(req *Request, testStore bool) (*job, error) {
 		return nil, err
 	}
 	j := baseJob(req, profile, p)
-	j.result.Slots.Judged = p.semaphores(req.Options)
+	j.result.Semaphore.Evaluated = p.semaphores(req.Options)
 	j.policy.FinalSync = true
 	j.policy.Hints.LiveData = "--allow-live runs fewer steps at a limited rate, and stops when they slow the volume down"
 	j.policy.Hints.NoMemoryDir = ", or leave these steps out with --skip " + strings.Join(p.peerSteps(), ",")
 	base := profileDriver{req: req, profile: profile, testStore: testStore}
-	if profile.Steady {
+	if profile.Soak {
 		j.driver, j.policy = &soakDriver{base}, soakPolicy(j.policy)
 	} else {
 		j.driver = &checkDriver{profileDriver: base}
@@ -180,13 +180,13 @@ func (d *checkDriver) runPlanned(ctx context.Context, r *runner.Runner) {
 // A step with a threshold on its max latency keeps them, since any round may exceed that.
 func (d *checkDriver) trimDecided(r *runner.Runner) {
 	undecided := d.undecided(r, measure.Early)
-	needsTime := func(s *runner.Step) bool { return undecided[s.Title()] && !s.Stopped && !s.Beside }
+	needsTime := func(s *runner.Step) bool { return undecided[s.Title()] && !s.Stopped && !s.Background }
 	if !slices.ContainsFunc(r.Steps, needsTime) {
 		return
 	}
-	onMax := func(l profiles.Limit) bool { return l.Stat.Name == profiles.StatMax }
+	onMax := func(l profiles.Threshold) bool { return l.Stat.Name == profiles.StatMax }
 	for _, s := range r.Steps {
-		if !needsTime(s) && !hasThreshold(s, d.profile.Limits, onMax) {
+		if !needsTime(s) && !hasThreshold(s, d.profile.Thresholds, onMax) {
 			s.Rounds = min(s.Rounds, max(s.Done, minSets))
 		}
 	}
@@ -230,7 +230,7 @@ const maxRoundsPerSet = 5
 func extraSet(all []*runner.Step, undecided map[string]bool) (set []*runner.Step) {
 	steps := slices.DeleteFunc(slices.Clone(all), func(s *runner.Step) bool { return !undecided[s.Title()] || s.Stopped })
 	if len(steps) > 1 {
-		steps = slices.DeleteFunc(steps, func(s *runner.Step) bool { return s.Beside })
+		steps = slices.DeleteFunc(steps, func(s *runner.Step) bool { return s.Background })
 	}
 	var longest time.Duration
 	for _, s := range steps {

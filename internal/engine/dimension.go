@@ -98,16 +98,16 @@ func (d dimension) of(w profiles.Workload) results.Dimension {
 	larger := w
 	d.set(&larger, 2*d.get(w))
 	return results.Dimension{
-		Name: d.name, Title: d.title, Parameter: d.parameter, Setting: d.setting, Unit: d.unit, Asked: d.get(w), Points: []results.Point{},
-		Extrapolate: d.parameter == storedParameter, Written: larger.Written() > w.Written(),
+		Name: d.name, Title: d.title, Parameter: d.parameter, Setting: d.setting, Unit: d.unit, Required: d.get(w), Points: []results.Point{},
+		Extrapolate: d.parameter == storedParameter, Written: larger.WriteThroughput() > w.WriteThroughput(),
 	}
 }
 
 // affectedSteps returns the steps with a fail threshold whose load, or whose threshold, grows with d.
-func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profiles.Limit) []*runner.Step {
+func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profiles.Threshold) []*runner.Step {
 	var all []*runner.Step
 	for _, s := range steps {
-		if !s.Info().Capped && hasThreshold(s, thresholds, func(l profiles.Limit) bool { return l.Level == profiles.LevelFail }) {
+		if !s.Info().Capped && hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return l.Level == profiles.LevelFail }) {
 			all = append(all, s)
 		}
 	}
@@ -115,7 +115,7 @@ func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profi
 		return crashRestarts(all)
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(s *runner.Step) bool {
-		grows := hasThreshold(s, thresholds, func(l profiles.Limit) bool { return d.GrowsWith(l) && hasMetric(s, l.Metric) })
+		grows := hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return d.GrowsWith(l) && hasMetric(s, l.Metric) })
 		return !grows && (!dependsOn(s, d) || hasOpenLoopTwin(s, all))
 	})
 }
@@ -137,10 +137,10 @@ func dependsOn(s *runner.Step, d results.Dimension) bool {
 	if _, has := s.Parameters[d.Parameter]; !has || d.Parameter == publishersParameter && !publishes(s.Instance) {
 		return false
 	}
-	x := cmp.Or(d.Asked, valueOf(s, d))
+	x := cmp.Or(d.Required, valueOf(s, d))
 	for _, value := range []float64{2 * x, x / 2, 1} { // the first may exceed the probe's range
 		if other, err := withValue(s, d, value); err == nil {
-			return other.Asked != s.Asked
+			return other.Load != s.Load
 		}
 	}
 	return false

@@ -17,8 +17,8 @@ func (p *plan) durationFactor(o Options) float64 {
 	if o.Budget <= 0 {
 		return 1
 	}
-	ratio := float64(o.Budget) / float64(o.Profile.Budget)
-	if o.Profile.Steady {
+	ratio := float64(o.Budget) / float64(o.Profile.MaxDuration)
+	if o.Profile.Soak {
 		return ratio / roundsFactor(o)
 	}
 	if ratio > 1 {

@@ -60,7 +60,7 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	}
 	r := runner.New(runner.Config{
 		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
-		Budget: cmp.Or(req.Budget, time.Duration(req.Profile.Budget)), Reserve: req.Reserve,
+		Budget: cmp.Or(req.Budget, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
 		AllowLive: req.AllowLive, Precondition: req.Precondition, PowerCuts: req.PowerCuts, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
@@ -83,8 +83,8 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 		},
 		result: &results.Run{
 			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
-			Slots:   results.Slots{Source: req.SemaphoreSource, Version: req.ServerVersion},
-			Skipped: p.skipped, Needless: p.notApplicable, Notes: slices.Concat(req.Notes, p.notes),
+			Semaphore: results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion},
+			Skipped:   p.skipped, NotApplicable: p.notApplicable, Notes: slices.Concat(req.Notes, p.notes),
 		},
 	}
 }
@@ -103,10 +103,10 @@ func checkedProfile(o Options) (p profiles.Profile, err error) {
 	}
 	p = *o.Profile
 	p.Changed = p.Changed || o.changesProfile()
-	if p.Limits, err = checkThresholds(p.Limits); err != nil {
+	if p.Thresholds, err = checkThresholds(p.Thresholds); err != nil {
 		return p, err
 	}
-	p.Figures, err = checkFigures(p.Figures)
+	p.KeyMetrics, err = checkFigures(p.KeyMetrics)
 	return p, err
 }
 

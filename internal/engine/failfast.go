@@ -55,7 +55,7 @@ func (f *failFast) evaluate(s *runner.Step) {
 // round runs a round of s. It then ends the run if failure is certain and every step has had one.
 func (f *failFast) round(ctx context.Context, s *runner.Step) bool {
 	ran := roundOrExtra(ctx, f.runner, s)
-	pending := func(s *runner.Step) bool { return s.Done == 0 && !s.Stopped && !s.Beside }
+	pending := func(s *runner.Step) bool { return s.Done == 0 && !s.Stopped && !s.Background }
 	if ran && f.failure != nil && !slices.ContainsFunc(f.runner.Steps, pending) {
 		f.cancel(runner.ErrStopped)
 	}

@@ -103,7 +103,7 @@ func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
 // notApplicable reports whether the workload hardly uses the operation that a step measures.
 // Overrides can make a step applicable, but not the reverse.
 func (s stepSpec) notApplicable(o Options, variants []*runner.Step) bool {
-	needed := func(s *runner.Step) bool { return !s.Info().Needless }
+	needed := func(s *runner.Step) bool { return !s.Info().NotApplicable }
 	if slices.ContainsFunc(variants, needed) {
 		return false
 	}
@@ -146,7 +146,7 @@ func (s stepSpec) parameters(o Options) (set map[string]string, named map[string
 		}
 	}
 	if o.AllowLive {
-		for name, value := range s.probe.Info().Gently {
+		for name, value := range s.probe.Info().RateLimitParams {
 			assign(name, value)
 		}
 	}
@@ -179,9 +179,9 @@ func workloadParameters(w profiles.Workload, version string) map[string]string {
 		"cipher":       w.Cipher,
 		"compression":  w.Compression,
 	}
-	set[statesParameter] = strconv.FormatFloat(max(0.01, w.StateWrites()), 'g', 3, 64)
-	if w.Slots > 0 {
-		set[semaphoreParameter] = strconv.Itoa(w.Slots)
+	set[statesParameter] = strconv.FormatFloat(max(0.01, w.StateWriteRate()), 'g', 3, 64)
+	if w.Semaphore > 0 {
+		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}
 	if w.Sync == "always" && w.Replicated() && (version == "" || natsfs.SharesFlushes(version)) {
 		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
@@ -196,7 +196,7 @@ func workloadParameters(w profiles.Workload, version string) map[string]string {
 func resolveSemaphores(list string, cpus int) (string, error) {
 	var values []string
 	for value := range strings.SplitSeq(list, ",") {
-		size, _, err := probes.SlotsOf(strings.TrimSpace(value), cpus)
+		size, _, err := probes.ParseSemaphore(strings.TrimSpace(value), cpus)
 		if err != nil {
 			return "", cmderr.AsUsage(err)
 		}
@@ -227,21 +227,21 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	info := probe.Info()
 	duration := scaled(s.Duration, scale)
 	rounds := max(1, int(math.Round(float64(s.RoundsOf(o.Profile))*roundsFactor(o))))
-	if s.Beside {
+	if s.Background {
 		duration, rounds = canaryRound, 0
 	}
 	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
-		Topic: info.Topic, Asked: probes.Asked(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Slots: semaphore,
-		Writers: writers, Shared: parameters["flushes"] == "shared", Busy: info.Busy,
-		Informative: s.Informative, Beside: s.Beside, Note: semaphoreNote(s.Step, o.CPUs),
+		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
+		Writers: writers, Shared: parameters["flushes"] == "shared", ActiveConsumers: info.ActiveConsumers,
+		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil
 }
 
 // semaphoreNote explains the semaphore size of a step that gives it as a server version.
 func semaphoreNote(s profiles.Step, cpus int) string {
-	_, note, err := probes.SlotsOf(s.Set[semaphoreParameter], cpus)
+	_, note, err := probes.ParseSemaphore(s.Set[semaphoreParameter], cpus)
 	if err != nil {
 		return "" // it is not a version
 	}

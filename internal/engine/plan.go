@@ -36,7 +36,7 @@ func newPlan(o Options) (*plan, error) {
 		if err != nil {
 			return nil, cmderr.Usagef("step %s: %w", step.Name, err)
 		}
-		if _, can := probe.(*probes.Canary); step.Beside && !can {
+		if _, can := probe.(*probes.Canary); step.Background && !can {
 			return nil, cmderr.Usagef("step %s: only the probe canary runs beside the rounds of others", step.Name)
 		}
 		p.specs = append(p.specs, stepSpec{step, probe})
@@ -54,7 +54,7 @@ func newPlan(o Options) (*plan, error) {
 		if err != nil {
 			return nil, fmt.Errorf("step %s: %w", step.Name, err)
 		}
-		if step.Beside && len(variants) > 1 {
+		if step.Background && len(variants) > 1 {
 			return nil, cmderr.Usagef("step %s runs beside others, once: give each of its parameters one value", step.Name)
 		}
 		if step.notApplicable(o, variants) {
@@ -76,14 +76,14 @@ func newPlan(o Options) (*plan, error) {
 // runnable drops the variants of a step that cannot run with these options, and notes why.
 func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runner.Step {
 	if o.AllowLive {
-		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().Gentle })
+		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().RateLimited })
 	}
 	why := ""
 	variants = slices.DeleteFunc(variants, func(s *runner.Step) bool {
 		info := s.Info()
 		switch {
-		case info.Unfit != "":
-			why = info.Unfit
+		case info.InvalidReason != "":
+			why = info.InvalidReason
 		case info.Linked && o.Server.Program != "":
 			why = "only the linked-in nats-server supports it, and --nats-server names another"
 		default:
@@ -189,10 +189,10 @@ func (p *plan) peerSteps() []string {
 
 // Validate checks every probe, parameter and threshold of a profile.
 func Validate(p *profiles.Profile) error {
-	if _, err := checkThresholds(p.Limits); err != nil {
+	if _, err := checkThresholds(p.Thresholds); err != nil {
 		return err
 	}
-	if _, err := checkFigures(p.Figures); err != nil {
+	if _, err := checkFigures(p.KeyMetrics); err != nil {
 		return err
 	}
 	_, err := newPlan(Options{Profile: p, CPUs: 1})

@@ -20,7 +20,7 @@ import (
 // testProfile has one step of each kind that planning treats differently.
 func testProfile() *profiles.Profile {
 	return &profiles.Profile{
-		Name: "test", Budget: profiles.Duration(20 * time.Second), Rounds: 5,
+		Name: "test", MaxDuration: profiles.Duration(20 * time.Second), Rounds: 5,
 		Workload: profiles.Workload{
 			Rate: 500, MessageSize: measure.Size(2 << 10), Streams: 3, Groups: 700,
 			Sync: "default", Cipher: "none", Compression: "none",
@@ -105,7 +105,7 @@ func TestPlanChooses(t *testing.T) {
 func TestPlanBeside(t *testing.T) {
 	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
-	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Beside: true})
+	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
 	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms"}}})
 	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["every"] != "10ms" {
 		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
@@ -124,7 +124,7 @@ func TestPlanBeside(t *testing.T) {
 			t.Errorf("%+v: %v, want a usage error", o, refusal(o))
 		}
 	}
-	profile.Steps[0].Beside = true
+	profile.Steps[0].Background = true
 	if err := refusal(Options{Profile: profile}); !cmderr.IsUsage(err) {
 		t.Errorf("fsync beside others: %v, want a usage error", err)
 	}
@@ -253,7 +253,7 @@ func TestPlanTimesWithoutRaft(t *testing.T) {
 		{20 * time.Second, 2 * time.Second, 20 * time.Second, time.Second},
 	} {
 		profile := testProfile()
-		profile.Budget = profiles.Duration(test.planned)
+		profile.MaxDuration = profiles.Duration(test.planned)
 		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(test.raft)})
 		p := planned(t, Options{Profile: profile, Skip: []string{"raft"}, Budget: test.budget})
 		if got := p.step(t, "write").Duration; got != test.want {
@@ -279,7 +279,7 @@ func TestBuiltinPlansFit(t *testing.T) {
 			for _, s := range p.steps {
 				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + runner.RoundOverhead)
 			}
-			if budget := time.Duration(profile.Budget) - runner.CleanupTime; took > budget {
+			if budget := time.Duration(profile.MaxDuration) - runner.CleanupTime; took > budget {
 				t.Errorf("%s with sync %s: its rounds take %v, the budget leaves %v", name, sync, took, budget)
 			}
 		}
@@ -442,7 +442,7 @@ func TestPlanLinked(t *testing.T) {
 		t.Errorf("notes %q", p.notes)
 	}
 	unfit := variants()
-	unfit[1].Instance.(*fakeProbe).info.Unfit = "a follower has nothing to do"
+	unfit[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
 	if kept := p.runnable(Options{}, "raft", unfit); len(kept) != 1 || kept[0].Parameters["place"] != "leader" {
 		t.Errorf("%d variants kept", len(kept))
 	}

@@ -27,25 +27,25 @@ func (m Search) newJob(req *Request) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	profile.Figures = nil
-	p, search, err := m.plan(req.Options, profile.Limits)
+	profile.KeyMetrics = nil
+	p, search, err := m.plan(req.Options, profile.Thresholds)
 	if err != nil {
 		return nil, err
 	}
 	j := baseJob(req, profile, p)
-	j.driver, j.result.Plan, j.result.Slots.Judged = searchDriver{search}, search, p.semaphores(req.Options)
+	j.driver, j.result.Plan, j.result.Semaphore.Evaluated = searchDriver{search}, search, p.semaphores(req.Options)
 	j.policy.ReuseSpace, j.policy.OpenEnded = true, true
 	j.policy.Similar = func(_, _ *runner.Step) bool { return true }
 	return j, nil
 }
 
 // plan returns the dimensions to search, and the steps that depend on them at the profile's workload.
-func (m Search) plan(o Options, thresholds []profiles.Limit) (*plan, *results.Plan, error) {
+func (m Search) plan(o Options, thresholds []profiles.Threshold) (*plan, *results.Plan, error) {
 	profile := *o.Profile
-	if profile.Steady {
+	if profile.Soak {
 		return nil, nil, cmderr.Usagef("profile %s has one load for hours, and a plan tries many: name another --profile", profile.Name)
 	}
-	profile.Budget, profile.Planned = profiles.Duration(o.Budget), 0 // rounds keep their length
+	profile.MaxDuration, profile.Planned = profiles.Duration(o.Budget), 0 // rounds keep their length
 	o.Profile = &profile
 	p, err := newPlan(o)
 	if err != nil {
@@ -92,15 +92,15 @@ func (m Search) plan(o Options, thresholds []profiles.Limit) (*plan, *results.Pl
 // steps of those points. If the workload has no value for d, all start at the largest of theirs.
 func addDimension(search *results.Plan, d results.Dimension, initial []*runner.Step, steps ...*runner.Step) []*runner.Step {
 	d.Points = []results.Point{}
-	inWorkload, largest := d.Asked > 0, 0.0
+	inWorkload, largest := d.Required > 0, 0.0
 	for _, s := range steps {
 		largest = max(largest, valueOf(s, d))
 	}
 	if !inWorkload || d.Extrapolate {
-		d.Asked = max(d.Asked, largest)
+		d.Required = max(d.Required, largest)
 	}
 	for _, s := range steps {
-		value := d.Asked
+		value := d.Required
 		if d.Extrapolate {
 			value, d.With = largest, storeFormat(s)
 		} else if raised, err := withValue(s, d, value); err == nil && !inWorkload && valueOf(s, d) != value {

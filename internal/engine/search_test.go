@@ -10,7 +10,7 @@ import (
 func TestSearchPlan(t *testing.T) {
 	profile := loaded(t, "quick")
 	o := Options{Profile: profile, Budget: time.Minute}
-	p, search, err := Search{}.plan(o, profile.Limits)
+	p, search, err := Search{}.plan(o, profile.Thresholds)
 	must(t, err)
 	steps := map[string]string{}
 	for _, d := range search.Dimensions {
@@ -24,7 +24,7 @@ func TestSearchPlan(t *testing.T) {
 		}
 	}
 	larger, err := withValue(p.step(t, "block-write"), search.Dimensions[0], 5660)
-	if err != nil || larger.Title() != "block-write rate=5660" || larger.Parameters["rate"] != "5660" || !strings.Contains(larger.Asked, "5,660 messages/s") {
+	if err != nil || larger.Title() != "block-write rate=5660" || larger.Parameters["rate"] != "5660" || !strings.Contains(larger.Load, "5,660 messages/s") {
 		t.Errorf("%+v, %v", larger, err)
 	}
 	for name, want := range map[string]string{
@@ -36,11 +36,11 @@ func TestSearchPlan(t *testing.T) {
 			"recovery-killed cipher=chacha compression=s2 after a kill: 4 streams, 10 MiB each, cipher chacha, compression s2",
 	} {
 		o := Options{Profile: loaded(t, name), Budget: time.Minute, CPUs: 2}
-		p, search, err := Search{[]string{"store"}}.plan(o, o.Profile.Limits)
+		p, search, err := Search{[]string{"store"}}.plan(o, o.Profile.Thresholds)
 		must(t, err)
 		var got []string
 		for _, s := range p.steps {
-			asked := strings.NewReplacer("messages of 1 KiB, ", "", "43 consumers, state killed, page cache cold, ", "", ", 43 consumers, state killed, page cache cold", "").Replace(s.Asked)
+			asked := strings.NewReplacer("messages of 1 KiB, ", "", "43 consumers, state killed, page cache cold, ", "", ", 43 consumers, state killed, page cache cold", "").Replace(s.Load)
 			got = append(got, s.Title()+": "+asked)
 		}
 		if got := strings.Join(got, "; "); got != want {
@@ -51,23 +51,23 @@ func TestSearchPlan(t *testing.T) {
 		}
 	}
 	o = Options{Profile: loaded(t, "raft"), Budget: time.Minute, CPUs: 2}
-	if p, search, err = (Search{[]string{"publishers"}}).plan(o, o.Profile.Limits); err != nil {
+	if p, search, err = (Search{[]string{"publishers"}}).plan(o, o.Profile.Thresholds); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range p.steps { // of a Raft group there are 64, and all others begin with as many
 		if s.Parameters["concurrency"] != "64" || s.Probe == "fsync" {
-			t.Errorf("%s: %s", s.Title(), s.Asked)
+			t.Errorf("%s: %s", s.Title(), s.Load)
 		}
 	}
 	more, err := withValue(p.step(t, "block-write publishers=64"), search.Dimensions[0], 128)
-	if err != nil || more.Title() != "block-write publishers=128" || !strings.Contains(more.Asked, "128 writers") {
+	if err != nil || more.Title() != "block-write publishers=128" || !strings.Contains(more.Load, "128 writers") {
 		t.Errorf("%+v, %v", more, err)
 	}
 	if fewer, err := withValue(more, search.Dimensions[0], 2); err == nil || !strings.Contains(err.Error(), "but with 4") {
 		t.Errorf("each of 4 streams has a publisher: %+v, %v", fewer, err)
 	}
 	o = Options{Profile: profile}
-	if _, _, err := (Search{[]string{"consumers"}}).plan(o, profile.Limits); err == nil || !strings.Contains(err.Error(), "no fail threshold of profile quick depends on consumers") {
+	if _, _, err := (Search{[]string{"consumers"}}).plan(o, profile.Thresholds); err == nil || !strings.Contains(err.Error(), "no fail threshold of profile quick depends on consumers") {
 		t.Errorf("consumers: %v", err)
 	}
 }

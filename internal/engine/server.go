@@ -78,7 +78,7 @@ func (req *Request) chooseSemaphores(s ServerSettings) error {
 		return req.useDefaultSemaphore("--server-version")
 	case req.Server.Program != "":
 		return req.useDefaultSemaphore("--nats-server")
-	case req.Profile.Workload.Slots > 0:
+	case req.Profile.Workload.Semaphore > 0:
 		req.SemaphoreSource = "the profile's; see --server-version"
 	default:
 		req.SemaphoreSource = "today's default; see --server-version"

@@ -10,7 +10,7 @@ import (
 // hourly is a steady profile with a turn a minute.
 func hourly() *profiles.Profile {
 	p := testProfile()
-	p.Steady, p.Budget, p.Rounds = true, profiles.Duration(time.Hour), 60
+	p.Soak, p.MaxDuration, p.Rounds = true, profiles.Duration(time.Hour), 60
 	p.Steps = []profiles.Step{{Name: "floor", Probe: "fsync", Duration: profiles.Duration(50 * time.Second)}}
 	return p
 }
@@ -44,7 +44,7 @@ func TestBenchOfSteadyProfile(t *testing.T) {
 	if _, _, err := b.plan(&o); err != nil {
 		t.Fatal(err)
 	}
-	if o.Profile.Steady {
+	if o.Profile.Soak {
 		t.Error("the benchmark is steady")
 	}
 }

@@ -98,15 +98,15 @@ const storeTime = 15 * time.Second
 func (d *profileDriver) addStoreSteps(r *runner.Runner, free int64) {
 	store, err := lookupDimension("store", Dimensions())
 	dim := store.of(d.profile.Workload)
-	if err != nil || dim.Asked == 0 {
+	if err != nil || dim.Required == 0 {
 		return
 	}
-	longer := max(1, float64(d.req.Budget)/float64(d.profile.Budget))
-	largest := min(dim.Asked, longer*largestStore, storeShare*float64(free))
+	longer := max(1, float64(d.req.Budget)/float64(d.profile.MaxDuration))
+	largest := min(dim.Required, longer*largestStore, storeShare*float64(free))
 	if whole := float64(int64(largest) >> 22 << 22); whole > 0 { // makes all sizes whole MiB
 		largest = whole
 	}
-	for _, base := range affectedSteps(r.Steps, dim, d.profile.Limits) {
+	for _, base := range affectedSteps(r.Steps, dim, d.profile.Thresholds) {
 		at := 1 + slices.IndexFunc(r.Steps, func(s *runner.Step) bool { return s.Name == base.Name })
 		for i := range storeSizes {
 			size := float64(int64(largest) >> (storeSizes - 1 - i))
@@ -119,7 +119,7 @@ func (d *profileDriver) addStoreSteps(r *runner.Runner, free int64) {
 			dim.Points = append(dim.Points, results.Point{Value: size, Of: base.Title(), Step: s.Title()})
 		}
 	}
-	if largest < dim.Asked {
+	if largest < dim.Required {
 		r.Result().Extrapolated = &dim
 	}
 }

@@ -29,9 +29,9 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	if req.Original != nil { // a condition alone is not a change
 		req.Original.Resolve(c.FailOnWarn)
 	}
-	supported, notes := supportedThresholds(profile.Limits, req.Server)
+	supported, notes := supportedThresholds(profile.Thresholds, req.Server)
 	req.Notes = append(req.Notes, notes...)
-	if profile.Limits, err = checkThresholds(supported); err == nil && len(c.Workload) > 0 {
+	if profile.Thresholds, err = checkThresholds(supported); err == nil && len(c.Workload) > 0 {
 		req.WorkloadText, err = ApplyWorkload(profile, c.Workload)
 	}
 	if err != nil || len(c.Thresholds) == 0 && c.MemoryLimit == "" {
@@ -48,12 +48,12 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 		}
 		added = append(slices.Clone(added), "catchup.peak value < "+c.MemoryLimit)
 	}
-	profile.Limits, err = WithThresholds(profile.Limits, added, steps)
+	profile.Thresholds, err = WithThresholds(profile.Thresholds, added, steps)
 	return err
 }
 
 // WithThresholds applies the values of --threshold to the thresholds of a run with the given steps.
-func WithThresholds(limits []profiles.Limit, thresholds []string, steps []results.Step) ([]profiles.Limit, error) {
+func WithThresholds(limits []profiles.Threshold, thresholds []string, steps []results.Step) ([]profiles.Threshold, error) {
 	limits, err := checkThresholds(limits)
 	if err != nil {
 		return nil, err
@@ -72,14 +72,14 @@ func WithThresholds(limits []profiles.Limit, thresholds []string, steps []result
 	return limits, nil
 }
 
-func withThreshold(limits []profiles.Limit, text string, steps []profiles.Step) ([]profiles.Limit, error) {
-	t, err := profiles.ParseThreshold(text)
+func withThreshold(limits []profiles.Threshold, text string, steps []profiles.Step) ([]profiles.Threshold, error) {
+	t, err := profiles.ParseOverride(text)
 	if err != nil {
 		return nil, err
 	}
-	t.Limit.Why = "set with --threshold"
+	t.Threshold.Why = "set with --threshold"
 	if t.Metric == "" { // the long form may leave out the probe's metric
-		if t.Limit, err = checkThreshold(t.Limit); err != nil {
+		if t.Threshold, err = checkThreshold(t.Threshold); err != nil {
 			return nil, err
 		}
 	}
@@ -96,8 +96,8 @@ func withThreshold(limits []profiles.Limit, text string, steps []profiles.Step) 
 
 // checkThresholds rejects thresholds with an unknown probe, metric, label or unit. It returns them
 // with default metrics filled in and label values in canonical form.
-func checkThresholds(limits []profiles.Limit) ([]profiles.Limit, error) {
-	checked := make([]profiles.Limit, 0, len(limits))
+func checkThresholds(limits []profiles.Threshold) ([]profiles.Threshold, error) {
+	checked := make([]profiles.Threshold, 0, len(limits))
 	for _, limit := range limits {
 		full, err := checkThreshold(limit)
 		if err != nil {
@@ -109,14 +109,14 @@ func checkThresholds(limits []profiles.Limit) ([]profiles.Limit, error) {
 }
 
 // hasThreshold reports whether a threshold that satisfies match may apply to s.
-func hasThreshold(s *runner.Step, thresholds []profiles.Limit, match func(profiles.Limit) bool) bool {
-	return !s.Informative && slices.ContainsFunc(thresholds, func(l profiles.Limit) bool {
+func hasThreshold(s *runner.Step, thresholds []profiles.Threshold, match func(profiles.Threshold) bool) bool {
+	return !s.Informative && slices.ContainsFunc(thresholds, func(l profiles.Threshold) bool {
 		return match(l) && l.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 	})
 }
 
 // supportedThresholds drops the thresholds that cannot be evaluated with server, with a note for each.
-func supportedThresholds(limits []profiles.Limit, server Server) (kept []profiles.Limit, notes []string) {
+func supportedThresholds(limits []profiles.Threshold, server Server) (kept []profiles.Threshold, notes []string) {
 	for _, limit := range limits {
 		why := server.unsupported(limit)
 		if why == "" {
@@ -130,7 +130,7 @@ func supportedThresholds(limits []profiles.Limit, server Server) (kept []profile
 
 // unsupported returns why a threshold cannot be evaluated with s, or "". For example, a quiet log
 // proves nothing about pauses shorter than those that the server logs.
-func (s Server) unsupported(limit profiles.Limit) string {
+func (s Server) unsupported(limit profiles.Threshold) string {
 	switch {
 	case s.Program == "":
 		return ""
@@ -145,13 +145,13 @@ func (s Server) unsupported(limit profiles.Limit) string {
 }
 
 // onMetric reports whether a threshold is on one of the metrics that the function selects.
-func onMetric(limit profiles.Limit, metrics func(probes.Info) []string) bool {
+func onMetric(limit profiles.Threshold, metrics func(probes.Info) []string) bool {
 	probe, err := probes.New(limit.Probe)
 	return err == nil && slices.Contains(metrics(probe.Info()), limit.Metric)
 }
 
 // checkThreshold is checkThresholds for one threshold.
-func checkThreshold(limit profiles.Limit) (profiles.Limit, error) {
+func checkThreshold(limit profiles.Threshold) (profiles.Threshold, error) {
 	limit, metric, err := checkSelection(limit, limit.Title)
 	if err != nil {
 		return limit, err
@@ -161,8 +161,8 @@ func checkThreshold(limit profiles.Limit) (profiles.Limit, error) {
 }
 
 // checkFigures validates and completes figures as checkThresholds does thresholds.
-func checkFigures(figures []profiles.Figure) ([]profiles.Figure, error) {
-	var checked []profiles.Figure
+func checkFigures(figures []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
+	var checked []profiles.KeyMetric
 	for _, f := range figures {
 		of, _, err := checkSelection(f.Of, f.Title)
 		if err != nil {
@@ -176,7 +176,7 @@ func checkFigures(figures []profiles.Figure) ([]profiles.Figure, error) {
 
 // checkSelection validates the probe, metric and labels of a threshold or figure, and the
 // placeholders in its title.
-func checkSelection(limit profiles.Limit, title string) (profiles.Limit, probes.Metric, error) {
+func checkSelection(limit profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
 	probe, err := probes.New(limit.Probe)
 	if err != nil {
 		return limit, probes.Metric{}, fmt.Errorf("%w%s", err, didYouMean(limit.Probe, probes.Names()))

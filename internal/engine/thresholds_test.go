@@ -12,9 +12,9 @@ import (
 	"storebench/results"
 )
 
-func parsed(t *testing.T, text string) profiles.Limit {
+func parsed(t *testing.T, text string) profiles.Threshold {
 	t.Helper()
-	limit, err := profiles.ParseLimit(text)
+	limit, err := profiles.ParseThreshold(text)
 	must(t, err)
 	return limit
 }
@@ -37,7 +37,7 @@ func TestCheckThresholds(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			limit := parsed(t, test.text)
 			written := len(limit.Labels)
-			checked, err := checkThresholds([]profiles.Limit{limit})
+			checked, err := checkThresholds([]profiles.Threshold{limit})
 			must(t, err)
 			if checked[0].Metric != test.metric {
 				t.Errorf("metric %q, want %q", checked[0].Metric, test.metric)
@@ -63,11 +63,11 @@ func TestCheckThresholdsRefuses(t *testing.T) {
 		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
 		{"bytes for a time", "block-write p99 < 10MiB", "with a unit"},
 		{"no unit for a time", "block-write p99 < 10", "with a unit"},
-		{"a time for a count", "term-vote.groups_elected value > 4s", "bound must"},
+		{"a time for a count", "term-vote.groups_elected value > 4s", "with a unit"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			_, err := checkThresholds([]profiles.Limit{parsed(t, "block-write p99 < 10ms"), parsed(t, test.text)})
+			_, err := checkThresholds([]profiles.Threshold{parsed(t, "block-write p99 < 10ms"), parsed(t, test.text)})
 			if !cmderr.IsUsage(err) {
 				t.Fatalf("error %v, want a usage error", err)
 			}
@@ -108,7 +108,7 @@ func TestBuiltinProfilesAreValid(t *testing.T) {
 // TestBuiltinLimitsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
 func TestBuiltinLimitsHaveMetrics(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
-		limits, err := checkThresholds(p.Limits)
+		limits, err := checkThresholds(p.Thresholds)
 		must(t, err)
 		plan := planned(t, Options{Profile: p})
 		for _, l := range limits {
@@ -129,7 +129,7 @@ func TestBuiltinLimitsHaveMetrics(t *testing.T) {
 // An installed server cannot evaluate pauses shorter than it logs, leader transfers before 2.11,
 // or anything that needs /raftz before 2.10.18. Each dropped threshold gets a note.
 func TestSupportedThresholds(t *testing.T) {
-	limits, err := checkThresholds([]profiles.Limit{
+	limits, err := checkThresholds([]profiles.Threshold{
 		parsed(t, "raft-stall.readloop value < 100ms"), parsed(t, "raft-stall.leaders_moved max < 10s"), parsed(t, "raft-stall.readloop value < 2s"),
 		parsed(t, "raft-stall.raftz max < 100ms"), parsed(t, "block-write p99 < 10ms"), parsed(t, "raft-election.stepped_down max < 4s"),
 		parsed(t, "raft-lag.lag value < 100"),
@@ -149,7 +149,7 @@ func TestSupportedThresholds(t *testing.T) {
 		t.Errorf("before 2.11: %v, notes %q", kept, notes)
 	}
 	kept, notes = supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
-	if diff := cmp.Diff([]profiles.Limit{limits[1], limits[2], limits[4], limits[5]}, kept); diff != "" {
+	if diff := cmp.Diff([]profiles.Threshold{limits[1], limits[2], limits[4], limits[5]}, kept); diff != "" {
 		t.Errorf("without /raftz (-want +got):\n%s", diff)
 	}
 	if len(notes) != 3 || !strings.Contains(notes[2], "raft-lag.lag value < 100") {
@@ -180,7 +180,7 @@ func TestWithThresholds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all, err := WithThresholds(profile.Limits, test.added, []results.Step{{Name: "block-sync", Probe: "block-sync"}})
+			all, err := WithThresholds(profile.Thresholds, test.added, []results.Step{{Name: "block-sync", Probe: "block-sync"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -193,8 +193,8 @@ func TestWithThresholds(t *testing.T) {
 			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("limits (-want +got):\n%s", diff)
 			}
-			if others := len(all) - len(got); others != len(profile.Limits)-2 {
-				t.Errorf("%d other limits are left of %d", others, len(profile.Limits)-2)
+			if others := len(all) - len(got); others != len(profile.Thresholds)-2 {
+				t.Errorf("%d other limits are left of %d", others, len(profile.Thresholds)-2)
 			}
 		})
 	}

@@ -48,5 +48,5 @@ func syncParameters(s *runner.Step) {
 			s.Labels[parameter.Name] = parameter.Value
 		}
 	}
-	s.Asked = probes.Asked(s.Instance)
+	s.Load = probes.DescribeLoad(s.Instance)
 }

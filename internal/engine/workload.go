@@ -44,7 +44,7 @@ func ApplyWorkload(p *profiles.Profile, values map[string]string) (text string, 
 			return "", cmderr.Usagef("%s: %w", d.flag(), err)
 		}
 		d.set(&p.Workload, x)
-		given[d.name], all = true, append(all, d.name+" "+measure.Readable(value))
+		given[d.name], all = true, append(all, d.name+" "+measure.FormatParameter(value))
 	}
 	switch w := p.Workload; {
 	case w.Streams > maxStreams && w.Replicated():
@@ -59,10 +59,10 @@ func ApplyWorkload(p *profiles.Profile, values map[string]string) (text string, 
 		return "", cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
 	}
 	if given["store"] {
-		p.Planned, p.Budget = p.Planned+profiles.Duration(storeTime), p.Budget+profiles.Duration(2*storeTime)
+		p.Planned, p.MaxDuration = p.Planned+profiles.Duration(storeTime), p.MaxDuration+profiles.Duration(2*storeTime)
 	}
-	scaleThresholds(p.Limits, measure.PerSecond, p.Workload.Rate/before.Rate)
-	scaleThresholds(p.Limits, measure.BytesPerSecond, p.Workload.Written()/before.Written())
+	scaleThresholds(p.Thresholds, measure.PerSecond, p.Workload.Rate/before.Rate)
+	scaleThresholds(p.Thresholds, measure.BytesPerSecond, p.Workload.WriteThroughput()/before.WriteThroughput())
 	if err := requireAllTested(p, given); err != nil {
 		return "", fmt.Errorf("%s: %w", WorkloadFlags(values), err)
 	}
@@ -83,7 +83,7 @@ func (d dimension) parse(text string) (float64, error) {
 const maxStreams = 64
 
 // scaleThresholds multiplies the lower bounds in the given unit, and rounds them to three digits.
-func scaleThresholds(limits []profiles.Limit, unit measure.Unit, times float64) {
+func scaleThresholds(limits []profiles.Threshold, unit measure.Unit, times float64) {
 	for i := range limits {
 		l := &limits[i]
 		if l.Unit == unit && strings.HasPrefix(string(l.Op), ">") {
@@ -114,7 +114,7 @@ func (p *plan) requireTested(profile *profiles.Profile, name string) error {
 	if err != nil || slices.Contains([]string{"streams", "consumers", "replicas"}, name) {
 		return err
 	}
-	if len(affectedSteps(p.steps, d.of(profile.Workload), profile.Limits)) == 0 {
+	if len(affectedSteps(p.steps, d.of(profile.Workload), profile.Thresholds)) == 0 {
 		return untestedError(profile, d)
 	}
 	return nil

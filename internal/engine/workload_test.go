@@ -40,7 +40,7 @@ func TestApplyWorkload(t *testing.T) {
 		t.Errorf("workload %+v", w)
 	}
 	var texts []string
-	for _, l := range p.Limits {
+	for _, l := range p.Thresholds {
 		texts = append(texts, l.Text)
 	}
 	for _, want := range []string{"block-write{step=block-write-max} rate > 5000/s", "fsync.throughput value > 100MB/s", "term-vote.election max < 4s"} {
@@ -59,7 +59,7 @@ func TestWorkloadGroups(t *testing.T) {
 		}
 	}
 	p := loaded(t, "raft")
-	if _, err := ApplyWorkload(p, dimensionValues("replicas=1")); err != nil || !slices.ContainsFunc(p.Limits, func(l profiles.Limit) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
+	if _, err := ApplyWorkload(p, dimensionValues("replicas=1")); err != nil || !slices.ContainsFunc(p.Thresholds, func(l profiles.Threshold) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
 		t.Errorf("%v, no limit of 5 MB/s", err)
 	}
 }

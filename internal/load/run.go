@@ -180,9 +180,9 @@ func (r *run) outcome(now time.Duration) Outcome {
 // taken is not known, so it is in no quantile; as a stall it has its time.
 func (out *Outcome) giveUp(at, response, service time.Duration) {
 	out.Unfinished++
-	out.Response.GiveUp(at.Seconds(), response.Seconds(), 1)
+	out.Response.Censor(at.Seconds(), response.Seconds(), 1)
 	if out.Service != nil {
-		out.Service.GiveUp(at.Seconds(), service.Seconds(), 1)
+		out.Service.Censor(at.Seconds(), service.Seconds(), 1)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestFiguresWaitForOtherLoads(t *testing.T) {
 			if took := time.Since(begin); took != want {
 				t.Errorf("returned after %v, want %v", took, want)
 			}
-			if given := out.Response.GivenUp; len(given) != 1 || given[0].Seconds != .1 {
+			if given := out.Response.Censored; len(given) != 1 || given[0].Seconds != .1 {
 				t.Errorf("given up %+v, want one after 0.1 s", given)
 			}
 			time.Sleep(time.Hour)

@@ -184,7 +184,7 @@ func (s Strip) Bars(row StripRow) (bars []Bar) {
 		if n > 0 {
 			height := max(2, int(n*barHeight/row.Most()))
 			at := s.Start.Add(time.Duration(i) * s.Step)
-			bars = append(bars, Bar{i * barWidth, barHeight - height, height, measure.Counted(n, "line") + " from " + Clock(at)})
+			bars = append(bars, Bar{i * barWidth, barHeight - height, height, measure.Plural(n, "line") + " from " + Clock(at)})
 		}
 	}
 	return bars

@@ -30,7 +30,7 @@ func Clock(at time.Time) string {
 // Duration has three figures; from two minutes on it is as kubectl tells an age: 2m12s, 26h, 9d.
 func Duration(d time.Duration) string {
 	if d < 2*time.Minute {
-		return measure.Amount(d.Seconds(), measure.Seconds)
+		return measure.FormatValue(d.Seconds(), measure.Seconds)
 	}
 	return duration.HumanDuration(d)
 }

@@ -116,10 +116,10 @@ func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error
 	case len(lost)+len(kept) == 0:
 		return system.Persistence{}, errors.New("none of them tested anything")
 	}
-	p := system.Persistence{State: system.PersistenceTested, How: measure.Counted(len(kept), "power cut") + " lost nothing"}
+	p := system.Persistence{State: system.PersistenceTested, How: measure.Plural(len(kept), "power cut") + " lost nothing"}
 	tested := append(lost, kept...)
 	if len(lost) > 0 {
-		p = system.Persistence{State: system.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Counted(len(tested), "power cut"))}
+		p = system.Persistence{State: system.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
 	}
 	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {

@@ -7,7 +7,7 @@ import (
 	"storebench/results/measure"
 )
 
-// slice is how long a slice of measure.Withheld lasts, and nap how long its sentinel sleeps at a
+// slice is how long a slice of measure.CPUWait lasts, and nap how long its sentinel sleeps at a
 // time, in seconds.
 const slice, nap = 0.1, 0.005
 
@@ -36,7 +36,7 @@ func (d *Disk) Context(began time.Time, from, to float64, before Work) measure.C
 		c.Device = d.shown(did, busy)
 	}
 	if m.Shown.Sentinel {
-		c.Withheld = d.withheld(began, from, to)
+		c.CPUWait = d.withheld(began, from, to)
 	}
 	return c
 }
@@ -63,18 +63,18 @@ func (d *Disk) shown(did Work, busy float64) *measure.Device {
 }
 
 // withheld is what a sentinel notes that sleeps for 5 ms at a time, with the kernel's figures.
-func (d *Disk) withheld(began time.Time, from, to float64) *measure.Withheld {
+func (d *Disk) withheld(began time.Time, from, to float64) *measure.CPUWait {
 	m, first, last := d.Machine, math.Floor(from/slice), math.Floor(to/slice)
-	w := &measure.Withheld{
+	w := &measure.CPUWait{
 		Start: began.Add(time.Duration(first * slice * 1e9)).UTC(), Width: slice, Seen: []string{"steal", "quota", "threads", "sentinel"},
 	}
-	slices := make([]measure.WithheldSlice, int(last-first)+1)
+	slices := make([]measure.CPUWaitSlice, int(last-first)+1)
 	for i := range slices {
 		_, steal, quota := m.taken((first + float64(i) + 0.5) * slice)
 		if m.Hidden {
 			steal = 0
 		}
-		slices[i] = measure.WithheldSlice{Index: i, Steal: steal * slice, Quota: quota * slice}
+		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * slice, Quota: quota * slice}
 	}
 	for t := first * slice; t < (last+1)*slice; {
 		due := t + nap
@@ -94,7 +94,7 @@ func (d *Disk) withheld(began time.Time, from, to float64) *measure.Withheld {
 }
 
 // note adds a delay to the slices that it lies in.
-func note(slices []measure.WithheldSlice, start, due, woken float64) {
+func note(slices []measure.CPUWaitSlice, start, due, woken float64) {
 	const punctual = 0.5e-3
 	if woken-due < punctual {
 		return

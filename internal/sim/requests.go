@@ -39,7 +39,7 @@ func (d *Disk) Completed(t float64) (requests uint64, more bool) {
 	return uint64(before + d.ended(t)), !d.Volume.Above && d.asked(t)
 }
 
-// requestIn is measure.WithheldSlice.Request of the slice that begins at a moment.
+// requestIn is measure.CPUWaitSlice.Request of the slice that begins at a moment.
 func (d *Disk) requestIn(t float64) float64 {
 	if !d.Machine.Shown.Device || d.Volume.Above {
 		return 0

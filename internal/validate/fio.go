@@ -92,7 +92,7 @@ func (c fioCase) storebenchTurn(ctx context.Context, r *runner, t trial, latenci
 	for _, m := range run.Measurements() {
 		if m.Metric == "fdatasync" && len(m.Rounds) == 1 {
 			round := m.Rounds[0]
-			return time.Duration(round.Elapsed * float64(time.Second)), latencies.MergeWhole(round.Distribution)
+			return time.Duration(round.Elapsed * float64(time.Second)), latencies.MergeTotals(round.Distribution)
 		}
 	}
 	return 0, errors.New("storebench measured no fdatasync")

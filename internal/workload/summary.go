@@ -103,7 +103,7 @@ func (f Found) Compression() string {
 func (f Found) Lines() []string {
 	lines := append([]string{f.stores(), f.rates()}, f.Notes...)
 	if len(f.Streams) > mostStreams || f.consumers() > mostConsumers || f.Groups > mostGroups {
-		lines = append(lines, fmt.Sprintf("a check has at most %d streams that it writes to, %s consumers and %s Raft groups", mostStreams, measure.Grouped(mostConsumers), measure.Grouped(mostGroups)))
+		lines = append(lines, fmt.Sprintf("a check has at most %d streams that it writes to, %s consumers and %s Raft groups", mostStreams, measure.Comma(mostConsumers), measure.Comma(mostGroups)))
 	}
 	if f.Slots == 0 && f.Version != "" {
 		lines = append(lines, "I/O slots: the default of "+f.Version+"; a server does not tell its max_concurrent_io")
@@ -113,7 +113,7 @@ func (f Found) Lines() []string {
 
 // stores says what the server stores.
 func (f Found) stores() string {
-	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.streams(), measure.Counted(f.consumers(), "consumer"), measure.Counted(f.Groups, "Raft group"))
+	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.streams(), measure.Plural(f.consumers(), "consumer"), measure.Plural(f.Groups, "Raft group"))
 	if f.Of > 1 {
 		text += fmt.Sprintf(", and writes the most of %d servers", f.Of)
 	}
@@ -129,10 +129,10 @@ func (f Found) streams() string {
 	var parts []string
 	for n := 5; n > 0; n-- {
 		if by[n] > 0 {
-			parts = append(parts, fmt.Sprintf("%d with %s", by[n], measure.Counted(n, "replica")))
+			parts = append(parts, fmt.Sprintf("%d with %s", by[n], measure.Plural(n, "replica")))
 		}
 	}
-	text := measure.Counted(len(f.Streams), "stream")
+	text := measure.Plural(len(f.Streams), "stream")
 	if len(parts) > 1 {
 		return text + " (" + strings.Join(parts, ", ") + ")"
 	}
@@ -157,7 +157,7 @@ func perSecond(x float64) string {
 	if x < 10 {
 		return strconv.FormatFloat(math.Round(x*100)/100, 'f', -1, 64) + "/s"
 	}
-	return measure.Grouped(int64(rounded(x))) + "/s"
+	return measure.Comma(int64(rounded(x))) + "/s"
 }
 
 // Merge returns the workload that was found, overridden by the user's values. The Raft group

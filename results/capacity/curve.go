@@ -15,7 +15,7 @@ type Curve struct {
 	Dimension results.Dimension
 	Step      string // title of the step with what is asked
 	Metric    string
-	Limit     profiles.Limit
+	Limit     profiles.Threshold
 	Points    []CurvePoint // the smallest value first
 	Sustained float64      // the largest value that was carried; 0 where none was
 	Knee      float64      // above it the latency grows much faster than the value; 0 where it does not
@@ -51,10 +51,10 @@ func (s Search) curve() Curve {
 	c := Curve{Dimension: s.Dimension, Step: at.Of, Sustained: edge.Sustained}
 	broke := s.Run.Step(at.Step)
 	finding := s.Evaluate(s.Run, at.Step, measure.Final)
-	for _, limit := range s.Run.Profile.Limits {
+	for _, limit := range s.Run.Profile.Thresholds {
 		for _, m := range broke.Measurements {
-			judged := limit.Level == profiles.LevelFail && m.Unit == measure.Seconds && !limit.Op.Upward() && limit.Matches(broke.Subject(m))
-			if judged && (c.Metric == "" || finding.Limit != nil && finding.Limit.Text == limit.Text) {
+			judged := limit.Level == profiles.LevelFail && m.Unit == measure.Seconds && !limit.Op.HigherIsBetter() && limit.Matches(broke.Subject(m))
+			if judged && (c.Metric == "" || finding.Threshold != nil && finding.Threshold.Text == limit.Text) {
 				c.Metric, c.Limit = m.Metric, limit
 			}
 		}

@@ -15,7 +15,7 @@ type Growth struct {
 	Of          string // title of the step that was made larger
 	Largest     results.Step
 	Measurement measure.Measurement // of the largest
-	Limit       *profiles.Limit
+	Limit       *profiles.Threshold
 	samples     []sample
 }
 
@@ -31,10 +31,10 @@ func Growths(run *results.Run, d results.Dimension) []Growth {
 			continue
 		}
 		largest := run.Step(line[len(line)-1].Step)
-		for i := range run.Profile.Limits {
-			limit := &run.Profile.Limits[i]
+		for i := range run.Profile.Thresholds {
+			limit := &run.Profile.Thresholds[i]
 			for _, m := range largest.Measurements {
-				if limit.Level == profiles.LevelFail && !limit.Op.Upward() && m.Unit == measure.Seconds && limit.Matches(largest.Subject(m)) {
+				if limit.Level == profiles.LevelFail && !limit.Op.HigherIsBetter() && m.Unit == measure.Seconds && limit.Matches(largest.Subject(m)) {
 					g := Growth{Of: p.Of, Largest: largest, Measurement: m, Limit: limit}
 					for i := range line {
 						if samples, whole := samplesOf(run, line[i:i+1], d.Name, m); whole && single(m) { // none of it was given up
@@ -76,7 +76,7 @@ func (g Growth) At(value float64) (results.Estimate, string) {
 }
 
 // Meets reports whether an end of an interval is known and keeps the limit.
-func (g Growth) Meets(end *float64) bool { return end != nil && g.Limit.Holds(*end) }
+func (g Growth) Meets(end *float64) bool { return end != nil && g.Limit.Passes(*end) }
 
 // reach is the largest value between two at which an end of the interval keeps the limit, to
 // one per cent.
@@ -110,9 +110,9 @@ func (s Search) extrapolateCapacity(f *results.Finding, sustained float64) {
 		}
 		upTo := g.reach(sustained, whole, func(e results.Estimate) *float64 { return e.High })
 		if len(f.Reasons) == 0 || upTo < low {
-			setReason(f, "extrapolated from %s up to %s: %s %s %s; %s", measure.Counted(len(g.samples), "value"), measure.Readable(g.last().at),
-				g.Largest.Fill(cmp.Or(g.Limit.Title, g.Limit.Text)), g.Limit.Op, measure.Amount(g.Limit.Bound, measure.Seconds), reason)
-			if lost := measure.MeanLost(g.Measurement.Rounds); lost >= measure.CPULittle {
+			setReason(f, "extrapolated from %s up to %s: %s %s %s; %s", measure.Plural(len(g.samples), "value"), measure.FormatParameter(g.last().at),
+				g.Largest.Fill(cmp.Or(g.Limit.Title, g.Limit.Text)), g.Limit.Op, measure.FormatValue(g.Limit.Bound, measure.Seconds), reason)
+			if lost := measure.MeanCPULost(g.Measurement.Rounds); lost >= measure.CPUContentionLow {
 				addReason(f, "this machine was short of CPU %.0f %% of the time, and the volume may carry more", 100*lost)
 			}
 		}
@@ -123,16 +123,16 @@ func (s Search) extrapolateCapacity(f *results.Finding, sustained float64) {
 		return
 	}
 	f.Observed, f.Low = results.Finite(low), results.Finite(low)
-	f.Headroom = results.Headroom(f.Limit, f.Observed, f.AtLeast)
+	f.Headroom = results.Headroom(f.Threshold, f.Observed, f.AtLeast)
 	switch {
 	case low == whole:
 		addReason(f, "that is all that the volume holds")
 	case high < whole:
 		f.High = results.Finite(high)
 	}
-	if low < s.Asked {
+	if low < s.Required {
 		f.Status, f.Undecided = results.Fail, false
-		if f.High == nil || *f.High >= s.Asked {
+		if f.High == nil || *f.High >= s.Required {
 			f.Status, f.Undecided = results.Inconclusive, true
 		}
 	}

@@ -50,7 +50,7 @@ func newGrid(run *results.Run, op results.BenchOp) *grid {
 			continue
 		}
 		c := gridCell{Cell: results.Cell{Step: step.Title(), At: map[string]string{}}}
-		c.paced = op.OpenLoop && step.Loop == measure.AtRate
+		c.paced = op.OpenLoop && step.Loop == measure.OpenLoop
 		for _, axis := range op.Axes {
 			c.At[axis.Parameter] = step.Parameters[axis.Parameter]
 			c.order = append(c.order, slices.Index(axis.Values, c.At[axis.Parameter]))
@@ -84,7 +84,7 @@ func (c *gridCell) summarize(rounds []measure.Round) {
 			rate, mean = 1 / *r.Value, *r.Value
 		}
 		c.rates, c.means = append(c.rates, rate), append(c.means, mean)
-		if w := r.Context.Slots; w != nil {
+		if w := r.Context.Semaphore; w != nil {
 			waited, counted, c.queued = waited+w.Seconds, true, c.queued || w.Waits > 0 || w.Waiters > 0
 		}
 	}

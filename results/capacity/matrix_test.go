@@ -25,7 +25,7 @@ func TestEvaluateCells(t *testing.T) {
 		}
 		return []float64{90, 100, 110}
 	})
-	run.Steps[0].Measurements[0].Rounds[0].Context.Slots = &measure.SlotWaits{Waits: 3, Seconds: .03}
+	run.Steps[0].Measurements[0].Rounds[0].Context.Semaphore = &measure.SemaphoreWaits{Waits: 3, Seconds: .03}
 	cells := capacity.Matrices(run)[0].Cells
 	if c := cells[0]; c.Latency.Count != 60 || math.Abs(*c.Throughput-100) > 1e-9 || math.Abs(*c.SemaphoreWait-.0005) > 1e-9 {
 		t.Errorf("%d operations at %v/s that waited %v s, want 60, 100 and 0.0005", c.Latency.Count, *c.Throughput, *c.SemaphoreWait)
@@ -81,7 +81,7 @@ func TestSemaphoreEffect(t *testing.T) {
 			return map[string][]float64{"4": test.small, "4096": test.large}[at["io-semaphore"]]
 		})
 		for i := range test.small {
-			run.Steps[0].Measurements[0].Rounds[i].Context.Slots = &measure.SlotWaits{Waits: uint64(math.Ceil(test.wait)), Seconds: test.wait}
+			run.Steps[0].Measurements[0].Rounds[i].Context.Semaphore = &measure.SemaphoreWaits{Waits: uint64(math.Ceil(test.wait)), Seconds: test.wait}
 		}
 		e := capacity.Matrices(run)[0].Semaphore
 		if (e != nil) != test.queued || e != nil && (e.Limited != test.limited || e.Larger.At["io-semaphore"] != "4096") {

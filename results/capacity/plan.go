@@ -32,12 +32,12 @@ func (s Search) Trials(of string) []Trial {
 // proportionalCapacity is what a step carries that is judged by such a limit, which takes no more than one value; 0 for others.
 func (s Search) proportionalCapacity(of string) float64 {
 	finding := s.Evaluate(s.Run, of, measure.Final)
-	if finding.Limit == nil || finding.Observed == nil || !s.GrowsWith(*finding.Limit) {
+	if finding.Threshold == nil || finding.Observed == nil || !s.GrowsWith(*finding.Threshold) {
 		return 0
 	}
-	x := rounded(s.Asked * *finding.Observed / finding.Limit.Bound)
-	if finding.Status != results.Pass && x >= s.Asked { // what is undecided is not carried
-		return math.Floor(s.Asked / tolerance)
+	x := rounded(s.Required * *finding.Observed / finding.Threshold.Bound)
+	if finding.Status != results.Pass && x >= s.Required { // what is undecided is not carried
+		return math.Floor(s.Required / tolerance)
 	}
 	return x
 }
@@ -87,10 +87,10 @@ func Findings(run *results.Run, evaluate StepEvaluator) []results.Finding {
 }
 
 func (s Search) finding() results.Finding {
-	limit, err := profiles.ParseLimit(fmt.Sprintf("%s.%s value >= %s", results.PlanProbe, s.Name, s.Literal(s.Asked)))
+	limit, err := profiles.ParseThreshold(fmt.Sprintf("%s.%s value >= %s", results.PlanProbe, s.Name, s.Literal(s.Required)))
 	limit.Labels, limit.Level = s.With, profiles.LevelFail
 	limit.Text = limit.String()
-	f := results.Finding{Name: limit.Text, Title: s.Words(), Topic: "capacity", Limit: &limit, Unit: s.Unit}
+	f := results.Finding{Name: limit.Text, Title: s.Words(), Topic: "capacity", Threshold: &limit, Unit: s.Unit}
 	if err != nil || len(s.Points) == 0 {
 		f.NoData, f.Reasons = true, []string{"no data: nothing was tried"}
 		return f
@@ -112,7 +112,7 @@ func (s Search) finding() results.Finding {
 	default:
 		s.explainBottleneck(&f, edge, s.Evaluate(s.Run, first.Step, measure.Final))
 	}
-	if edge.Sustained < s.Asked && !s.Extrapolate {
+	if edge.Sustained < s.Required && !s.Extrapolate {
 		s.statusAtRequired(&f)
 	}
 	return f
@@ -122,7 +122,7 @@ func (s Search) finding() results.Finding {
 func (s Search) statusAtRequired(f *results.Finding) {
 	f.Status = results.Inconclusive
 	for _, p := range s.Points {
-		if p.Value == s.Asked && s.Edge(p.Of).Sustained < s.Asked && s.Evaluate(s.Run, p.Step, measure.Final).Status == results.Fail {
+		if p.Value == s.Required && s.Edge(p.Of).Sustained < s.Required && s.Evaluate(s.Run, p.Step, measure.Final).Status == results.Fail {
 			f.Status, f.Undecided = results.Fail, false
 		}
 	}
@@ -130,20 +130,20 @@ func (s Search) statusAtRequired(f *results.Finding) {
 
 // explainBottleneck tells what ended the search: the limit that was not met first, and why.
 func (s Search) explainBottleneck(f *results.Finding, edge Edge, by results.Finding) {
-	if edge.Sustained < s.Asked {
+	if edge.Sustained < s.Required {
 		f.Status, f.Undecided, f.NoData = by.Status, by.Undecided, by.NoData
 	}
 	f.Step, f.Cause, f.Change, f.Log, f.Meaning = by.Step, by.Cause, by.Change, by.Log, by.Meaning
 	at, what := s.Amount(edge.Failed), by.Title
-	grows := by.Limit != nil && by.Observed != nil && s.GrowsWith(*by.Limit)
+	grows := by.Threshold != nil && by.Observed != nil && s.GrowsWith(*by.Threshold)
 	if grows {
-		what += ": this volume has " + measure.Amount(*by.Observed, by.Unit)
-	} else if by.Limit != nil && by.Observed != nil {
+		what += ": this volume has " + measure.FormatValue(*by.Observed, by.Unit)
+	} else if by.Threshold != nil && by.Observed != nil {
 		over := ""
 		if by.AtLeast {
 			over = "over "
 		}
-		what += fmt.Sprintf(": %s%s, limit %s %s", over, measure.Amount(*by.Observed, by.Unit), by.Limit.Op, measure.Amount(by.Limit.Bound, by.Unit))
+		what += fmt.Sprintf(": %s%s, limit %s %s", over, measure.FormatValue(*by.Observed, by.Unit), by.Threshold.Op, measure.FormatValue(by.Threshold.Bound, by.Unit))
 	}
 	switch {
 	case by.Cause != nil && by.Cause.OfHost():

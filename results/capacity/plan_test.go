@@ -51,14 +51,14 @@ func TestCapacity(t *testing.T) {
 func ceilingRun(t *testing.T, sync string, bytes []float64, messages ...int) *results.Run {
 	t.Helper()
 	run := &results.Run{Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1000, MessageSize: 1000, Replicas: 3, Sync: sync}}}
-	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Asked: 1000, Written: true}
+	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000, Written: true}
 	add := func(text string, m measure.Measurement) {
-		limit, err := profiles.ParseLimit(text)
+		limit, err := profiles.ParseThreshold(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		limit.Level, m.Metric = profiles.LevelFail, limit.Metric
-		run.Profile.Limits = append(run.Profile.Limits, limit)
+		run.Profile.Thresholds = append(run.Profile.Thresholds, limit)
 		run.Steps = append(run.Steps, results.Step{Name: limit.Probe, Probe: limit.Probe, Writers: 64, Measurements: []measure.Measurement{m}})
 		d.Points = append(d.Points, results.Point{Value: 1000, Of: limit.Probe, Step: limit.Probe})
 	}

@@ -20,7 +20,7 @@ const (
 
 // PredictionTarget is a value that figures can be extrapolated to. It is an error where the parameter
 // was varied over too few quantities, or the value lies among them.
-func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Wanted, error) {
+func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Target, error) {
 	values := o.Values(parameter)
 	target, ok := results.Quantity(value)
 	switch {
@@ -39,7 +39,7 @@ func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Want
 			return nil, fmt.Errorf("%s is measured already: name a larger value", each)
 		}
 	}
-	return &results.Wanted{Parameter: parameter, Value: value}, nil
+	return &results.Target{Parameter: parameter, Value: value}, nil
 }
 
 // shape is how a figure may follow a parameter: in a line with what of returns.
@@ -58,7 +58,7 @@ type sample struct {
 // predictions extrapolate to what is wanted the mean of the latency that cells are compared by,
 // and memory, of which that whose parts are known will do.
 func (g *grid) predictions(run *results.Run) (all []results.Prediction) {
-	want := run.Bench.Wanted
+	want := run.Bench.Target
 	if want == nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func predict(samples []sample, whole bool, unit measure.Unit, target float64, co
 	case !whole:
 		return e, "a round has no value, or was given up before its end"
 	case len(samples) < minValues:
-		return e, fmt.Sprintf("%s are too few: it takes %d", measure.Counted(len(samples), "value"), minValues)
+		return e, fmt.Sprintf("%s are too few: it takes %d", measure.Plural(len(samples), "value"), minValues)
 	}
 	return extrapolate(samples, shapesOf(samples, unit), unit != measure.Seconds, target, confidence)
 }
@@ -132,7 +132,7 @@ func shapesOf(samples []sample, unit measure.Unit) []shape {
 	}
 	all = append(all, shape{math.Log, "each doubling goes on to add as much"})
 	for _, s := range samples[1 : len(samples)-1] {
-		all = append(all, shape{func(x float64) float64 { return min(x, s.x) }, "it stays as it is from " + measure.Readable(s.at) + " on"})
+		all = append(all, shape{func(x float64) float64 { return min(x, s.x) }, "it stays as it is from " + measure.FormatParameter(s.at) + " on"})
 	}
 	return all
 }
@@ -159,9 +159,9 @@ func extrapolate(samples []sample, shapes []shape, bounded bool, target float64,
 	best := trials[0]
 	if !(best.missed <= maxError) {
 		return e, fmt.Sprintf("a rule that is found without %s misses it by %.0f %%, and %.0f %% is the most: measure larger values, or more rounds",
-			measure.Readable(last.at), 100*best.missed, 100*maxError)
+			measure.FormatParameter(last.at), 100*best.missed, 100*maxError)
 	}
-	reason = fmt.Sprintf("if %s; found without %s, this rule misses it by %.0f %%", best.words, measure.Readable(last.at), 100*best.missed)
+	reason = fmt.Sprintf("if %s; found without %s, this rule misses it by %.0f %%", best.words, measure.FormatParameter(last.at), 100*best.missed)
 	low, high, others := math.Inf(1), math.Inf(-1), 0
 	for i, t := range trials {
 		if !(t.missed <= maxError) {
@@ -180,7 +180,7 @@ func extrapolate(samples []sample, shapes []shape, bounded bool, target float64,
 		}
 	}
 	if others > 0 {
-		reason += fmt.Sprintf("; the range includes %s within %.0f %%", measure.Counted(others, "other rule"), 100*maxError)
+		reason += fmt.Sprintf("; the range includes %s within %.0f %%", measure.Plural(others, "other rule"), 100*maxError)
 	}
 	if bounded {
 		reason += "; the low end is for no further growth"

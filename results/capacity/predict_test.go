@@ -16,7 +16,7 @@ func timeOf(x float64) float64 { return 5 + x/10 }
 // grown is a benchmark over sizes of which each round has one time and one server's memory.
 func grown(sizes []string, figure func(x float64) float64, wanted string) *results.Run {
 	run := benchOf([]results.Axis{axis("size", sizes...)}, func(map[string]string) []float64 { return []float64{1} })
-	run.Bench.Wanted = &results.Wanted{Parameter: "size", Value: wanted}
+	run.Bench.Target = &results.Target{Parameter: "size", Value: wanted}
 	for i := range run.Steps {
 		x, _ := results.Quantity(sizes[i])
 		y, seconds := figure(x), timeOf(x)
@@ -98,7 +98,7 @@ func TestBeyond(t *testing.T) {
 		{"cipher", "9", "too few"},
 	} {
 		wanted, err := capacity.PredictionTarget(s, test.parameter, test.value)
-		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) || err == nil && *wanted != (results.Wanted{Parameter: test.parameter, Value: test.value}) {
+		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) || err == nil && *wanted != (results.Target{Parameter: test.parameter, Value: test.value}) {
 			t.Errorf("%s=%s: %v, %v; want %q", test.parameter, test.value, wanted, err, test.want)
 		}
 	}

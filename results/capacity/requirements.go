@@ -12,9 +12,9 @@ import (
 
 // RequirementsOf is what the run's steps and limits tell of that; nil for nothing.
 func RequirementsOf(run *results.Run) *results.Requirements {
-	need := &results.Requirements{Always: sustainedRate(run)}
-	for i := range run.Profile.Limits {
-		limit := &run.Profile.Limits[i]
+	need := &results.Requirements{Sustained: sustainedRate(run)}
+	for i := range run.Profile.Thresholds {
+		limit := &run.Profile.Thresholds[i]
 		for step, m := range run.Measurements() {
 			if step.Informative || step.Raft || !limit.Matches(step.Subject(m)) {
 				continue
@@ -23,18 +23,18 @@ func RequirementsOf(run *results.Run) *results.Requirements {
 				if limit.Stat.Quantile < tailQuantile {
 					flush.Bound = min(flush.Bound, maxFsyncLatency(run))
 				}
-				need.Flushes = append(need.Flushes, flush)
+				need.Fsyncs = append(need.Fsyncs, flush)
 			} else if burst, ok := burstOf(limit, step, m); ok && limit.Level == profiles.LevelFail {
-				need.Moments = append(need.Moments, burst)
+				need.Bursts = append(need.Bursts, burst)
 			}
 		}
 	}
-	if need.Always == nil && need.Moments == nil {
+	if need.Sustained == nil && need.Bursts == nil {
 		return nil
 	}
-	if need.Always != nil {
-		need.Files, need.Room = filesOf(run), spaceFor(run.Profile.Workload)
-		need.Volumes = volumeTypes(need, need.Room)
+	if need.Sustained != nil {
+		need.Files, need.Bytes = filesOf(run), spaceFor(run.Profile.Workload)
+		need.Volumes = volumeTypes(need, need.Bytes)
 	}
 	return need
 }
@@ -51,7 +51,7 @@ func RequirementsFindings(run *results.Run) []results.Finding {
 		switch {
 		case f.NoData && in.Kind == results.ToolError:
 			setReason(&f, "no data: %s", in.Detail)
-		case !f.NoData && in.Kind == results.Cut && !storm: // of a storm it is known how far it came
+		case !f.NoData && in.Kind == results.Aborted && !storm: // of a storm it is known how far it came
 			f.Status = results.Inconclusive
 			setReason(&f, "this disk is too slow to count what %s asks: count on a faster one", in.Step)
 		}
@@ -112,7 +112,7 @@ func medianOf(rounds []measure.Round, of func(measure.Round) float64) float64 {
 }
 
 // fsyncRequirement is a limit on a quantile of flushes.
-func fsyncRequirement(limit *profiles.Limit, m measure.Measurement) (results.FsyncRequirement, bool) {
+func fsyncRequirement(limit *profiles.Threshold, m measure.Measurement) (results.FsyncRequirement, bool) {
 	if m.Kind != measure.FileSync || limit.Stat.Name != profiles.StatQuantile {
 		return results.FsyncRequirement{}, false
 	}
@@ -140,10 +140,10 @@ func maxFsyncLatency(run *results.Run) float64 {
 
 // burstOf is a limit on bytes a second, or on how long something takes that is done in one go: what the
 // device did for it, in the time that the limit leaves.
-func burstOf(limit *profiles.Limit, step results.Step, m measure.Measurement) (results.Burst, bool) {
+func burstOf(limit *profiles.Threshold, step results.Step, m measure.Measurement) (results.Burst, bool) {
 	burst := results.Burst{Title: step.Fill(limit.Title)}
-	if m.Unit == measure.BytesPerSecond && limit.Op.Upward() {
-		burst.Bytes, burst.Gave = limit.Bound, medianValue(m)
+	if m.Unit == measure.BytesPerSecond && limit.Op.HigherIsBetter() {
+		burst.Bytes, burst.Measured = limit.Bound, medianValue(m)
 		return burst, true
 	}
 	oneGo := m.Kind == measure.Whole || m.Kind == measure.Latency && (step.Loop == measure.Once || oncePerMark(step, m))
@@ -189,9 +189,9 @@ func doneIn(r measure.Round, kind measure.Kind) float64 {
 
 // volumeTypes are the types that are sold, by their published limits.
 func volumeTypes(n *results.Requirements, stored int64) (all []results.VolumeType) {
-	need := volumetype.Need{Sustained: loadOf(*n.Always)}
+	need := volumetype.Need{Sustained: loadOf(*n.Sustained)}
 	need.WorstMinute = need.Sustained
-	for _, m := range n.Moments {
+	for _, m := range n.Bursts {
 		load, worst := loadOf(m.IORate), &need.WorstMinute
 		worst.Reads, worst.Writes, worst.Bytes = max(worst.Reads, load.Reads), max(worst.Writes, load.Writes), max(worst.Bytes, load.Bytes)
 	}

@@ -20,7 +20,7 @@ func TestNeeds(t *testing.T) {
 	run := runOf(t, storm, "disk.write max < 4s", "disk.throughput value > 10MB/s", "disk.write p99 < 10ms")
 	run.Steps[0].Measurements[0].Kind = measure.Whole
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: "throughput", Unit: measure.BytesPerSecond, Rounds: values(50e6)})
-	if need := evaluate.Run(run).Needs; need == nil || need.Always != nil || need.Volumes != nil || len(need.Moments) != 2 {
+	if need := evaluate.Run(run).Requirements; need == nil || need.Sustained != nil || need.Volumes != nil || len(need.Bursts) != 2 {
 		t.Fatalf("%+v", need)
 	}
 	use := results.Step{Name: "use", Probe: "use"}
@@ -36,21 +36,21 @@ func TestNeeds(t *testing.T) {
 	run.Steps = append(run.Steps, use)
 	run.Needs = true
 	v := evaluate.Run(run)
-	if v.Status != results.Pass || *v.Needs.Always != (results.IORate{Writes: 420, Flushes: 20, Bytes: 1e6}) {
-		t.Errorf("%v, %+v", v.Status, v.Needs.Always)
+	if v.Status != results.Pass || *v.Requirements.Sustained != (results.IORate{Writes: 420, Flushes: 20, Bytes: 1e6}) {
+		t.Errorf("%v, %+v", v.Status, v.Requirements.Sustained)
 	}
-	election, sequential := v.Needs.Moments[0], v.Needs.Moments[1]
+	election, sequential := v.Requirements.Bursts[0], v.Requirements.Bursts[1]
 	if election.IORate != (results.IORate{Writes: 50, Flushes: 10, Bytes: 200_000}) || election.Within != 4 || election.Took < .1 || election.Took > .11 {
 		t.Errorf("the election asks for %+v", election)
 	}
-	storm[0].Distribution.GiveUp(4, 4, 1)
-	if cut := evaluate.Run(run).Needs.Moments[0]; election.AtLeast || !cut.AtLeast {
+	storm[0].Distribution.Censor(4, 4, 1)
+	if cut := evaluate.Run(run).Requirements.Bursts[0]; election.AtLeast || !cut.AtLeast {
 		t.Errorf("an election that ended took %+v, one that was given up %+v", election, cut)
 	}
-	if sequential.Bytes != 10e6 || sequential.Gave != 50e6 {
+	if sequential.Bytes != 10e6 || sequential.Measured != 50e6 {
 		t.Errorf("the limit on bytes asks for %+v", sequential)
 	}
-	for _, sold := range v.Needs.Volumes {
+	for _, sold := range v.Requirements.Volumes {
 		if strings.Contains(sold.Title, "gp2") && sold.From != 140<<30 || strings.Contains(sold.Title, "sc1") && !strings.Contains(sold.Short, "of 420 needed") {
 			t.Errorf("%+v", sold)
 		}
@@ -60,7 +60,7 @@ func TestNeeds(t *testing.T) {
 // TestNothingCounted: a count that saw no device tells nothing.
 func TestNothingCounted(t *testing.T) {
 	run := runOf(t, []measure.Round{latencies(ops(10, ms))})
-	run.Needs, run.Profile.Limits = true, []profiles.Limit{}
+	run.Needs, run.Profile.Thresholds = true, []profiles.Threshold{}
 	if v := evaluate.Run(run); v.Status != results.Inconclusive || !strings.Contains(v.Findings[0].Reason(), "no block device was seen") {
 		t.Errorf("%+v", v)
 	}
@@ -76,7 +76,7 @@ func TestFlushFollowsTheRate(t *testing.T) {
 		run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Kind: measure.Demand, Labels: map[string]string{measure.DemandLabel: measure.Writes}})
 		for sync, want := range map[string]float64{"always": .0106, "default": .15} {
 			run.Profile.Workload = profiles.Workload{Rate: rate, Streams: 4, Sync: sync}
-			if got := evaluate.Run(run).Needs.Flushes[0].Bound; got < want/1.1 || got > want*1.1 {
+			if got := evaluate.Run(run).Requirements.Fsyncs[0].Bound; got < want/1.1 || got > want*1.1 {
 				t.Errorf("%s flushes, sync %s: a flush may take %v s, want %v", flushes, sync, got, want)
 			}
 		}

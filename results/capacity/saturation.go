@@ -19,7 +19,7 @@ func SaturationOf(run *results.Run, evaluate StepEvaluator) *results.Saturation 
 	for step, finding := range ceilings(run, evaluate) {
 		switch {
 		case finding.Unit == measure.BytesPerSecond:
-			written = w.Rate * *finding.Observed / w.Written()
+			written = w.Rate * *finding.Observed / w.WriteThroughput()
 		case stored.Rate == 0 || *finding.Observed < stored.Rate:
 			stored = stepSaturation(step, finding)
 		}
@@ -41,7 +41,7 @@ func stepSaturation(step results.Step, finding results.Finding) results.Saturati
 	for _, m := range step.Measurements {
 		if m.Kind == measure.Unshared {
 			s.Unshared = medianValue(m)
-		} else if all := measure.MergedRounds(m.Rounds); finding.Limit.Matches(step.Subject(m)) && all.Count() > 0 {
+		} else if all := measure.MergedRounds(m.Rounds); finding.Threshold.Matches(step.Subject(m)) && all.Count() > 0 {
 			s.P99, _ = all.QuantileOfAll(0.99)
 		}
 	}

@@ -95,7 +95,7 @@ const (
 // the device, because a queue in front of a slow disk makes it look idle.
 func Find(c Case) Cause {
 	s := observe(c.Rounds)
-	short := s.lost >= measure.CPUMuch
+	short := s.lost >= measure.CPUContentionHigh
 	cpuRuledOut := c.FailsWithoutCPUWait && s.cpuRuledOut(c)
 	switch {
 	case c.Kind == measure.Integrity && s.device == "": // no load excuses losing data
@@ -139,11 +139,11 @@ func Against(rounds []measure.Round) []string {
 // through several threads. A saturated device with slow requests rules that out: a starved
 // machine leaves its devices idle.
 func (s observation) cpuExplains(c Case) bool {
-	if !s.cpuWaitsTimed && c.Kind == measure.FileSync && s.lost >= measure.CPULittle && s.request() < c.Seconds/c.Excess/2 {
+	if !s.cpuWaitsTimed && c.Kind == measure.FileSync && s.lost >= measure.CPUContentionLow && s.request() < c.Seconds/c.Excess/2 {
 		return true // the device is fast on average, and the CPU waits were not timed
 	}
 	otherwise := c.Excess * (1 - s.lost)
-	return s.lost >= measure.CPULittle && (otherwise < 1 || s.lost >= measure.CPUMuch && otherwise < threadsSlowed) &&
+	return s.lost >= measure.CPUContentionLow && (otherwise < 1 || s.lost >= measure.CPUContentionHigh && otherwise < threadsSlowed) &&
 		(s.busy < DeviceFull || s.request() < deviceLong*c.Seconds)
 }
 
@@ -152,7 +152,7 @@ func (s observation) cpuExplains(c Case) bool {
 // the hypervisor takes its CPU or the threads that serve the volume starve.
 func (s observation) cpuRuledOut(c Case) bool {
 	if c.Max {
-		return c.Kind == measure.Watch && s.steal < measure.CPUMuch && s.lost < cpuMost
+		return c.Kind == measure.Watch && s.steal < measure.CPUContentionHigh && s.lost < cpuMost
 	}
 	return c.Kind == measure.FileSync && !s.softwareDevice
 }
@@ -165,7 +165,7 @@ func (s observation) cpuShareNeeded(c Case) float64 {
 	case !s.cpuWaitsTimed && !c.Max:
 		return cpuUnseen
 	}
-	return measure.CPUMuch
+	return measure.CPUContentionHigh
 }
 
 // throttled reports that tasks wait for block I/O while the device is idle and fast, so a cgroup or
@@ -208,7 +208,7 @@ func (s observation) slowPeriodLatency(c Case) float64 {
 	var requests []float64
 	bound := c.Seconds / c.Excess
 	for _, r := range c.Rounds {
-		requests = append(requests, r.RequestsBeside(bound)...)
+		requests = append(requests, r.DeviceLatenciesDuring(bound)...)
 	}
 	latency := bound // the rest is queueing
 	if c.Kind == measure.FileSync {

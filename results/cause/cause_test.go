@@ -21,7 +21,7 @@ type observed struct {
 func (o observed) context() measure.Context {
 	var c measure.Context
 	if !o.noMoments {
-		c.Withheld = &measure.Withheld{Width: .1}
+		c.CPUWait = &measure.CPUWait{Width: .1}
 	}
 	if !o.noPressure {
 		c.Pressure = &measure.Pressure{IO: o.io, CPU: o.cpuPressure, Memory: o.memory}
@@ -125,19 +125,19 @@ func TestFindSemaphore(t *testing.T) {
 	tests := []struct {
 		name              string
 		done, unfinished  int64
-		addSemaphoreWaits *measure.SlotWaits
+		addSemaphoreWaits *measure.SemaphoreWaits
 		want              Name
 		evidence          string
 	}{
-		{"nearly all of the time was spent in line", 100, 0, &measure.SlotWaits{Slots: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
-		{"half of the time", 100, 0, &measure.SlotWaits{Slots: 6, Waits: 60, Seconds: 50, Max: 1}, Slots, ""},
-		{"less than half of the time", 100, 0, &measure.SlotWaits{Slots: 6, Waits: 60, Seconds: 49, Max: 1}, Device, ""},
-		{"enough slots", 100, 0, &measure.SlotWaits{Slots: 4096}, Device, ""},
-		{"cut while most were in line", 10, 90, &measure.SlotWaits{Slots: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Slots, "86 operations were still waiting"},
-		{"cut before one was done", 0, 90, &measure.SlotWaits{Slots: 4, Waiters: 86}, Slots, "86 operations were still waiting"},
-		{"cut with all of them at the device", 10, 90, &measure.SlotWaits{Slots: 4096}, Device, ""},
+		{"nearly all of the time was spent in line", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
+		{"half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 50, Max: 1}, Slots, ""},
+		{"less than half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 49, Max: 1}, Device, ""},
+		{"enough slots", 100, 0, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
+		{"cut while most were in line", 10, 90, &measure.SemaphoreWaits{Size: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Slots, "86 operations were still waiting"},
+		{"cut before one was done", 0, 90, &measure.SemaphoreWaits{Size: 4, Waiters: 86}, Slots, "86 operations were still waiting"},
+		{"cut with all of them at the device", 10, 90, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
 		{"no counters of slots", 100, 0, nil, Device, ""},
-		{"failed without a latency", 0, 0, &measure.SlotWaits{Slots: 4}, Device, ""},
+		{"failed without a latency", 0, 0, &measure.SemaphoreWaits{Size: 4}, Device, ""},
 	}
 	slow := observed{io: .9, device: .99, request: .5}
 	for _, tt := range tests {
@@ -149,7 +149,7 @@ func TestFindSemaphore(t *testing.T) {
 			d := recorder.Distribution()
 			d.Unfinished = tt.unfinished
 			around := slow.context()
-			around.Slots = tt.addSemaphoreWaits
+			around.Semaphore = tt.addSemaphoreWaits
 			round := measure.Round{Elapsed: 1, Context: around, Distribution: d}
 			check(t, Find(Case{FileSystems: []string{"ext4"}, Seconds: 1, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
@@ -165,7 +165,7 @@ func TestStormOnABusyMachine(t *testing.T) {
 	d.Unfinished = 90
 	for steal, want := range map[float64]Name{.7: CPU, .2: Slots} {
 		around := observed{steal: steal}.context()
-		around.Slots = &measure.SlotWaits{Slots: 6, Waiters: 84}
+		around.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 84}
 		round := measure.Round{Elapsed: 4, Context: around, Distribution: d}
 		check(t, Find(Case{FileSystems: []string{"ext4"}, Excess: 3, Rounds: []measure.Round{round}}), want, "")
 	}
@@ -310,7 +310,7 @@ func TestSlowPeriods(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			round := measure.Round{Elapsed: 1, Distribution: recorder.Distribution(), Context: observed{io: .3, device: .2, request: tt.mean}.context()}
-			round.Context.Withheld.Slices = []measure.WithheldSlice{{Index: tt.at, Request: tt.request}, {Index: tt.at + 1, Request: tt.request}}
+			round.Context.CPUWait.Slices = []measure.CPUWaitSlice{{Index: tt.at, Request: tt.request}, {Index: tt.at + 1, Request: tt.request}}
 			check(t, Find(Case{Seconds: .04, Excess: 2, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
 	}
@@ -320,8 +320,8 @@ func TestSlowPeriods(t *testing.T) {
 func TestDeviceStall(t *testing.T) {
 	for worstRequest, want := range map[float64]Name{0.3: Device, 0.11: Unknown, 0.001: Unknown} {
 		round := measure.Round{Elapsed: 6, Context: measure.Context{
-			Device:   &measure.Device{Name: "sda", Busy: 0.25, WriteSeconds: 0.0007, FlushSeconds: 0.0002},
-			Withheld: &measure.Withheld{Width: 0.1, Slices: []measure.WithheldSlice{{Index: 7, Threads: 0.002, Request: worstRequest}}},
+			Device:  &measure.Device{Name: "sda", Busy: 0.25, WriteSeconds: 0.0007, FlushSeconds: 0.0002},
+			CPUWait: &measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Index: 7, Threads: 0.002, Request: worstRequest}}},
 		}}
 		if got := Find(Case{Rounds: []measure.Round{round}, Seconds: 0.28}); got.Name != want {
 			t.Errorf("requests of %v s at one moment: %+v, want %s", worstRequest, got, want)
@@ -337,7 +337,7 @@ func TestBlocked(t *testing.T) {
 		want   Name
 	}{
 		"nothing waits":       {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
-		"a request stood":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}, Withheld: &measure.Withheld{Slices: []measure.WithheldSlice{{Request: 2.9}}}}, Device},
+		"a request stood":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}, CPUWait: &measure.CPUWait{Slices: []measure.CPUWaitSlice{{Request: 2.9}}}}, Device},
 		"a step wrote before": {measure.Context{Device: &measure.Device{Name: "sda", Busy: 0.13}, Pressure: &measure.Pressure{IO: 0.17}}, Blocked},
 		"tasks wait":          {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
 		"nobody saw if":       {measure.Context{Device: idle}, Unknown},

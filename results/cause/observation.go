@@ -30,14 +30,14 @@ type observation struct {
 }
 
 func observe(rounds []measure.Round) observation {
-	s := observation{stopped: len(rounds) > 0, lost: measure.MeanLost(rounds), cpuWaitsTimed: true}
+	s := observation{stopped: len(rounds) > 0, lost: measure.MeanCPULost(rounds), cpuWaitsTimed: true}
 	devices, pressures, cpus, busiest := 0.0, 0.0, 0.0, -1.0
 	for _, r := range rounds {
 		s.stopped = s.stopped && endsInStall(r)
 		s.addSemaphoreWaits(r)
-		s.cpuWaitsTimed = s.cpuWaitsTimed && r.Context.Withheld != nil
-		s.softwareDevice = s.softwareDevice || r.Context.Withheld != nil && r.Context.Withheld.Served
-		if w := r.Context.Withheld; w != nil {
+		s.cpuWaitsTimed = s.cpuWaitsTimed && r.Context.CPUWait != nil
+		s.softwareDevice = s.softwareDevice || r.Context.CPUWait != nil && r.Context.CPUWait.Served
+		if w := r.Context.CPUWait; w != nil {
 			for _, slice := range w.Slices {
 				s.worstRequest = max(s.worstRequest, slice.Request)
 			}
@@ -69,11 +69,11 @@ func observe(rounds []measure.Round) observation {
 // addSemaphoreWaits adds the waits of a round. The server's counters omit those still pending at
 // the end; each is taken to have lasted the whole round.
 func (s *observation) addSemaphoreWaits(r measure.Round) {
-	w, d := r.Context.Slots, r.Distribution
+	w, d := r.Context.Semaphore, r.Distribution
 	if w == nil || d == nil {
 		return
 	}
-	s.slots, s.stillWaiting, s.longest = w.Slots, s.stillWaiting+w.Waiters, max(s.longest, w.Max)
+	s.slots, s.stillWaiting, s.longest = w.Size, s.stillWaiting+w.Waiters, max(s.longest, w.Max)
 	s.waited += w.Seconds + float64(w.Waiters)*r.Elapsed
 	s.total += float64(d.Unfinished) * r.Elapsed
 	if d.Count() > 0 {
@@ -112,10 +112,10 @@ func (s observation) cause(name Name, c Case) Cause {
 		add(s.stillWaiting > 0, "%d operations were still waiting for the semaphore when the round timed out", s.stillWaiting)
 	}
 	add(name == Memory, "tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)
-	if name == CPU || unknown && s.lost >= measure.CPULittle {
+	if name == CPU || unknown && s.lost >= measure.CPUContentionLow {
 		add(true, "tasks waited for a CPU %.0f%% of the time", 100*s.lost)
-		add(s.quota >= measure.CPULittle, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
-		add(s.steal >= measure.CPULittle, "the hypervisor took %.0f%% of the CPU time", 100*s.steal)
+		add(s.quota >= measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
+		add(s.steal >= measure.CPUContentionLow, "the hypervisor took %.0f%% of the CPU time", 100*s.steal)
 	}
 	remote := name == Network || name == FileSystem && c.Kind != measure.Integrity
 	add(remote || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
@@ -137,4 +137,4 @@ func (s observation) cause(name Name, c Case) Cause {
 	return found
 }
 
-func seconds(s float64) string { return measure.Amount(s, measure.Seconds) }
+func seconds(s float64) string { return measure.FormatValue(s, measure.Seconds) }

@@ -87,7 +87,7 @@ func summarize(changes []Change) string {
 	const limit = 3
 	var items []string
 	for _, x := range changes[:min(limit, len(changes))] {
-		items = append(items, fmt.Sprintf("%s is %s, was %s", x.Name, measure.Figure(x.New.Median, x.Unit), measure.Figure(x.Base.Median, x.Unit)))
+		items = append(items, fmt.Sprintf("%s is %s, was %s", x.Name, measure.FormatFixed(x.New.Median, x.Unit), measure.FormatFixed(x.Base.Median, x.Unit)))
 	}
 	if len(changes) > limit {
 		items = append(items, fmt.Sprintf("and %d more", len(changes)-limit))

@@ -86,7 +86,7 @@ func evaluateAll(candidates []*Candidate) {
 // evaluate sets the verdict, headroom and metrics from the candidate's runs.
 func (c *Candidate) evaluate() {
 	for _, run := range allRuns([]Group{c.Group}) {
-		c.CPUContention = max(c.CPUContention, measure.MeanLost(run.Rounds()))
+		c.CPUContention = max(c.CPUContention, measure.MeanCPULost(run.Rounds()))
 	}
 	runs := runsOf(c.Runs)
 	if len(runs) == 0 {

@@ -156,8 +156,8 @@ func farApart(low, high *series) bool {
 	if low.unit != measure.Seconds || slices.Min(high.values) <= gap {
 		return false
 	}
-	below, _, _ := measure.ShareBeyond(measure.Distributions(low.rounds), gap, measure.Final)
-	above, _, _ := measure.ShareBeyond(measure.Distributions(high.rounds), gap, measure.Final)
+	below, _, _ := measure.FractionAbove(measure.Distributions(low.rounds), gap, measure.Final)
+	above, _, _ := measure.FractionAbove(measure.Distributions(high.rounds), gap, measure.Final)
 	return above.Low > below.High
 }
 
@@ -193,7 +193,7 @@ func (c *Change) discountNoise() {
 		return
 	}
 	median := c.base.stat.Name == profiles.StatQuantile && c.base.stat.Quantile <= .5 // contention affects the tail first
-	contended := slower.CPUContention >= faster.CPUContention+measure.CPULittle || slower.CPUContention >= measure.CPUMuch && !median
+	contended := slower.CPUContention >= faster.CPUContention+measure.CPUContentionLow || slower.CPUContention >= measure.CPUContentionHigh && !median
 	switch {
 	case contended && c.factor() < maxNoiseFactor:
 		c.Outcome, c.Reason = Inconclusive, "CPU contention"

@@ -42,7 +42,7 @@ func TestRegressionGate(t *testing.T) {
 	}
 	timedOut := func(run *results.Run) {
 		for _, r := range run.Steps[0].Measurements[0].Rounds {
-			r.Distribution.GiveUp(4, 4, 9000)
+			r.Distribution.Censor(4, 4, 9000)
 		}
 	}
 	ioError := func(run *results.Run) {

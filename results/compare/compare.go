@@ -201,7 +201,7 @@ func unmatchedSteps(a, b []*results.Run) (titles []string) {
 		for _, run := range sides[0] {
 			for _, step := range run.Measured() {
 				measures := func(other *results.Run) bool { return len(other.Step(step.Title()).Measurements) > 0 }
-				if !step.Beside && !step.Informative && !slices.ContainsFunc(sides[1], measures) {
+				if !step.Background && !step.Informative && !slices.ContainsFunc(sides[1], measures) {
 					titles = append(titles, step.Title())
 				}
 			}

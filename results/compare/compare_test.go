@@ -65,9 +65,9 @@ func otherWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
 
 func skipsStep(run *results.Run) {
 	run.Skipped, run.Profile.Steps = []string{"tape"}, append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-	limit, _ := profiles.ParseLimit("tape.write max < 1s")
+	limit, _ := profiles.ParseThreshold("tape.write max < 1s")
 	limit.Level = profiles.LevelFail
-	run.Profile.Limits = append(run.Profile.Limits, limit)
+	run.Profile.Thresholds = append(run.Profile.Thresholds, limit)
 }
 
 func extraStep(run *results.Run) {
@@ -80,7 +80,7 @@ func TestRanking(t *testing.T) {
 		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), edits...))}
 	}
 	warns := func(run *results.Run) {
-		run.Profile.Limits = append(run.Profile.Limits, runtest.Limit(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
+		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Limit(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
 	}
 	with := func(g, more Group) Group { return Group{Name: g.Name, Runs: slices.Concat(g.Runs, more.Runs)} }
 	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil))}

@@ -59,8 +59,8 @@ var settings = []setting{
 	{"--sync", true, func(r *results.Run) any { return r.Profile.Workload.Sync }},
 	{"--cipher", true, func(r *results.Run) any { return r.Profile.Workload.Cipher }},
 	{"--compression", true, func(r *results.Run) any { return r.Profile.Workload.Compression }},
-	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Slots.Judged), "[]") }},
-	{"--duration", false, func(r *results.Run) any { return fmt.Sprintf("%gs", r.Budget) }},
+	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Semaphore.Evaluated), "[]") }},
+	{"--duration", false, func(r *results.Run) any { return fmt.Sprintf("%gs", r.MaxDuration) }},
 	{"--skip", true, func(r *results.Run) any { return strings.Join(r.Skipped, ",") }},
 }
 

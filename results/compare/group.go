@@ -32,7 +32,7 @@ func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings 
 	unlabeled := slices.DeleteFunc(runsOf(all), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
 	if len(unlabeled) > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot tell identical machines apart (use check --label)",
-			measure.Counted(len(unlabeled), "run"), strings.Join(by, "/")))
+			measure.Plural(len(unlabeled), "run"), strings.Join(by, "/")))
 	}
 	locations := locationNames(unlabeled)
 	workloads, _ := workloadNumbers(runsOf(all))
@@ -122,7 +122,7 @@ var locationDetails = []func(*results.Run) string{
 	func(run *results.Run) string { return cmp.Or(run.Volume.Device.Source, run.Volume.Device.Name) },
 	func(run *results.Run) string { return run.Host.OS + "/" + run.Host.Arch },
 	func(run *results.Run) string { return run.Host.Kernel },
-	func(run *results.Run) string { return measure.Counted(run.Host.CPUs, "CPU") },
+	func(run *results.Run) string { return measure.Plural(run.Host.CPUs, "CPU") },
 	func(run *results.Run) string { return measure.Size(run.Host.Memory).Human() },
 }
 
@@ -149,11 +149,11 @@ func locationNames(runs []*results.Run) map[*results.Run]string {
 func workloadNumbers(runs []*results.Run) (numbers map[*results.Run]int, count int) {
 	// A run records no I/O semaphore size if none of its steps uses the semaphore.
 	var semaphore []int
-	if i := slices.IndexFunc(runs, func(run *results.Run) bool { return len(run.Slots.Judged) > 0 }); i >= 0 {
-		semaphore = runs[i].Slots.Judged
+	if i := slices.IndexFunc(runs, func(run *results.Run) bool { return len(run.Semaphore.Evaluated) > 0 }); i >= 0 {
+		semaphore = runs[i].Semaphore.Evaluated
 	}
 	groups := results.GroupBy(runs, func(run *results.Run) string {
-		sizes := run.Slots.Judged
+		sizes := run.Semaphore.Evaluated
 		if len(sizes) == 0 {
 			sizes = semaphore
 		}

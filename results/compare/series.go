@@ -36,7 +36,7 @@ func (s *series) sample() *benchmath.Sample {
 
 func (s *series) summary() Sample {
 	sorted, n := slices.Sorted(slices.Values(s.values)), len(s.values)
-	return Sample{Rounds: n, Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, CPUContention: measure.MeanLost(s.rounds)}
+	return Sample{Rounds: n, Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, CPUContention: measure.MeanCPULost(s.rounds)}
 }
 
 // seriesOf returns the series of some runs. If quietOnly is set, it leaves out the time in which
@@ -46,7 +46,7 @@ func seriesOf(sources []Source, quietOnly bool) (all []*series) {
 	for _, run := range runsOf(sources) {
 		for step, m := range run.Measurements() {
 			subject := step.Subject(m)
-			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Limits), func(l profiles.Limit) bool { return !l.Matches(subject) })
+			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Thresholds), func(l profiles.Threshold) bool { return !l.Matches(subject) })
 			for _, stat := range statsOf(m, thresholds) {
 				rounds := m.Rounds
 				if quietOnly {
@@ -71,7 +71,7 @@ func seriesOf(sources []Source, quietOnly bool) (all []*series) {
 
 // statsOf returns the statistics of m that are compared: the median and p99 of a distribution,
 // and any other that has a threshold.
-func statsOf(m measure.Measurement, thresholds []profiles.Limit) []profiles.Stat {
+func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
 	// Harness delays are not the volume's, parts are covered by their whole, and a watch has no planned rounds.
 	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Watch || len(m.Rounds) == 0 {
 		return nil
@@ -92,15 +92,15 @@ func statsOf(m measure.Measurement, thresholds []profiles.Limit) []profiles.Stat
 var directionByUnit = map[measure.Unit]int{measure.Seconds: -1, measure.Bytes: -1, measure.PerSecond: 1, measure.BytesPerSecond: 1}
 
 // newSeries returns an empty series. thresholds are those that apply to m.
-func newSeries(step results.Step, m measure.Measurement, stat profiles.Stat, thresholds []profiles.Limit) *series {
+func newSeries(step results.Step, m measure.Measurement, stat profiles.Stat, thresholds []profiles.Threshold) *series {
 	s := &series{
 		id: profiles.MetricOf(step.Subject(m)).ThresholdID(stat), step: step.Title(), labels: m.Labels,
 		stat: stat, unit: stat.Unit(m.Unit), metricGated: !step.Informative && len(thresholds) > 0,
 	}
 	s.direction = directionByUnit[s.unit]
-	if i := slices.IndexFunc(thresholds, func(t profiles.Limit) bool { return t.Stat == stat }); i >= 0 {
+	if i := slices.IndexFunc(thresholds, func(t profiles.Threshold) bool { return t.Stat == stat }); i >= 0 {
 		s.statGated, s.direction = s.metricGated, -1
-		if thresholds[i].Op.Upward() {
+		if thresholds[i].Op.HigherIsBetter() {
 			s.direction = 1
 		}
 	}

@@ -64,8 +64,8 @@ func canaryTail(o outcome) outcome {
 // has too few writes to estimate the quantile. The slow period may recur.
 func needsMoreWrites(canary check, own []measure.Round) bool {
 	writes := measure.MergedRounds(canary.m.Rounds)
-	slow := !canary.limit.Holds(max(writes.Max(), measure.MergedRounds(own).Max()))
-	return slow && writes.Count() < int64(measure.EffectiveNeeded(canary.limit.Stat.Quantile))
+	slow := !canary.limit.Passes(max(writes.Max(), measure.MergedRounds(own).Max()))
+	return slow && writes.Count() < int64(measure.MinSamples(canary.limit.Stat.Quantile))
 }
 
 // explainedByCPU reports whether the canary's point estimate meets the threshold without the
@@ -77,7 +77,7 @@ func explainedByCPU(canary check) bool {
 		return false
 	}
 	rest := canary.estimateOn(withSlowDevice(canary.limit, rounds, nil))
-	return rest.value != nil && canary.limit.Holds(*rest.value)
+	return rest.value != nil && canary.limit.Passes(*rest.value)
 }
 
 // failsOverWholeRun reports whether the threshold fails at measure.Early confidence, assuming

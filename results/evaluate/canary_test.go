@@ -14,11 +14,11 @@ import (
 func TestCanary(t *testing.T) {
 	stolen := canaryRounds(14, 2, 1)
 	for i := 1; i <= 2; i++ {
-		held := &measure.Withheld{Start: stolen[i].Start, Width: .1, Seen: []string{"steal"}}
+		held := &measure.CPUWait{Start: stolen[i].Start, Width: .1, Seen: []string{"steal"}}
 		for slice := range 10 {
-			held.Slices = append(held.Slices, measure.WithheldSlice{Index: slice, Steal: .09})
+			held.Slices = append(held.Slices, measure.CPUWaitSlice{Index: slice, Steal: .09})
 		}
-		stolen[i].Context = measure.Context{CPU: &measure.CPU{Steal: .9, Busy: 1}, Withheld: held}
+		stolen[i].Context = measure.Context{CPU: &measure.CPU{Steal: .9, Busy: 1}, CPUWait: held}
 	}
 	// seen is the same with a device that took so long for a request just then.
 	seen := func(request float64) []measure.Round {
@@ -26,11 +26,11 @@ func TestCanary(t *testing.T) {
 		for i := range rounds {
 			c := &rounds[i].Context
 			c.Device = &measure.Device{Name: "sda"}
-			if c.Withheld == nil {
-				c.Withheld = &measure.Withheld{Start: rounds[i].Start, Width: .1, Seen: []string{"steal"}}
+			if c.CPUWait == nil {
+				c.CPUWait = &measure.CPUWait{Start: rounds[i].Start, Width: .1, Seen: []string{"steal"}}
 			} else {
-				held := *c.Withheld
-				held.Slices, c.Withheld = slices.Clone(held.Slices), &held
+				held := *c.CPUWait
+				held.Slices, c.CPUWait = slices.Clone(held.Slices), &held
 				for j := range held.Slices {
 					held.Slices[j].Request = request
 				}
@@ -40,7 +40,7 @@ func TestCanary(t *testing.T) {
 	}
 	unseen := seen(.0005)
 	for i := range unseen {
-		unseen[i].Context.Withheld = nil
+		unseen[i].Context.CPUWait = nil
 	}
 	stalls := canaryRounds(28, 0, .1) // of 1.5 s, in which it sees more than in all other seconds
 	for i := 3; i < len(stalls); i += 7 {
@@ -104,7 +104,7 @@ func canaryRounds(all, slow int, looked float64) (rounds []measure.Round) {
 // withCanary makes the run's measurement an fsync, and adds a canary step.
 func withCanary(run *results.Run, rounds []measure.Round) *results.Run {
 	run.Steps[0].Measurements[0].Kind = measure.FileSync
-	run.Steps = append(run.Steps, results.Step{Name: "canary", Probe: "canary", Beside: true, Measurements: []measure.Measurement{
+	run.Steps = append(run.Steps, results.Step{Name: "canary", Probe: "canary", Background: true, Measurements: []measure.Measurement{
 		{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: rounds},
 	}})
 	return run

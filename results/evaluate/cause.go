@@ -53,7 +53,7 @@ func (c check) violatingRounds() []measure.Round {
 	var bad []measure.Round
 	for _, r := range c.m.Rounds {
 		x, ok := results.StatOf(c.limit.Stat, r)
-		if d := r.Distribution; ok && (!c.limit.Holds(x) || d != nil && d.Lost() > 0) {
+		if d := r.Distribution; ok && (!c.limit.Passes(x) || d != nil && d.Lost() > 0) {
 			bad = append(bad, r)
 		}
 	}
@@ -109,7 +109,7 @@ func partsFix(parts []results.Part) string {
 // CPU quota throttled them.
 func cpusNeeded(run *results.Run, rounds []measure.Round) (most float64) {
 	for _, r := range rounds {
-		if c := r.Context.CPU; c != nil && c.Throttled >= measure.CPULittle {
+		if c := r.Context.CPU; c != nil && c.Throttled >= measure.CPUContentionLow {
 			most = max(most, c.Own*float64(run.Host.CPUs)+c.Throttled)
 		}
 	}

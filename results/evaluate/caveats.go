@@ -13,7 +13,7 @@ func Caveats(run *results.Run) []string {
 	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
 	longer := "--duration 10m measures"
 	switch {
-	case run.Profile.Steady:
+	case run.Profile.Soak:
 		longer = "a longer --duration measures"
 	case run.Bench != nil:
 		longer = "more --rounds and a longer --duration measure"
@@ -22,13 +22,13 @@ func Caveats(run *results.Run) []string {
 		fmt.Sprintf("burst credits, throttling or neighbours that show only after more than %v (%s longer)", took, longer),
 		"a cache that loses acknowledged writes on power loss (docs/limits.md)",
 	}
-	if written := bytesWritten(run); written > 0 && !run.Profile.Steady {
+	if written := bytesWritten(run); written > 0 && !run.Profile.Soak {
 		caveats = append(caveats, fmt.Sprintf("performance once a cache of more than %s is full: the measurements wrote no more than that", measure.Size(written).Human()))
 	}
 	if run.Volume.Device.Name == "" {
 		caveats = append(caveats, "the device: this volume has no block device in /proc/diskstats, so no cause below the file system can be named")
 	}
-	if !run.Observed(func(c measure.Context) bool { return c.Withheld != nil }) {
+	if !run.Observed(func(c measure.Context) bool { return c.CPUWait != nil }) {
 		caveats = append(caveats, "when this process waited for a CPU, so no slow operation could be attributed to that")
 	}
 	if run.Raft != nil {
@@ -43,7 +43,7 @@ func bytesWritten(run *results.Run) (all uint64) {
 	rounds := map[int64]uint64{}
 	for step, m := range run.Measurements() {
 		for _, r := range m.Rounds {
-			if d := r.Context.Device; d != nil && !step.Beside {
+			if d := r.Context.Device; d != nil && !step.Background {
 				rounds[r.Start.UnixNano()] = max(rounds[r.Start.UnixNano()], d.WrittenBytes)
 			}
 		}

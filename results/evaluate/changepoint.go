@@ -39,12 +39,12 @@ func changePoint(run *results.Run) []results.Finding {
 	step := run.Step(s.Step)
 	f := results.Finding{
 		Name: "the volume does not slow down", Title: "The volume got slower", Status: results.Warn,
-		Step: s.Step, Asked: step.Asked, Unit: measure.Seconds, Observed: results.Finite(s.After),
+		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
 		Cause:   new(cause.Find(causeCase(run, step, s.slow))),
 		Meaning: "this is typical of exhausted burst credits; a long-running server gets the slow performance",
 		Change:  "use a volume whose baseline performance is sufficient without burst credits",
 	}
-	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.Amount(s.Before, measure.Seconds), measure.Amount(s.After, measure.Seconds))
+	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds))
 	if s.recurring {
 		f.Reasons = []string{fmt.Sprintf("%s, %.1f s into each round", rose, s.At)}
 		return []results.Finding{f}
@@ -53,7 +53,7 @@ func changePoint(run *results.Run) []results.Finding {
 		rose, run.Started.Add(duration(s.At)).UTC().Format("15:04:05 UTC"), duration(s.At).Truncate(time.Second))}
 	if s.Spent != nil {
 		f.Reasons = append(f.Reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: the size of the burst credit, if that is what ran out",
-			measure.Size(s.Spent.Bytes).Human(), measure.Grouped(int64(s.Spent.Operations))))
+			measure.Size(s.Spent.Bytes).Human(), measure.Comma(int64(s.Spent.Operations))))
 	}
 	var failed []string
 	later := evaluator{confounders: confounders, confidence: measure.Final}.thresholds(run.Window(s.At, math.Inf(1)))
@@ -82,8 +82,8 @@ func findSlowdown(run *results.Run) (slowdown, bool) {
 	var lasting, recurring []slowdown
 	for step, m := range run.Measurements() {
 		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
-		closedLoop := step.Loop != measure.AtRate && !step.Beside
-		if m.Unit != measure.Seconds || m.Kind == measure.Harness || step.Informative || !closedLoop && !run.Profile.Steady {
+		closedLoop := step.Loop != measure.OpenLoop && !step.Background
+		if m.Unit != measure.Seconds || m.Kind == measure.Harness || step.Informative || !closedLoop && !run.Profile.Soak {
 			continue
 		}
 		if s, ok := detect(step, m, func(r measure.Round) float64 { return r.Start.Sub(run.Started).Seconds() }); ok {
@@ -160,13 +160,13 @@ func detect(step results.Step, m measure.Measurement, origin func(measure.Round)
 			fast = append(fast, r)
 		}
 	}
-	return s, !contentionExplains(measure.MeanLost(fast), measure.MeanLost(s.slow), s.After/s.Before)
+	return s, !contentionExplains(measure.MeanCPULost(fast), measure.MeanCPULost(s.slow), s.After/s.Before)
 }
 
 // contentionExplains reports whether a rise in the share of lost CPU time explains a slowdown:
 // contention is heavy, and it doubled or the remaining CPU time shrank by the same ratio.
 func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
-	return lostAfter >= measure.CPUMuch && (lostAfter >= 2*lostBefore || 1-lostBefore >= ratio*(1-lostAfter))
+	return lostAfter >= measure.CPUContentionHigh && (lostAfter >= 2*lostBefore || 1-lostBefore >= ratio*(1-lostAfter))
 }
 
 // samplesOf returns the slices of rounds in order of time. It skips the last partial slice of

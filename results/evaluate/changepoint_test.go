@@ -56,7 +56,7 @@ func hours(t *testing.T, minutes int, seed uint64, latency func(minute float64) 
 	}
 	run := runOf(t, all, "disk.write p90 < 100ms")
 	run.Started, run.Ended, run.Traffic = begin, begin.Add(time.Duration(minutes)*time.Minute), traffic
-	run.Profile.Steady, run.Steps[0].Loop = true, measure.AtRate
+	run.Profile.Soak, run.Steps[0].Loop = true, measure.OpenLoop
 	return run
 }
 
@@ -114,8 +114,8 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"only at the end of each round", inRound(.9), nil, ""},
 		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), ""},
 		{"a tenth as much CPU is left", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
-		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.AtRate }, ""},
-		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Beside = true }, ""},
+		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, ""},
+		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Background = true }, ""},
 	} {
 		run, want := paced(t, 5, tt.latency), results.Pass
 		if tt.change != nil {
@@ -173,7 +173,7 @@ func TestChangePointFalseAlarms(t *testing.T) {
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := paced(t, 5, slowBetween(25, never))
-	run.Profile.Limits = runOf(t, nil, "disk.write p50 < 10ms").Profile.Limits
+	run.Profile.Thresholds = runOf(t, nil, "disk.write p50 < 10ms").Profile.Thresholds
 	if failure, _ := EarlyFailure(run, run.Steps[0]); failure != nil || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}

@@ -81,7 +81,7 @@ func (o outcome) withNote(format string, args ...any) outcome {
 }
 
 // violates reports whether the point estimate violates the threshold, significantly or not.
-func (o outcome) violates() bool { return o.value != nil && !o.limit.Holds(*o.value) }
+func (o outcome) violates() bool { return o.value != nil && !o.limit.Passes(*o.value) }
 
 // reported applies the threshold's level: a warn-level threshold is at most a warning.
 func (o outcome) reported() (status results.Status, undecided bool) {
@@ -122,7 +122,7 @@ func warmCache(c check) string {
 	for _, r := range c.m.Rounds {
 		if cache := r.Context.Cache; !cache.Cold() {
 			return "the page cache should have been empty, and " + cmp.Or(cache.Unknown,
-				fmt.Sprintf("%s of %s pages were still in it", measure.Grouped(cache.Resident), measure.Grouped(cache.Pages)))
+				fmt.Sprintf("%s of %s pages were still in it", measure.Comma(cache.Resident), measure.Comma(cache.Pages)))
 		}
 	}
 	return ""
@@ -137,9 +137,9 @@ func inlineFiles(c check) string {
 			continue
 		}
 		extra := float64(cache.InMetadata) * device.ReadSeconds / float64(max(1, r.Distribution.Count()))
-		if extra > 0 && !c.limit.Holds(r.Distribution.Max()+extra) {
+		if extra > 0 && !c.limit.Passes(r.Distribution.Max()+extra) {
 			return "small files were cached with the file system's metadata; after a reboot each may need a read, which took " +
-				measure.Amount(device.ReadSeconds, measure.Seconds)
+				measure.FormatValue(device.ReadSeconds, measure.Seconds)
 		}
 	}
 	return ""
@@ -162,7 +162,7 @@ func missingRounds(c check) string {
 // histogramOverflow doubts a distribution whose tail is unknown.
 func histogramOverflow(c check) string {
 	if clamped := measure.LostIn(c.m.Rounds).Clamped; clamped > 0 {
-		return measure.Counted(clamped, "operation") + " took longer than can be recorded, so the tail is unknown"
+		return measure.Plural(clamped, "operation") + " took longer than can be recorded, so the tail is unknown"
 	}
 	return ""
 }
@@ -170,7 +170,7 @@ func histogramOverflow(c check) string {
 // growingBacklog doubts an open-loop latency that rose throughout most rounds, and at least
 // two. Only the end of the round kept it under the threshold.
 func growingBacklog(c check) string {
-	if c.step.Loop != measure.AtRate || c.m.Kind != measure.Latency {
+	if c.step.Loop != measure.OpenLoop || c.m.Kind != measure.Latency {
 		return ""
 	}
 	growing := 0
@@ -215,7 +215,7 @@ func shortTimeout(o outcome) outcome {
 		return o
 	}
 	all := measure.MergedRounds(o.m.Rounds)
-	if len(all.GivenUp) == 0 {
+	if len(all.Censored) == 0 {
 		return o
 	}
 	completed := mapRounds(o.m.Rounds, func(r measure.Round) measure.Round {
@@ -227,9 +227,9 @@ func shortTimeout(o outcome) outcome {
 	if o.compareOn(completed).status != results.Pass {
 		return o
 	}
-	timeout := duration(all.GivenUp[len(all.GivenUp)-1].Seconds).Round(100 * time.Millisecond)
+	timeout := duration(all.Censored[len(all.Censored)-1].Seconds).Round(100 * time.Millisecond)
 	o.undecided = false
-	o = o.withReason("%s within the timeout of %s, which is shorter than the threshold", all.LostWords(), timeout)
+	o = o.withReason("%s within the timeout of %s, which is shorter than the threshold", all.DescribeLost(), timeout)
 	if o.m.Until != "" {
 		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.Until, duration(o.limit.Bound))
 	}

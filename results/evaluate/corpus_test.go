@@ -64,7 +64,7 @@ func TestCorpus(t *testing.T) {
 
 			// A kernel that exposes less may leave the verdict open, but must not make it wrong.
 			for _, hide := range []func(*measure.Context){
-				func(c *measure.Context) { c.Withheld = nil },
+				func(c *measure.Context) { c.CPUWait = nil },
 				func(c *measure.Context) { c.Pressure = nil },
 			} {
 				for _, m := range run.Measurements() {

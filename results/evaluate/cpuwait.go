@@ -68,7 +68,7 @@ func discountCPUWait(o outcome) outcome {
 
 // cpuWaitsTimed reports whether every round recorded when the process waited for a CPU.
 func cpuWaitsTimed(rounds []measure.Round) bool {
-	return !slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Withheld == nil })
+	return !slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.CPUWait == nil })
 }
 
 // timeBased reports whether stat is computed over time rather than over operations.
@@ -84,11 +84,11 @@ func WithoutCPUWait(stat profiles.Stat, rounds []measure.Round) []measure.Round 
 
 // excludeCPUWait removes what CPU contention affected: time slices for a time-based
 // statistic, and otherwise operations.
-func excludeCPUWait(stat profiles.Stat, bound float64, rounds []measure.Round) (kept []measure.Round, excluded measure.Aside) {
+func excludeCPUWait(stat profiles.Stat, bound float64, rounds []measure.Round) (kept []measure.Round, excluded measure.Excluded) {
 	for _, r := range rounds {
-		var one measure.Aside
+		var one measure.Excluded
 		if timeBased(stat) {
-			r, one = r.Quiet()
+			r, one = r.LowContentionSlices()
 		} else {
 			r.Distribution, one = r.Undisturbed(bound)
 		}
@@ -100,15 +100,15 @@ func excludeCPUWait(stat profiles.Stat, bound float64, rounds []measure.Round) (
 
 // withSlowDevice returns the kept samples plus those that were slow while the device was
 // slow too. A pass must hold for these as well.
-func withSlowDevice(limit *profiles.Limit, rounds, kept []measure.Round) []measure.Round {
+func withSlowDevice(limit *profiles.Threshold, rounds, kept []measure.Round) []measure.Round {
 	switch limit.Stat.Name {
 	case profiles.StatValue:
 		return kept
 	case profiles.StatRate:
-		return mapRounds(rounds, measure.Round.DoubtfulTime)
+		return mapRounds(rounds, measure.Round.LowContentionOrDeviceBoundSlices)
 	}
 	return mapRounds(rounds, func(r measure.Round) measure.Round {
-		r.Distribution = r.Doubtful(limit.Bound)
+		r.Distribution = r.UndisturbedOrDeviceBound(limit.Bound)
 		return r
 	})
 }
@@ -119,7 +119,7 @@ func fairSample(o outcome, kept []measure.Round) []measure.Round {
 	if o.limit.Stat.Name != profiles.StatQuantile {
 		return kept
 	}
-	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.Calm(max(o.limit.Bound, *o.value)) })
+	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.LowContentionOps(max(o.limit.Bound, *o.value)) })
 }
 
 // failsAtBest reports whether the threshold fails on rounds after subtracting the longest
@@ -127,24 +127,24 @@ func fairSample(o outcome, kept []measure.Round) []measure.Round {
 func (c check) failsAtBest(rounds, kept []measure.Round) bool {
 	best := kept
 	if !timeBased(c.limit.Stat) {
-		queued := c.step.Loop == measure.AtRate && c.limit.Stat.Name != profiles.StatMax // the slowest one heads its queue
-		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.AtBest(c.limit.Bound, queued) })
+		queued := c.step.Loop == measure.OpenLoop && c.limit.Stat.Name != profiles.StatMax // the slowest one heads its queue
+		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.WithoutCPUWait(c.limit.Bound, queued) })
 	}
 	return c.compareOn(best).status == results.Fail
 }
 
-func describeExcluded(excluded measure.Aside, wholeRounds bool) string {
+func describeExcluded(excluded measure.Excluded, wholeRounds bool) string {
 	if excluded.Operations == 0 {
-		return measure.Counted(excluded.Slices, "time slice") + " without a completed operation"
+		return measure.Plural(excluded.Slices, "time slice") + " without a completed operation"
 	}
 	what := "operations"
 	if wholeRounds {
 		what = "rounds"
 	}
-	return fmt.Sprintf("%s of %s %s", measure.Grouped(excluded.Operations), measure.Grouped(excluded.Of), what)
+	return fmt.Sprintf("%s of %s %s", measure.Comma(excluded.Operations), measure.Comma(excluded.Of), what)
 }
 
-func describeCPUWait(clean outcome, excluded measure.Aside) string {
+func describeCPUWait(clean outcome, excluded measure.Excluded) string {
 	stat := clean.limit.Stat
 	text := fmt.Sprintf("this process waited %.2f s for a CPU, which affected %s", excluded.Seconds, describeExcluded(excluded, stat.Name == profiles.StatValue))
 	if clean.value != nil {
@@ -154,16 +154,16 @@ func describeCPUWait(clean outcome, excluded measure.Aside) string {
 }
 
 // withMaxDelay returns a copy of run in which every round knows the longest single
-// scheduling delay of the whole run (measure.Withheld.Single).
+// scheduling delay of the whole run (measure.CPUWait.Single).
 func withMaxDelay(run *results.Run) *results.Run {
 	longest := 0.0
 	for _, r := range run.Rounds() {
-		longest = max(longest, r.Context.Withheld.Longest())
+		longest = max(longest, r.Context.CPUWait.Longest())
 	}
 	annotate := func(r measure.Round) measure.Round {
-		if r.Context.Withheld != nil {
-			w := *r.Context.Withheld
-			w.Single, r.Context.Withheld = longest, &w
+		if r.Context.CPUWait != nil {
+			w := *r.Context.CPUWait
+			w.Single, r.Context.CPUWait = longest, &w
 		}
 		return r
 	}

@@ -18,11 +18,11 @@ import (
 // wait of 30 ms, and every fifth operation in them takes late. Of the others, one in oneIn takes slow.
 func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measure.Round {
 	recorder := measure.NewRecorder(1, 2*time.Second)
-	w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal", "sentinel"}}
+	w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal", "sentinel"}}
 	for index := range 20 {
 		disturbed := index >= from && index < until
 		if disturbed {
-			w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .03, Latest: .03})
+			w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .03, Latest: .03})
 		}
 		for i := range 50 {
 			took := ms
@@ -35,7 +35,7 @@ func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measur
 		}
 	}
 	return measure.Round{Start: started, Elapsed: 2, Distribution: recorder.Distribution(), Context: measure.Context{
-		CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .15}, Withheld: w,
+		CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .15}, CPUWait: w,
 	}}
 }
 
@@ -89,10 +89,10 @@ func TestBacklogAfterCPUWait(t *testing.T) {
 		{"the longest", "disk.write max < 10ms", true, 12, results.Fail},
 	} {
 		recorder := measure.NewRecorder(1, 4*time.Second)
-		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
 		for index := range 40 {
 			if 2 <= index && index < 10 {
-				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .1, Latest: .8})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .1, Latest: .8})
 				continue
 			}
 			took := ms
@@ -103,10 +103,10 @@ func TestBacklogAfterCPUWait(t *testing.T) {
 				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(2*i)*ms, took)
 			}
 		}
-		round := measure.Round{Start: started, Elapsed: 4, Distribution: recorder.Distribution(), Context: measure.Context{Withheld: w}}
+		round := measure.Round{Start: started, Elapsed: 4, Distribution: recorder.Distribution(), Context: measure.Context{CPUWait: w}}
 		run := runOf(t, times(10, round), tt.limit)
 		if tt.atRate {
-			run.Steps[0].Loop = measure.AtRate
+			run.Steps[0].Loop = measure.OpenLoop
 		}
 		if f := Run(run).Findings[0]; f.Status != tt.want {
 			t.Errorf("%s: %s: %s; want %s", tt.name, f.Status, f.Reason(), tt.want)
@@ -130,9 +130,9 @@ func TestSlowDeviceUnderContention(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			round := disturbedRound(5, 10, 20*ms, 0, 0)
-			round.Context.Withheld.Served = tt.served
-			for i := range round.Context.Withheld.Slices {
-				round.Context.Withheld.Slices[i].Request = tt.request.Seconds()
+			round.Context.CPUWait.Served = tt.served
+			for i := range round.Context.CPUWait.Slices {
+				round.Context.CPUWait.Slices[i].Request = tt.request.Seconds()
 			}
 			f := Run(runOf(t, []measure.Round{round, round, round}, "disk.write p99 < 10ms")).Findings[0]
 			if f.Status != tt.want {
@@ -149,19 +149,19 @@ func TestSlowDeviceUnderContention(t *testing.T) {
 func TestRateDisturbed(t *testing.T) {
 	round := func(disturbed int, otherwise int64) measure.Round { // 2 s, with 10 operations in each disturbed slice
 		recorder := measure.NewRecorder(1, 2*time.Second)
-		w := &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
 		for index := range 20 {
 			n := otherwise
 			if index < disturbed {
 				n = 10
-				w.Slices = append(w.Slices, measure.WithheldSlice{Index: index, Late: .08, Latest: .08})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .08, Latest: .08})
 			}
 			for i := range n {
 				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(i)*time.Microsecond, time.Microsecond)
 			}
 		}
 		return measure.Round{Start: started, Elapsed: 2, Distribution: recorder.Distribution(), Context: measure.Context{
-			CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .1}, Withheld: w,
+			CPU: &measure.CPU{Busy: 1}, Pressure: &measure.Pressure{CPU: .1}, CPUWait: w,
 		}}
 	}
 	for _, tt := range []struct {
@@ -185,28 +185,28 @@ func TestRateDisturbed(t *testing.T) {
 
 // Only CPU waits during the slowest operation can explain a maximum.
 func TestLongestDisturbed(t *testing.T) {
-	during := measure.WithheldSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
+	during := measure.CPUWaitSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
 	for _, tt := range []struct {
 		name     string
-		withheld measure.WithheldSlice
+		withheld measure.CPUWaitSlice
 		change   func(*measure.Round)
 		want     results.Status
 		cause    cause.Name
 	}{
 		{"withheld while it was under way", during, nil, results.Inconclusive, cause.CPU},
-		{"withheld at another time", measure.WithheldSlice{Index: 20, Steal: .1}, nil, results.Fail, cause.Unknown},
-		{"too little was withheld", measure.WithheldSlice{Index: 49, Steal: .04, Late: .04, Latest: .04, Threads: .03}, nil, results.Fail, cause.Unknown},
-		{"one more never ended", during, func(r *measure.Round) { r.Distribution.GiveUp(10, 3, 1) }, results.Fail, cause.Unknown},
+		{"withheld at another time", measure.CPUWaitSlice{Index: 20, Steal: .1}, nil, results.Fail, cause.Unknown},
+		{"too little was withheld", measure.CPUWaitSlice{Index: 49, Steal: .04, Late: .04, Latest: .04, Threads: .03}, nil, results.Fail, cause.Unknown},
+		{"one more never ended", during, func(r *measure.Round) { r.Distribution.Censor(10, 3, 1) }, results.Fail, cause.Unknown},
 		{"one more failed", during, func(r *measure.Round) { r.Distribution.Failed = 1 }, results.Fail, cause.Unknown},
-		{"one more was given up before the bound", during, func(r *measure.Round) { r.Distribution.GiveUp(10, 0.05, 1) }, results.Inconclusive, ""},
+		{"one more was given up before the bound", during, func(r *measure.Round) { r.Distribution.Censor(10, 0.05, 1) }, results.Inconclusive, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			recorder := measure.NewRecorder(1, 10*time.Second)
 			recorder.Shard(0).Record(time.Second, ms)
 			recorder.Shard(0).Record(5*time.Second, 150*ms) // from 4.85 s to 5 s
 			r := measure.Round{Start: started, Elapsed: 10, Distribution: recorder.Distribution(), Context: measure.Context{
-				CPU:      &measure.CPU{Steal: .1}, // by the mean it would be excused
-				Withheld: &measure.Withheld{Start: started, Width: .1, Slices: []measure.WithheldSlice{tt.withheld}, Seen: []string{"steal"}},
+				CPU:     &measure.CPU{Steal: .1}, // by the mean it would be excused
+				CPUWait: &measure.CPUWait{Start: started, Width: .1, Slices: []measure.CPUWaitSlice{tt.withheld}, Seen: []string{"steal"}},
 			}}
 			if tt.change != nil {
 				tt.change(&r)
@@ -244,9 +244,9 @@ func TestStallUnderContention(t *testing.T) {
 				CPU: &measure.CPU{Busy: 1, Steal: tt.steal}, Pressure: &measure.Pressure{CPU: tt.lost},
 			}}
 			if !tt.unseen {
-				r.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"sentinel"}}
+				r.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
 				for i := range 30 {
-					r.Context.Withheld.Slices = append(r.Context.Withheld.Slices, measure.WithheldSlice{Index: i, Late: tt.late, Latest: tt.once})
+					r.Context.CPUWait.Slices = append(r.Context.CPUWait.Slices, measure.CPUWaitSlice{Index: i, Late: tt.late, Latest: tt.once})
 				}
 			}
 			run := runOf(t, []measure.Round{r}, "disk.write max < 2s")
@@ -259,9 +259,9 @@ func TestStallUnderContention(t *testing.T) {
 }
 
 func TestCaveatWithheld(t *testing.T) {
-	for _, withheld := range []*measure.Withheld{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
+	for _, withheld := range []*measure.CPUWait{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
 		r := latencies(ops(1000, ms))
-		r.Context.Withheld = withheld
+		r.Context.CPUWait = withheld
 		told := strings.Contains(strings.Join(Caveats(runOf(t, []measure.Round{r}, "disk.write p99 < 10ms")), "\n"), "when this process waited for a CPU")
 		if told != (withheld == nil) {
 			t.Errorf("observed %v, and it is told: %v", withheld != nil, told)
@@ -272,7 +272,7 @@ func TestCaveatWithheld(t *testing.T) {
 // Without a CPU wait, the host is not the cause of a latency equal to the threshold.
 func TestNoCPUWait(t *testing.T) {
 	fast := latencies(ops(1000, ms))
-	fast.Context.Withheld = &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
+	fast.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}
 	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
 		t.Errorf("%s by %v", f.Status, f.Cause)
 	}
@@ -311,10 +311,10 @@ func TestOpenOnABusyMachine(t *testing.T) {
 
 // A short CPU wait does not explain a round that stalled throughout.
 func TestStalledRound(t *testing.T) {
-	held := measure.Context{CPU: &measure.CPU{Steal: .05}, Withheld: &measure.Withheld{
-		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.WithheldSlice{{Index: 3, Steal: .05}},
+	held := measure.Context{CPU: &measure.CPU{Steal: .05}, CPUWait: &measure.CPUWait{
+		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.CPUWaitSlice{{Index: 3, Steal: .05}},
 	}}
-	stands := around(lost(latencies(), func(d *measure.Distribution) { d.GiveUp(1, 1, 4) }), held)
+	stands := around(lost(latencies(), func(d *measure.Distribution) { d.Censor(1, 1, 4) }), held)
 	empty, slow := around(measure.Round{Start: started, Elapsed: 1}, held), around(latencies(ops(1000, 50*ms)), held)
 	for _, tt := range []struct {
 		limit  string
@@ -337,7 +337,7 @@ func TestCaveatCache(t *testing.T) {
 	later.Start = r.Start.Add(time.Minute)
 	run := runOf(t, []measure.Round{r, later}, "disk.write p99 < 10ms")
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: "flush", Unit: measure.Seconds, Rounds: []measure.Round{r, later}})
-	run.Steps = append(run.Steps, results.Step{Name: "canary", Beside: true, Measurements: run.Steps[0].Measurements})
+	run.Steps = append(run.Steps, results.Step{Name: "canary", Background: true, Measurements: run.Steps[0].Measurements})
 	if told := strings.Join(Caveats(run), "\n"); !strings.Contains(told, "a cache of more than 128 MiB") {
 		t.Errorf("it says %s", told)
 	}
@@ -346,8 +346,8 @@ func TestCaveatCache(t *testing.T) {
 // CPU waits of the worker's own threads count even if the jitter monitor saw none.
 func TestWaitOfOwnThreads(t *testing.T) {
 	r := disturbedRound(5, 10, 20*ms, 0, 0)
-	for i := range r.Context.Withheld.Slices[1:] {
-		s := &r.Context.Withheld.Slices[1+i]
+	for i := range r.Context.CPUWait.Slices[1:] {
+		s := &r.Context.CPUWait.Slices[1+i]
 		s.Threads, s.Late, s.Latest = s.Late, 0, 0
 	}
 	if f := Run(runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")).Findings[0]; f.Status != results.Inconclusive {
@@ -359,12 +359,12 @@ func TestWaitOfOwnThreads(t *testing.T) {
 func TestEarlyFailureWithDelaysElsewhere(t *testing.T) {
 	delayed := disturbedRound(5, 10, 20*ms, 0, 0)
 	r := delayed
-	w := *delayed.Context.Withheld
+	w := *delayed.Context.CPUWait
 	w.Slices = slices.Clone(w.Slices)
 	for i := range w.Slices {
 		w.Slices[i].Latest = .002 // many short ones
 	}
-	r.Context.Withheld = &w
+	r.Context.CPUWait = &w
 	run := runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")
 	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
 		t.Error("it is not certain without another step")
@@ -393,19 +393,19 @@ func TestRateWithoutCPU(t *testing.T) {
 		{"nothing ended, and the device was slow", 0, .4, results.Inconclusive},
 		{"one operation ended, and the device was slow", 1, .4, results.Inconclusive},
 	} {
-		recorder, w := measure.NewRecorder(1, time.Second), &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}
+		recorder, w := measure.NewRecorder(1, time.Second), &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}
 		for slice := range 10 {
 			n := 150
 			if slice < 4 {
 				n = tt.ended
-				w.Slices = append(w.Slices, measure.WithheldSlice{Index: slice, Steal: .09, Request: tt.request})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: slice, Steal: .09, Request: tt.request})
 			}
 			for i := range n {
 				recorder.Shard(0).Record(time.Duration(slice)*100*ms+time.Duration(i+1)*ms/2, ms/2)
 			}
 		}
 		r := measure.Round{Start: started, Elapsed: 1, Distribution: recorder.Distribution(), Context: measure.Context{
-			CPU: &measure.CPU{Busy: .5, Steal: .36}, Withheld: w, Device: &measure.Device{Name: "vdb", Busy: .5, FlushSeconds: tt.request / 4},
+			CPU: &measure.CPU{Busy: .5, Steal: .36}, CPUWait: w, Device: &measure.Device{Name: "vdb", Busy: .5, FlushSeconds: tt.request / 4},
 		}}
 		if f := Run(runOf(t, times(5, r), "disk.write rate > 1000/s")).Findings[0]; f.Status != tt.want {
 			t.Errorf("%s: %s (%s), want %s", tt.name, f.Status, f.Reason(), tt.want)
@@ -416,10 +416,10 @@ func TestRateWithoutCPU(t *testing.T) {
 // Only their own CPU waits explain sequential fsyncs, not an average.
 func TestFlushesOnABusyMachine(t *testing.T) {
 	served := starved(.9, disturbedRound(5, 10, 200*ms, 0, 0))
-	served.Context.Withheld.Served = true
+	served.Context.CPUWait.Served = true
 	unseen := func(flush time.Duration) measure.Round {
 		r := disturbedRound(5, 10, 20*ms, 0, 0)
-		r.Context.Withheld, r.Context.Device = nil, &measure.Device{Name: "vdb", Busy: 1, FlushSeconds: flush.Seconds()}
+		r.Context.CPUWait, r.Context.Device = nil, &measure.Device{Name: "vdb", Busy: 1, FlushSeconds: flush.Seconds()}
 		return r
 	}
 	for _, tt := range []struct {

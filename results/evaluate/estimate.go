@@ -70,9 +70,9 @@ func (c check) estimateOn(rounds []measure.Round) estimate {
 // estimateQuantile treats p99 < B as: at most 1% of operations exceed B.
 func (c check) estimateQuantile(e estimate, rounds []measure.Round) estimate {
 	ds, q := measure.Distributions(rounds), c.limit.Stat.Quantile
-	shareOf := measure.ShareBeyond
+	shareOf := measure.FractionAbove
 	if c.m.Kind == measure.Watch {
-		shareOf = measure.ShareOfTime
+		shareOf = measure.FractionOfTime
 	}
 	e.shareInterval, e.effective, e.share = shareOf(ds, c.limit.Bound, c.confidence)
 	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
@@ -89,7 +89,7 @@ func (c check) worst(values []float64) *float64 {
 	switch {
 	case len(values) == 0:
 		return nil
-	case c.limit.Op.Upward():
+	case c.limit.Op.HigherIsBetter():
 		return results.Finite(slices.Min(values))
 	}
 	return results.Finite(slices.Max(values))
@@ -98,9 +98,9 @@ func (c check) worst(values []float64) *float64 {
 // estimateMean treats the value of each round as one sample.
 func (c check) estimateMean(e estimate, values []float64) estimate {
 	floor := 0.0
-	if c.limit.Op.Upward() {
+	if c.limit.Op.HigherIsBetter() {
 		values, e.beforeDrop = sustained(c.limit, values)
-		floor = max(0, measure.LeastMean(values, c.confidence))
+		floor = max(0, measure.MeanLowerBound(values, c.confidence))
 	}
 	e.value, e.interval = results.Finite(measure.Mean(values)), measure.MeanInterval(values, c.confidence)
 	e.interval.Low = max(e.interval.Low, floor)
@@ -113,9 +113,9 @@ func (c check) estimateMean(e estimate, values []float64) estimate {
 // sustained returns the rates after a lasting drop, such as when a cache is full, and the
 // mean of those before it. Without a drop it returns all rates and 0. A drop in the last
 // round alone counts only if it violates the threshold.
-func sustained(limit *profiles.Limit, rates []float64) (after []float64, before float64) {
-	for i := 1; i < len(rates) && limit.Holds(slices.Min(rates[:i])); i++ {
-		if slices.Min(rates[:i]) > minSlowdown*slices.Max(rates[i:]) && (i < len(rates)-1 || !limit.Holds(rates[i])) {
+func sustained(limit *profiles.Threshold, rates []float64) (after []float64, before float64) {
+	for i := 1; i < len(rates) && limit.Passes(slices.Min(rates[:i])); i++ {
+		if slices.Min(rates[:i]) > minSlowdown*slices.Max(rates[i:]) && (i < len(rates)-1 || !limit.Passes(rates[i])) {
 			return rates[i:], measure.Mean(rates[:i])
 		}
 	}
@@ -132,10 +132,10 @@ func (c check) compare(e estimate) results.Status {
 		allowed := 1 - c.limit.Stat.Quantile
 		met, violated = e.shareInterval.High <= allowed, e.shareInterval.Low > allowed
 	case c.perRound():
-		violated = e.failed() || e.value != nil && (!c.limit.Holds(*e.value) || e.censored() && *e.value >= c.limit.Bound)
+		violated = e.failed() || e.value != nil && (!c.limit.Passes(*e.value) || e.censored() && *e.value >= c.limit.Bound)
 		met = !violated && !e.censored()
 	default:
-		low, high := c.limit.Holds(e.interval.Low), c.limit.Holds(e.interval.High)
+		low, high := c.limit.Passes(e.interval.Low), c.limit.Passes(e.interval.High)
 		met, violated = low && high, e.failed() || !low && !high
 	}
 	return statusOf(met, violated)

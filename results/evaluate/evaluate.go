@@ -53,14 +53,14 @@ func UndecidedSteps(run *results.Run, confidence measure.Confidence) map[string]
 func EarlyFailure(run *results.Run, step results.Step) (failure *results.Finding, suspect bool) {
 	// The verdict will use the canary and the scheduling delays of all steps, so these count here too.
 	alone := withMaxDelay(run)
-	alone.Steps = slices.DeleteFunc(alone.Steps, func(s results.Step) bool { return s.Title() != step.Title() && !s.Beside })
+	alone.Steps = slices.DeleteFunc(alone.Steps, func(s results.Step) bool { return s.Title() != step.Title() && !s.Background })
 	e := newEvaluator(measure.Early).interim()
 	for _, f := range slices.Concat(e.runFindings(alone), modeFindings(alone), e.thresholds(alone).findings) {
-		own := f.Limit != nil && f.Step == step.Title()
-		if f.Status == results.Fail && (f.Limit == nil || own && (perRound(f.Limit.Stat, f.Unit) || step.RoundsMeasured() > 1)) {
+		own := f.Threshold != nil && f.Step == step.Title()
+		if f.Status == results.Fail && (f.Threshold == nil || own && (perRound(f.Threshold.Stat, f.Unit) || step.RoundsMeasured() > 1)) {
 			return &f, false
 		}
-		suspect = suspect || own && !perRound(f.Limit.Stat, f.Unit) && looksFailed(f)
+		suspect = suspect || own && !perRound(f.Threshold.Stat, f.Unit) && looksFailed(f)
 	}
 	return nil, suspect
 }
@@ -68,7 +68,7 @@ func EarlyFailure(run *results.Run, step results.Step) (failure *results.Finding
 // looksFailed reports whether the observed value violates a fail-level threshold and the
 // host does not explain it.
 func looksFailed(f results.Finding) bool {
-	return f.Limit.Level == profiles.LevelFail && f.Observed != nil && !f.Limit.Holds(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
+	return f.Threshold.Level == profiles.LevelFail && f.Observed != nil && !f.Threshold.Passes(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
 }
 
 // Step returns the worst finding among the incidents and fail-level thresholds of one step.
@@ -77,11 +77,11 @@ func Step(run *results.Run, title string, confidence measure.Confidence) results
 	step, alone := run.Step(title), *run
 	alone.Steps, alone.Skipped, alone.Interrupted, alone.Plan = []results.Step{step}, nil, false, nil
 	alone.Incidents = slices.DeleteFunc(slices.Clone(run.Incidents), func(in results.Incident) bool {
-		return in.Step != title || in.Kind == results.Cut // the thresholds cover a round that timed out
+		return in.Step != title || in.Kind == results.Aborted // the thresholds cover a round that timed out
 	})
 	e, all := newEvaluator(confidence), incidents(&alone)
-	for i := range run.Profile.Limits {
-		if limit := &run.Profile.Limits[i]; limit.Level == profiles.LevelFail && step.MayMeasure(limit) {
+	for i := range run.Profile.Thresholds {
+		if limit := &run.Profile.Thresholds[i]; limit.Level == profiles.LevelFail && step.MayMeasure(limit) {
 			all = append(all, e.threshold(&alone, limit).findings...)
 		}
 	}
@@ -90,7 +90,7 @@ func Step(run *results.Run, title string, confidence measure.Confidence) results
 	}
 	var worst results.Finding
 	for i, f := range all {
-		if slices.Contains(f.Confounders, results.GrowingBacklog) && measure.MeanLost(alone.Rounds()) < measure.CPUMuch {
+		if slices.Contains(f.Confounders, results.GrowingBacklog) && measure.MeanCPULost(alone.Rounds()) < measure.CPUContentionHigh {
 			f.Status = results.Fail // no latency is over its threshold yet, but the load is not sustained
 		}
 		tighter := f.Headroom != nil && (worst.Headroom == nil || *f.Headroom < *worst.Headroom)
@@ -136,7 +136,7 @@ func (e evaluator) verdict(run *results.Run, findings []results.Finding) results
 	t := e.thresholds(run)
 	v := results.Verdict{
 		Findings: slices.Concat(findings, t.findings), Informative: t.informative, Skipped: t.skipped,
-		Needs: capacity.RequirementsOf(run), FirstTouch: firstTouches(run),
+		Requirements: capacity.RequirementsOf(run), FirstTouch: firstTouches(run),
 	}
 	if run.Plan != nil {
 		v.Saturation = capacity.SaturationOf(run, Step)
@@ -179,8 +179,8 @@ func (e evaluator) thresholds(run *results.Run) (all thresholdResults) {
 		return all
 	}
 	run = withMaxDelay(run)
-	for i := range run.Profile.Limits {
-		t := e.threshold(run, &run.Profile.Limits[i])
+	for i := range run.Profile.Thresholds {
+		t := e.threshold(run, &run.Profile.Thresholds[i])
 		all.findings, all.informative = append(all.findings, t.findings...), append(all.informative, t.informative...)
 		all.skipped, all.extend = append(all.skipped, t.skipped...), append(all.extend, t.extend...)
 	}
@@ -189,7 +189,7 @@ func (e evaluator) thresholds(run *results.Run) (all thresholdResults) {
 
 // threshold evaluates one threshold on every measurement that it matches. Unless its steps
 // were skipped, a threshold without a measurement is inconclusive.
-func (e evaluator) threshold(run *results.Run, limit *profiles.Limit) (t thresholdResults) {
+func (e evaluator) threshold(run *results.Run, limit *profiles.Threshold) (t thresholdResults) {
 	expected, reason := results.Step{}, "no step measured this"
 	for _, step := range run.Steps {
 		for _, m := range step.Measurements {
@@ -214,14 +214,14 @@ func (e evaluator) threshold(run *results.Run, limit *profiles.Limit) (t thresho
 	case len(t.findings) > 0:
 	case wouldMeasure(run, limit, run.Skipped):
 		t.skipped = []string{limit.Text}
-	case !wouldMeasure(run, limit, run.Needless):
+	case !wouldMeasure(run, limit, run.NotApplicable):
 		t.findings = []results.Finding{noData(limit, expected, reason)}
 	}
 	return t
 }
 
 // wouldMeasure reports whether one of the named steps of the profile could match limit.
-func wouldMeasure(run *results.Run, limit *profiles.Limit, steps []string) bool {
+func wouldMeasure(run *results.Run, limit *profiles.Threshold, steps []string) bool {
 	return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool {
 		return !s.Informative && slices.Contains(steps, s.Name) && limit.MayMatch(s)
 	})
@@ -233,14 +233,14 @@ type check struct {
 	run   *results.Run
 	step  results.Step
 	m     measure.Measurement
-	limit *profiles.Limit
+	limit *profiles.Threshold
 }
 
 // unit returns the unit of the threshold's statistic.
 func (c check) unit() measure.Unit { return c.limit.Stat.Unit(c.m.Unit) }
 
 // amount formats a value of the threshold's statistic.
-func (c check) amount(x float64) string { return measure.Amount(x, c.unit()) }
+func (c check) amount(x float64) string { return measure.FormatValue(x, c.unit()) }
 
 // perRound reports whether the threshold must hold in every round.
 func (c check) perRound() bool { return perRound(c.limit.Stat, c.unit()) }

@@ -145,7 +145,7 @@ func TestLostOperations(t *testing.T) {
 	failed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Failed = n } }
 	missed := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Missed = n } }
 	unfinished := func(n int64) func(*measure.Distribution) {
-		return func(d *measure.Distribution) { d.GiveUp(1, 4, n) }
+		return func(d *measure.Distribution) { d.Censor(1, 4, n) }
 	}
 	clamped := func(n int64) func(*measure.Distribution) { return func(d *measure.Distribution) { d.Clamped = n } }
 	tests := []struct {
@@ -191,12 +191,12 @@ func TestNothingButLost(t *testing.T) {
 		"disk.write min < 10ms": results.Fail, "disk.write rate > 1/s": results.Fail,
 	} {
 		t.Run(text, func(t *testing.T) {
-			hung := lost(latencies(), func(d *measure.Distribution) { d.GiveUp(4, 4, 500) })
+			hung := lost(latencies(), func(d *measure.Distribution) { d.Censor(4, 4, 500) })
 			f := Run(runOf(t, times(3, hung), text)).Findings[0]
 			if f.Status != want {
 				t.Errorf("%s: %s, want %s", f.Status, f.Reason(), want)
 			}
-			if strings.Contains(f.Limit.Text, "max") && (f.Observed == nil || *f.Observed != 4) {
+			if strings.Contains(f.Threshold.Text, "max") && (f.Observed == nil || *f.Observed != 4) {
 				t.Errorf("observed %v, want the 4 s after which it was cut", f.Observed)
 			}
 		})
@@ -225,8 +225,8 @@ func TestFindingValues(t *testing.T) {
 			if !near(f.Observed, tt.observed) || !near(f.Low, tt.low) || !near(f.High, tt.high) || !near(f.Headroom, tt.headroom) {
 				t.Errorf("%s: observed %s, interval %s to %s, headroom %s", f.Status, show(f.Observed), show(f.Low), show(f.High), show(f.Headroom))
 			}
-			if f.Asked != "writes of 4 KiB" || f.Meaning != "it breaks" {
-				t.Errorf("asked %q, meaning %q", f.Asked, f.Meaning)
+			if f.Load != "writes of 4 KiB" || f.Meaning != "it breaks" {
+				t.Errorf("asked %q, meaning %q", f.Load, f.Meaning)
 			}
 		})
 	}
@@ -279,7 +279,7 @@ func TestStormTimeout(t *testing.T) {
 		{.1, .2, results.Inconclusive}, // much was lost, and nothing else was seen
 	} {
 		round := latencies(ops(20, 3*time.Second))
-		round.Distribution.GiveUp(4, 4, 1980)
+		round.Distribution.Censor(4, 4, 1980)
 		round.Elapsed, round.Progress = 4, test.progress
 		round.Context.CPU = &measure.CPU{Steal: test.steal}
 		run := runOf(t, []measure.Round{round}, "disk.storm max < 4s")
@@ -312,7 +312,7 @@ func TestShortTimeout(t *testing.T) {
 		{"a bound before the end", "disk.write max < 3500ms", "bound", nil, results.Fail},
 		{"a quantile with a bound before the end", "disk.write p99 < 3500ms", "bound", nil, results.Fail},
 		{"operations that failed", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Failed = 1 }, results.Fail},
-		{"all are done", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Unfinished, d.Stalls, d.GivenUp = 0, nil, nil }, results.Pass},
+		{"all are done", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Unfinished, d.Stalls, d.Censored = 0, nil, nil }, results.Pass},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -320,14 +320,14 @@ func TestShortTimeout(t *testing.T) {
 			for range 3 {
 				round := latencies(ops(1000, 3*time.Second))
 				round.Elapsed = 4
-				round.Distribution.GiveUp(4, 4, 1000)
+				round.Distribution.Censor(4, 4, 1000)
 				if test.change != nil {
 					test.change(round.Distribution)
 				}
 				rounds = append(rounds, round)
 			}
 			run := runOf(t, rounds, test.limit)
-			run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Until = run.Profile.Limits[0].Metric, test.until
+			run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Until = run.Profile.Thresholds[0].Metric, test.until
 			f := Run(run).Findings[0]
 			if f.Status != test.want {
 				t.Errorf("%s (%s), want %s", f.Status, f.Reason(), test.want)
@@ -346,7 +346,7 @@ func TestTooLittleData(t *testing.T) {
 		"disk.write p99 < 10ms":  {ms, ms},
 		"disk.write mean < 10ms": {9 * ms, 12 * ms},
 	} {
-		last := lost(latencies(ops(100, took[1])), func(d *measure.Distribution) { d.GiveUp(1, 0.001, 1) })
+		last := lost(latencies(ops(100, took[1])), func(d *measure.Distribution) { d.Censor(1, 0.001, 1) })
 		f := Run(runOf(t, append(times(2, latencies(ops(100, took[0]))), last), limit)).Findings[0]
 		if f.Status != results.Inconclusive || !f.Undecided || strings.Contains(f.Reason(), "the bound lies beyond that") {
 			t.Errorf("%s: %s, undecided %v: %s", limit, f.Status, f.Undecided, f.Reason())

@@ -21,7 +21,7 @@ func explain(o outcome) results.Finding {
 	f := newFinding(o.limit, o.step)
 	if o.origin != nil { // the canary decided another step's threshold
 		own := newFinding(o.origin.limit, o.origin.step)
-		f.Limit, f.ID, f.Step, f.Title = own.Limit, own.ID, own.Step, "durable write between steps, "+o.limit.Stat.String()
+		f.Threshold, f.ID, f.Step, f.Title = own.Threshold, own.ID, own.Step, "durable write between steps, "+o.limit.Stat.String()
 	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}
@@ -35,7 +35,7 @@ func explain(o outcome) results.Finding {
 	f.Status, f.Undecided = o.reported()
 	f.Confounders = o.changedBy
 	if o.compared == results.Fail {
-		f.Log, f.Change = measure.Gravest(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
+		f.Log, f.Change = measure.TopLogLines(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
 	}
 	o = withCause(o)
 	if o.cause != nil && o.cause.Name == cause.CPU {
@@ -48,7 +48,7 @@ func explain(o outcome) results.Finding {
 }
 
 // newFinding returns the parts of a finding that do not depend on a measurement.
-func newFinding(limit *profiles.Limit, step results.Step) results.Finding {
+func newFinding(limit *profiles.Threshold, step results.Step) results.Finding {
 	subject := profiles.Subject{Step: limit.Labels["step"], Probe: limit.Probe, Metric: limit.Metric, Labels: limit.Labels}
 	if step.Name != "" {
 		subject = step.Subject(measure.Measurement{Metric: limit.Metric})
@@ -60,13 +60,13 @@ func newFinding(limit *profiles.Limit, step results.Step) results.Finding {
 	}
 	return results.Finding{
 		ID: metric.ThresholdID(limit.Stat), Metric: metric.ID,
-		Name: limit.Text, Limit: limit, Title: step.Fill(cmp.Or(limit.Title, title)), Topic: cmp.Or(step.Topic, limit.Probe),
-		Step: step.Title(), Asked: step.Asked, Meaning: limit.Why,
+		Name: limit.Text, Threshold: limit, Title: step.Fill(cmp.Or(limit.Title, title)), Topic: cmp.Or(step.Topic, limit.Probe),
+		Step: step.Title(), Load: step.Load, Meaning: limit.Why,
 	}
 }
 
 // noData returns the finding of a threshold without a measurement.
-func noData(limit *profiles.Limit, step results.Step, reason string) results.Finding {
+func noData(limit *profiles.Threshold, step results.Step, reason string) results.Finding {
 	f := newFinding(limit, step)
 	f.Status, f.NoData, f.Reasons = results.Inconclusive, true, []string{"no data: " + reason}
 	return f
@@ -81,7 +81,7 @@ func (o outcome) reasons() []string {
 	if o.beforeDrop > 0 {
 		all = append(all, fmt.Sprintf("it was %s until a cache filled or a burst credit ran out; only the later rounds count", o.amount(o.beforeDrop)))
 	}
-	if lost := o.lost.LostWords(); lost != "" {
+	if lost := o.lost.DescribeLost(); lost != "" {
 		all = append(all, lost+", which counts against the threshold")
 	}
 	if o.compared != results.Pass && o.limit.Stat.Name == profiles.StatMax {
@@ -93,7 +93,7 @@ func (o outcome) reasons() []string {
 // describeComparison describes the result of stage 2.
 func describeComparison(o outcome) string {
 	var text string
-	switch rounds := measure.Counted(o.rounds, "round"); {
+	switch rounds := measure.Plural(o.rounds, "round"); {
 	case o.rounds == 0:
 		return "no data: no round measured this"
 	case o.compared != results.Inconclusive:
@@ -107,16 +107,16 @@ func describeComparison(o outcome) string {
 		text = "not enough data: the threshold lies within the 95% CI over " + rounds
 	}
 	if o.perRound() {
-		text += " in the worst of " + measure.Counted(o.rounds, "round")
+		text += " in the worst of " + measure.Plural(o.rounds, "round")
 	}
 	return text
 }
 
-func describeDecided(limit *profiles.Limit, status results.Status) string {
+func describeDecided(limit *profiles.Threshold, status results.Status) string {
 	switch {
 	case status == results.Pass:
 		return "met"
-	case limit.Op.Upward():
+	case limit.Op.HigherIsBetter():
 		return "below the threshold"
 	}
 	return "above the threshold"
@@ -126,7 +126,7 @@ func describeDecided(limit *profiles.Limit, status results.Status) string {
 func describeStalls(rounds []measure.Round) []string {
 	var longest []string
 	stalled := 0.0
-	for _, s := range measure.StandstillsOf(rounds) {
+	for _, s := range measure.StallPeriods(rounds) {
 		stalled += s.Seconds
 		if len(longest) < maxListed {
 			longest = append(longest, fmt.Sprintf("%.1f s at %s", s.Seconds, s.Begin.UTC().Format("15:04:05.0 UTC")))
@@ -141,16 +141,16 @@ func describeStalls(rounds []measure.Round) []string {
 // withCause returns o with the cause of a failure, or with what could decide an undecided
 // threshold. If the host is the cause, it adds any evidence against the volume.
 func withCause(o outcome) outcome {
-	switch lost := measure.MeanLost(o.m.Rounds); {
+	switch lost := measure.MeanCPULost(o.m.Rounds); {
 	case o.cause != nil:
 	case o.status == results.Fail:
 		o.cause = new(findCause(o))
-	case o.undecided && lost < measure.CPULittle:
+	case o.undecided && lost < measure.CPUContentionLow:
 		o = o.withNote("a longer --duration may decide it")
 	case o.undecided:
 		contention := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
 		o = o.withNote("a longer --duration may decide it, and so may an idle machine: there was %s", contention)
-		if lost >= measure.CPUMuch { // CPU waits come in clusters, which shrinks the effective sample size
+		if lost >= measure.CPUContentionHigh { // CPU waits come in clusters, which shrinks the effective sample size
 			o.cause = &cause.Cause{Name: cause.CPU, Evidence: []string{contention}}
 		}
 	}
@@ -186,7 +186,7 @@ func withDistinctTitles(findings []results.Finding) []results.Finding {
 	}
 	findings = slices.Clone(findings)
 	for i, title := range disambiguate(titles, steps) {
-		if findings[i].Limit != nil {
+		if findings[i].Threshold != nil {
 			findings[i].Title = title
 		}
 	}

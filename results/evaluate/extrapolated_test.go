@@ -22,7 +22,7 @@ func TestExtrapolated(t *testing.T) {
 	} {
 		run := plannedRun(t, test.took, nil)
 		d := run.Plan.Dimensions[0]
-		d.Asked = test.asked
+		d.Required = test.asked
 		run.Bench, run.Extrapolated = nil, &d
 		f := extrapolated(run)[0]
 		if f.Status != test.status || !strings.Contains(f.Reason(), test.says) {

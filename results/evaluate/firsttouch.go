@@ -11,7 +11,7 @@ import (
 // ones. This is a hint to use --precondition; it changes no status.
 func firstTouches(run *results.Run) (all []results.FirstTouch) {
 	for step, m := range run.Measurements() {
-		if t, slower := firstTouch(m); slower && !step.Beside { // the canary's rounds are not comparable
+		if t, slower := firstTouch(m); slower && !step.Background { // the canary's rounds are not comparable
 			t.Step = step.Title()
 			all = append(all, t)
 		}

@@ -15,7 +15,7 @@ import (
 func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetric {
 	var all []results.KeyMetric
 	var titles, steps []string
-	for _, wanted := range run.Profile.Figures {
+	for _, wanted := range run.Profile.KeyMetrics {
 		for step, m := range run.Measurements() {
 			if step.Informative || !wanted.Of.Matches(step.Subject(m)) {
 				continue
@@ -25,13 +25,13 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 				continue
 			}
 			f.Title, f.Unit = step.Fill(wanted.Title), wanted.Of.Stat.Unit(m.Unit)
-			if asked, ok := run.Profile.Workload.Wanted(wanted.Asked); ok {
-				f.Asked = &asked
+			if asked, ok := run.Profile.Workload.Value(wanted.Required); ok {
+				f.Required = &asked
 			}
 			if j := findingFor(findings, wanted.Of.Stat, step, m); j != nil {
 				f.Value, f.AtLeast = *j.Observed, j.AtLeast
-				if f.Asked == nil {
-					f.Asked = &j.Limit.Bound
+				if f.Required == nil {
+					f.Required = &j.Threshold.Bound
 				}
 			}
 			all, titles, steps = append(all, f), append(titles, f.Title), append(steps, step.Title())
@@ -46,7 +46,7 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 // findingFor returns the finding for a statistic of a measurement, or nil.
 func findingFor(findings []results.Finding, stat profiles.Stat, step results.Step, m measure.Measurement) *results.Finding {
 	i := slices.IndexFunc(findings, func(f results.Finding) bool {
-		return f.Limit != nil && f.Observed != nil && f.Limit.Metric == m.Metric && f.Limit.Stat == stat &&
+		return f.Threshold != nil && f.Observed != nil && f.Threshold.Metric == m.Metric && f.Threshold.Stat == stat &&
 			f.Step == step.Title() && maps.Equal(f.Labels, step.LabelsOf(m))
 	})
 	if i < 0 {

@@ -28,19 +28,19 @@ func TestKeyMetrics(t *testing.T) {
 		{"disk.groups value", "Groups", "raft-groups"},
 		{"disk.missing value", "Nothing", ""},
 	} {
-		figure, err := profiles.ParseFigure(f.text)
+		figure, err := profiles.ParseKeyMetric(f.text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		figure.Title, figure.Asked = f.title, f.asked
-		run.Profile.Figures = append(run.Profile.Figures, figure)
+		figure.Title, figure.Required = f.title, f.asked
+		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, figure)
 	}
 	asked := 2000.
 	want := []results.KeyMetric{
 		{Title: "Writes of 4 KiB, median", Value: .002, Unit: measure.Seconds},
 		{Title: "Writes a second", Value: 1000, Unit: measure.PerSecond},
 		{Title: "Longest write", Value: .004, Unit: measure.Seconds},
-		{Title: "Groups", Value: 6, Unit: measure.Count, Asked: &asked},
+		{Title: "Groups", Value: 6, Unit: measure.Count, Required: &asked},
 	}
 	got := Run(run).KeyMetrics
 	for i := range got {
@@ -66,12 +66,12 @@ func TestKeyMetricMatchesFinding(t *testing.T) {
 	}
 	run := runOf(t, rounds, "disk.write p99 < 10ms")
 	for _, text := range []string{"disk.write p99", "disk.write p98"} {
-		figure, err := profiles.ParseFigure(text)
+		figure, err := profiles.ParseKeyMetric(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		figure.Title = text
-		run.Profile.Figures = append(run.Profile.Figures, figure)
+		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, figure)
 	}
 	v := Run(run)
 	if evaluated, all := v.KeyMetrics[0].Value, v.KeyMetrics[1].Value; evaluated != *v.Findings[0].Observed || evaluated >= 2e-3 || all < 15e-3 {

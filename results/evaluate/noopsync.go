@@ -67,8 +67,8 @@ func syncsWithoutIO(run *results.Run, kind measure.Kind, what string) string {
 			var requests int64
 			var text string
 			switch d := r.Context.Device; {
-			case r.Context.Onward != nil:
-				requests, text = int64(*r.Context.Onward), "the whole machine made %s to a disk or a network"
+			case r.Context.DownstreamRequests != nil:
+				requests, text = int64(*r.Context.DownstreamRequests), "the whole machine made %s to a disk or a network"
 			// A file system may span devices, so one device's count is evidence only if fsync was
 			// instant. Persistent memory (dax) needs no requests.
 			case d != nil && !dax && r.Distribution.Quantile(0.5) < syscallSeconds:
@@ -77,7 +77,7 @@ func syncsWithoutIO(run *results.Run, kind measure.Kind, what string) string {
 				continue
 			}
 			if syncs := r.Distribution.Count(); syncs >= minSyncs && 2*requests < syncs {
-				return "during " + measure.Counted(syncs, what) + " " + fmt.Sprintf(text, measure.Counted(requests, "request"))
+				return "during " + measure.Plural(syncs, what) + " " + fmt.Sprintf(text, measure.Plural(requests, "request"))
 			}
 		}
 	}

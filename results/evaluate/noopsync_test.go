@@ -51,7 +51,7 @@ func TestNoopSync(t *testing.T) {
 			v := Run(run)
 			told := ""
 			for _, f := range v.Findings {
-				if f.Limit == nil {
+				if f.Threshold == nil {
 					told += f.Reason()
 				}
 			}
@@ -80,7 +80,7 @@ func TestSyncsThatGoNowhere(t *testing.T) {
 			run := synced(t, 200*time.Microsecond, 250*time.Microsecond)
 			for step, counts := range [][]uint64{tt.files, tt.directories} {
 				for round := range counts {
-					run.Steps[step].Measurements[0].Rounds[round].Context.Onward = &counts[round]
+					run.Steps[step].Measurements[0].Rounds[round].Context.DownstreamRequests = &counts[round]
 				}
 			}
 			v, told := Run(run), ""

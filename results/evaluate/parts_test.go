@@ -38,7 +38,7 @@ func TestPartsOf(t *testing.T) {
 // Titles distinguish the measurements of one metric by their labels.
 func TestTitlesHaveLabels(t *testing.T) {
 	run := runOf(t, values(10), "disk.weight value < 20B")
-	run.Profile.Limits[0].Title = "Weight"
+	run.Profile.Thresholds[0].Title = "Weight"
 	run.Steps[0].Measurements = append(madeOf("a", []float64{10}, nil), madeOf("b", []float64{10}, nil)...)
 	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Weight (a)" || all[1].Title != "Weight (b)" {
 		t.Errorf("%+v, want titles that name a and b", all)

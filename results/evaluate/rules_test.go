@@ -36,7 +36,7 @@ func TestRules(t *testing.T) {
 		"histogram overflow": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Clamped = 1 })), p99), inconclusive, pass},
 		"growing backlog":    {openLoop(t, func(due time.Duration) time.Duration { return due }), inconclusive, pass},
 		// Only the request for more rounds differs.
-		"short timeout": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.GiveUp(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
+		"short timeout": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Censor(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
 		"host shortage": {repeat(latencies(ops(1000, 50*ms)), measure.Context{Pressure: &measure.Pressure{Memory: .6}}, p99), inconclusive, fail},
 		"canary tail":   {withCanary(runOf(t, times(5, fast()), p99), canaryRounds(14, 2, 1)), warn, pass},
 		"canary median": {withCanary(runOf(t, times(3, latencies(ops(1, 400*ms))), "disk.write p50 < 150ms"), times(10, latencies(ops(20, 400*ms)))), fail, inconclusive},
@@ -47,7 +47,7 @@ func TestRules(t *testing.T) {
 		"change point": {paced(t, 5, slowBetween(15, never)), warn, pass},
 		"extrapolation": {edit(plannedRun(t, map[float64]int{1000: 1, 2000: 2, 4000: 4}, nil), func(run *results.Run) {
 			run.Extrapolated, run.Plan = &run.Plan.Dimensions[0], nil
-			run.Extrapolated.Asked = 20000
+			run.Extrapolated.Required = 20000
 		}), fail, pass},
 	}
 	for _, name := range ruleNames() {
@@ -98,7 +98,7 @@ func openLoop(t *testing.T, latency func(due time.Duration) time.Duration) *resu
 		recorder.Shard(0).Record(due+latency(due), latency(due))
 	}
 	run := runOf(t, times(3, measure.Round{Elapsed: (lasts + latency(lasts)).Seconds(), Distribution: recorder.Distribution()}), "disk.write max < 2s")
-	run.Steps[0].Loop = measure.AtRate
+	run.Steps[0].Loop = measure.OpenLoop
 	return run
 }
 

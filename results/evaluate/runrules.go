@@ -88,7 +88,7 @@ var incidentFindings = map[results.IncidentKind]results.Finding{
 		Meaning: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
 		Change:  "run it on a volume of the same type without live data, or at off-peak hours",
 	},
-	results.Cut: {
+	results.Aborted: {
 		Name: "the round ended by itself", Title: "A round timed out", Status: results.Inconclusive,
 		Meaning: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
 	},
@@ -121,8 +121,8 @@ func incidents(run *results.Run) (all []results.Finding) {
 	for _, in := range seen {
 		switch {
 		case in.Kind == results.OutOfTime: // the thresholds have either enough data or too little
-		case in.Kind == results.Cut && run.Kind() != results.Check: // the partial round is the result
-		case in.Kind == results.Interrupted && run.Profile.Steady: // Ctrl-C is a normal end of a soak
+		case in.Kind == results.Aborted && run.Kind() != results.Check: // the partial round is the result
+		case in.Kind == results.Interrupted && run.Profile.Soak: // Ctrl-C is a normal end of a soak
 		case run.Plan != nil && in.Step != "" && in.Kind != results.Interrupted && in.Kind != results.Full: // it ends a search
 		default:
 			all = append(all, incidentFinding(run, in))
@@ -140,7 +140,7 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 		}
 	}
 	verb := string(in.Kind)
-	if in.Kind == results.Cut {
+	if in.Kind == results.Aborted {
 		verb = "stopped"
 	}
 	f.Step, f.Reasons = in.Step, []string{fmt.Sprintf("%s after %s: %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond), in.Detail)}

@@ -28,7 +28,7 @@ var intervalWidths = []float64{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 
 // NewTimeline divides a soak run into at most the given number of intervals. It returns nil for
 // other runs and for one without data. Each interval spans two rounds, so that none is empty.
 func NewTimeline(run *results.Run, most int) *Timeline {
-	if !run.Profile.Steady {
+	if !run.Profile.Soak {
 		return nil
 	}
 	line := &Timeline{Figures: keyMetrics(run, nil)}
@@ -82,7 +82,7 @@ func stalledShare(run *results.Run) float64 {
 		}
 		for at, stalls := range byRound {
 			measured += lasted[at]
-			for _, s := range measure.Standstills(stalls) {
+			for _, s := range measure.MergeStalls(stalls) {
 				stalled += s.Seconds
 			}
 		}

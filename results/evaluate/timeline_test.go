@@ -12,13 +12,13 @@ import (
 // figured is a steady run with its median over time.
 func figured(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
 	t.Helper()
-	f, err := profiles.ParseFigure("disk.write p50")
+	f, err := profiles.ParseKeyMetric("disk.write p50")
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.Title = "Write, p50"
 	run := hours(t, minutes, 1, latency)
-	run.Profile.Figures = []profiles.Figure{f}
+	run.Profile.KeyMetrics = []profiles.KeyMetric{f}
 	return run
 }
 
@@ -51,7 +51,7 @@ func TestTimeline(t *testing.T) {
 		})
 	}
 	run := figured(t, 30, from(0, 1e9, 1e9))
-	run.Profile.Steady = false
+	run.Profile.Soak = false
 	if line := NewTimeline(run, 30); line != nil {
 		t.Errorf("a run that is not steady: %+v", line)
 	}

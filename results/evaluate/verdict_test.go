@@ -16,9 +16,9 @@ import (
 
 // TestRun modifies a passing run and checks the verdict.
 func TestRun(t *testing.T) {
-	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, Withheld: &measure.Withheld{Start: started, Width: .1, Seen: []string{"steal"}}}
+	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}}
 	for index := range 10 {
-		noCPU.Withheld.Slices = append(noCPU.Withheld.Slices, measure.WithheldSlice{Index: index, Steal: .07})
+		noCPU.CPUWait.Slices = append(noCPU.CPUWait.Slices, measure.CPUWaitSlice{Index: index, Steal: .07})
 	}
 	slow := times(3, latencies(ops(1000, 50*ms)))
 	incident := func(kind results.IncidentKind) func(*testing.T, *results.Run) {
@@ -26,7 +26,7 @@ func TestRun(t *testing.T) {
 			run.Incidents = []results.Incident{{Kind: kind, Step: "disk", Round: 2, At: started.Add(time.Second), Detail: "it happened"}}
 		}
 	}
-	warn := func(run *results.Run) { run.Profile.Limits[0].Level = profiles.LevelWarn }
+	warn := func(run *results.Run) { run.Profile.Thresholds[0].Level = profiles.LevelWarn }
 	tests := []struct {
 		name    string
 		change  func(*testing.T, *results.Run)
@@ -64,9 +64,9 @@ func TestRun(t *testing.T) {
 		{"servers without a volume stand in memory", func(_ *testing.T, run *results.Run) {
 			run.Raft = &results.Raft{Peers: &system.Volume{Persistence: system.Persistence{State: system.NotPersistent}}}
 		}, results.Pass, false, nil, "met"},
-		{"no limits", func(_ *testing.T, run *results.Run) { run.Profile.Limits = nil }, results.Inconclusive, false, nil, ""},
+		{"no limits", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds = nil }, results.Inconclusive, false, nil, ""},
 		{"no limits, and the volume does not persist", func(_ *testing.T, run *results.Run) {
-			run.Profile.Limits = nil
+			run.Profile.Thresholds = nil
 			run.Volume.Persistence.State = system.NotPersistent
 		}, results.Fail, false, []string{"the volume persists"}, ""},
 		{"an empty run", func(_ *testing.T, run *results.Run) { *run = results.Run{} }, results.Inconclusive, false, nil, ""},
@@ -85,7 +85,7 @@ func TestRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
 		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
 		{"a failure of one round in which the CPU was free", func(_ *testing.T, run *results.Run) {
-			run.Profile.Limits[0] = limit(t, "disk.write max < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = limit(t, "disk.write max < 10ms", profiles.LevelFail)
 			run.Steps[0].Measurements[0].Rounds = append(times(3, around(latencies(ops(1000, ms)), noCPU)), slow[0])
 		}, results.Fail, false, nil, "above the threshold"},
 
@@ -101,7 +101,7 @@ func TestRun(t *testing.T) {
 
 		{"the step was skipped", func(_ *testing.T, run *results.Run) {
 			run.Skipped = []string{"disk"}
-			run.Profile.Limits = append(run.Profile.Limits, limit(t, "tape.write p99 < 10ms", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "tape.write p99 < 10ms", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
 			run.Skipped = []string{"tape"}
 		}, results.Incomplete, true, nil, "met"},
@@ -115,27 +115,27 @@ func TestRun(t *testing.T) {
 		}, results.Inconclusive, true, nil, ""},
 		{"another variant was skipped, and this one brought no data", func(_ *testing.T, run *results.Run) {
 			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 16KiB"}
-			run.Profile.Limits[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
 		{"one of the skipped step's variants is asked for", func(_ *testing.T, run *results.Run) {
 			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 4KiB"}
-			run.Profile.Limits[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, results.Inconclusive, true, nil, ""},
 		{"a step that ran without data is not covered by one that was skipped", func(_ *testing.T, run *results.Run) {
-			run.Profile.Limits[0] = limit(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = limit(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped, run.Steps[0].Measurements = []string{"other"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
 
 		{"one that another step with the same probe does not measure was left out", func(_ *testing.T, run *results.Run) {
-			run.Profile.Limits = append(run.Profile.Limits, limit(t, "disk.drain value < 4s", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "disk.drain value < 4s", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped = []string{"other"}
 		}, results.Incomplete, true, nil, ""},
 		{"a value that some rounds do not have", func(_ *testing.T, run *results.Run) {
-			run.Profile.Limits[0] = limit(t, "disk.drain value < 4s", profiles.LevelFail)
+			run.Profile.Thresholds[0] = limit(t, "disk.drain value < 4s", profiles.LevelFail)
 			drain := run.Steps[0].Measurements[0]
 			drain.Metric, drain.Rounds = "drain", values(1, 2)
 			run.Steps[0].Measurements = append(run.Steps[0].Measurements, drain)
@@ -143,7 +143,7 @@ func TestRun(t *testing.T) {
 		{"a warning beside the figures is told", func(_ *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Warnings = []string{"the cache was warm"}
 		}, results.Pass, false, nil, "the cache was warm"},
-		{"a statistic that is not known", func(_ *testing.T, run *results.Run) { run.Profile.Limits[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, "no data"},
+		{"a statistic that is not known", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, "no data"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestRun(t *testing.T) {
 			}
 			var names []string
 			for _, f := range v.Findings {
-				if f.Limit == nil {
+				if f.Threshold == nil {
 					names = append(names, f.Name)
 				}
 			}
@@ -272,7 +272,7 @@ func TestVolumesOfAStep(t *testing.T) {
 func TestOverlappingStalls(t *testing.T) {
 	r := latencies(ops(1000, ms))
 	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
-		r.Distribution.GiveUp(s.at, s.took, 1)
+		r.Distribution.Censor(s.at, s.took, 1)
 	}
 	r.Elapsed = 20
 	f := Run(runOf(t, []measure.Round{r}, "disk.write max < 2s")).Findings[0]

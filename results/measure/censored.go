@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// GivenUp is operations that were given up while they were under way: nothing more is
+// Censored is operations that were given up while they were under way: nothing more is
 // known of them than that each took longer than Seconds.
-type GivenUp struct {
+type Censored struct {
 	Seconds float64 `json:"seconds"`
 	Count   int64   `json:"count"`
 }
@@ -17,14 +17,14 @@ type GivenUp struct {
 // the shortest are joined as the shorter one: that claims less.
 const MaxGivenUp = 64
 
-// GiveUp counts n operations that had been under way for took seconds when they were
+// Censor counts n operations that had been under way for took seconds when they were
 // given up at at, both in seconds, as unfinished. As a stall they have their time.
-func (d *Distribution) GiveUp(at, took float64, n int64) {
+func (d *Distribution) Censor(at, took float64, n int64) {
 	if n <= 0 {
 		return
 	}
 	d.Unfinished += n
-	d.GivenUp = joinGivenUp(append(d.GivenUp, GivenUp{Seconds: max(0, took), Count: n}))
+	d.Censored = joinGivenUp(append(d.Censored, Censored{Seconds: max(0, took), Count: n}))
 	d.AddStall(at, took)
 }
 
@@ -34,7 +34,7 @@ func (d *Distribution) AddLost(other *Distribution) {
 	d.Failed += other.Failed
 	d.Missed += other.Missed
 	d.Unfinished += other.Unfinished
-	d.GivenUp = joinGivenUp(slices.Concat(d.GivenUp, other.GivenUp))
+	d.Censored = joinGivenUp(slices.Concat(d.Censored, other.Censored))
 }
 
 // LostIn returns the operations of some rounds that have no latency, or none that could be recorded.
@@ -50,8 +50,8 @@ func LostIn(rounds []Round) *Distribution {
 }
 
 // joinGivenUp sorts in place, shortest first, and joins equal times.
-func joinGivenUp(all []GivenUp) []GivenUp {
-	slices.SortFunc(all, func(a, b GivenUp) int { return cmp.Compare(a.Seconds, b.Seconds) })
+func joinGivenUp(all []Censored) []Censored {
+	slices.SortFunc(all, func(a, b Censored) int { return cmp.Compare(a.Seconds, b.Seconds) })
 	joined := all[:0]
 	for _, g := range all {
 		if last := len(joined) - 1; last >= 0 && joined[last].Seconds == g.Seconds {
@@ -71,14 +71,14 @@ func joinGivenUp(all []GivenUp) []GivenUp {
 // certainly did, and those that possibly did. One that failed, or could not be sent, is
 // beyond every bound. One that was given up before the bound may have ended in time.
 func (d *Distribution) Exceeding(bound float64) (certain, possible int64) {
-	certain = d.Beyond(bound) + d.Failed + d.Missed
+	certain = d.CountAbove(bound) + d.Failed + d.Missed
 	return certain + d.outlived(bound), certain + d.Unfinished
 }
 
 // outlived counts the unfinished operations that were under way for bound seconds or
 // longer.
 func (d *Distribution) outlived(bound float64) (n int64) {
-	for _, g := range d.GivenUp {
+	for _, g := range d.Censored {
 		if g.Seconds >= bound {
 			n += g.Count
 		}
@@ -89,12 +89,12 @@ func (d *Distribution) outlived(bound float64) (n int64) {
 // AtLeast returns the operations with those that were given up as if they had ended then:
 // none of them took less. Nothing else can be said of their time.
 func (d *Distribution) AtLeast() *Distribution {
-	if len(d.GivenUp) == 0 {
+	if len(d.Censored) == 0 {
 		return d
 	}
 	all := Merged([]*Distribution{d})
-	all.slices, all.width, all.GivenUp = d.slices, d.width, nil
-	for _, g := range d.GivenUp {
+	all.slices, all.width, all.Censored = d.slices, d.width, nil
+	for _, g := range d.Censored {
 		all.record(min(int64(g.Seconds*1e9), maxLatency), g.Count)
 		all.Unfinished -= g.Count
 	}
@@ -111,9 +111,9 @@ func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 	return d.Quantile(rank / float64(d.Count())), false
 }
 
-// LostWords says what became of the operations that have no latency, or none that could be
+// DescribeLost says what became of the operations that have no latency, or none that could be
 // recorded: "3 operations failed, 2 did not finish". It is empty where there are none.
-func (d *Distribution) LostWords() string {
+func (d *Distribution) DescribeLost() string {
 	var words []string
 	for _, lost := range []struct {
 		n    int64
@@ -122,9 +122,9 @@ func (d *Distribution) LostWords() string {
 		switch {
 		case lost.n == 0:
 		case len(words) == 0:
-			words = append(words, Counted(lost.n, "operation")+" "+lost.what)
+			words = append(words, Plural(lost.n, "operation")+" "+lost.what)
 		default:
-			words = append(words, Grouped(lost.n)+" "+lost.what)
+			words = append(words, Comma(lost.n)+" "+lost.what)
 		}
 	}
 	return strings.Join(words, ", ")

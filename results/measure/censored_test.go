@@ -15,8 +15,8 @@ func TestExceeding(t *testing.T) {
 		r.Shard(0).Record(0, time.Duration(took*float64(time.Second)))
 	}
 	d := r.Distribution()
-	d.GiveUp(4, 4, 10)
-	d.GiveUp(4, 1, 2)
+	d.Censor(4, 4, 10)
+	d.Censor(4, 1, 2)
 	d.Unfinished++ // of one nothing is known
 	d.Failed, d.Missed = 1, 1
 	for _, tt := range []struct {
@@ -36,10 +36,10 @@ func TestExceeding(t *testing.T) {
 func TestGivenUpIsBoundedAndRead(t *testing.T) {
 	d := &Distribution{}
 	for i := range 3 * MaxGivenUp {
-		d.GiveUp(10, float64(i%(2*MaxGivenUp)), 1)
+		d.Censor(10, float64(i%(2*MaxGivenUp)), 1)
 	}
-	if len(d.GivenUp) != MaxGivenUp || d.GivenUp[MaxGivenUp-1].Seconds != 2*MaxGivenUp-1 {
-		t.Fatalf("%d times are kept: %v", len(d.GivenUp), d.GivenUp)
+	if len(d.Censored) != MaxGivenUp || d.Censored[MaxGivenUp-1].Seconds != 2*MaxGivenUp-1 {
+		t.Fatalf("%d times are kept: %v", len(d.Censored), d.Censored)
 	}
 	if certain, possible := d.Exceeding(0); certain != 3*MaxGivenUp || possible != certain {
 		t.Errorf("%d to %d of %d are counted", certain, possible, 3*MaxGivenUp)
@@ -57,7 +57,7 @@ func TestGivenUpIsBoundedAndRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	both.AddLost(&Distribution{Failed: 2})
-	if diff := cmp.Diff(d.GivenUp, both.GivenUp); diff != "" || both.Failed != 2 || both.Unfinished != d.Unfinished {
+	if diff := cmp.Diff(d.Censored, both.Censored); diff != "" || both.Failed != 2 || both.Unfinished != d.Unfinished {
 		t.Errorf("merged %+v %s", both, diff)
 	}
 	for name, text := range map[string]string{

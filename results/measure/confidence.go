@@ -29,10 +29,10 @@ type Interval struct{ Low, High float64 }
 // unbounded is the interval of a figure that nothing is known of.
 var unbounded = Interval{math.Inf(-1), math.Inf(1)}
 
-// EffectiveNeeded returns how many independent operations, none of them beyond,
+// MinSamples returns how many independent operations, none of them beyond,
 // show that at most the share 1-q lies beyond a bound: the least n with
 // qⁿ ≤ 0.025. It is 368 for p99 and 3688 for p99.9, and 1 for q ≤ 0.025.
-func EffectiveNeeded(q float64) int {
+func MinSamples(q float64) int {
 	switch {
 	case q >= 1 || math.IsNaN(q):
 		return math.MaxInt
@@ -42,7 +42,7 @@ func EffectiveNeeded(q float64) int {
 	return max(1, int(math.Ceil(math.Log(1-float64(Final))/math.Log(q))))
 }
 
-// ShareBeyond returns what share of operations takes longer than bound seconds:
+// FractionAbove returns what share of operations takes longer than bound seconds:
 // the interval (Clopper and Pearson, Biometrika 26, 1934, on the effective
 // number of operations), that number, and the share observed. Failed and missed
 // operations count as beyond, and those that were given up as Exceeding has it: its low
@@ -53,7 +53,7 @@ func EffectiveNeeded(q float64) int {
 // The interval speaks for what the rounds met. Of slow operations that come in bursts so
 // rare that no round met one it knows nothing, whatever their share: docs/statistics.md says
 // how often that is.
-func ShareBeyond(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
+func FractionAbove(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
 	beyond, total := tally(rounds, bound)
 	if total == 0 {
 		return Interval{0, 1}, 0, math.NaN()
@@ -70,10 +70,10 @@ func ShareBeyond(rounds []*Distribution, bound float64, sure Confidence) (share 
 	return shareInterval(min(certain, beyond)/total, observed, burst/total, effective, sure), effective, observed
 }
 
-// ShareOfTime is ShareBeyond of operations that follow each other all of the time, so that no burst is
+// FractionOfTime is FractionAbove of operations that follow each other all of the time, so that no burst is
 // missed between them. Only how the share changes from one slice to the next leaves it open then (von
 // Neumann and others, Annals of Mathematical Statistics 12, 1941).
-func ShareOfTime(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
+func FractionOfTime(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
 	beyond, total := tally(rounds, bound)
 	if total == 0 {
 		return Interval{0, 1}, 0, math.NaN()
@@ -140,10 +140,10 @@ func QuantileInterval(rounds []*Distribution, q float64) Interval {
 	effective, burst := evidence(rounds, quantile(q))
 	share := shareInterval(1-q, 1-q, burst/total, effective, Final)
 	i := Interval{quantile(1 - share.High), quantile(1 - share.Low)}
-	if effective < float64(EffectiveNeeded(q)) {
+	if effective < float64(MinSamples(q)) {
 		i.High = unbounded.High
 	}
-	if effective < float64(EffectiveNeeded(1-q)) {
+	if effective < float64(MinSamples(1-q)) {
 		i.Low = 0 // no operation takes less
 	}
 	return i
@@ -153,10 +153,10 @@ func QuantileInterval(rounds []*Distribution, q float64) Interval {
 // show less: a factor of 3, as on machines that others use as well (recorded runs).
 var usualSpread = math.Log(3)
 
-// LeastMean is below the mean of rates, one a round, as sure as it is to be. Rates differ by factors, so it goes by their
+// MeanLowerBound is below the mean of rates, one a round, as sure as it is to be. Rates differ by factors, so it goes by their
 // logarithms: a plain interval of few rounds reaches down to 0, however large all of them are. It is 0 for less than two
 // values, and where one of them is.
-func LeastMean(rates []float64, sure Confidence) float64 {
+func MeanLowerBound(rates []float64, sure Confidence) float64 {
 	logarithms := make([]float64, len(rates))
 	for i, x := range rates {
 		logarithms[i] = math.Log(x)

@@ -30,7 +30,7 @@ func body(random *rand.Rand) time.Duration {
 
 func TestEffectiveNeeded(t *testing.T) {
 	for q, want := range map[float64]int{0.99: 368, 0.999: 3688, 0.5: 6, 0.01: 1, 0: 1, 1: math.MaxInt} {
-		if got := EffectiveNeeded(q); got != want {
+		if got := MinSamples(q); got != want {
 			t.Errorf("%v needs %d, want %d", q, got, want)
 		}
 	}
@@ -74,7 +74,7 @@ func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
 				d := float64(body(random)) * speed[r] * math.Exp(drift)
 				return max(time.Duration(d), time.Duration(hiccup)*time.Millisecond)
 			})
-			if share, effective, _ := ShareBeyond(all, 0.1, Final); effective >= 368 && share.High <= 0.01 {
+			if share, effective, _ := FractionAbove(all, 0.1, Final); effective >= 368 && share.High <= 0.01 {
 				enough++
 			}
 		}
@@ -101,7 +101,7 @@ func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 				}
 				return body(random)
 			})
-			share, effective, _ := ShareBeyond(all, 0.1, Final)
+			share, effective, _ := FractionAbove(all, 0.1, Final)
 			if effective > 100 || share.High < 0.01 || share.Low > 0.01 {
 				t.Errorf("effective %v, share %v; one burst must decide nothing", effective, share)
 			}
@@ -114,14 +114,14 @@ func TestLostOperationsAreBeyondEveryBound(t *testing.T) {
 	for name, lose := range map[string]func(*Distribution){
 		"failed":   func(d *Distribution) { d.Failed = 300 },
 		"missed":   func(d *Distribution) { d.Missed = 300 },
-		"given up": func(d *Distribution) { d.GiveUp(2, 1, 300) },
+		"given up": func(d *Distribution) { d.Censor(2, 1, 300) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := simulate(5, func(int, int) time.Duration { return body(random) })
 			for _, d := range all {
 				lose(d)
 			}
-			share, _, observed := ShareBeyond(all, 1, Final)
+			share, _, observed := FractionAbove(all, 1, Final)
 			if observed != 300.0/1800 || share.Low < 0.01 {
 				t.Errorf("observed %v in %v, want a sixth and surely above 1 %%", observed, share)
 			}
@@ -138,12 +138,12 @@ func TestGivenUpBeforeTheBoundMayHaveKeptIt(t *testing.T) {
 	all := simulate(5, func(int, int) time.Duration { return body(random) })
 	for i, d := range all {
 		if i%2 == 0 {
-			d.GiveUp(2, 0.9, 300)
+			d.Censor(2, 0.9, 300)
 		} else {
 			d.Unfinished += 300 // of these no time is known
 		}
 	}
-	share, _, observed := ShareBeyond(all, 1, Final)
+	share, _, observed := FractionAbove(all, 1, Final)
 	if observed != 300.0/1800 || share.Low != 0 || share.High < 300.0/1800 {
 		t.Errorf("observed %v in %v, want a sixth at most and none at least", observed, share)
 	}
@@ -152,7 +152,7 @@ func TestGivenUpBeforeTheBoundMayHaveKeptIt(t *testing.T) {
 func TestNoDataDecidesNothing(t *testing.T) {
 	for name, rounds := range map[string][]*Distribution{"none": nil, "nil": {nil}, "empty": {{}, {}}} {
 		t.Run(name, func(t *testing.T) {
-			share, effective, observed := ShareBeyond(rounds, 0.1, Final)
+			share, effective, observed := FractionAbove(rounds, 0.1, Final)
 			if share != (Interval{0, 1}) || effective != 0 || !math.IsNaN(observed) {
 				t.Errorf("got %v, %v, %v", share, effective, observed)
 			}
@@ -241,7 +241,7 @@ func TestLeastMean(t *testing.T) {
 		{[]float64{538, 0}, false},
 		{nil, false},
 	} {
-		if least := LeastMean(tt.rates, Final); (least > 10) != tt.over {
+		if least := MeanLowerBound(tt.rates, Final); (least > 10) != tt.over {
 			t.Errorf("%v: at least %v", tt.rates, least)
 		}
 	}

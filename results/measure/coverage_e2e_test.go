@@ -71,7 +71,7 @@ func TestLookingOftenAtBursts(t *testing.T) {
 				if len(rounds) < 3 || sure == 1 {
 					continue
 				}
-				if share, _, _ := ShareBeyond(rounds, sickBound, sure); share.High <= .01 {
+				if share, _, _ := FractionAbove(rounds, sickBound, sure); share.High <= .01 {
 					passed++
 					break
 				}

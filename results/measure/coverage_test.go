@@ -109,7 +109,7 @@ type coverage struct {
 func (v sick) coverage(t *testing.T, runs int) (c coverage) {
 	random := rand.New(rand.NewPCG(11, uint64(v.rounds)))
 	for range runs {
-		share, _, observed := ShareBeyond(v.measured(random), sickBound, Final)
+		share, _, observed := FractionAbove(v.measured(random), sickBound, Final)
 		for count, yes := range map[*float64]bool{
 			&c.missed: observed == 0,
 			&c.high:   share.High >= v.share, &c.low: share.Low <= v.share,
@@ -178,7 +178,7 @@ func TestShareOfTimeCovers(t *testing.T) {
 					counts[now/slot][class]++
 				}
 			}
-			interval, _, _ := ShareOfTime([]*Distribution{distributionOf(counts[:])}, sickBound, Final)
+			interval, _, _ := FractionOfTime([]*Distribution{distributionOf(counts[:])}, sickBound, Final)
 			truth := beyond / slices / slot
 			if interval.Low <= truth {
 				low++

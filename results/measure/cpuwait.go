@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// Withheld is the time that this machine withheld from the threads of a round, by
+// CPUWait is the time that this machine withheld from the threads of a round, by
 // slices of its clock time: so a slow operation can be held against what was withheld
 // at the same moment. Where nothing could be observed it is nil.
-type Withheld struct {
+type CPUWait struct {
 	Start time.Time `json:"start"`
 	Width float64   `json:"slice_width_seconds"`
 	// Slices are those in which something was withheld or the device's requests took a millisecond, in order of time.
-	Slices []WithheldSlice `json:"slices,omitempty"`
+	Slices []CPUWaitSlice `json:"slices,omitempty"`
 	// Seen is what was observed: some of steal, quota, threads, sentinel.
 	Seen []string `json:"observed"`
 	// Served says that a program on this machine does the work of the volume's device (a loop device,
@@ -25,9 +25,9 @@ type Withheld struct {
 	Single float64 `json:"-"`
 }
 
-// WithheldSlice is one slice, in seconds. What was withheld in several ways at the same
+// CPUWaitSlice is one slice, in seconds. What was withheld in several ways at the same
 // moment stands in each of them, so the ways must not be added up.
-type WithheldSlice struct {
+type CPUWaitSlice struct {
 	Index int `json:"index"` // it starts at Start + Index × Width
 	// Steal is what the hypervisor took, a CPU.
 	Steal float64 `json:"steal_seconds,omitempty"`
@@ -61,14 +61,14 @@ const (
 	leastRequests = 2
 )
 
-// theSentinel is the one of this process; nil until StartSentinel.
+// theSentinel is the one of this process; nil until StartJitterMonitor.
 var theSentinel atomic.Pointer[jitterMonitor]
 
-// StartSentinel begins to watch what is withheld from this process, what the servers of its
+// StartJitterMonitor begins to watch what is withheld from this process, what the servers of its
 // volumes use, and how long the volumes' devices take, for all contexts that are sampled from now on.
 // It returns a function that ends it. It costs about 3 % of a CPU. A second call
 // while one watches does nothing.
-func StartSentinel(of Servers, devices []string) (stop func()) {
+func StartJitterMonitor(of Servers, devices []string) (stop func()) {
 	source := thisMachine()
 	source.devices = devices
 	s := newJitterMonitor(source, time.Now())
@@ -91,7 +91,7 @@ func StartSentinel(of Servers, devices []string) (stop func()) {
 
 // withheldBetween cuts what was withheld between two moments out of what the sentinel
 // saw; nil without one, and where nothing can be observed.
-func withheldBetween(from, to time.Time) *Withheld {
+func withheldBetween(from, to time.Time) *CPUWait {
 	s := theSentinel.Load()
 	if s == nil {
 		return nil
@@ -99,14 +99,14 @@ func withheldBetween(from, to time.Time) *Withheld {
 	return s.between(from, to)
 }
 
-func (s *jitterMonitor) between(from, to time.Time) *Withheld {
+func (s *jitterMonitor) between(from, to time.Time) *CPUWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.seen) == 0 {
 		return nil
 	}
 	first, last := max(0, s.indexOf(from)), s.indexOf(to)
-	w := &Withheld{
+	w := &CPUWait{
 		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Seen: slices.Clone(s.seen), Served: s.served,
 	}
 	s.slice(last) // there may have been no delay in it yet
@@ -125,20 +125,20 @@ func (s *jitterMonitor) between(from, to time.Time) *Withheld {
 // most is the longest that was withheld in one of the ways. While a thread waits for a CPU
 // everybody who runs keeps it waiting, the volume's own servers as well: their share is none
 // of the machine's.
-func (s WithheldSlice) most() float64 {
+func (s CPUWaitSlice) most() float64 {
 	return max(s.Steal, s.Quota, max(s.Threads, s.Late)*(1-s.Volume))
 }
 
 // Between returns how many seconds were withheld between two moments in seconds after
 // start, in each slice in the way that took most, and in how many slices. A slice that the
 // span meets in part counts whole: nobody knows when in it the time was withheld.
-func (w *Withheld) Between(start time.Time, from, to float64) (seconds float64, slices int) {
-	return w.sum(start, from, to, WithheldSlice.most)
+func (w *CPUWait) Between(start time.Time, from, to float64) (seconds float64, slices int) {
+	return w.sum(start, from, to, CPUWaitSlice.most)
 }
 
 // often says whether a tenth of the time or more was withheld, up to the last slice in which
 // something was. Where nobody could observe it, it may have been.
-func (w *Withheld) often() bool {
+func (w *CPUWait) often() bool {
 	if w == nil {
 		return true
 	}
@@ -156,7 +156,7 @@ func (w *Withheld) often() bool {
 // CPU only a few times, so it can lose singleDelays times the longest single delay, and not what
 // all threads waited together. What the hypervisor took and a quota held back met it in any case. A slice in
 // which the device's own requests alone take up the bound, in seconds, only the hypervisor explains: it delays their ends, too.
-func (w *Withheld) lost(start time.Time, from, to, bound float64) (likely, most float64) {
+func (w *CPUWait) lost(start time.Time, from, to, bound float64) (likely, most float64) {
 	taken, late, waited, longest := 0.0, 0.0, 0.0, w.Longest()
 	for s := range w.during(start, from, to) {
 		if w.deviceAlone(s, bound) {
@@ -171,13 +171,13 @@ func (w *Withheld) lost(start time.Time, from, to, bound float64) (likely, most 
 }
 
 // deviceAlone says whether the requests of a device that needs no CPU took up a bound in seconds in a slice.
-func (w *Withheld) deviceAlone(s WithheldSlice, bound float64) bool {
+func (w *CPUWait) deviceAlone(s CPUWaitSlice, bound float64) bool {
 	return !w.Served && s.Request > 0 && leastRequests*s.Request >= bound
 }
 
 // backlog is how long an operation that is due at a moment waits for earlier ones that lacked a CPU, in seconds. A queue
 // grows by what is withheld, and shrinks by the rest of the time: that is so where the volume is half used.
-func (w *Withheld) backlog(start time.Time, at, bound float64) (seconds float64) {
+func (w *CPUWait) backlog(start time.Time, at, bound float64) (seconds float64) {
 	next, offset := 0, start.Sub(w.Start).Seconds()
 	for s := range w.during(start, 0, at-w.Width) { // lost has the slices from then on
 		held := min(w.Width, s.most())
@@ -192,7 +192,7 @@ func (w *Withheld) backlog(start time.Time, at, bound float64) (seconds float64)
 }
 
 // Longest is the longest delay of a thread that only sleeps, in seconds.
-func (w *Withheld) Longest() (longest float64) {
+func (w *CPUWait) Longest() (longest float64) {
 	if w == nil {
 		return 0
 	}
@@ -204,13 +204,13 @@ func (w *Withheld) Longest() (longest float64) {
 }
 
 // slow says whether the volume's device itself took long for its requests, against a bound in seconds.
-func (s WithheldSlice) slow(bound float64) bool {
+func (s CPUWaitSlice) slow(bound float64) bool {
 	return s.Request > 0 && s.Request >= disturbing*bound
 }
 
 // sum adds up a figure of the slices that a span meets, which is at most their width, and
 // counts them.
-func (w *Withheld) sum(start time.Time, from, to float64, figure func(WithheldSlice) float64) (seconds float64, slices int) {
+func (w *CPUWait) sum(start time.Time, from, to float64, figure func(CPUWaitSlice) float64) (seconds float64, slices int) {
 	for s := range w.during(start, from, to) {
 		seconds += min(w.Width, figure(s))
 		slices++
@@ -219,8 +219,8 @@ func (w *Withheld) sum(start time.Time, from, to float64, figure func(WithheldSl
 }
 
 // during are the slices that a span meets, in seconds after start.
-func (w *Withheld) during(start time.Time, from, to float64) iter.Seq[WithheldSlice] {
-	return func(yield func(WithheldSlice) bool) {
+func (w *CPUWait) during(start time.Time, from, to float64) iter.Seq[CPUWaitSlice] {
+	return func(yield func(CPUWaitSlice) bool) {
 		if w == nil {
 			return
 		}
@@ -234,13 +234,13 @@ func (w *Withheld) during(start time.Time, from, to float64) iter.Seq[WithheldSl
 }
 
 // any says whether something is known to have been withheld.
-func (w *Withheld) any() bool {
-	return w != nil && slices.ContainsFunc(w.Slices, func(s WithheldSlice) bool { return s.most() >= leastWithheld })
+func (w *CPUWait) any() bool {
+	return w != nil && slices.ContainsFunc(w.Slices, func(s CPUWaitSlice) bool { return s.most() >= leastWithheld })
 }
 
-// RequestsBeside returns how long the device's requests took in each slice of a round in which an operation ended
+// DeviceLatenciesDuring returns how long the device's requests took in each slice of a round in which an operation ended
 // that took over bound seconds: the most of the time in which it was under way, and 0 where that was not noted.
-func (r Round) RequestsBeside(bound float64) (seconds []float64) {
+func (r Round) DeviceLatenciesDuring(bound float64) (seconds []float64) {
 	if r.Distribution == nil {
 		return nil
 	}
@@ -249,7 +249,7 @@ func (r Round) RequestsBeside(bound float64) (seconds []float64) {
 			continue
 		}
 		longest := 0.0
-		for beside := range r.Context.Withheld.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
+		for beside := range r.Context.CPUWait.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
 			longest = max(longest, beside.Request)
 		}
 		seconds = append(seconds, longest)

@@ -43,15 +43,15 @@ func TestWithheldFromTheKernelsCounters(t *testing.T) {
 	s.read(4) // nothing grew
 	s.late(start.Add(590*time.Millisecond), start.Add(630*time.Millisecond))
 	s.late(start.Add(700*time.Millisecond), start.Add(700*time.Millisecond+100*time.Microsecond)) // punctual
-	want := &Withheld{
+	want := &CPUWait{
 		Width: 0.1, Seen: []string{"steal", "quota", "threads", "sentinel"},
-		Slices: []WithheldSlice{
+		Slices: []CPUWaitSlice{
 			{Index: 1, Steal: 0.04, Quota: 0.02, Threads: 0.03},
 			{Index: 3, Late: 0.01, Latest: 0.04}, {Index: 4, Late: 0.03, Latest: 0.04},
 		},
 	}
 	got := s.between(start.Add(210*time.Millisecond), start.Add(2*time.Second))
-	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0, 1e-9), cmpopts.IgnoreFields(Withheld{}, "Start")); diff != "" {
+	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0, 1e-9), cmpopts.IgnoreFields(CPUWait{}, "Start")); diff != "" {
 		t.Error(diff)
 	}
 	if all, n := got.Between(start, 0, 10); n != 3 || all < 0.0799 || all > 0.0801 {
@@ -95,19 +95,19 @@ func TestWithheldWithoutTheKernelsFigures(t *testing.T) {
 }
 
 func TestSentinelOfThisProcess(t *testing.T) {
-	if got := StartContext(nil).Stop(); got.Withheld != nil {
-		t.Errorf("%+v without a sentinel", got.Withheld)
+	if got := StartContext(nil).Stop(); got.CPUWait != nil {
+		t.Errorf("%+v without a sentinel", got.CPUWait)
 	}
-	stop := StartSentinel(Servers{}, nil)
-	StartSentinel(Servers{}, nil)() // a second one neither watches nor ends the first
+	stop := StartJitterMonitor(Servers{}, nil)
+	StartJitterMonitor(Servers{}, nil)() // a second one neither watches nor ends the first
 	c := StartContext(nil)
 	nap(250 * time.Millisecond)
-	if got := c.Stop().Withheld; got == nil || got.Width != 0.1 || len(got.Seen) < 2 {
+	if got := c.Stop().CPUWait; got == nil || got.Width != 0.1 || len(got.Seen) < 2 {
 		t.Errorf("withheld %+v", got)
 	}
 	stop()
-	if got := StartContext(nil).Stop(); got.Withheld != nil {
-		t.Errorf("%+v after the sentinel's end", got.Withheld)
+	if got := StartContext(nil).Stop(); got.CPUWait != nil {
+		t.Errorf("%+v after the sentinel's end", got.CPUWait)
 	}
 }
 
@@ -155,9 +155,9 @@ func TestStopped(t *testing.T) {
 	theSentinel.Store(s)
 	defer theSentinel.Store(nil)
 	s.last.at = s.last.at.Add(-time.Hour)
-	first := Stopped()
+	first := LongestPause()
 	s.read(0)
-	if first < time.Hour || Stopped() < time.Hour {
-		t.Errorf("stopped for %v before the sentinel has run again, and for %v after it", first, Stopped())
+	if first < time.Hour || LongestPause() < time.Hour {
+		t.Errorf("stopped for %v before the sentinel has run again, and for %v after it", first, LongestPause())
 	}
 }

@@ -104,7 +104,7 @@ func clusters(rounds []*Distribution, edge, span int) []cluster {
 func tally(rounds []*Distribution, bound float64) (beyond, total float64) {
 	for _, d := range rounds {
 		if d != nil {
-			beyond += float64(d.Beyond(bound) + d.Lost())
+			beyond += float64(d.CountAbove(bound) + d.Lost())
 			total += float64(d.Count() + d.Lost())
 		}
 	}

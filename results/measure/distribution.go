@@ -40,9 +40,9 @@ type Distribution struct {
 	// Stalls are the longest operations of at least StallSeconds, longest
 	// first. Unfinished operations are among them.
 	Stalls []Stall
-	// GivenUp is how long the unfinished operations had been under way, shortest first.
+	// Censored is how long the unfinished operations had been under way, shortest first.
 	// Where the counts add up to less than Unfinished, of the rest nothing is known.
-	GivenUp []GivenUp
+	Censored []Censored
 
 	hist     *hdrhistogram.PackedHistogram // nil while empty
 	min, max int64                         // exact, nanoseconds
@@ -127,10 +127,10 @@ func (d *Distribution) Max() float64 {
 	return seconds(d.max)
 }
 
-// Beyond returns how many operations took longer than bound seconds. Latencies
+// CountAbove returns how many operations took longer than bound seconds. Latencies
 // within 0.1 % of the bound are distinguished only as far as 3 significant figures
 // allow: those that share the bound's bin are not counted.
-func (d *Distribution) Beyond(bound float64) int64 {
+func (d *Distribution) CountAbove(bound float64) int64 {
 	nanos := math.Round(bound * 1e9)
 	switch {
 	case d.Count() == 0 || nanos >= float64(d.max):
@@ -176,15 +176,15 @@ func (d *Distribution) Slices() []Slice {
 // the quantiles are those of all, and the slices mean little. It fails, and
 // leaves d as it was, when a count would overflow.
 func (d *Distribution) Merge(other *Distribution) error {
-	if err := d.MergeWhole(other); err != nil || other == nil {
+	if err := d.MergeTotals(other); err != nil || other == nil {
 		return err
 	}
 	d.mergeSlices(other)
 	return nil
 }
 
-// MergeWhole is Merge without the slices, for who asks only what holds of all operations.
-func (d *Distribution) MergeWhole(other *Distribution) error {
+// MergeTotals is Merge without the slices, for who asks only what holds of all operations.
+func (d *Distribution) MergeTotals(other *Distribution) error {
 	if other == nil {
 		return nil
 	}
@@ -197,7 +197,7 @@ func (d *Distribution) MergeWhole(other *Distribution) error {
 	d.Unfinished += other.Unfinished
 	d.Clamped += other.Clamped
 	d.Stalls = longestStalls(append(slices.Clone(d.Stalls), other.Stalls...))
-	d.GivenUp = joinGivenUp(slices.Concat(d.GivenUp, other.GivenUp))
+	d.Censored = joinGivenUp(slices.Concat(d.Censored, other.Censored))
 	return nil
 }
 
@@ -205,7 +205,7 @@ func (d *Distribution) MergeWhole(other *Distribution) error {
 func Merged(all []*Distribution) *Distribution {
 	whole := &Distribution{}
 	for _, d := range all {
-		_ = whole.MergeWhole(d) // fails only when counts overflow, which is refused on reading
+		_ = whole.MergeTotals(d) // fails only when counts overflow, which is refused on reading
 	}
 	return whole
 }
@@ -217,7 +217,7 @@ func (d *Distribution) Equal(other *Distribution) bool {
 	}
 	return d.counters() == other.counters() &&
 		slices.Equal(d.Stalls, other.Stalls) &&
-		slices.Equal(d.GivenUp, other.GivenUp) &&
+		slices.Equal(d.Censored, other.Censored) &&
 		slices.Equal(d.bins(), other.bins()) &&
 		slices.EqualFunc(d.slices, other.slices, slice.equal)
 }

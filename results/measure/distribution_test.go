@@ -54,7 +54,7 @@ func TestDistributionTellsWhatWasRecorded(t *testing.T) {
 		close("quantile", d.Quantile(q), exact[int(q*10_000)-1], 0.0011)
 	}
 	for _, at := range []int{0, 5000, 9000, 9900, 9999} {
-		close("beyond", float64(d.Beyond(exact[at]*1.002)+1), float64(10_000-at), 0.02)
+		close("beyond", float64(d.CountAbove(exact[at]*1.002)+1), float64(10_000-at), 0.02)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestBeyondIsExactAboutTheEnds(t *testing.T) {
 	for bound, want := range map[float64]int64{
 		0.1: 0, 0.0999: 2, 0.023: 2, 0.0229: 3, 0: 3, -1: 3, 1e300: 0, math.Inf(1): 0, math.NaN(): 3,
 	} {
-		if got := d.Beyond(bound); got != want {
+		if got := d.CountAbove(bound); got != want {
 			t.Errorf("beyond %v s are %d, want %d", bound, got, want)
 		}
 	}
@@ -78,7 +78,7 @@ func TestEmptyDistributionHasNoFigures(t *testing.T) {
 			t.Errorf("%s is %v, want NaN: nothing must pass a limit", name, got)
 		}
 	}
-	if d.Count() != 0 || d.Beyond(0) != 0 || len(d.Slices()) != 0 {
+	if d.Count() != 0 || d.CountAbove(0) != 0 || len(d.Slices()) != 0 {
 		t.Error("an empty distribution holds something")
 	}
 }
@@ -121,8 +121,8 @@ func TestRecordSpan(t *testing.T) {
 	}
 	shard.RecordSpan(at+stood, stood, every)
 	d := recorder.Distribution()
-	if d.Count() != 146 || d.Beyond(1) != 46 {
-		t.Errorf("%d operations, %d of them over 1 s; want 146 and 46", d.Count(), d.Beyond(1))
+	if d.Count() != 146 || d.CountAbove(1) != 46 {
+		t.Errorf("%d operations, %d of them over 1 s; want 146 and 46", d.Count(), d.CountAbove(1))
 	}
 	// What happened before it began must not be held against a part of it.
 	if all := d.Slices(); all[len(all)-1].Count != 46 {
@@ -284,7 +284,7 @@ func FuzzDistributionJSON(f *testing.F) {
 			t.Fatalf("%s does not round trip: %v", again, err)
 		}
 		rounds := []*Distribution{d, back}
-		ShareBeyond(rounds, 0.01, Final)
+		FractionAbove(rounds, 0.01, Final)
 		QuantileInterval(rounds, 0.99)
 	})
 }

@@ -9,18 +9,18 @@ import (
 // to within 3 %.
 const keptBits = 5
 
-// Coarsen makes measurements smaller for a run of hours: slices last at least width, also
+// Downsample makes measurements smaller for a run of hours: slices last at least width, also
 // those of the time without CPU, and latencies are rounded up by at most 3 %. Counts, the
 // shortest and the longest latency and the mean stay exact.
-func Coarsen(all []Measurement, width time.Duration) {
+func Downsample(all []Measurement, width time.Duration) {
 	for _, m := range all {
 		for i := range m.Rounds {
 			r := &m.Rounds[i]
 			if r.Distribution != nil {
 				r.Distribution.coarsen(int64(width))
 			}
-			if r.Context.Withheld != nil {
-				r.Context.Withheld = r.Context.Withheld.widened(width.Seconds())
+			if r.Context.CPUWait != nil {
+				r.Context.CPUWait = r.Context.CPUWait.widened(width.Seconds())
 			}
 		}
 	}
@@ -49,12 +49,12 @@ func (d *Distribution) coarsen(width int64) {
 }
 
 // widened are slices that last at least width seconds.
-func (w *Withheld) widened(width float64) *Withheld {
+func (w *CPUWait) widened(width float64) *CPUWait {
 	n := int(math.Ceil(width/w.Width - 1e-9))
 	if n <= 1 {
 		return w
 	}
-	wide := &Withheld{Start: w.Start, Width: w.Width * float64(n), Seen: w.Seen, Served: w.Served}
+	wide := &CPUWait{Start: w.Start, Width: w.Width * float64(n), Seen: w.Seen, Served: w.Served}
 	for _, s := range w.Slices {
 		s.Index /= n
 		last := len(wide.Slices) - 1

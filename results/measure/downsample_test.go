@@ -21,9 +21,9 @@ func TestCoarsen(t *testing.T) {
 		recorder.Shard(0).Record(time.Duration(i)*time.Millisecond, took)
 	}
 	fine, coarse := recorder.Distribution(), recorder.Distribution()
-	withheld := &Withheld{Width: 0.1, Slices: []WithheldSlice{{Index: 3, Late: 0.01}, {Index: 4, Late: 0.03, Volume: 1, Latest: 0.02}, {Index: 40, Steal: 0.1}}}
-	all := []Measurement{{Rounds: []Round{{Distribution: coarse, Context: Context{Withheld: withheld}}, {}}}}
-	Coarsen(all, 750*time.Millisecond)
+	withheld := &CPUWait{Width: 0.1, Slices: []CPUWaitSlice{{Index: 3, Late: 0.01}, {Index: 4, Late: 0.03, Volume: 1, Latest: 0.02}, {Index: 40, Steal: 0.1}}}
+	all := []Measurement{{Rounds: []Round{{Distribution: coarse, Context: Context{CPUWait: withheld}}, {}}}}
+	Downsample(all, 750*time.Millisecond)
 
 	if coarse.Count() != fine.Count() || coarse.Min() != fine.Min() || coarse.Max() != fine.Max() || coarse.Mean() != fine.Mean() {
 		t.Errorf("count, min, max or mean changed: %v and %v", coarse.counters(), fine.counters())
@@ -47,7 +47,7 @@ func TestCoarsen(t *testing.T) {
 	if before, _ := json.Marshal(fine); 3*len(text) > len(before) {
 		t.Errorf("%d bytes of %d are left", len(text), len(before))
 	}
-	wide := all[0].Rounds[0].Context.Withheld
+	wide := all[0].Rounds[0].Context.CPUWait
 	if len(wide.Slices) != 2 || wide.Slices[0].Late != 0.04 || wide.Slices[0].Volume != 0.75 || wide.Slices[0].Latest != 0.02 || wide.Slices[1].Index != 5 {
 		t.Errorf("withheld: %+v", wide)
 	}

@@ -29,9 +29,9 @@ type wire struct {
 	// SliceWidth is how long a slice lasts.
 	SliceWidth int64 `json:"slice_width_nanoseconds,omitempty"`
 	// Slices hold index, longest latency, then bucket, count, bucket, count.
-	Slices  []numbers `json:"slices,omitempty"`
-	Stalls  []Stall   `json:"stalls,omitempty"`
-	GivenUp []GivenUp `json:"given_up,omitempty"`
+	Slices  []numbers  `json:"slices,omitempty"`
+	Stalls  []Stall    `json:"stalls,omitempty"`
+	GivenUp []Censored `json:"given_up,omitempty"`
 }
 
 // numbers are whole numbers. Most of a document is such lists, and they are read in one go.
@@ -68,7 +68,7 @@ func (d *Distribution) MarshalJSON() ([]byte, error) {
 	w := wire{
 		Count: d.Count(), Failed: d.Failed, Missed: d.Missed, Unfinished: d.Unfinished, Clamped: d.Clamped,
 		Min: d.min, Max: d.max, Sum: d.sum,
-		Bins: d.bins(), SliceWidth: d.width, Stalls: d.Stalls, GivenUp: d.GivenUp,
+		Bins: d.bins(), SliceWidth: d.width, Stalls: d.Stalls, GivenUp: d.Censored,
 	}
 	for _, s := range d.slices {
 		flat := []int64{int64(s.index), s.max}
@@ -297,7 +297,7 @@ func (w *wire) readGivenUp(d *Distribution) error {
 		known += g.Count
 	}
 	if known > 0 {
-		d.GivenUp = w.GivenUp
+		d.Censored = w.GivenUp
 	}
 	return nil
 }

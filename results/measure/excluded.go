@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Aside is what of some rounds was set aside, since the machine withheld its CPUs
+// Excluded is what of some rounds was set aside, since the machine withheld its CPUs
 // at the same moment.
-type Aside struct {
+type Excluded struct {
 	Operations int64   // that were set aside
 	Of         int64   // of so many
 	Slices     int     // in which some were
@@ -16,22 +16,22 @@ type Aside struct {
 }
 
 // Add adds what was set aside in another round.
-func (a *Aside) Add(other Aside) {
+func (a *Excluded) Add(other Excluded) {
 	a.Operations += other.Operations
 	a.Of += other.Of
 	a.Slices += other.Slices
 	a.Seconds += other.Seconds
 }
 
-// AtBest returns the round as if no operation had waited for a CPU: each without the time that it
+// WithoutCPUWait returns the round as if no operation had waited for a CPU: each without the time that it
 // can have lost. What breaks a bound in seconds even so, no lack of CPU explains. Operations that are queued lose
 // besides what those before them lost.
-func (r Round) AtBest(bound float64, queued bool) Round {
-	if d := r.Distribution; d != nil && r.Context.Withheld.any() {
+func (r Round) WithoutCPUWait(bound float64, queued bool) Round {
+	if d := r.Distribution; d != nil && r.Context.CPUWait.any() {
 		r.Distribution = d.remade(func(start, end, least, _ float64) (float64, bool) {
-			_, lost := r.Context.Withheld.lost(r.Start, start-least, end, bound)
+			_, lost := r.Context.CPUWait.lost(r.Start, start-least, end, bound)
 			if queued {
-				lost += r.Context.Withheld.backlog(r.Start, start-least, bound)
+				lost += r.Context.CPUWait.backlog(r.Start, start-least, bound)
 			}
 			return max(0, least-lost), true
 		})
@@ -48,30 +48,30 @@ func (r Round) AtBest(bound float64, queued bool) Round {
 // With a bound of 0 every operation that lost a fifth of its time is set aside, however long it took:
 // what is left shows how long operations take. Where nobody saw when CPUs were missing, all of a round
 // is set aside that lost a fifth of them, and nothing of the others.
-func (r Round) Undisturbed(bound float64) (*Distribution, Aside) {
+func (r Round) Undisturbed(bound float64) (*Distribution, Excluded) {
 	return r.without(func(start, end, took float64) bool { return r.disturbed(start, end, took, bound) })
 }
 
-// Calm returns the operations of a round beside which less than a fifth of so many seconds was lost, however
+// LowContentionOps returns the operations of a round beside which less than a fifth of so many seconds was lost, however
 // long they took. Undisturbed keeps slow ones of the other moments too, and so makes their share too large.
-func (r Round) Calm(span float64) Round {
+func (r Round) LowContentionOps(span float64) Round {
 	r.Distribution, _ = r.without(func(start, end, took float64) bool {
-		likely, _ := r.Context.Withheld.lost(r.Start, start-max(took, span), end, span)
+		likely, _ := r.Context.CPUWait.lost(r.Start, start-max(took, span), end, span)
 		return likely >= disturbing*span
 	})
 	return r
 }
 
-// Doubtful returns what Undisturbed does and those that were over the bound while the volume's device was slow
+// UndisturbedOrDeviceBound returns what Undisturbed does and those that were over the bound while the volume's device was slow
 // as well: whichever of the two made the other slow, they are no reason to pass. Where nobody saw when
 // CPUs were missing, that is all of a round whose requests took as long on average.
-func (r Round) Doubtful(bound float64) *Distribution {
-	if d := r.Context.Device; r.Context.Withheld == nil && d != nil && max(d.FlushSeconds, d.WriteSeconds) >= bound {
+func (r Round) UndisturbedOrDeviceBound(bound float64) *Distribution {
+	if d := r.Context.Device; r.Context.CPUWait == nil && d != nil && max(d.FlushSeconds, d.WriteSeconds) >= bound {
 		return r.Distribution
 	}
 	all, _ := r.without(func(start, end, took float64) bool {
 		if took > bound {
-			for s := range r.Context.Withheld.during(r.Start, start-took, end) {
+			for s := range r.Context.CPUWait.during(r.Start, start-took, end) {
 				if s.slow(bound) {
 					return false
 				}
@@ -84,7 +84,7 @@ func (r Round) Doubtful(bound float64) *Distribution {
 
 // disturbed says whether the lack of a CPU makes an operation say nothing of a bound.
 func (r Round) disturbed(start, end, took, bound float64) bool {
-	least, w := bound, r.Context.Withheld
+	least, w := bound, r.Context.CPUWait
 	if bound == 0 {
 		least, bound = w.Width, math.Inf(1)
 	}
@@ -94,16 +94,16 @@ func (r Round) disturbed(start, end, took, bound float64) bool {
 }
 
 // without is the round's operations without those that are set aside.
-func (r Round) without(out func(start, end, took float64) bool) (*Distribution, Aside) {
-	d, w := r.Distribution, r.Context.Withheld
+func (r Round) without(out func(start, end, took float64) bool) (*Distribution, Excluded) {
+	d, w := r.Distribution, r.Context.CPUWait
 	if d == nil {
-		return nil, Aside{}
+		return nil, Excluded{}
 	}
 	if lost := r.Context.CPULost(); w == nil && lost >= disturbing {
-		return d.untimed(), Aside{Operations: d.Count(), Of: d.Count(), Seconds: lost * r.Elapsed}
+		return d.untimed(), Excluded{Operations: d.Count(), Of: d.Count(), Seconds: lost * r.Elapsed}
 	}
 	if !w.any() {
-		return d, Aside{Of: d.Count()}
+		return d, Excluded{Of: d.Count()}
 	}
 	kept := d.remade(func(start, end, _, took float64) (float64, bool) { return took, !out(start, end, took) })
 	for _, s := range d.Stalls {
@@ -111,7 +111,7 @@ func (r Round) without(out func(start, end, took float64) bool) (*Distribution, 
 			kept.Stalls = append(kept.Stalls, s)
 		}
 	}
-	aside := Aside{Operations: d.Count() - kept.Count(), Of: d.Count()}
+	aside := Excluded{Operations: d.Count() - kept.Count(), Of: d.Count()}
 	if aside.Operations == 0 {
 		return d, aside // its latencies are finer than those of slices
 	}
@@ -119,21 +119,21 @@ func (r Round) without(out func(start, end, took float64) bool) (*Distribution, 
 	return kept, aside
 }
 
-// Quiet returns the round without the slices in which the machine withheld its CPUs for a
+// LowContentionSlices returns the round without the slices in which the machine withheld its CPUs for a
 // fifth of the time or more: the operations that ended in the others, and how long these lasted
 // in all. So a rate can be judged by the time in which there could be one. When the missing
 // CPU time was not observed, it is the round itself. A round's single value has no moments: it
 // is there, or the whole round was such a time, and it is not.
-func (r Round) Quiet() (Round, Aside) {
+func (r Round) LowContentionSlices() (Round, Excluded) {
 	return r.quiet(func(float64, float64) bool { return true })
 }
 
-// DoubtfulTime returns the same with the slices in which the volume's device took a fifth of their time or more for
+// LowContentionOrDeviceBoundSlices returns the same with the slices in which the volume's device took a fifth of their time or more for
 // a request as well: whichever of the two made the other slow, they are no reason to pass.
-func (r Round) DoubtfulTime() Round {
+func (r Round) LowContentionOrDeviceBoundSlices() Round {
 	r, _ = r.quiet(func(from, to float64) bool {
-		for s := range r.Context.Withheld.during(r.Start, from, to) {
-			if s.slow(r.Context.Withheld.Width) {
+		for s := range r.Context.CPUWait.during(r.Start, from, to) {
+			if s.slow(r.Context.CPUWait.Width) {
 				return false
 			}
 		}
@@ -143,20 +143,20 @@ func (r Round) DoubtfulTime() Round {
 }
 
 // quiet is Quiet, which sets aside what may be.
-func (r Round) quiet(may func(from, to float64) bool) (Round, Aside) {
+func (r Round) quiet(may func(from, to float64) bool) (Round, Excluded) {
 	if r.Value != nil {
-		aside := Aside{Of: 1}
+		aside := Excluded{Of: 1}
 		if lost := r.Context.CPULost(); lost >= disturbing {
 			aside.Operations, aside.Seconds = 1, lost*r.Elapsed
 			r.Value, r.Elapsed = nil, 0
 		}
 		return r, aside
 	}
-	d, w := r.Distribution, r.Context.Withheld
+	d, w := r.Distribution, r.Context.CPUWait
 	if d == nil || !w.any() {
-		return r, Aside{}
+		return r, Excluded{}
 	}
-	kept, aside, left, next := d.untimed(), Aside{Of: d.Count()}, 0.0, d.slices
+	kept, aside, left, next := d.untimed(), Excluded{Of: d.Count()}, 0.0, d.slices
 	width := seconds(cmp.Or(d.width, sliceWidth)) // where no operation ended, there was time all the same
 	kept.Stalls = d.Stalls
 	for index := 0; float64(index)*width < r.Elapsed || len(next) > 0; index++ {
@@ -166,8 +166,8 @@ func (r Round) quiet(may func(from, to float64) bool) (Round, Aside) {
 		if len(next) > 0 && next[0].index == index {
 			ended, next = next[0], next[1:]
 		}
-		if held, _ := w.sum(r.Start, start, start+width, WithheldSlice.held); held >= disturbing*width && may(start, start+width) {
-			aside.Add(Aside{Operations: ended.count, Slices: 1, Seconds: held})
+		if held, _ := w.sum(r.Start, start, start+width, CPUWaitSlice.held); held >= disturbing*width && may(start, start+width) {
+			aside.Add(Excluded{Operations: ended.count, Slices: 1, Seconds: held})
 			continue
 		}
 		left += lasted
@@ -183,12 +183,12 @@ func (r Round) quiet(may func(from, to float64) bool) (Round, Aside) {
 }
 
 // held is what was withheld from everybody on the machine, or in the cgroup.
-func (s WithheldSlice) held() float64 { return max(s.Steal, s.Quota, s.Late*(1-s.Volume)) }
+func (s CPUWaitSlice) held() float64 { return max(s.Steal, s.Quota, s.Late*(1-s.Volume)) }
 
 // untimed is the operations of d that have no latency, to which others can be added by slices.
 func (d *Distribution) untimed() *Distribution {
 	return &Distribution{
-		Failed: d.Failed, Missed: d.Missed, Unfinished: d.Unfinished, Clamped: d.Clamped, GivenUp: d.GivenUp, width: d.width,
+		Failed: d.Failed, Missed: d.Missed, Unfinished: d.Unfinished, Clamped: d.Clamped, Censored: d.Censored, width: d.width,
 	}
 }
 

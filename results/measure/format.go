@@ -8,10 +8,10 @@ import (
 	"unicode"
 )
 
-// Amount writes a value of a unit for a person: at most three significant figures and a scaled
+// FormatValue writes a value of a unit for a person: at most three significant figures and a scaled
 // unit, such as 4 s.
-func Amount(x float64, unit Unit) string {
-	number, scaled, found := strings.Cut(Figure(x, unit), " ")
+func FormatValue(x float64, unit Unit) string {
+	number, scaled, found := strings.Cut(FormatFixed(x, unit), " ")
 	if strings.Contains(number, ".") {
 		number = strings.TrimRight(strings.TrimRight(number, "0"), ".")
 	}
@@ -21,8 +21,8 @@ func Amount(x float64, unit Unit) string {
 	return number
 }
 
-// Figure is Amount with three significant figures throughout, such as 4.00 s, for tables.
-func Figure(x float64, unit Unit) string {
+// FormatFixed is Amount with three significant figures throughout, such as 4.00 s, for tables.
+func FormatFixed(x float64, unit Unit) string {
 	switch unit {
 	case Seconds:
 		return duration(x)
@@ -85,19 +85,19 @@ func Number(x float64) string {
 		}
 		return text
 	}
-	return Grouped(int64(math.Round(x)))
+	return Comma(int64(math.Round(x)))
 }
 
-// Counted writes how many of a thing there are: 1 round, 2,000 rounds.
-func Counted[N int | int64](n N, thing string) string {
+// Plural writes how many of a thing there are: 1 round, 2,000 rounds.
+func Plural[N int | int64](n N, thing string) string {
 	if n != 1 {
 		thing += "s"
 	}
-	return Grouped(int64(n)) + " " + thing
+	return Comma(int64(n)) + " " + thing
 }
 
-// Grouped writes a whole number with commas between thousands: 2,000.
-func Grouped(n int64) string {
+// Comma writes a whole number with commas between thousands: 2,000.
+func Comma(n int64) string {
 	text := strconv.FormatInt(n, 10)
 	first := 0
 	if n < 0 {
@@ -109,11 +109,11 @@ func Grouped(n int64) string {
 	return text
 }
 
-// Readable writes a parameter's value for a person: 2,000, 4 s and 1 KiB instead of 2000, 4s
+// FormatParameter writes a parameter's value for a person: 2,000, 4 s and 1 KiB instead of 2000, 4s
 // and 1KiB. What is no whole number, size or duration of one unit stays as it is.
-func Readable(value string) string {
+func FormatParameter(value string) string {
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
-		return Grouped(n)
+		return Comma(n)
 	}
 	if at := strings.IndexFunc(value, unicode.IsLetter); at > 0 {
 		if _, err := time.ParseDuration(value); err == nil && strings.IndexFunc(value[at:], unicode.IsDigit) < 0 {
@@ -126,7 +126,7 @@ func Readable(value string) string {
 		return value
 	}
 	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
-		digits = Grouped(n)
+		digits = Comma(n)
 	}
 	return digits + " " + strings.TrimLeft(value, "0123456789.")
 }

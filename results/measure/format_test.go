@@ -25,11 +25,11 @@ func TestAmount(t *testing.T) {
 		{-1234567, Count, "-1,234,567", "-1,234,567"},
 	}
 	for _, tt := range tests {
-		if figure, amount := Figure(tt.x, tt.unit), Amount(tt.x, tt.unit); figure != tt.figure || amount != tt.amount {
+		if figure, amount := FormatFixed(tt.x, tt.unit), FormatValue(tt.x, tt.unit); figure != tt.figure || amount != tt.amount {
 			t.Errorf("%g %s is written %q and %q, want %q and %q", tt.x, tt.unit, figure, amount, tt.figure, tt.amount)
 		}
 	}
-	if one, many := Counted(1, "round"), Counted(2000, "round"); one != "1 round" || many != "2,000 rounds" {
+	if one, many := Plural(1, "round"), Plural(2000, "round"); one != "1 round" || many != "2,000 rounds" {
 		t.Errorf("%q and %q", one, many)
 	}
 }
@@ -39,7 +39,7 @@ func TestReadable(t *testing.T) {
 		"2000": "2,000", "-1234567": "-1,234,567", "1KiB": "1 KiB", "2300B": "2,300 B", "1.5GiB": "1.5 GiB",
 		"4s": "4 s", "150ms": "150 ms", "1m30s": "1m30s", "open": "open", "1,4": "1,4", "": "",
 	} {
-		if got := Readable(value); got != want {
+		if got := FormatParameter(value); got != want {
 			t.Errorf("%q: %q, want %q", value, got, want)
 		}
 	}

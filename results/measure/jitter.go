@@ -16,11 +16,11 @@ type jitterMonitor struct {
 	width   time.Duration
 
 	mu     sync.Mutex
-	slices []WithheldSlice // ascending by index
+	slices []CPUWaitSlice // ascending by index
 	seen   []string
 	last   withheldCounters
 	// ended is the last slice whose counters were read.
-	ended WithheldSlice
+	ended CPUWaitSlice
 	stood time.Duration // the longest stop of this process
 }
 
@@ -146,9 +146,9 @@ func (s *jitterMonitor) stopped(now withheldCounters) time.Duration {
 	return max(s.stood, gap)
 }
 
-// Stopped is the longest time for which this process was stopped since StartSentinel, as in a container or a virtual machine
+// LongestPause is the longest time for which this process was stopped since StartJitterMonitor, as in a container or a virtual machine
 // that was paused; 0 where it was not for 2 s, or nobody can tell. Operations took that long whatever the volume did.
-func Stopped() time.Duration {
+func LongestPause() time.Duration {
 	s := theSentinel.Load()
 	if s == nil {
 		return 0
@@ -163,7 +163,7 @@ func Stopped() time.Duration {
 
 // underWay is a slice that has not ended, so that its counters are not read yet: they are taken to be as in the one
 // before. Else the end of each round would look like a quiet moment, in which only the volume can be slow.
-func (s *jitterMonitor) underWay(one WithheldSlice) WithheldSlice {
+func (s *jitterMonitor) underWay(one CPUWaitSlice) CPUWaitSlice {
 	going := s.ended
 	going.Index, going.Late, going.Latest = one.Index, one.Late, one.Latest
 	return going
@@ -193,10 +193,10 @@ func grown(before, now float64) float64 {
 }
 
 // slice is the one with an index, which is made where there is none.
-func (s *jitterMonitor) slice(index int) *WithheldSlice {
-	at, found := slices.BinarySearchFunc(s.slices, index, func(one WithheldSlice, index int) int { return one.Index - index })
+func (s *jitterMonitor) slice(index int) *CPUWaitSlice {
+	at, found := slices.BinarySearchFunc(s.slices, index, func(one CPUWaitSlice, index int) int { return one.Index - index })
 	if !found {
-		s.slices = slices.Insert(s.slices, at, WithheldSlice{Index: index})
+		s.slices = slices.Insert(s.slices, at, CPUWaitSlice{Index: index})
 	}
 	return &s.slices[at]
 }

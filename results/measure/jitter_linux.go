@@ -90,9 +90,9 @@ func runDelay(schedstat []byte) (nanos int64, ok bool) {
 	return nanos, err == nil
 }
 
-// ThreadWaited is for how long the calling thread could run and had no CPU since it began; 0 where the kernel
+// ThreadCPUWait is for how long the calling thread could run and had no CPU since it began; 0 where the kernel
 // does not tell.
-func ThreadWaited() time.Duration {
+func ThreadCPUWait() time.Duration {
 	text, _ := os.ReadFile("/proc/thread-self/schedstat")
 	nanos, _ := runDelay(text)
 	return time.Duration(nanos)

@@ -74,9 +74,9 @@ type Loop string
 
 // The loops.
 const (
-	AtRate Loop = ""       // at a rate of their own, or all together
-	Closed Loop = "closed" // without pause: as many as there can be
-	Once   Loop = "once"   // the step's work is done in one go, once a turn
+	OpenLoop   Loop = ""       // at a rate of their own, or all together
+	ClosedLoop Loop = "closed" // without pause: as many as there can be
+	Once       Loop = "once"   // the step's work is done in one go, once a turn
 )
 
 // Measurement is one metric of a step, with a Round for each turn of the step. The step
@@ -138,18 +138,18 @@ type Round struct {
 // Context is what else happened on the machine during a round. A nil part was
 // not observable here (another operating system, a container, no device).
 type Context struct {
-	Slots    *SlotWaits `json:"slots,omitempty"`
-	Device   *Device    `json:"device,omitempty"`
-	Pressure *Pressure  `json:"pressure,omitempty"`
-	CPU      *CPU       `json:"cpu,omitempty"`
-	GC       *GC        `json:"gc,omitempty"`
-	Cache    *Cache     `json:"page_cache,omitempty"`
-	// Onward is how many requests can have taken data out of this machine's memory, whoever made them: the writes and
+	Semaphore *SemaphoreWaits `json:"slots,omitempty"`
+	Device    *Device         `json:"device,omitempty"`
+	Pressure  *Pressure       `json:"pressure,omitempty"`
+	CPU       *CPU            `json:"cpu,omitempty"`
+	GC        *GC             `json:"gc,omitempty"`
+	Cache     *Cache          `json:"page_cache,omitempty"`
+	// DownstreamRequests is how many requests can have taken data out of this machine's memory, whoever made them: the writes and
 	// flushes of all its disks, and the packets that it sent to others. It is counted for a volume that has no device
 	// and is served by a process that can be seen (FUSE).
-	Onward *uint64 `json:"onward_requests,omitempty"`
-	// Withheld is when the round's threads had no CPU.
-	Withheld *Withheld `json:"withheld,omitempty"`
+	DownstreamRequests *uint64 `json:"onward_requests,omitempty"`
+	// CPUWait is when the round's threads had no CPU.
+	CPUWait *CPUWait `json:"withheld,omitempty"`
 	// Log is what nats-servers in processes of their own logged of storage, or of
 	// what slow storage does, in this round, the gravest first; at most MaxLog lines.
 	Log []LogLine `json:"server_log,omitempty"`
@@ -180,11 +180,11 @@ type Cache struct {
 // not have been.
 func (c *Cache) Cold() bool { return c == nil || c.Unknown == "" && c.Resident == 0 }
 
-// SlotWaits is how operations waited for one of nats-server's I/O slots
+// SemaphoreWaits is how operations waited for one of nats-server's I/O slots
 // (max_concurrent_io), from its own counters (Varz.DiskIOWaitStats). A wait
 // still under way when the round ended is in Waiters alone.
-type SlotWaits struct {
-	Slots   int     `json:"slots"` // max_concurrent_io, such as 4,096
+type SemaphoreWaits struct {
+	Size    int     `json:"slots"` // max_concurrent_io, such as 4,096
 	Waiters int64   `json:"waiters"`
 	Waits   uint64  `json:"waits"`            // waits that ended
 	Seconds float64 `json:"wait_seconds"`     // of all of them together
@@ -241,12 +241,12 @@ type GC struct {
 
 // The thresholds about CPUs. docs/method.md tells of them.
 const (
-	// CPULittle is the share of the CPUs that may be lost without a word: less does nothing
+	// CPUContentionLow is the share of the CPUs that may be lost without a word: less does nothing
 	// that a limit sees.
-	CPULittle = 0.05
-	// CPUMuch is the share from which on nothing is on time any more: it is the cause of what
+	CPUContentionLow = 0.05
+	// CPUContentionHigh is the share from which on nothing is on time any more: it is the cause of what
 	// nothing else explains.
-	CPUMuch = 0.2
+	CPUContentionHigh = 0.2
 	// disturbing is the share of an operation's time, or of its bound where that is longer,
 	// from which on time without a CPU makes its latency say little about that bound; and of a
 	// moment, from which on it says little of a rate.
@@ -272,7 +272,7 @@ func (c Context) CPULost() float64 {
 	switch {
 	case c.Pressure != nil:
 		lost = max(lost, c.Pressure.CPU*others)
-	case c.CPU.Busy >= cpuFull && c.Withheld.often():
+	case c.CPU.Busy >= cpuFull && c.CPUWait.often():
 		lost = max(lost, others)
 	}
 	return min(1, lost)

@@ -38,8 +38,8 @@ func Mean(values []float64) float64 {
 	return mean
 }
 
-// MeanLost is the mean CPULost of the rounds in which it was observed.
-func MeanLost(rounds []Round) float64 {
+// MeanCPULost is the mean CPULost of the rounds in which it was observed.
+func MeanCPULost(rounds []Round) float64 {
 	sum, n := 0.0, 0.0
 	for _, r := range rounds {
 		if r.Context.CPU != nil {
@@ -49,29 +49,29 @@ func MeanLost(rounds []Round) float64 {
 	return sum / max(1, n)
 }
 
-// Standstill is a time in which operations of a round waited, at least one at any moment.
-type Standstill struct {
+// StallPeriod is a time in which operations of a round waited, at least one at any moment.
+type StallPeriod struct {
 	Begin   time.Time
 	Seconds float64
 }
 
-// StandstillsOf are the standstills of rounds, the longest first.
-func StandstillsOf(rounds []Round) (all []Standstill) {
+// StallPeriods are the standstills of rounds, the longest first.
+func StallPeriods(rounds []Round) (all []StallPeriod) {
 	for _, r := range rounds {
 		if r.Distribution != nil {
-			for _, s := range Standstills(r.Distribution.Stalls) {
-				all = append(all, Standstill{r.Start.Add(time.Duration(s.begin() * float64(time.Second))), s.Seconds})
+			for _, s := range MergeStalls(r.Distribution.Stalls) {
+				all = append(all, StallPeriod{r.Start.Add(time.Duration(s.begin() * float64(time.Second))), s.Seconds})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Standstill) int { return cmp.Compare(b.Seconds, a.Seconds) })
+	slices.SortStableFunc(all, func(a, b StallPeriod) int { return cmp.Compare(b.Seconds, a.Seconds) })
 	return all
 }
 
-// Gravest are the gravest lines that nats-servers logged in some rounds, at most so many. Each
+// TopLogLines are the gravest lines that nats-servers logged in some rounds, at most so many. Each
 // round has its own in that order; among those in the same place the longest time that a line
 // tells comes first.
-func Gravest(rounds []Round, most int) (lines []string) {
+func TopLogLines(rounds []Round, most int) (lines []string) {
 	for rank := range MaxLog {
 		var same []LogLine
 		for _, r := range rounds {

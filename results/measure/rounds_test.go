@@ -12,7 +12,7 @@ func TestGravest(t *testing.T) {
 	logged := func(lines ...LogLine) Round {
 		return Round{Context: Context{Log: lines}}
 	}
-	got := Gravest([]Round{
+	got := TopLogLines([]Round{
 		logged(LogLine{Text: "a readloop", Took: 0.12}),
 		logged(LogLine{Text: "a snapshot", Took: 2.553}, LogLine{Text: "second", Took: 9}),
 		logged(),

@@ -74,12 +74,12 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 	took := end.at.Sub(start.at)
 	elapsed := took.Seconds()
 	return Context{
-		Device:   busiest(c.devices, start.devices, end.devices, elapsed),
-		Pressure: pressureBetween(start.pressure, end.pressure, elapsed),
-		CPU:      cpuBetween(start.cpu, end.cpu, elapsed),
-		GC:       gcBetween(&start.gc, &end.gc),
-		Onward:   onwardBetween(start.onward, end.onward),
-		Withheld: withheldBetween(start.at, end.at),
+		Device:             busiest(c.devices, start.devices, end.devices, elapsed),
+		Pressure:           pressureBetween(start.pressure, end.pressure, elapsed),
+		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
+		GC:                 gcBetween(&start.gc, &end.gc),
+		DownstreamRequests: onwardBetween(start.onward, end.onward),
+		CPUWait:            withheldBetween(start.at, end.at),
 	}, took
 }
 

@@ -132,7 +132,7 @@ func TestContextOfThisMachine(t *testing.T) {
 	if got.CPU == nil || got.CPU.Own <= 0 || got.CPU.Own > 1 || got.CPU.Busy > 1 {
 		t.Errorf("cpu %+v", got.CPU)
 	}
-	if got.GC == nil || got.Device != nil || got.Slots != nil {
+	if got.GC == nil || got.Device != nil || got.Semaphore != nil {
 		t.Errorf("context %+v, want GC, no device and no slots", got)
 	}
 	if got := StartContext([]string{"no-such-device"}).Stop(); got.Device != nil {

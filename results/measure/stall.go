@@ -27,9 +27,9 @@ func longestStalls(all []Stall) []Stall {
 	return all[:min(MaxStalls, len(all))]
 }
 
-// Standstills joins stalls that overlap, in order of time: operations of many writers wait for
+// MergeStalls joins stalls that overlap, in order of time: operations of many writers wait for
 // one and the same.
-func Standstills(stalls []Stall) []Stall {
+func MergeStalls(stalls []Stall) []Stall {
 	all := slices.Clone(stalls)
 	slices.SortFunc(all, func(a, b Stall) int { return cmp.Compare(a.begin(), b.begin()) })
 	joined := all[:0]

@@ -11,7 +11,7 @@ import (
 // TestServersUseCPUs: what a server of the volume uses stands in the context, and keeps nobody
 // from a CPU who is the machine's.
 func TestServersUseCPUs(t *testing.T) {
-	stop := StartSentinel(Servers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
+	stop := StartJitterMonitor(Servers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
 	defer stop()
 	c := StartContext(nil)
 	used := ownSeconds()

@@ -34,10 +34,10 @@ func benchPage(r Report, d *drawing) page.Page {
 	p := page.Page{Command: run.Volume.Path}
 	p.Lines.Add("Benchmark", page.If(d != nil, "Latency distributions of nats-server's storage operations"))
 	p.Lines.Add("Volume", volumeLine(run.Volume))
-	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Counted(run.Host.CPUs, "CPU"))
+	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Plural(run.Host.CPUs, "CPU"))
 	if len(run.Steps) > 0 {
 		s := run.Steps[0]
-		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Counted(len(run.Steps), "cell"), measure.Counted(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
+		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(run.Steps), "cell"), measure.Plural(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
 	}
 	p.Lines.Add("Units", "latency in ms; wait is the I/O semaphore's part of the mean")
 	var conclusions []string
@@ -123,7 +123,7 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	var words []string
 	add := func(name, format string, show bool) {
 		if value, has := fixed[name]; has && show && m.Values(name) == nil {
-			words = append(words, strings.Replace(format, "%s", measure.Readable(value), 1))
+			words = append(words, strings.Replace(format, "%s", measure.FormatParameter(value), 1))
 			delete(rest, name)
 		}
 	}
@@ -230,14 +230,14 @@ func benchNotes(r Report) []string {
 			all = append(all, note)
 		}
 	}
-	if lost := measure.MeanLost(run.Rounds()); lost >= measure.CPUMuch {
+	if lost := measure.MeanCPULost(run.Rounds()); lost >= measure.CPUContentionHigh {
 		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated the latencies: repeat on an idle machine.", 100*lost))
 	}
 	for _, in := range run.Incidents {
 		switch in.Kind {
 		case results.OutOfTime:
 			add("Not all rounds fitted into --duration.")
-		case results.Cut:
+		case results.Aborted:
 			add(in.Step + ": operations timed out; values marked > are lower bounds")
 		default:
 			add(strings.TrimPrefix(in.Step+": "+in.Detail, ": "))
@@ -326,7 +326,7 @@ func histograms(run *results.Run, m results.Matrix) string {
 	for i, d := range cells {
 		row, above := page.StripRow{}, d.Count()
 		for bucket := 1; bucket <= perDecade*int(high-low); bucket++ {
-			beyond := d.Beyond(math.Pow(10, low+float64(bucket)/float64(perDecade)))
+			beyond := d.CountAbove(math.Pow(10, low+float64(bucket)/float64(perDecade)))
 			row.Counts, above = append(row.Counts, above-beyond), beyond
 		}
 		out += fmt.Sprintf("%*s│%s│\n", indent, names[i], row.Bar())

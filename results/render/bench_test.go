@@ -17,7 +17,7 @@ func TestBenchRecommendation(t *testing.T) {
 	}
 	for _, m := range run.Measurements() {
 		for i := range m.Rounds {
-			m.Rounds[i].Context.Slots = &measure.SlotWaits{}
+			m.Rounds[i].Context.Semaphore = &measure.SemaphoreWaits{}
 		}
 	}
 	if got := text(); strings.Contains(got, "max_concurrent_io") || !strings.Contains(got, "never waited") {

@@ -31,7 +31,7 @@ func curveChart(c capacity.Curve) chart {
 	d := c.Dimension
 	over := chart{
 		Kind: "load", Unit: measure.Seconds, caption: d.Words() + ", and how long " + c.Step + " took", x: d.Name,
-		words:  func(x float64) string { return measure.Amount(x, d.Unit) },
+		words:  func(x float64) string { return measure.FormatValue(x, d.Unit) },
 		Series: []string{c.Metric + " p99"}, Data: make([][]*float64, 2),
 		Load: &loadMarks{Unit: d.Unit, Limit: c.Limit.Bound, Carried: c.Sustained, Knee: c.Knee}, marks: curveMarks(c),
 	}
@@ -50,7 +50,7 @@ func curveChart(c capacity.Curve) chart {
 
 // curveMarks say what the lines in that chart stand for.
 func curveMarks(c capacity.Curve) []htmlMark {
-	marks := []htmlMark{{"limit", "limit: " + c.Limit.Stat.String() + " " + string(c.Limit.Op) + " " + measure.Amount(c.Limit.Bound, measure.Seconds)}}
+	marks := []htmlMark{{"limit", "limit: " + c.Limit.Stat.String() + " " + string(c.Limit.Op) + " " + measure.FormatValue(c.Limit.Bound, measure.Seconds)}}
 	if c.Sustained > 0 {
 		marks = append(marks, htmlMark{"carried", "carried: " + figure(&c.Sustained, c.Dimension.Unit)})
 	}

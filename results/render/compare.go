@@ -86,7 +86,7 @@ func baselineParts(r Report) []page.Part {
 func compareWarnings(c Comparison) page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
-		if candidate.CPUContention >= measure.CPULittle {
+		if candidate.CPUContention >= measure.CPUContentionLow {
 			contended = append(contended, fmt.Sprintf("%s (%s)", candidate.Name, percent(&candidate.CPUContention)))
 		}
 		if steps := candidate.UnmatchedSteps; len(steps) > 0 {
@@ -168,7 +168,7 @@ func candidateProblem(c *compare.Candidate) string {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
 	case f != nil:
-		reasons = append(reasons, result(*f)+page.If(f.Limit != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
+		reasons = append(reasons, result(*f)+page.If(f.Threshold != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
 		if f.Cause != nil {
 			reasons = append(reasons, "cause: "+strings.TrimPrefix(causeOf(*f, 0), "cause "))
 		}
@@ -294,21 +294,21 @@ func changeConclusion(c Comparison) string {
 		if count[compare.Worse]+count[compare.Better]+count[compare.Changed] > 0 {
 			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better]) + page.If(count[compare.Changed] > 0, ", %d changed", count[compare.Changed])
 		}
-		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Counted(len(c.Changes), "metric"), page.List(summary,
+		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), page.List(summary,
 			page.If(count[compare.Inconclusive] > 0, "%d inconclusive (see -v)", count[compare.Inconclusive])))
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
 	switch {
 	case first.Regression:
 		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.Regression }))
-		return fmt.Sprintf("%s %s; %s", measure.Counted(n, "regression"), over, largest)
+		return fmt.Sprintf("%s %s; %s", measure.Plural(n, "regression"), over, largest)
 	case first.PossibleRegression:
 		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.PossibleRegression }))
-		return fmt.Sprintf("%s %s; %s (%s)", measure.Counted(n, "possible regression"), over, largest, first.Reason)
+		return fmt.Sprintf("%s %s; %s (%s)", measure.Plural(n, "possible regression"), over, largest, first.Reason)
 	case *c.Status != results.Pass:
 		return "No significant regression " + over + ", but a candidate fails or lacks measurements"
 	}
-	return "No significant regression " + over + " in " + measure.Counted(len(c.Changes), "metric")
+	return "No significant regression " + over + " in " + measure.Plural(len(c.Changes), "metric")
 }
 
 func interferenceConclusion(i *compare.Interference) string {

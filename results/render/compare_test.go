@@ -18,7 +18,7 @@ import (
 // scaledRun returns a healthy run with five rounds of fsyncs that take some times as long.
 func scaledRun(t *testing.T, times int) *results.Run {
 	run := healthy(t)
-	run.Steps, run.Profile.Limits, run.Profile.Figures = run.Steps[:1], run.Profile.Limits[1:], nil
+	run.Steps, run.Profile.Thresholds, run.Profile.KeyMetrics = run.Steps[:1], run.Profile.Thresholds[1:], nil
 	m := run.Steps[0].Measurements[0]
 	m.Rounds = nil
 	for i := range 5 {
@@ -123,7 +123,7 @@ func TestConclusion(t *testing.T) {
 func TestFailedRunIsNamed(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
-		s.Run.Profile.Limits[0] = limit(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
+		s.Run.Profile.Thresholds[0] = limit(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
 	}
 	c := newComparison(t, compare.Options{}, g)
 	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails on its own") {

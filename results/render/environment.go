@@ -26,11 +26,11 @@ func factLines(run *results.Run) (lines page.Lines) {
 		lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
 	}
 	lines.Add("host", strings.Join(hostWords(run), ", "))
-	lines.Add("semaphore", page.If(len(run.Slots.Judged) > 0, "max_concurrent_io %s (%s)", joinInts(run.Slots.Judged), run.Slots.Source))
+	lines.Add("semaphore", page.If(len(run.Semaphore.Evaluated) > 0, "max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
 	lines.Add("raft", raftWords(run.Raft))
 	lines.Add("targets", targetWords(run.Raft))
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
-		run.Ended.Sub(run.Started).Seconds(), run.Budget, run.Seed, run.Tool.Version))
+		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
 	lines.Add("canary", watchedWords(run))
 	lines.Add("start", startWords(run))
 	lines.Add("labels", joinLabels(run.Labels))
@@ -104,7 +104,7 @@ func volumeWords(v system.Volume) []string {
 	if v.Silent { // it did not tell its size
 		return words
 	}
-	return append(words, measure.Amount(float64(v.AvailableBytes), measure.Bytes)+" "+strings.Replace(v.Room().Available(), "available", "free", 1))
+	return append(words, measure.FormatValue(float64(v.AvailableBytes), measure.Bytes)+" "+strings.Replace(v.Room().Available(), "available", "free", 1))
 }
 
 // persistence says whether what was synced is there after a power cut.
@@ -119,9 +119,9 @@ func persistence(p system.Persistence) string {
 }
 
 func hostWords(run *results.Run) []string {
-	words := []string{strings.TrimSpace(run.Host.OS + "/" + run.Host.Arch + " " + run.Host.Kernel), measure.Counted(run.Host.CPUs, "CPU")}
+	words := []string{strings.TrimSpace(run.Host.OS + "/" + run.Host.Arch + " " + run.Host.Kernel), measure.Plural(run.Host.CPUs, "CPU")}
 	if run.Host.Memory > 0 {
-		words = append(words, measure.Figure(float64(run.Host.Memory), measure.Bytes)+" memory")
+		words = append(words, measure.FormatFixed(float64(run.Host.Memory), measure.Bytes)+" memory")
 	}
 	return append(words, "nats-server "+run.Tool.NATSServer)
 }
@@ -130,7 +130,7 @@ func hostWords(run *results.Run) []string {
 func header(run *results.Run) page.Lines {
 	w := run.Profile.Workload
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), strings.Replace(w.Sync, "default", "2m", 1)) +
-		page.If(len(run.Slots.Judged) > 0, ", I/O semaphore %s", joinInts(run.Slots.Judged)) +
+		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
 		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
 	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: workload(w)}, {Name: "Server", Value: server}}
 }
@@ -147,15 +147,17 @@ func volumeLine(v system.Volume) string {
 }
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
-func serverVersion(run *results.Run) string { return cmp.Or(run.Slots.Version, run.Tool.NATSServer) }
+func serverVersion(run *results.Run) string {
+	return cmp.Or(run.Semaphore.Version, run.Tool.NATSServer)
+}
 
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 func workload(w profiles.Workload) string {
-	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.Amount(w.Rate, measure.Count), spaced(w.MessageSize), measure.Counted(w.Streams, "stream"),
-		cmp.Or(w.Replicas, profiles.Replicas), measure.Counted(w.Consumers, "consumer"), measure.Counted(w.Groups, "Raft group")) +
-		page.If(w.Publishers > 0, ", %s", measure.Counted(w.Publishers, "publisher")) +
-		page.If(w.Stored > 0, ", %s stored", measure.Figure(float64(w.Stored), measure.Bytes))
+	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), spaced(w.MessageSize), measure.Plural(w.Streams, "stream"),
+		cmp.Or(w.Replicas, profiles.Replicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
+		page.If(w.Publishers > 0, ", %s", measure.Plural(w.Publishers, "publisher")) +
+		page.If(w.Stored > 0, ", %s stored", measure.FormatFixed(float64(w.Stored), measure.Bytes))
 }
 
 func joinInts(all []int) string {

@@ -15,7 +15,7 @@ func titleOf(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
 // findingLines returns everything that is known about a finding.
 func findingLines(f results.Finding) (lines page.Lines) {
-	lines.Add("Threshold", page.If(f.Limit != nil && !f.Planned(), "%s", f.Name))
+	lines.Add("Threshold", page.If(f.Threshold != nil && !f.Planned(), "%s", f.Name))
 	lines.Add("Step", stepOf(f))
 	if f.Observed != nil {
 		lines.Add("Result", observed(f)+page.If(interval(f) != "", " (95%% CI %s)", interval(f))+page.If(f.Measured > 0, ", measured for %.3g s", f.Measured))
@@ -30,12 +30,12 @@ func findingLines(f results.Finding) (lines page.Lines) {
 
 // stepOf returns the step of a finding with its parameters.
 func stepOf(f results.Finding) string {
-	return strings.TrimSuffix(cmp.Or(f.Step, "the whole run")+": "+f.Asked, ": ")
+	return strings.TrimSuffix(cmp.Or(f.Step, "the whole run")+": "+f.Load, ": ")
 }
 
 // observed returns the value of a finding; a lower bound begins with ">".
 func observed(f results.Finding) string {
-	if f.Observed == nil && f.Limit == nil {
+	if f.Observed == nil && f.Threshold == nil {
 		return ""
 	}
 	return page.If(f.AtLeast && f.Observed != nil, "> ") + figure(f.Observed, f.Unit)
@@ -43,13 +43,13 @@ func observed(f results.Finding) string {
 
 // bound returns the threshold of a finding, such as "< 4 s".
 func bound(f results.Finding) string {
-	if f.Limit == nil {
+	if f.Threshold == nil {
 		return ""
 	}
-	if unit := cmp.Or(f.Unit, f.Limit.Unit); unit != measure.BytesPerSecond {
-		return string(f.Limit.Op) + " " + measure.Amount(f.Limit.Bound, unit)
+	if unit := cmp.Or(f.Unit, f.Threshold.Unit); unit != measure.BytesPerSecond {
+		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Bound, unit)
 	}
-	return fmt.Sprintf("%s %s MB/s", f.Limit.Op, measure.Amount(f.Limit.Bound/1e6, measure.Count))
+	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Bound/1e6, measure.Count))
 }
 
 func interval(f results.Finding) string { return span(f.Low, f.High, f.Unit) }
@@ -73,14 +73,14 @@ func span(low, high *float64, unit measure.Unit) string {
 // margin formats the factor by which a threshold is passed or missed; empty if it is inconclusive.
 func margin(f results.Finding) string {
 	const smallest, largest = 1.005, 1e6
-	if f.Headroom == nil || f.Limit != nil && (f.Status == results.Inconclusive || f.Undecided) {
+	if f.Headroom == nil || f.Threshold != nil && (f.Status == results.Inconclusive || f.Undecided) {
 		return ""
 	}
 	passed := *f.Headroom >= 1 && (f.Status == results.Pass || !f.AtLeast)
 	factor, prefix, suffix := *f.Headroom, page.If(f.AtLeast, "≤ "), ""
 	if !passed {
 		factor, prefix, suffix = 1/max(*f.Headroom, math.SmallestNonzeroFloat32), page.If(f.AtLeast, "≥ "), " over"
-		if f.Limit != nil && f.Limit.Op.Upward() {
+		if f.Threshold != nil && f.Threshold.Op.HigherIsBetter() {
 			suffix = " short"
 		}
 	}

@@ -52,25 +52,25 @@ func healthy(t testing.TB) *results.Run {
 			Persistence: system.Persistence{State: system.PersistenceAssumed, How: "nothing known speaks against it"},
 		},
 		Profile: profiles.Profile{
-			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", Budget: profiles.Duration(15 * time.Second), Rounds: 3,
+			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
 			Workload: profiles.Workload{Rate: 1000, MessageSize: 1 << 10, Streams: 4, Consumers: 43, Groups: 2000, Sync: "default", Cipher: "none", Compression: "none"},
 		},
-		Budget: 15,
-		Slots:  results.Slots{Judged: []int{4096}, Source: "the default of nats-server 2.15.2"},
+		MaxDuration: 15,
+		Semaphore:   results.Semaphore{Evaluated: []int{4096}, Source: "the default of nats-server 2.15.2"},
 	}
-	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Asked: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
+	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Load: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
 		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), number("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
 	addStep(run, storm("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), number("drain", measure.Seconds, .41, .38, .402), number("groups_elected", measure.Count, 19000, 21000, 20000))
-	run.Profile.Limits = []profiles.Limit{
+	run.Profile.Thresholds = []profiles.Threshold{
 		limit(t, "term-vote.election max < 4s", profiles.LevelFail, "A group that is not done within 4 s stands for election again."),
 		limit(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
 		limit(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
 		limit(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
 	}
 	for i, title := range []string{"Election storm of {groups} Raft groups", "Longest flush (fdatasync), {concurrency} at once", "", "Flush (fdatasync), p99"} {
-		run.Profile.Limits[i].Title = title // the third has none of its own
+		run.Profile.Thresholds[i].Title = title // the third has none of its own
 	}
-	run.Profile.Figures = []profiles.Figure{
+	run.Profile.KeyMetrics = []profiles.KeyMetric{
 		figureOf(t, "fsync.fdatasync rate", "Flushes a second", ""),
 		figureOf(t, "term-vote.groups_elected value", "Raft groups elected within {bound}", "raft-groups"),
 	}
@@ -88,9 +88,9 @@ func sick(t testing.TB) *results.Run {
 		r.Context = measure.Context{Device: device, Pressure: &measure.Pressure{IO: .55, IOFull: .5}, CPU: &measure.CPU{Busy: .1}}
 	}
 	cut := round(0, 2*time.Second, 3900*time.Millisecond, 700)
-	cut.Distribution.GiveUp(4, 4, 1300)
+	cut.Distribution.Censor(4, 4, 1300)
 	cut.Elapsed = 4
-	cut.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Slots: &measure.SlotWaits{Slots: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
+	cut.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
 	elections[0].Rounds = []measure.Round{cut}
 	run.Steps[1] = storm("election-storm", "6")
 	run.Steps[1].Rounds, run.Steps[1].Measurements = 1, []measure.Measurement{elections[0], number("groups_elected", measure.Count, 700)}
@@ -143,10 +143,10 @@ func unclear(t testing.TB) *results.Run {
 // soaked is half an hour on a volume whose burst credit ends after 20 minutes.
 func soaked(t testing.TB) *results.Run {
 	run := healthy(t)
-	run.Ended, run.Budget = started.Add(30*time.Minute), 1800
-	run.Profile.Steady = true
-	run.Profile.Figures = []profiles.Figure{figureOf(t, "fsync.fdatasync p50", "Flush, p50", ""), figureOf(t, "fsync.fdatasync max", "Flush, longest", "")}
-	run.Profile.Limits = run.Profile.Limits[1:2]
+	run.Ended, run.MaxDuration = started.Add(30*time.Minute), 1800
+	run.Profile.Soak = true
+	run.Profile.KeyMetrics = []profiles.KeyMetric{figureOf(t, "fsync.fdatasync p50", "Flush, p50", ""), figureOf(t, "fsync.fdatasync max", "Flush, longest", "")}
+	run.Profile.Thresholds = run.Profile.Thresholds[1:2]
 	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
 	rounds := &run.Steps[0].Measurements[0].Rounds
 	*rounds = nil
@@ -198,20 +198,20 @@ func benched(t testing.TB) *results.Run {
 		took := time.Duration(1+groups/min(groups, slots)) * 25 * time.Millisecond
 		if groups == 512 && slots == 4 {
 			cut := round(0, time.Second, 4*time.Second, 300)
-			cut.Elapsed, cut.Context.Slots = 4, &measure.SlotWaits{Slots: 4, Waits: 296, Waiters: 208, Seconds: 500}
-			cut.Distribution.GiveUp(4, 4, 212)
+			cut.Elapsed, cut.Context.Semaphore = 4, &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
+			cut.Distribution.Censor(4, 4, 212)
 			return []measure.Round{cut}
 		}
 		var rounds []measure.Round
 		for i := range 3 {
 			r := round(i, took/2, took, groups)
 			r.Elapsed = took.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+slots%5+i%2)/500)
-			r.Context.Slots = &measure.SlotWaits{Slots: slots, Waits: uint64(max(0, groups-slots)), Seconds: float64(max(0, groups-slots)) * took.Seconds() / 3}
+			r.Context.Semaphore = &measure.SemaphoreWaits{Size: slots, Waits: uint64(max(0, groups-slots)), Seconds: float64(max(0, groups-slots)) * took.Seconds() / 3}
 			rounds = append(rounds, r)
 		}
 		return rounds
 	})
-	run.Bench.Wanted = &results.Wanted{Parameter: "groups", Value: "4096"}
+	run.Bench.Target = &results.Target{Parameter: "groups", Value: "4096"}
 	for i := range run.Steps {
 		s := &run.Steps[i]
 		groups := float64(whole(t, s.Labels["groups"]))
@@ -240,7 +240,7 @@ func benchedInPart(t testing.TB) *results.Run {
 		return rounds
 	})
 	run.Notes = []string{"a note"}
-	run.Steps[1].Loop = measure.Closed
+	run.Steps[1].Loop = measure.ClosedLoop
 	run.Steps[1].Duration = 50 * time.Millisecond // too short a turn
 	for _, step := range run.Steps[:2] {
 		step.Measurements[0].Warnings = []string{"a warning of every cell"}
@@ -262,8 +262,8 @@ func whole(t testing.TB, text string) int {
 // axes' values.
 func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
 	run := healthy(t)
-	run.Steps, run.Profile.Limits, run.Slots = nil, nil, results.Slots{}
-	run.Profile.Figures = nil
+	run.Steps, run.Profile.Thresholds, run.Semaphore = nil, nil, results.Semaphore{}
+	run.Profile.KeyMetrics = nil
 	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "term-vote", Axes: axes, Metric: "election"}}}
 	set := map[string]string{}
 	for _, axis := range axes {
@@ -297,7 +297,7 @@ func odd(t testing.TB) *results.Run {
 		measure.Measurement{Metric: "nothing", Unit: measure.Count, Rounds: nil},
 		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Value: new(3.)}, {Value: new(1200.)}, {Value: new(2.)}}},
 		number("huge", measure.Bytes, 1e300, 1e-300, 0))
-	run.Profile.Limits = append(run.Profile.Limits,
+	run.Profile.Thresholds = append(run.Profile.Thresholds,
 		limit(t, "odd.lost rate > 1/s", profiles.LevelWarn, "Nothing."),
 		limit(t, "odd.huge value < 1KiB", profiles.LevelWarn, "Nothing."),
 		limit(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "Nothing."))
@@ -306,8 +306,8 @@ func odd(t testing.TB) *results.Run {
 
 func storm(name, slots string) results.Step {
 	return results.Step{
-		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": slots}, Slots: whole(nil, slots),
-		Topic: "elections", Asked: "2,000 Raft groups, each a voter, " + measure.Readable(slots) + " I/O slots",
+		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": slots}, Semaphore: whole(nil, slots),
+		Topic: "elections", Load: "2,000 Raft groups, each a voter, " + measure.FormatParameter(slots) + " I/O slots",
 		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "io-semaphore": slots},
 	}
 }
@@ -353,9 +353,9 @@ func number(metric string, unit measure.Unit, values ...float64) measure.Measure
 	return m
 }
 
-func limit(t testing.TB, text string, level profiles.Level, why string) profiles.Limit {
+func limit(t testing.TB, text string, level profiles.Level, why string) profiles.Threshold {
 	t.Helper()
-	l, err := profiles.ParseLimit(text)
+	l, err := profiles.ParseThreshold(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -363,12 +363,12 @@ func limit(t testing.TB, text string, level profiles.Level, why string) profiles
 	return l
 }
 
-func figureOf(t testing.TB, text, title, asked string) profiles.Figure {
+func figureOf(t testing.TB, text, title, asked string) profiles.KeyMetric {
 	t.Helper()
-	f, err := profiles.ParseFigure(text)
+	f, err := profiles.ParseKeyMetric(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Title, f.Asked = title, asked
+	f.Title, f.Required = title, asked
 	return f
 }

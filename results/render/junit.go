@@ -124,8 +124,8 @@ func shortly(f results.Finding) string {
 	if f.Observed != nil {
 		words[0] = "observed " + observed(f)
 	}
-	if f.Limit != nil {
-		words = append(words, fmt.Sprintf("threshold %s %s", f.Limit.Stat, bound(f)))
+	if f.Threshold != nil {
+		words = append(words, fmt.Sprintf("threshold %s %s", f.Threshold.Stat, bound(f)))
 	}
 	if f.Cause != nil {
 		words = append(words, "cause "+string(f.Cause.Name))

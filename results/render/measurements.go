@@ -22,7 +22,7 @@ func measured(run *results.Run, d *drawing) page.Part {
 		p.Lines.Add(step.Title(), stepLine(step))
 		for _, m := range figuresOf(step) {
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
-			if gone := measure.MergedRounds(m.Rounds).LostWords(); gone != "" {
+			if gone := measure.MergedRounds(m.Rounds).DescribeLost(); gone != "" {
 				p.Lines.Add(step.Title(), "in addition, "+gone)
 			}
 		}
@@ -36,7 +36,7 @@ func memory(run *results.Run) page.Part {
 	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
 		if s.Peak > 0 {
-			p.Rows = append(p.Rows, []string{s.Title(), s.Asked, measure.Figure(float64(s.Peak), measure.Bytes)})
+			p.Rows = append(p.Rows, []string{s.Title(), s.Load, measure.FormatFixed(float64(s.Peak), measure.Bytes)})
 		}
 	}
 	return p
@@ -62,7 +62,7 @@ func firstTouch(t results.FirstTouch) string {
 
 // stepLine says of a step that measured something what it asks and how often it ran.
 func stepLine(s results.Step) string {
-	line := strings.TrimPrefix(s.Asked+", ", ", ") + measure.Counted(len(s.Measurements[0].Rounds), "round")
+	line := strings.TrimPrefix(s.Load+", ", ", ") + measure.Plural(len(s.Measurements[0].Rounds), "round")
 	if s.Extended {
 		line += " (extended to decide a threshold)"
 	}
@@ -112,7 +112,7 @@ func figure(x *float64, unit measure.Unit) string {
 	if unit == measure.BytesPerSecond { // as data sheets and thresholds give it
 		return measure.Number(*x/1e6) + " MB/s"
 	}
-	return measure.Figure(*x, unit)
+	return measure.FormatFixed(*x, unit)
 }
 
 // medianRange writes the median of single values with their range.

@@ -50,7 +50,7 @@ func supported(d results.Document) []setting {
 		case "sync_interval":
 			all = append(all, syncSetting(d.Profile.Workload.Sync, carries))
 		case "max_concurrent_io":
-			if judged := d.Slots.Judged; len(judged) == 1 {
+			if judged := d.Semaphore.Evaluated; len(judged) == 1 {
 				all = append(all, setting{fmt.Sprintf("max_concurrent_io: %d", judged[0]), carries, slotsVersions})
 			}
 		}
@@ -58,7 +58,7 @@ func supported(d results.Document) []setting {
 	if room := d.Volume.AvailableBytes - d.Plan.Reserve; d.Plan.Reserve > 0 && room >= 1<<20 {
 		all = append(all, setting{
 			fmt.Sprintf("max_file_store: %dMiB", room>>20),
-			fmt.Sprintf("%s were available on this volume, and %s stay free", measure.Figure(float64(d.Volume.AvailableBytes), measure.Bytes), measure.Figure(float64(d.Plan.Reserve), measure.Bytes)),
+			fmt.Sprintf("%s were available on this volume, and %s stay free", measure.FormatFixed(float64(d.Volume.AvailableBytes), measure.Bytes), measure.FormatFixed(float64(d.Plan.Reserve), measure.Bytes)),
 			"every nats-server",
 		})
 	}

@@ -88,7 +88,7 @@ func joined(run *results.Run, all []stepsWords) []string {
 	for _, s := range all {
 		steps := strings.Join(s.steps, ", ")
 		if n := len(s.steps); run.Kind() != results.Check && n > 1 {
-			steps = measure.Counted(n, "cell")
+			steps = measure.Plural(n, "cell")
 		}
 		lines = append(lines, steps+": "+s.words)
 	}
@@ -105,7 +105,7 @@ func outOfTime(r Report) []string {
 		}
 	}
 	if r.Detail != Full && run.Kind() == results.Check && len(all) > 1 {
-		return []string{fmt.Sprintf("%s had fewer rounds than planned: the budget of %.0f s ended (--verbose lists them)", measure.Counted(len(steps), "step"), run.Budget)}
+		return []string{fmt.Sprintf("%s had fewer rounds than planned: the budget of %.0f s ended (--verbose lists them)", measure.Plural(len(steps), "step"), run.MaxDuration)}
 	}
 	return joined(run, all)
 }

@@ -40,11 +40,11 @@ func saturationWords(s *results.Saturation, w profiles.Workload) string {
 	if s == nil {
 		return ""
 	}
-	words := fmt.Sprintf("%s msg/s with %s and sync %s", measure.Amount(s.Rate, measure.Count), measure.Counted(cmp.Or(w.Replicas, profiles.Replicas), "replica"), w.Sync)
+	words := fmt.Sprintf("%s msg/s with %s and sync %s", measure.FormatValue(s.Rate, measure.Count), measure.Plural(cmp.Or(w.Replicas, profiles.Replicas), "replica"), w.Sync)
 	if s.P99 == 0 {
 		return words + ", as far as the volume goes: servers may run out of CPU before"
 	}
-	return fmt.Sprintf("%s, from %s without pause; p99 is then %s", words, measure.Counted(s.Publishers, "publisher"), measure.Amount(s.P99, measure.Seconds))
+	return fmt.Sprintf("%s, from %s without pause; p99 is then %s", words, measure.Plural(s.Publishers, "publisher"), measure.FormatValue(s.P99, measure.Seconds))
 }
 
 // unsharedWords say what is left of that when messages no longer share flushes. The wait is by Little's law.
@@ -53,7 +53,7 @@ func unsharedWords(s *results.Saturation) string {
 		return ""
 	}
 	return fmt.Sprintf("%s msg/s and a latency of %s once followers fall behind: on slower volumes, or at an IOPS limit",
-		measure.Amount(s.Unshared, measure.Count), measure.Amount(float64(s.Publishers)/s.Unshared, measure.Seconds))
+		measure.FormatValue(s.Unshared, measure.Count), measure.FormatValue(float64(s.Publishers)/s.Unshared, measure.Seconds))
 }
 
 // searched says what a plan made larger.

@@ -16,17 +16,17 @@ import (
 // and fewer Raft groups than asked.
 func planned(t testing.TB) *results.Run {
 	run := healthy(t)
-	run.Steps, run.Profile.Figures = nil, nil
-	run.Profile.Limits = []profiles.Limit{
+	run.Steps, run.Profile.KeyMetrics = nil, nil
+	run.Profile.Thresholds = []profiles.Threshold{
 		limit(t, "block-write.store p99 < 10ms", profiles.LevelFail, "Publishers wait."),
 		limit(t, "term-vote.election max < 4s", profiles.LevelFail, "Groups stand for election again."),
 	}
-	run.Profile.Limits[0].Title = "Storing a message at {rate} a second, p99"
-	run.Profile.Limits[1].Title = "Election storm of {groups} Raft groups"
+	run.Profile.Thresholds[0].Title = "Storing a message at {rate} a second, p99"
+	run.Profile.Thresholds[1].Title = "Election storm of {groups} Raft groups"
 	busy := measure.Context{Device: &measure.Device{Name: "nvme1n1", Busy: .98, Writes: 4000, Flushes: 900, FlushSeconds: .03, WriteSeconds: .002}}
 	tried := func(d results.Dimension, step results.Step, metric string, value float64, took time.Duration) results.Dimension {
 		point := results.Point{Value: value, Of: step.Name, Step: step.Name}
-		if value != d.Asked {
+		if value != d.Required {
 			step.Variant = d.Name + "=" + d.Text(value)
 			point.Step = step.Title()
 		}
@@ -44,18 +44,18 @@ func planned(t testing.TB) *results.Run {
 		return d
 	}
 	write := results.Step{Name: "block-write", Probe: "block-write", Topic: "storing messages"}
-	rate := results.Dimension{Name: "rate", Setting: "sync_interval", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Asked: 1000}
+	rate := results.Dimension{Name: "rate", Setting: "sync_interval", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000}
 	for _, point := range []struct {
 		value float64
 		took  time.Duration
 	}{{1000, 2 * time.Millisecond}, {8000, 90 * time.Millisecond}, {5660, 8 * time.Millisecond}, {6170, 30 * time.Millisecond}} {
 		rate = tried(rate, write, "store", point.value, point.took)
 	}
-	streams := results.Dimension{Name: "streams", Title: "Streams written to at once", Parameter: "streams", Unit: measure.Count, Asked: 4}
+	streams := results.Dimension{Name: "streams", Title: "Streams written to at once", Parameter: "streams", Unit: measure.Count, Required: 4}
 	streams = tried(streams, write, "store", 4, 0)
 	streams.Points = append(streams.Points, results.Point{Value: 128, Of: "block-write", Step: "block-write streams=128", Refused: "parameter streams: 128 is out of range: at most 64"})
-	elections := results.Step{Name: "election-storm", Probe: "term-vote", Topic: "elections", Slots: 4096}
-	groups := results.Dimension{Name: "groups", Setting: "max_concurrent_io", Title: "Raft groups", Parameter: "groups", Unit: measure.Count, Asked: 2000}
+	elections := results.Step{Name: "election-storm", Probe: "term-vote", Topic: "elections", Semaphore: 4096}
+	groups := results.Dimension{Name: "groups", Setting: "max_concurrent_io", Title: "Raft groups", Parameter: "groups", Unit: measure.Count, Required: 2000}
 	for _, value := range []float64{2000, 1190, 1090} {
 		groups = tried(groups, elections, "election", value, time.Duration(value*3.5)*time.Millisecond)
 	}
@@ -78,7 +78,7 @@ func TestPlanSyncAlways(t *testing.T) {
 // TestUntestedConsumers checks that a report names the consumers that its probes did not cover.
 func TestUntestedConsumers(t *testing.T) {
 	run := healthy(t)
-	run.Steps[0].Busy = 10
+	run.Steps[0].ActiveConsumers = 10
 	if got := notTested(run); !strings.Contains(got, "over 10 active consumers") {
 		t.Error(got)
 	}

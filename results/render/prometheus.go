@@ -53,7 +53,7 @@ func (e *exposition) run(r Report) {
 	info := []string{
 		"run", run.ID, "profile_id", run.Profile.ID(), "version", run.Tool.Version, "nats_server", run.Tool.NATSServer,
 		"file_system", run.Volume.FileSystem, "device", run.Volume.Device.Name, "kernel", run.Host.Kernel,
-		"persistence", string(run.Volume.Persistence.State), "slots", joinInts(run.Slots.Judged),
+		"persistence", string(run.Volume.Persistence.State), "slots", joinInts(run.Semaphore.Evaluated),
 	}
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
 		info = append(info, "label_"+labelName(name), run.Labels[name])
@@ -73,16 +73,16 @@ func (e *exposition) run(r Report) {
 func (e *exposition) finding(f results.Finding) {
 	labels := append([]string{"limit", f.Name, "step", f.Step}, ownLabels(f.Labels)...)
 	level := "fail"
-	if f.Limit != nil {
-		level = string(f.Limit.Level)
+	if f.Threshold != nil {
+		level = string(f.Threshold.Level)
 	}
 	labels = append(labels, "level", level)
 	e.status("storebench_limit", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
-	if f.Limit == nil {
+	if f.Threshold == nil {
 		return
 	}
 	unit := unitSuffix[f.Unit]
-	e.gauge("storebench_limit_bound"+unit, "The bound of a limit.", f.Limit.Bound, labels...)
+	e.gauge("storebench_limit_bound"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
 	if f.Observed != nil {
 		e.gauge("storebench_limit_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
 	}

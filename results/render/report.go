@@ -25,7 +25,7 @@ func pageOf(r Report, d *drawing) page.Page {
 		p.Parts = planParts(r, d)
 	case results.Counting:
 		p.Lines[0].Name = "REQUIRED"
-		p.Parts = needParts(r.Verdict.Needs)
+		p.Parts = needParts(r.Verdict.Requirements)
 	default:
 		p.Lines[0].Value += " " + tally(r)
 		latency, thresholds := latencyPart(r), resultsPart(r)
@@ -52,9 +52,9 @@ func latencyPart(r Report) page.Part {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
 			sign, status = mark(*f), f.Status.String()
-			threshold = fmt.Sprintf("%s %s %s", f.Limit.Stat, f.Limit.Op, measure.Amount(f.Limit.Bound, f.Limit.Unit))
-			if f.Limit.Unit == measure.Seconds {
-				threshold = fmt.Sprintf("%s %s %.6g", f.Limit.Stat, f.Limit.Op, f.Limit.Bound*1e3)
+			threshold = fmt.Sprintf("%s %s %s", f.Threshold.Stat, f.Threshold.Op, measure.FormatValue(f.Threshold.Bound, f.Threshold.Unit))
+			if f.Threshold.Unit == measure.Seconds {
+				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Bound*1e3)
 			}
 			threshold += page.If(f.Excluded, "*")
 			excluded = excluded || f.Excluded
@@ -88,10 +88,10 @@ func resultsPart(r Report) page.Part {
 		shown[op.ID] = true
 	}
 	thresholds := r.Verdict.Thresholds()
-	rank := func(t results.Threshold) int {
+	rank := func(t results.ThresholdResult) int {
 		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, statusWord(t.Finding))
 	}
-	slices.SortStableFunc(thresholds, func(a, b results.Threshold) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(thresholds, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
 	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, Whole: true}
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
@@ -117,7 +117,7 @@ func details(r Report, d *drawing) (parts []page.Part) {
 	open := parts
 	parts = problemParts(r.Verdict)
 	if run.Kind() == results.Check {
-		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Needs))
+		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Requirements))
 	}
 	parts = append(parts,
 		page.Items("Other servers and workloads", informational(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
@@ -152,10 +152,10 @@ func thresholdParts(v results.Verdict) []page.Part {
 	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#95% CI", "#threshold", "#ID"}}
 	why := page.Part{Title: "Rationale"}
 	for _, f := range v.Findings {
-		if f.Limit == nil {
+		if f.Threshold == nil {
 			continue
 		}
-		table.Rows = append(table.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f) + " (" + string(f.Limit.Level) + ")", f.ID})
+		table.Rows = append(table.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
 		table.Marks = append(table.Marks, f.Status.String())
 		if line := (page.Line{Name: f.ID + " " + bound(f), Value: f.Meaning}); !slices.Contains(why.Lines, line) {
 			why.Lines.Add(line.Name, line.Value)
@@ -168,10 +168,10 @@ func thresholdParts(v results.Verdict) []page.Part {
 func carriedPart(r Report) page.Part {
 	p := page.Part{Title: "Further results", Columns: []string{"metric", "#measured", "#required"}}
 	if w := r.Run.Profile.Workload; w.Consumers > 0 {
-		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.Amount(float64(w.Consumers)*w.StateWrites(), measure.Count))
+		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.FormatValue(float64(w.Consumers)*w.StateWriteRate(), measure.Count))
 	}
 	for _, c := range r.Verdict.KeyMetrics {
-		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Asked != nil, "%s", figure(c.Asked, c.Unit))})
+		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Required != nil, "%s", figure(c.Required, c.Unit))})
 	}
 	return p
 }
@@ -185,7 +185,7 @@ func informational(r Report, all bool) (lines []string) {
 		step, with := r.Run.Step(f.Step), f.Step
 		if step.Note != "" {
 			version, _, _ := strings.Cut(step.Note, ":")
-			with = fmt.Sprintf("an I/O semaphore of %d (%s)", step.Slots, version)
+			with = fmt.Sprintf("an I/O semaphore of %d (%s)", step.Semaphore, version)
 		}
 		if all || step.Note != "" && f.Status == results.Fail {
 			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, result(f), statusWord(f)))

@@ -158,12 +158,12 @@ func TestPercentileCells(t *testing.T) {
 
 // TestExplanation checks which of several problems gives the cause and the fix.
 func TestExplanation(t *testing.T) {
-	limit := &profiles.Limit{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
+	limit := &profiles.Threshold{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
 	device := &cause.Cause{Name: cause.Device}
-	slow := results.Finding{Title: "slow", Limit: limit, Status: results.Fail, Cause: device, Headroom: new(.5)}
-	warned := results.Finding{Title: "warned", Limit: limit, Status: results.Warn, Cause: device, Headroom: new(.9)}
-	noisy := results.Finding{Title: "noisy", Limit: limit, Status: results.Warn, Undecided: true, Headroom: new(.1)}
-	unmeasured := results.Finding{Title: "unmeasured", Limit: limit, Status: results.Inconclusive, NoData: true}
+	slow := results.Finding{Title: "slow", Threshold: limit, Status: results.Fail, Cause: device, Headroom: new(.5)}
+	warned := results.Finding{Title: "warned", Threshold: limit, Status: results.Warn, Cause: device, Headroom: new(.9)}
+	noisy := results.Finding{Title: "noisy", Threshold: limit, Status: results.Warn, Undecided: true, Headroom: new(.1)}
+	unmeasured := results.Finding{Title: "unmeasured", Threshold: limit, Status: results.Inconclusive, NoData: true}
 	incident := func(kind results.IncidentKind) results.Finding {
 		return evaluate.Run(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
 	}
@@ -205,9 +205,9 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 }
 
 func TestMargin(t *testing.T) {
-	less, more := &profiles.Limit{Op: profiles.Less}, &profiles.Limit{Op: profiles.Greater}
+	less, more := &profiles.Threshold{Op: profiles.Less}, &profiles.Threshold{Op: profiles.Greater}
 	for _, tt := range []struct {
-		limit    *profiles.Limit
+		limit    *profiles.Threshold
 		headroom float64
 		atLeast  bool
 		want     string
@@ -220,7 +220,7 @@ func TestMargin(t *testing.T) {
 		{less, .9999, true, ""},
 		{less, 1e-12, false, "over 1,000,000×"},
 	} {
-		if got := margin(results.Finding{Status: results.Fail, Limit: tt.limit, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
+		if got := margin(results.Finding{Status: results.Fail, Threshold: tt.limit, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
 			t.Errorf("headroom %g: %q, want %q", tt.headroom, got, tt.want)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 // needsSentence is what a workload asks of a disk in one sentence: all of the time, and the most at once.
 func needsSentence(r Report) string {
-	n, atMost := r.Verdict.Needs, ""
-	if n == nil || n.Always == nil {
+	n, atMost := r.Verdict.Requirements, ""
+	if n == nil || n.Sustained == nil {
 		return "This run cannot tell what the workload requires of a disk."
 	}
 	for _, m := range r.Run.Measurements() {
@@ -20,8 +20,8 @@ func needsSentence(r Report) string {
 			atMost = "at most "
 		}
 	}
-	said := fmt.Sprintf("This workload requires %s%s sustained", atMost, workWords(*n.Always))
-	if most := busiest(n); most.Reads+most.Writes > n.Always.Reads+n.Always.Writes {
+	said := fmt.Sprintf("This workload requires %s%s sustained", atMost, workWords(*n.Sustained))
+	if most := busiest(n); most.Reads+most.Writes > n.Sustained.Reads+n.Sustained.Writes {
 		said += ", and " + workWords(most.IORate) + " at peak: " + most.Title
 	}
 	return said + "."
@@ -29,7 +29,7 @@ func needsSentence(r Report) string {
 
 // busiest is the moment with the most reads and writes a second; the zero one where none has any.
 func busiest(n *results.Requirements) (most results.Burst) {
-	for _, m := range n.Moments {
+	for _, m := range n.Bursts {
 		if m.Reads+m.Writes > most.Reads+most.Writes {
 			most = m
 		}
@@ -39,8 +39,8 @@ func busiest(n *results.Requirements) (most results.Burst) {
 
 // workWords are such as "446 write IOPS and 4.1 MiB/s".
 func workWords(w results.IORate) string {
-	reads := page.If(w.Reads >= 1, "%s read IOPS, ", measure.Amount(w.Reads, measure.Count))
-	return fmt.Sprintf("%s%s write IOPS and %s", reads, measure.Amount(w.Writes, measure.Count), measure.Amount(w.Bytes, measure.BytesPerSecond))
+	reads := page.If(w.Reads >= 1, "%s read IOPS, ", measure.FormatValue(w.Reads, measure.Count))
+	return fmt.Sprintf("%s%s write IOPS and %s", reads, measure.FormatValue(w.Writes, measure.Count), measure.FormatValue(w.Bytes, measure.BytesPerSecond))
 }
 
 // needParts are what the workload asks of a disk, beside what this volume gave, and the types of volume that are sold.
@@ -49,25 +49,25 @@ func needParts(n *results.Requirements) []page.Part {
 		return nil
 	}
 	asks := page.Part{Title: "Disk requirements", Columns: []string{"when", "#reads", "#writes", "#device flushes", "#bytes", "#this volume"}}
-	if n.Always != nil {
-		asks.Rows = append(asks.Rows, workRow("sustained", *n.Always, ""))
+	if n.Sustained != nil {
+		asks.Rows = append(asks.Rows, workRow("sustained", *n.Sustained, ""))
 	}
-	for _, m := range n.Moments {
+	for _, m := range n.Bursts {
 		if m.Within == 0 {
-			asks.Rows = append(asks.Rows, workRow(m.Title, m.IORate, measure.Figure(m.Gave, measure.BytesPerSecond)))
+			asks.Rows = append(asks.Rows, workRow(m.Title, m.IORate, measure.FormatFixed(m.Measured, measure.BytesPerSecond)))
 			continue
 		}
-		asks.Rows = append(asks.Rows, workRow(m.Title+", within "+measure.Amount(m.Within, measure.Seconds), m.IORate, page.If(m.AtLeast, "over ")+measure.Figure(m.Took, measure.Seconds)))
+		asks.Rows = append(asks.Rows, workRow(m.Title+", within "+measure.FormatValue(m.Within, measure.Seconds), m.IORate, page.If(m.AtLeast, "over ")+measure.FormatFixed(m.Took, measure.Seconds)))
 	}
-	for _, f := range n.Flushes {
-		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.Amount(f.Bound, measure.Seconds))
+	for _, f := range n.Fsyncs {
+		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.FormatValue(f.Bound, measure.Seconds))
 		if f.Level == profiles.LevelWarn {
 			name += " (else a warning)"
 		}
-		asks.Rows = append(asks.Rows, workRow(name, results.IORate{}, measure.Figure(f.Took, measure.Seconds)))
+		asks.Rows = append(asks.Rows, workRow(name, results.IORate{}, measure.FormatFixed(f.Took, measure.Seconds)))
 	}
 	asks.Rest = roomWords(n)
-	if n.Always == nil {
+	if n.Sustained == nil {
 		asks.Rest = "Sustained requirements were not measured in this run: use storebench plan --requirements."
 		return []page.Part{asks}
 	}
@@ -81,7 +81,7 @@ func needParts(n *results.Requirements) []page.Part {
 		case v.Any:
 			from = "any size"
 		case v.From > 0:
-			from = measure.Grouped(v.From>>30) + " GiB" // not rounded: 4,096 GiB may be too small where 4,097 are enough
+			from = measure.Comma(v.From>>30) + " GiB" // not rounded: 4,096 GiB may be too small where 4,097 are enough
 		}
 		sold.Rows = append(sold.Rows, []string{v.Title, from, v.Short})
 	}
@@ -93,14 +93,14 @@ func roomWords(n *results.Requirements) string {
 	switch {
 	case n.Files == 0:
 		return ""
-	case n.Room > 0:
-		return fmt.Sprintf("Space: %s, in %s files and directories.", measure.Size(n.Room).Human(), measure.Number(n.Files))
+	case n.Bytes > 0:
+		return fmt.Sprintf("Space: %s, in %s files and directories.", measure.Size(n.Bytes).Human(), measure.Number(n.Files))
 	}
 	return fmt.Sprintf("Space: %s files and directories, and what it stores (--stored 200GB says how much that is).", measure.Number(n.Files))
 }
 
 // workRow has a figure for each thing that is asked at all.
 func workRow(name string, w results.IORate, volume string) []string {
-	cell := func(x float64, unit measure.Unit) string { return page.If(x > 0, "%s", measure.Amount(x, unit)) }
+	cell := func(x float64, unit measure.Unit) string { return page.If(x > 0, "%s", measure.FormatValue(x, unit)) }
 	return []string{name, cell(w.Reads, measure.PerSecond), cell(w.Writes, measure.PerSecond), cell(w.Flushes, measure.PerSecond), cell(w.Bytes, measure.BytesPerSecond), volume}
 }

@@ -27,7 +27,7 @@ func TestNeedsInCheck(t *testing.T) {
 	if text, want := textOf(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
 		t.Errorf("the report lacks %q:\n%s", want, text)
 	}
-	storm := needParts(evaluate.Run(run).Needs)[0].Rows[0]
+	storm := needParts(evaluate.Run(run).Requirements)[0].Rows[0]
 	if took := storm[len(storm)-1]; took != "over 4.00 s" {
 		t.Errorf("%s took %s", storm[0], took)
 	}

@@ -68,7 +68,7 @@ func renderSummary(w io.Writer, r Report) error {
 	run, v := r.Run, r.Run.Volume
 	s := summaryJSON{
 		Verdict: r.Verdict.Status, ID: run.ID, Started: run.Started, Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
-		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Slots.Judged},
+		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Semaphore.Evaluated},
 		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, string(v.Persistence.State)},
 		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
 		Baseline: r.Baseline,
@@ -80,11 +80,11 @@ func renderSummary(w io.Writer, r Report) error {
 		s.Metrics[op.ID] = op.Percentiles
 	}
 	for _, t := range r.Verdict.Thresholds() {
-		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Limit.Unit, t.Limit.Op, t.Warn, t.Fail, t.Step})
+		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
 	}
 	for _, f := range capacities(r.Verdict) {
 		id := "max_" + strings.ReplaceAll(run.Plan.Dimension(f).Name, "-", "_")
-		s.Thresholds = append(s.Thresholds, thresholdJSON{id, f.Status, f.Observed, f.Unit, f.Limit.Op, nil, &f.Limit.Bound, ""})
+		s.Thresholds = append(s.Thresholds, thresholdJSON{id, f.Status, f.Observed, f.Unit, f.Threshold.Op, nil, &f.Threshold.Bound, ""})
 	}
 	return writeJSON(w, s)
 }

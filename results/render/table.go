@@ -34,5 +34,5 @@ func percentileCells(p results.Percentiles) []string {
 		}
 		return milliseconds(*seconds)
 	}
-	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Grouped(p.Count)}
+	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Comma(p.Count)}
 }

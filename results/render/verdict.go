@@ -96,7 +96,7 @@ func explanation(r Report) (lines page.Lines) {
 			why = f.Reasons[0]
 		}
 		impact, _, _ := strings.Cut(f.Meaning, ". ") // the rest is the source of the threshold
-		if f.Limit != nil && !f.Warned() && f.Status != results.Fail {
+		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
 			impact = "unknown; if the threshold is exceeded: " + lower(impact)
 		}
 		lines.Add("Cause", period(result(f))+" "+period(capital(why)))
@@ -112,7 +112,7 @@ func explanation(r Report) (lines page.Lines) {
 
 // result returns a finding's title with its value and threshold, if it has them.
 func result(f results.Finding) string {
-	if f.Limit == nil || f.Observed == nil {
+	if f.Threshold == nil || f.Observed == nil {
 		return titleOf(f)
 	}
 	return fmt.Sprintf("%s: %s (threshold %s)", titleOf(f), observed(f), bound(f))
@@ -143,7 +143,7 @@ func notTested(run *results.Run) string {
 	if run.Volume.Persistence.State != system.PersistenceTested {
 		all = append(all, "power loss")
 	}
-	if !run.Profile.Steady {
+	if !run.Profile.Soak {
 		all = append(all, "burst credits")
 	}
 	if run.Raft == nil {
@@ -153,10 +153,10 @@ func notTested(run *results.Run) string {
 	}
 	busy := 0
 	for _, s := range run.Steps {
-		busy = max(busy, s.Busy)
+		busy = max(busy, s.ActiveConsumers)
 	}
 	if busy > 0 && busy < run.Profile.Workload.Consumers {
-		all = append(all, "over "+measure.Counted(busy, "active consumer"))
+		all = append(all, "over "+measure.Plural(busy, "active consumer"))
 	}
 	return strings.Join(all, ", ") + "."
 }

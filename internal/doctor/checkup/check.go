@@ -216,7 +216,7 @@ func flushWords(run *results.Run) string {
 			}
 		}
 		if count > 0 {
-			text = fmt.Sprintf("%s small writes beside the store were flushed in %s on average, %s at most", measure.Grouped(count), page.Seconds(sum/float64(count)), page.Seconds(longest))
+			text = fmt.Sprintf("%s small writes beside the store were flushed in %s on average, %s at most", measure.Comma(count), page.Seconds(sum/float64(count)), page.Seconds(longest))
 		}
 	}
 	for _, i := range run.Incidents {

@@ -148,7 +148,7 @@ func (c *Checkup) looked() (lines page.Lines) {
 			asked = append(asked, w.Name())
 		}
 		between := s.Servers[0].After.At.Sub(s.Servers[0].Before.At)
-		lines.Add("monitoring", fmt.Sprintf("%s, asked twice, %s apart: %s", measure.Counted(len(asked), "server"), page.Duration(between), page.Names(asked)))
+		lines.Add("monitoring", fmt.Sprintf("%s, asked twice, %s apart: %s", measure.Plural(len(asked), "server"), page.Duration(between), page.Names(asked)))
 	}
 	if s.Logs != nil {
 		lines.Add("logs", s.Logs.Span())

@@ -84,7 +84,7 @@ type Threshold struct {
 const Share measure.Unit = "share"
 
 func (t Threshold) String() string {
-	figure := measure.Amount(t.Value, t.Unit)
+	figure := measure.FormatValue(t.Value, t.Unit)
 	if t.Unit == Share {
 		figure = fmt.Sprintf("%.0f %%", 100*t.Value)
 	}

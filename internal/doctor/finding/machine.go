@@ -17,7 +17,7 @@ var (
 	FewSlots       = Threshold{16, measure.Count, "over %s"}
 	ManyOpen       = Threshold{0.8, Share, "%s of the limit"}
 	NearHigh       = Threshold{0.95, Share, "%s of memory.high"}
-	Throttled      = Threshold{measure.CPULittle, Share, "%s of the periods"}
+	Throttled      = Threshold{measure.CPUContentionLow, Share, "%s of the periods"}
 	IOPressure     = Threshold{cause.IOPressure, Share, "%s of the last minute"}
 	MemoryPressure = Threshold{cause.MemoryPressure, Share, "%s of the last minute"}
 	CPUPressure    = Threshold{0.5, Share, "%s of the last minute"} // tasks wait for a CPU on healthy machines, too
@@ -162,7 +162,7 @@ func Full(free system.Free) *Finding {
 	}
 	what := fmt.Sprintf("%s of %s %s", page.Size(free.Bytes), page.Size(free.Size), free.Available())
 	if free.InodesKnown {
-		what += "; " + measure.Counted(free.Inodes, "inode") + " free"
+		what += "; " + measure.Plural(free.Inodes, "inode") + " free"
 	}
 	f := VolumeFull.Says("the volume is nearly full: %s", what)
 	switch free.Pool {

@@ -74,7 +74,7 @@ type aside struct {
 // client's, as it serves many, then what is ten times as frequent.
 func (a aside) rank() []int {
 	step := slices.Index([]bool{a.over, a.Marked(finding.Advice), a.Marked(finding.Follows), !a.Marked(finding.Cause), true}, true)
-	return []int{-step, min(betweenOf(a.Example), clientsFrom), -len(measure.Grouped(a.Count)), a.Place}
+	return []int{-step, min(betweenOf(a.Example), clientsFrom), -len(measure.Comma(a.Count)), a.Place}
 }
 
 // stays says whether the logs end with something that does not pass by itself.
@@ -152,7 +152,7 @@ func (n *node) ledAfter(at time.Time) bool {
 func (a aside) finding(nodes []*node) *finding.Finding {
 	f := a.On("")
 	f.Nodes, f.Since, f.Until, f.Line = a.Nodes, a.First, a.Last, a.Example
-	f.For = []string{measure.Counted(a.Count, "line") + ", such as: " + a.Example}
+	f.For = []string{measure.Plural(a.Count, "line") + ", such as: " + a.Example}
 	say(f, a.Meaning, tally{count: a.Count, subjects: a.Subjects, more: a.More}, few)
 	f.What += page.If(a.Name == "starting", "%s", restoring(nodes))
 	on := betweenOf(a.Example)

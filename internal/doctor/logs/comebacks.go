@@ -220,12 +220,12 @@ func olderCopy(in *incident) *finding.Finding {
 			for _, o := range started {
 				s, has := o.restored[stream]
 				if has && o.cluster == v.cluster && most.n-s.n > inFlight+most.n/10 && s.at.Sub(most.at) <= spareRoute && stopped(o, s.at).Sub(stopped(v, most.at)).Abs() <= stopsWithin {
-					f.Nodes, f.For = append(f.Nodes, o.key), append(f.For, measure.Grouped(s.n)+" on "+o.key)
+					f.Nodes, f.For = append(f.Nodes, o.key), append(f.For, measure.Comma(s.n)+" on "+o.key)
 				}
 			}
 			if f.Nodes != nil {
 				f.Since, f.Certainty = most.at, finding.Possible
-				return f.Says("%s: %s had %s messages on %s, and %s", f.What, stream, measure.Grouped(most.n), v.key, page.Names(f.For))
+				return f.Says("%s: %s had %s messages on %s, and %s", f.What, stream, measure.Comma(most.n), v.key, page.Names(f.For))
 			}
 		}
 	}

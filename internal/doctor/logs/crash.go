@@ -192,7 +192,7 @@ func (v *view) crash(c crashed) *finding.Finding {
 		f.After = append(f.After, "a program that embeds the server should set NoSigs, so that a signal does not shut it down a second time")
 	}
 	f.AddFor(true, "%s (nats-server %s) at %s: %s%s", v.key, cmp.Or(v.version, "of an unknown version"), page.Time(c.why.last), why,
-		page.If(c.why.last.After(c.why.first), " (%s like this)", measure.Counted(c.why.count, "line")))
+		page.If(c.why.last.After(c.why.first), " (%s like this)", measure.Plural(c.why.count, "line")))
 	f.AddFor(len(c.calls) > 1, "its calls, the innermost first: %s", strings.Join(c.calls, ", "))
 	return f
 }

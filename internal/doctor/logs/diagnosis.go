@@ -333,10 +333,10 @@ func strip(nodes []*node, step time.Duration, rows []Kind) page.Strip {
 // note adds what a reader has to know of the logs themselves.
 func (d *Diagnosis) note(l *Lines) {
 	if l.foreign > 0 {
-		d.Notes = append(d.Notes, fmt.Sprintf("%s of %s not nats-server's", measure.Grouped(l.foreign), measure.Counted(l.lines, "line")))
+		d.Notes = append(d.Notes, fmt.Sprintf("%s of %s not nats-server's", measure.Comma(l.foreign), measure.Plural(l.lines, "line")))
 	}
 	if l.undated > 0 {
-		d.Notes = append(d.Notes, measure.Counted(l.undated, "line")+" of trouble without a time, which could not be ordered")
+		d.Notes = append(d.Notes, measure.Plural(l.undated, "line")+" of trouble without a time, which could not be ordered")
 	}
 	if len(d.Nodes) == 0 && len(l.nodes) > 0 {
 		var all []string
@@ -346,7 +346,7 @@ func (d *Diagnosis) note(l *Lines) {
 		d.Notes = append(d.Notes, "no node fits --node; the logs are of "+page.Names(unique(all)))
 	}
 	if l.skipped > 0 {
-		d.Notes = append(d.Notes, measure.Counted(l.skipped, "line")+" outside of --since and --until")
+		d.Notes = append(d.Notes, measure.Plural(l.skipped, "line")+" outside of --since and --until")
 	}
 	if l.step > firstStep {
 		d.Notes = append(d.Notes, "times are rounded to "+page.Duration(l.step)+", as the logs hold much trouble over a long time")

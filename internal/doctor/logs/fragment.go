@@ -107,7 +107,7 @@ func (n *node) fragment() *finding.Finding {
 		if i := slices.IndexFunc(n.crashes.all, func(c crashed) bool { return c.in != "" }); i >= 0 {
 			f.What += ", in " + n.crashes.all[i].in
 		}
-		f.Since, f.For = stack.first, []string{measure.Counted(stack.count, "line") + ", such as: " + stack.example}
+		f.Since, f.For = stack.first, []string{measure.Plural(stack.count, "line") + ", such as: " + stack.example}
 		return f
 	}
 	if at, is := n.inStart(); is {

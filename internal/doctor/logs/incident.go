@@ -239,7 +239,7 @@ func (in *incident) told(about *finding.About, signs ...sign) *finding.Finding {
 		return nil
 	}
 	f := in.finding(about, signs...)
-	f.AddFor(true, "%s, such as: %s", measure.Counted(t.count, "line"), t.example)
+	f.AddFor(true, "%s, such as: %s", measure.Plural(t.count, "line"), t.example)
 	return f
 }
 

@@ -238,7 +238,7 @@ func longStarts(in *incident) *finding.Finding {
 		return in.longToBeReady()
 	}
 	f := in.finding(finding.LongStart, slowRestore).Says("a start took %s for the stream %s, and its server was away meanwhile", page.Duration(t.took), subject(t))
-	f.For = []string{measure.Counted(t.count, "stream") + " that took over " + page.Duration(longRestore) + ", such as: " + t.example}
+	f.For = []string{measure.Plural(t.count, "stream") + " that took over " + page.Duration(longRestore) + ", such as: " + t.example}
 	return certain(f)
 }
 

@@ -164,7 +164,7 @@ func restarts(in *incident) *finding.Finding {
 		disorderly = max(disorderly, unready, len(chosen(v.starting[1:], func(s start) bool { return !s.orderly })))
 		f.Nodes = append(f.Nodes, cmp.Or(v.looping(), v.key))
 		f.Since, f.Until = earliest(f.Since, v.starting[0].at), latest(f.Until, v.starting[len(v.starting)-1].at)
-		f.AddFor(true, "%s: %s, %d after a stop without a message, %d ended before the server was ready", v.key, measure.Counted(len(v.starting), "start"), unclean, unready)
+		f.AddFor(true, "%s: %s, %d after a stop without a message, %d ended before the server was ready", v.key, measure.Plural(len(v.starting), "start"), unclean, unready)
 	}
 	if f.Nodes == nil {
 		return nil
@@ -207,7 +207,7 @@ func uncleanStop(in *incident) *finding.Finding {
 		return nil
 	}
 	f := in.finding(finding.UncleanStop, serverlog.StateOutdated)
-	f.For = []string{fmt.Sprintf("%s about stores with an outdated state file, such as %s", measure.Counted(t.count, "line"), subject(t))}
+	f.For = []string{fmt.Sprintf("%s about stores with an outdated state file, such as %s", measure.Plural(t.count, "line"), subject(t))}
 	f.Where = t.subjects
 	orderly := ""
 	for _, v := range in.servers {

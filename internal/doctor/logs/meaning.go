@@ -127,7 +127,7 @@ func say(f *finding.Finding, m *finding.Meaning, t tally, inWords func([]string)
 	f.What = strings.NewReplacer("{why}", why, "{of}", inWords(names), "{error}", parts[len(parts)-1], "{port}", portOf(f.Line)).Replace(m.What)
 	f.Told = quote(f.Line, t.count)
 	if len(t.subjects) > 1 && ofLine.MatchString(t.subjects[0]+" - ") {
-		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(t.more, "over ") + measure.Counted(len(t.subjects), "connection") + ")"
+		f.Told = strings.TrimSuffix(f.Told, ")") + ", of " + page.If(t.more, "over ") + measure.Plural(len(t.subjects), "connection") + ")"
 		who := otherEnds(t.subjects)
 		f.What += page.If(len(who) > 1, " (%s%s)", page.If(t.more, "at least "), few(who))
 	}

@@ -20,7 +20,7 @@ func (d *Diagnosis) Page() page.Page {
 	p.Lines, p.Parts = d.Answer()
 	kinds := page.Part{Title: "Lines of trouble, in the order in which they came", Columns: []string{"kind", "#count", "#worst", "first", "last", "nodes", "streams, groups, connections"}}
 	for _, k := range d.Kinds {
-		kinds.Rows = append(kinds.Rows, []string{k.Kind, measure.Grouped(k.Count), k.Worst, day(k.First), day(k.Last), page.Names(k.Nodes), k.subjects()})
+		kinds.Rows = append(kinds.Rows, []string{k.Kind, measure.Comma(k.Count), k.Worst, day(k.First), day(k.Last), page.Names(k.Nodes), k.subjects()})
 	}
 	strip := page.Part{Title: fmt.Sprintf("From %s, %s a column, each row by its largest count", page.Time(d.Strip.Start), page.Duration(d.Strip.Step)), Strip: d.Strip}
 	others := page.Part{Title: "At other times", Columns: []string{"from", "to", "status", "what", "nodes"}}
@@ -29,7 +29,7 @@ func (d *Diagnosis) Page() page.Page {
 	}
 	nodes := page.Part{Title: d.Span(), Columns: []string{"node", "version", "from", "to", "#lines", "#starts"}}
 	for _, n := range d.Nodes {
-		nodes.Rows = append(nodes.Rows, []string{n.Name, n.Version, page.Time(n.From), page.Time(n.To), measure.Grouped(n.Lines), measure.Grouped(int64(n.Starts))})
+		nodes.Rows = append(nodes.Rows, []string{n.Name, n.Version, page.Time(n.From), page.Time(n.To), measure.Comma(n.Lines), measure.Comma(int64(n.Starts))})
 	}
 	notes := page.Part{}
 	for _, note := range d.Notes {
@@ -109,7 +109,7 @@ func (d *Diagnosis) Answer() (page.Lines, []page.Part) {
 	case len(d.names()) == 0:
 		text = "no line of nats-server's is left of what was asked for: the time, or the node"
 	case d.Verdict == results.Inconclusive:
-		text = "most of these lines are not nats-server's, or were not understood: " + measure.Grouped(d.Foreign) + " of " + measure.Grouped(d.Lines)
+		text = "most of these lines are not nats-server's, or were not understood: " + measure.Comma(d.Foreign) + " of " + measure.Comma(d.Lines)
 	case len(d.NotStorage) > 0:
 		return finding.Besides(page.Lines{{Name: finding.Words[d.Verdict], Value: text + d.Limits}}, d.NotStorage[0]), finding.Parts(d.NotStorage[1:])
 	}
@@ -128,7 +128,7 @@ func (d *Diagnosis) names() (list []string) {
 
 // Span says how many lines there are, of when and of how many nodes.
 func (d *Diagnosis) Span() string {
-	return measure.Counted(d.Lines, "line") + page.If(!d.From.IsZero(), ", %s to %s", page.Time(d.From), page.Time(d.To)) + ", " + measure.Counted(len(d.Nodes), "node")
+	return measure.Plural(d.Lines, "line") + page.If(!d.From.IsZero(), ", %s to %s", page.Time(d.From), page.Time(d.To)) + ", " + measure.Plural(len(d.Nodes), "node")
 }
 
 // day is a time without its year.

@@ -90,16 +90,16 @@ func (in *incident) slowRequest() *finding.Finding {
 	f := in.finding(finding.SlowRequest, waits...)
 	switch {
 	case in.oneLock(), of != "" && endedTogether(all) && !sameSpan(all):
-		f.Says("%s%s waited for one lock, up to %s", measure.Counted(int64(len(all)), "request"), of, page.Duration(worst.took))
+		f.Says("%s%s waited for one lock, up to %s", measure.Plural(int64(len(all)), "request"), of, page.Duration(worst.took))
 		f.For = []string{"they began at different times and ended together"}
 		f.Now = append([]string{"what held the lock: a slow disk, too little CPU, or a long request? On that server, while it lasts: `storebench doctor`"}, f.Now...)
 	case len(all) >= enough && in.paused().lines == 0 && sameSpan(all):
-		f.Says("%s%s waited together for %s: the process stood still, or one lock was held", measure.Counted(int64(len(all)), "request"), of, page.Duration(worst.took))
+		f.Says("%s%s waited together for %s: the process stood still, or one lock was held", measure.Plural(int64(len(all)), "request"), of, page.Duration(worst.took))
 		f.For = []string{"they began together and ended together"}
 		f.Now, f.After = []string{"what held them up? On that server, while it lasts: `storebench doctor`"}, nil
 	case len(kinds) == 1 && of != "":
 		f.Says("requests of the kind %s%s take up to %s, and nothing else does", m[1], of, page.Duration(worst.took))
-		f.For = []string{measure.Counted(int64(len(all)), "line") + ", all of this kind: as when the stream is large or has many gaps, and has to be read for each"}
+		f.For = []string{measure.Plural(int64(len(all)), "line") + ", all of this kind: as when the stream is large or has many gaps, and has to be read for each"}
 		f.Now = append(f.Now, "if it is small, they waited for a lock, the disk or the CPU; on that server, while it lasts: `storebench doctor`")
 	default:
 		return nil

@@ -43,8 +43,8 @@ func network(in *incident) *finding.Finding {
 	}
 	f.Certainty = finding.Possible
 	stalled := in.sum(serverlog.CatchupStalled)
-	f.AddFor(lostRoute.count > 0, "%s lost: %s", measure.Counted(lostRoute.count, "route"), page.Names(lostRoute.subjects))
-	f.AddFor(slowRoute.count > 0, "%s about a route that was not read: %s", measure.Counted(slowRoute.count, "line"), page.Names(slowRoute.subjects))
+	f.AddFor(lostRoute.count > 0, "%s lost: %s", measure.Plural(lostRoute.count, "route"), page.Names(lostRoute.subjects))
+	f.AddFor(slowRoute.count > 0, "%s about a route that was not read: %s", measure.Plural(slowRoute.count, "line"), page.Names(slowRoute.subjects))
 	f.AddFor(one != "", "all of them lead to %s, and no route between other servers was lost", one)
 	f.AddFor(stalled.count > 0, "stalled catch-ups of %s", page.Names(stalled.subjects))
 	switch {

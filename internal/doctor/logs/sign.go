@@ -301,7 +301,7 @@ func worst(s sign, t tally) string {
 	case t.took > 0:
 		return page.Duration(t.took)
 	case t.n > 0:
-		return measure.Grouped(t.n)
+		return measure.Comma(t.n)
 	case t.bytes > 0:
 		return page.Size(t.bytes)
 	}

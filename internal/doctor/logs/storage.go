@@ -130,11 +130,11 @@ func (in *incident) where(slow []string, signs []sign) string {
 // argue gathers what speaks for slow storage and what against it.
 func (in *incident) argue(f *finding.Finding) {
 	state, lock, snapshot, errors, raft := in.sum(serverlog.StateWriteSlow), in.sum(lockWait), in.sum(serverlog.MetaSnapshotSlow), in.sum(writes[failed:]...), in.sum(raftSlow)
-	f.AddFor(state.count > 0, "WriteFullState over 1 min: %s, the worst %s%s", measure.Counted(state.count, "line"), worst(serverlog.StateWriteSlow, state),
+	f.AddFor(state.count > 0, "WriteFullState over 1 min: %s, the worst %s%s", measure.Plural(state.count, "line"), worst(serverlog.StateWriteSlow, state),
 		page.If(bytesOf(state) > 0 && bytesOf(state) < littleWrite, ": so little data means that it waited, for an I/O slot or for a lock that a slow write holds"))
 	f.AddFor(lock.count > 0, "metalayer snapshot took %s, nearly all of it waiting for JetStream's lock", page.Duration(lock.took))
 	f.AddFor(snapshot.count > 0, "metalayer snapshot with its installation took %s", page.Duration(snapshot.took))
-	f.AddFor(errors.count > 0, "%s failed: %s", measure.Counted(errors.count, "write"), errors.example)
+	f.AddFor(errors.count > 0, "%s failed: %s", measure.Plural(errors.count, "write"), errors.example)
 	unlogged := slices.ContainsFunc(in.servers, func(v *view) bool { return !natsfs.LogsFailedSync(v.version) })
 	f.AddAgainst(errors.count == 0, "no write error in the log%s", page.If(unlogged, "; but up to 2.12 nats-server does not log a failed fsync of a block"))
 	f.AddFor(raft.count > 0, "Raft's own subscriptions waited: %s, %s", worst(raftSlow, raft), subject(raft))
@@ -143,8 +143,8 @@ func (in *incident) argue(f *finding.Finding) {
 	f.For = append(f.For, in.timeLeft()...)
 	f.AddAgainst(paused.lines > 0, "%v", paused)
 	routes, clients := in.count(routeLost, routeSlow), in.count(serverlog.ProducerStalled, clientSlow)
-	f.AddAgainst(routes > 0, "%s about routes that were lost or not read: the network may be part of it", measure.Counted(routes, "line"))
-	f.AddAgainst(clients > 0, "%s about slow clients or stalled producers: a lack of CPU may be part of it", measure.Counted(clients, "line"))
+	f.AddAgainst(routes > 0, "%s about routes that were lost or not read: the network may be part of it", measure.Plural(routes, "line"))
+	f.AddAgainst(clients > 0, "%s about slow clients or stalled producers: a lack of CPU may be part of it", measure.Plural(clients, "line"))
 }
 
 // What a follower keeps in memory of entries that are not committed, and from when on
@@ -168,12 +168,12 @@ func (in *incident) timeLeft() []string {
 			}
 		}
 	}
-	text := fmt.Sprintf("%s append entries pending on %s", measure.Grouped(all.n), page.Names(in.on(serverlog.AppendsPending)))
+	text := fmt.Sprintf("%s append entries pending on %s", measure.Comma(all.n), page.Names(in.on(serverlog.AppendsPending)))
 	switch {
 	case all.n >= pendingLimit || all.bytes >= pendingBytes:
 		text += "; the limit of 20,000 entries or 256 MiB is reached"
 	case left >= 0:
-		text += fmt.Sprintf("; %s grows by %s entries/s and reaches 20,000 in %s", group, measure.Grouped(int64(rate)), page.Duration(left))
+		text += fmt.Sprintf("; %s grows by %s entries/s and reaches 20,000 in %s", group, measure.Comma(int64(rate)), page.Duration(left))
 	default:
 		text += "; how fast they grow is unknown, with one line for each group (the limit is 20,000, or 256 MiB since 2.14.6)"
 	}
@@ -203,10 +203,10 @@ func applyQueue(in *incident) *finding.Finding {
 		return nil
 	}
 	f := in.naming(in.finding(finding.ApplyQueue, signs...), t.subjects)
-	f.What += page.If(t.n > 0, " (up to %s entries)", measure.Grouped(t.n))
-	f.For = []string{fmt.Sprintf("up to %s entries committed and not applied: %s", measure.Grouped(t.n), page.Names(t.subjects))}
+	f.What += page.If(t.n > 0, " (up to %s entries)", measure.Comma(t.n))
+	f.For = []string{fmt.Sprintf("up to %s entries committed and not applied: %s", measure.Comma(t.n), page.Names(t.subjects))}
 	if n := in.count(serverlog.SnapshotReplayed); n > 0 {
-		f.For = append(f.For, measure.Counted(n, "group")+" paused for a catch-up and then took a snapshot instead of the waiting entries")
+		f.For = append(f.For, measure.Plural(n, "group")+" paused for a catch-up and then took a snapshot instead of the waiting entries")
 	}
 	return f
 }
@@ -227,7 +227,7 @@ func (in *incident) manyAssets() string {
 		streams, _ := strconv.ParseInt(m[1], 10, 64)
 		consumers, _ := strconv.ParseInt(m[2], 10, 64)
 		if streams+consumers >= manyMeta {
-			return measure.Counted(streams, "stream") + " and " + measure.Counted(consumers, "consumer")
+			return measure.Plural(streams, "stream") + " and " + measure.Plural(consumers, "consumer")
 		}
 	}
 	return ""
@@ -250,7 +250,7 @@ func metaLayer(in *incident) *finding.Finding {
 		f.Now = []string{"who creates that many, and are they used? `nats consumer report STREAM`"}
 	}
 	t.add(built)
-	f.For = []string{measure.Counted(t.count, "line") + ", such as: " + t.example}
+	f.For = []string{measure.Plural(t.count, "line") + ", such as: " + t.example}
 	return f
 }
 
@@ -270,7 +270,7 @@ func catchups(in *incident) *finding.Finding {
 		f.What += because(f)
 	}
 	f.Storage = true
-	f.For = []string{fmt.Sprintf("%s for %s, such as: %s", measure.Counted(t.count, "line"), page.Names(t.subjects), t.example)}
+	f.For = []string{fmt.Sprintf("%s for %s, such as: %s", measure.Plural(t.count, "line"), page.Names(t.subjects), t.example)}
 	if in.starved() {
 		f.Storage = false
 		f.Against = []string{"servers that are short of CPU do not finish a catch-up either"}

@@ -80,5 +80,5 @@ func tell(f *finding.Finding) {
 // quote is a line as a sentence has it, with how many there are like it.
 func quote(line string, count int64) string {
 	who, says := end(line)
-	return page.If(who != "", "%s: ", who) + finding.Shorten(strings.TrimSpace(says), mostTold) + page.If(count > 1, " (%s like this)", measure.Counted(count, "line"))
+	return page.If(who != "", "%s: ", who) + finding.Shorten(strings.TrimSpace(says), mostTold) + page.If(count > 1, " (%s like this)", measure.Plural(count, "line"))
 }

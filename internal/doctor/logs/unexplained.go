@@ -128,7 +128,7 @@ func unexplained(in *incident) *finding.Finding {
 		return f
 	}
 	t, now := in.sum(gravest[i].sign), gravest[i].now
-	what := strings.Replace(gravest[i].says, "%s", " for "+page.Duration(t.took), 1) + in.whose(gravest[i].sign) + page.If(t.n > 0, " (up to %s behind)", measure.Grouped(t.n))
+	what := strings.Replace(gravest[i].says, "%s", " for "+page.Duration(t.took), 1) + in.whose(gravest[i].sign) + page.If(t.n > 0, " (up to %s behind)", measure.Comma(t.n))
 	if on := max(len(in.on(gravest[i].sign)), len(in.sum(gravest[i].sign+byServer).subjects)); on > 1 && strings.HasPrefix(what, "a replica") {
 		what = "on each of " + strconv.Itoa(on) + " servers " + what
 	}

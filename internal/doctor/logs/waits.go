@@ -25,7 +25,7 @@ type pauses struct {
 
 func (p pauses) String() string {
 	return fmt.Sprintf("%d of %s end within 2 ms of each other: %s of the process (CPU quota, garbage collector, VM), the longest %s at %s; they say nothing about the disk",
-		p.lines, measure.Counted(p.all, "slow line"), measure.Counted(p.count, "pause"), page.Duration(p.longest), page.Clock(p.at))
+		p.lines, measure.Plural(p.all, "slow line"), measure.Plural(p.count, "pause"), page.Duration(p.longest), page.Clock(p.at))
 }
 
 const (
@@ -92,7 +92,7 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 	}
 	p, raft, stalled := in.paused(), in.count(raftSlow), in.count(serverlog.ProducerStalled)
 	const silent = "no line of a slow or failed write"
-	evidence := []string{fmt.Sprintf("%s of subscriptions and readloops, the worst %s", measure.Counted(slow.count, "slow line"), page.Duration(slow.took)), silent}
+	evidence := []string{fmt.Sprintf("%s of subscriptions and readloops, the worst %s", measure.Plural(slow.count, "slow line"), page.Duration(slow.took)), silent}
 	f := in.slowRequest()
 	if f != nil {
 		return f
@@ -103,7 +103,7 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 		f.For = append(evidence, p.String())
 	case stalled > 0 && 2*raft < slow.count: // a client that is cut off shows nothing: any stall does that
 		f = in.finding(finding.CPU, waits...).Says("subscribers take their messages too slowly, or the server is short of CPU")
-		f.For = append(evidence, measure.Counted(stalled, "line")+" of stalled producers")
+		f.For = append(evidence, measure.Plural(stalled, "line")+" of stalled producers")
 	default:
 		f = in.findingOn(in.on(slices.Concat(waits, follows)...), finding.Unknown, waits...).
 			Says("%s; these logs do not show whether it waited for CPU, a lock or the disk", in.heldUp(slow))
@@ -118,7 +118,7 @@ func slowWithoutStorage(in *incident) *finding.Finding {
 		}
 		in.widen(f, follows)
 	}
-	f.AddAgainst(raft > 0, "%s of Raft's own subscriptions, which wait for a group's lock, and so for its writes", measure.Counted(raft, "line"))
+	f.AddAgainst(raft > 0, "%s of Raft's own subscriptions, which wait for a group's lock, and so for its writes", measure.Plural(raft, "line"))
 	return f
 }
 
@@ -150,14 +150,14 @@ func (in *incident) widen(f *finding.Finding, with []sign) {
 	if t.count == 0 {
 		return
 	}
-	f.For = append(f.For, fmt.Sprintf("%s about replicas that are behind or leaders that were lost, such as: %s", measure.Counted(t.count, "line"), t.example))
+	f.For = append(f.For, fmt.Sprintf("%s about replicas that are behind or leaders that were lost, such as: %s", measure.Plural(t.count, "line"), t.example))
 	f.Since, f.Until = earliest(f.Since, t.began), latest(f.Until, t.last)
 }
 
 // stopped is the finding of processes that stood still.
 func (in *incident) stopped(p pauses) *finding.Finding {
 	return in.findingOn(p.nodes, finding.ProcessPause, waits...).
-		Says("the process was stopped (%s, the longest %s): CPU quota, garbage collector or VM; nothing points to the disk", measure.Counted(p.count, "time"), page.Duration(p.longest))
+		Says("the process was stopped (%s, the longest %s): CPU quota, garbage collector or VM; nothing points to the disk", measure.Plural(p.count, "time"), page.Duration(p.longest))
 }
 
 // A server without processors is slow at everything, and so most of all at what it does
@@ -212,7 +212,7 @@ func (in *incident) stuck() []string {
 func (in *incident) standing(stuck []string) string {
 	t := in.sum(serverlog.AcksPastEnd)
 	return fmt.Sprintf("%s in %s about acknowledged messages that a stream on %s does not have, up to %s of them: that server still leads consumers, but stores too little or nothing",
-		measure.Counted(t.count, "line"), page.Duration(t.last.Sub(t.first)), page.Names(stuck), measure.Grouped(t.n))
+		measure.Plural(t.count, "line"), page.Duration(t.last.Sub(t.first)), page.Names(stuck), measure.Comma(t.n))
 }
 
 // suspected finds storage that is the first suspect though no line tells of a write.
@@ -225,8 +225,8 @@ func suspected(in *incident) *finding.Finding {
 	f.Status, f.Certainty = results.Inconclusive, finding.Possible
 	f.AddFor(stuck != nil, "%s", in.standing(stuck))
 	f.AddFor(held, "%d of %s are waits for JetStream's lock, the worst %s: the lock is held while streams and consumers are created and deleted, and that waits for writes",
-		in.lockWaits(), measure.Counted(in.count(waits...), "slow line"), page.Duration(in.sum(waits...).took))
-	f.AddFor(true, "%s about clients or stream messages, which a lack of CPU would slow down first", measure.Counted(in.freeWaits(), "slow line"))
+		in.lockWaits(), measure.Plural(in.count(waits...), "slow line"), page.Duration(in.sum(waits...).took))
+	f.AddFor(true, "%s about clients or stream messages, which a lack of CPU would slow down first", measure.Plural(in.freeWaits(), "slow line"))
 	in.widen(f, follows)
 	f.Says("%s%s%s: probably slow storage, but no line is about a write; %s", page.If(stuck != nil, "replicas of streams store nothing while their server works"),
 		page.If(stuck != nil && held, ", "), page.If(held, "JetStream's lock is held for seconds"), in.where(f.Nodes, slices.Concat(waits, follows)))
@@ -275,9 +275,9 @@ func starvation(in *incident) *finding.Finding {
 		f = in.stopped(p)
 	}
 	slow, free, encoded, snapshot := in.sum(waits...), in.sum(freeSlow), in.sum(marshalSlow), in.sum(serverlog.MetaSnapshotSlow, lockWait)
-	f.AddFor(true, "%s about subscriptions and read loops, the worst %s", measure.Counted(slow.count, "slow line"), page.Duration(slow.took))
-	f.AddFor(true, "%s of them are about clients or stream messages, %s about what a slow write would delay first", measure.Grouped(in.freeWaits()), measure.Grouped(in.heldWaits()))
-	f.AddFor(free.count > 0, "%s about stream messages that only had to be queued, such as %s", measure.Counted(free.count, "line"), subject(free))
+	f.AddFor(true, "%s about subscriptions and read loops, the worst %s", measure.Plural(slow.count, "slow line"), page.Duration(slow.took))
+	f.AddFor(true, "%s of them are about clients or stream messages, %s about what a slow write would delay first", measure.Comma(in.freeWaits()), measure.Comma(in.heldWaits()))
+	f.AddFor(free.count > 0, "%s about stream messages that only had to be queued, such as %s", measure.Plural(free.count, "line"), subject(free))
 	f.AddFor(encoded.count > 0, "a metalayer snapshot took %s to encode %s, which needs no disk", page.Duration(encoded.took), page.Size(encoded.bytes))
 	f.AddFor(p.count > 0, "%v", p)
 	f.AddAgainst(snapshot.count > 0, "metalayer snapshot took %s, which a slow disk can cause as well as a lack of CPU", page.Duration(snapshot.took))

@@ -54,7 +54,7 @@ func kernelMessages(e *examining) {
 
 func diskHealth(e *examining) {
 	for _, d := range e.machine.Disks {
-		what := fmt.Sprintf("%s (%s): %s", d.Name, d.Model, measure.Counted(d.Errors, "media error"))
+		what := fmt.Sprintf("%s (%s): %s", d.Name, d.Model, measure.Plural(d.Errors, "media error"))
 		if d.Worn > 0 {
 			what += fmt.Sprintf(", %.0f %% of its rated life used", 100*d.Worn)
 		}
@@ -151,7 +151,7 @@ func throttledCPU(e *examining) {
 			e.isFine("none", l.short)
 			continue
 		}
-		what := fmt.Sprintf("%.3g CPUs; the quota ran out in %s of %s periods, %s were lost", l.CPUs, measure.Grouped(l.Throttled), measure.Grouped(l.Periods), page.Seconds(l.ThrottledSeconds))
+		what := fmt.Sprintf("%.3g CPUs; the quota ran out in %s of %s periods, %s were lost", l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods), page.Seconds(l.ThrottledSeconds))
 		e.judge(float64(l.Throttled) < finding.Throttled.Value*float64(l.Periods) || l.Throttled == 0, what, l.short, finding.CPUThrottled.Says("%s may use %s", l.who, what))
 	}
 }

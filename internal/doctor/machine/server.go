@@ -29,7 +29,7 @@ func goBytes(text string) int64 {
 func memoryLimit(e *examining) {
 	for _, l := range limits(e.machine) {
 		if l.OOMKills > 0 {
-			e.find(finding.KilledForMemory.Says("in the cgroup of %s the kernel killed a process for its memory %s", l.who, measure.Counted(l.OOMKills, "time")))
+			e.find(finding.KilledForMemory.Says("in the cgroup of %s the kernel killed a process for its memory %s", l.who, measure.Plural(l.OOMKills, "time")))
 		}
 		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > finding.NearHigh.Value*float64(l.MemoryHigh) {
 			e.find(finding.MemoryHigh.Says("%s takes %s with its page cache, and is slowed down above %s (memory.high)", l.who, page.Size(l.MemoryUsed), page.Size(l.MemoryHigh)))
@@ -58,7 +58,7 @@ func serverSlots(e *examining, s host.Server, pid string) {
 	if !natsfs.TakesSlots(s.Version) {
 		change = "nats-server 2.12.14 or 2.14.4 and later, which has 4,096"
 	}
-	if slots := measure.Counted(s.Slots, "I/O slot"); s.Slots > 0 {
+	if slots := measure.Plural(s.Slots, "I/O slot"); s.Slots > 0 {
 		e.judge(float64(s.Slots) > finding.FewSlots.Value, slots, pid, finding.SlotsFew.On(change).Says("%s has %s", nameOf(s), slots))
 	}
 }
@@ -71,7 +71,7 @@ func processors(e *examining, s host.Server, pid string) {
 }
 
 func openFiles(e *examining, s host.Server, pid string) {
-	if what := fmt.Sprintf("%s open of %s", measure.Counted(s.OpenFiles, "file"), measure.Grouped(s.MaxFiles)); s.MaxFiles > 0 {
+	if what := fmt.Sprintf("%s open of %s", measure.Plural(s.OpenFiles, "file"), measure.Comma(s.MaxFiles)); s.MaxFiles > 0 {
 		e.judge(float64(s.OpenFiles) < finding.ManyOpen.Value*float64(s.MaxFiles), what, pid, finding.OpenFiles.Says("%s has %s", nameOf(s), what))
 	}
 }
@@ -113,7 +113,7 @@ func fileStoreLimit(e *examining, s host.Server, pid string) {
 		f.After = []string{"max_file_store below the size of the volume, or a larger volume"}
 	}
 	e.judge(s.MaxFileStore <= room && (s.MaxFileStore > 0 || next >= s.Store.Used), fmt.Sprintf("%s stored, room for %s more; max_bytes of the streams add up to %s, %s without", page.Size(s.Store.Used),
-		page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Counted(s.Store.Unbounded, "stream")), pid, f)
+		page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Plural(s.Store.Unbounded, "stream")), pid, f)
 	if s.Store.Promised > room {
 		e.find(finding.PromisedMore.Says("the streams of %s may grow to %s (max_bytes), and its volume has room for %s", nameOf(s), page.Size(s.Store.Promised), page.Size(room)))
 	}

@@ -97,7 +97,7 @@ func littleSpace(e *examining) {
 		what += ", " + page.Size(reserve) + " more for root alone"
 	}
 	if on.Inodes > 0 {
-		what += fmt.Sprintf("; %s of %s free", measure.Grouped(on.InodesFree), measure.Counted(on.Inodes, "inode"))
+		what += fmt.Sprintf("; %s of %s free", measure.Comma(on.InodesFree), measure.Plural(on.Inodes, "inode"))
 	}
 	if full := finding.Full(on.Room()); full != nil {
 		e.find(full.Says("the volume is nearly full: %s", what))
@@ -200,7 +200,7 @@ func raidAtWork(e *examining) {
 			e.isFine(d.Name + " has all its disks")
 		}
 		if d.MissingDisks > 0 {
-			e.find(finding.RAIDDegraded.On(d.Name).Says("%s (%s) is missing %s", d.Name, d.Kind, measure.Counted(d.MissingDisks, "disk")))
+			e.find(finding.RAIDDegraded.On(d.Name).Says("%s (%s) is missing %s", d.Name, d.Kind, measure.Plural(d.MissingDisks, "disk")))
 		}
 		if d.Syncing != "" {
 			e.find(finding.RAIDSyncing.On(d.Name).Says("%s (%s) is reading all its disks: %s", d.Name, d.Kind, d.Syncing))

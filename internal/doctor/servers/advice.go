@@ -135,7 +135,7 @@ func moveLeaders(name string, groups []group) string {
 		}
 		command, account := led[0].stepDown()
 		if more := len(led) - 1; more > 0 {
-			account += ", and " + measure.Counted(more, "more "+kind)
+			account += ", and " + measure.Plural(more, "more "+kind)
 		}
 		commands = append(commands, "`"+command+" # "+account+"`")
 	}

@@ -242,10 +242,10 @@ func serverTable(clusters []*Cluster) page.Part {
 		if stacks := s.Before.Stacks; stacks != nil {
 			disk, _ := monitor.Sum(stacks.Disk)
 			slots, _ := monitor.Sum(stacks.Slots)
-			row[6], row[7] = measure.Grouped(int64(disk)), measure.Grouped(int64(slots))
+			row[6], row[7] = measure.Comma(int64(disk)), measure.Comma(int64(slots))
 		}
 		if r := s.seenAs(after); r.groups > 0 {
-			row[8] = measure.Grouped(int64(r.most))
+			row[8] = measure.Comma(int64(r.most))
 		}
 		if len(clusters) > 1 {
 			row = append(row, cmp.Or(s.cluster.name, "none"))

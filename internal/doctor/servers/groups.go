@@ -175,10 +175,10 @@ func stopping(name string, groups []group) (may bool, text string) {
 	case len(stuck) > 0:
 		g := stuck[0]
 		return false, fmt.Sprintf("%s must keep running: without it %d of its %s of several replicas have no majority, such as the %s (%d replicas, current on %s)",
-			name, len(stuck), measure.Counted(len(several), "Raft group"), g.title(), g.replicas, cmp.Or(page.Names(g.current), "none"))
+			name, len(stuck), measure.Plural(len(several), "Raft group"), g.title(), g.replicas, cmp.Or(page.Names(g.current), "none"))
 	case len(several) > 0:
 		more := cmp.Or(page.If(left > 0, "could lose %d more", left), "no other server may stop until it is back")
-		text = fmt.Sprintf("%s may stop now: each of its %s of several replicas keeps a majority without it, and %s", name, measure.Counted(len(several), "Raft group"), more)
+		text = fmt.Sprintf("%s may stop now: each of its %s of several replicas keeps a majority without it, and %s", name, measure.Plural(len(several), "Raft group"), more)
 	default:
 		text = name + " shares nothing with other servers"
 	}
@@ -197,7 +197,7 @@ func kindsOf(groups []group) string {
 	var words []string
 	for _, kind := range groupKinds {
 		if n[kind] > 0 {
-			words = append(words, measure.Counted(n[kind], kind))
+			words = append(words, measure.Plural(n[kind], kind))
 		}
 	}
 	return page.Names(words)
@@ -225,7 +225,7 @@ func groupTable(groups []group) page.Part {
 		if of[0].spare() < 0 {
 			lose = "no majority"
 		}
-		t.Rows = append(t.Rows, []string{strconv.Itoa(key.replicas), strconv.Itoa(key.current), key.late, measure.Grouped(int64(len(of))), lose, of[0].title()})
+		t.Rows = append(t.Rows, []string{strconv.Itoa(key.replicas), strconv.Itoa(key.current), key.late, measure.Comma(int64(len(of))), lose, of[0].title()})
 	}
 	return t
 }

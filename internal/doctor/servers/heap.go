@@ -79,7 +79,7 @@ func percent(n, of int64) string { return fmt.Sprintf("%.0f %%", 100*float64(n)/
 func (h *Heap) tables() []page.Part {
 	factors := page.Part{Title: "In use at the last finished garbage collection, by what it is for", Columns: []string{"factor", "#bytes", "#share", "#stacks", "what"}}
 	for _, s := range h.Profile.Factors {
-		factors.Rows = append(factors.Rows, []string{s.Name, page.Size(s.Bytes), percent(s.Bytes, h.Profile.Bytes), measure.Grouped(int64(s.Stacks)), s.Title})
+		factors.Rows = append(factors.Rows, []string{s.Name, page.Size(s.Bytes), percent(s.Bytes, h.Profile.Bytes), measure.Comma(int64(s.Stacks)), s.Title})
 	}
 	if rest := h.Profile.Rest; rest > 0 {
 		factors.Rows = append(factors.Rows, []string{"unknown", page.Size(rest), percent(rest, h.Profile.Bytes), "", "no rule knows these stacks"})

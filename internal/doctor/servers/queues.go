@@ -25,7 +25,7 @@ func queue(l *monitor.Look, kind string) (stream string, most int) {
 func overloadedStream(s *server) string {
 	_, before := queue(s.Before, "messages")
 	stream, now := queue(s.After, "messages")
-	return page.If(min(before, now) >= longQueue, "%s messages wait to be stored in the stream %s", measure.Grouped(int64(now)), stream)
+	return page.If(min(before, now) >= longQueue, "%s messages wait to be stored in the stream %s", measure.Comma(int64(now)), stream)
 }
 
 // catchingUp: it fetches what it missed.
@@ -40,8 +40,8 @@ func catchingUp(s *server) string {
 	if n == 0 && most < catchUpQueue {
 		return ""
 	}
-	return measure.Counted(n, "Raft group") + " catch up" +
-		page.If(most > 0, "; %s messages of the stream %s are fetched and not stored yet", measure.Grouped(int64(most)), stream)
+	return measure.Plural(n, "Raft group") + " catch up" +
+		page.If(most > 0, "; %s messages of the stream %s are fetched and not stored yet", measure.Comma(int64(most)), stream)
 }
 
 // leaderlessMeta: nobody leads the meta group, or requests queue before it.
@@ -54,7 +54,7 @@ func leaderlessMeta(s *server) string {
 		return "it knows no leader of the meta group"
 	}
 	if r := j.Meta.Requests; r != nil && *r >= manyPending {
-		return measure.Counted(*r, "request") + " wait for the meta group"
+		return measure.Plural(*r, "request") + " wait for the meta group"
 	}
 	return ""
 }

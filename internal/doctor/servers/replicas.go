@@ -93,8 +93,8 @@ func fewerMessages(s *server, name string, c stream) string {
 		}
 		mine, theirs, now := c.State, other.State, s.After.Jsz.Now
 		if c.endsEarlier(other) || c.fewerAtRest(other, now) || (c.fewerEarlier(other, now) || c.holed(other)) && o.keepsUp(s, c, other) {
-			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Counted(int64(mine.Messages), "message"),
-				mine.First, mine.Last, o.name, measure.Grouped(int64(theirs.Messages)), theirs.First, theirs.Last)
+			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Plural(int64(mine.Messages), "message"),
+				mine.First, mine.Last, o.name, measure.Comma(int64(theirs.Messages)), theirs.First, theirs.Last)
 		}
 	}
 	return ""

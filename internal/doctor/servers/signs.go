@@ -167,7 +167,7 @@ func atLog(s *server) string {
 // noMoreClients: it has as many as it may.
 func noMoreClients(s *server) string {
 	if v := s.After.Varz; v != nil && v.MaxConnections > 0 && v.Connections >= v.MaxConnections {
-		return "it has " + measure.Counted(v.Connections, "connection")
+		return "it has " + measure.Plural(v.Connections, "connection")
 	}
 	return ""
 }
@@ -201,7 +201,7 @@ func forSlots(s *server) string {
 	if a, b := s.Before.Varz, s.After.Varz; a != nil && b != nil && a.DiskWait != nil && b.DiskWait != nil {
 		waited, elapsed := (b.DiskWait.Time - a.DiskWait.Time).Seconds(), s.elapsed().Seconds()
 		if elapsed > 0 && waited/elapsed >= longForSlots {
-			return fmt.Sprintf("operations on files waited %s together for one of the I/O slots within %s, %s of them", page.Duration(b.DiskWait.Time-a.DiskWait.Time), page.Duration(s.elapsed()), measure.Grouped(int64(b.DiskWait.Waits-a.DiskWait.Waits)))
+			return fmt.Sprintf("operations on files waited %s together for one of the I/O slots within %s, %s of them", page.Duration(b.DiskWait.Time-a.DiskWait.Time), page.Duration(s.elapsed()), measure.Comma(int64(b.DiskWait.Waits-a.DiskWait.Waits)))
 		}
 		if min(a.DiskWait.Waiters, b.DiskWait.Waiters) >= manyForSlots {
 			return fmt.Sprintf("%d, then %d operations on files waited for an I/O slot", a.DiskWait.Waiters, b.DiskWait.Waiters)
@@ -225,7 +225,7 @@ func shortOfCPU(s *server) string {
 		return ""
 	}
 	if used := v.CPU / 100 / float64(v.Processors); used >= mostCPU {
-		return fmt.Sprintf("it uses %.0f %% of its %s", 100*used, measure.Counted(v.Processors, "processor"))
+		return fmt.Sprintf("it uses %.0f %% of its %s", 100*used, measure.Plural(v.Processors, "processor"))
 	}
 	if a := s.Before.Stacks; a != nil && a.Runnable >= manyRunnable*v.Processors {
 		return fmt.Sprintf("%d goroutines had work and no processor (it has %d)", a.Runnable, v.Processors)
@@ -290,8 +290,8 @@ func behindOthers(s *server) string {
 	if b.behind == 0 || a.behind == 0 {
 		return ""
 	}
-	return fmt.Sprintf("its replicas of %d of %s are behind", b.behind, measure.Counted(b.groups, "group")) +
-		page.If(b.most > 0, ", up to %s entries", measure.Grouped(int64(b.most))) +
+	return fmt.Sprintf("its replicas of %d of %s are behind", b.behind, measure.Plural(b.groups, "group")) +
+		page.If(b.most > 0, ", up to %s entries", measure.Comma(int64(b.most))) +
 		page.If(b.silent >= longSilent, ", not heard of for %s", page.Duration(b.silent))
 }
 
@@ -367,5 +367,5 @@ func failedWrites(s *server) string {
 			n++
 		}
 	}
-	return page.If(n > 0, "%s stopped at a write error (wal_error in raftz)", measure.Counted(n, "Raft group"))
+	return page.If(n > 0, "%s stopped at a write error (wal_error in raftz)", measure.Plural(n, "Raft group"))
 }

@@ -78,7 +78,7 @@ func (s *server) quota() (text string, share float64) {
 		return "", 0
 	}
 	l := s.Process.Limits
-	text = fmt.Sprintf("it may use %.3g CPUs, and that ran out in %s of %s periods", l.CPUs, measure.Grouped(l.Throttled), measure.Grouped(l.Periods))
+	text = fmt.Sprintf("it may use %.3g CPUs, and that ran out in %s of %s periods", l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods))
 	return text, float64(l.Throttled) / float64(l.Periods)
 }
 
@@ -95,7 +95,7 @@ func usedUpCPU(s *server) string {
 // throttledAtTimes: its CPU quota runs out again and again.
 func throttledAtTimes(s *server) string {
 	text, share := s.quota()
-	return page.If(share >= measure.CPULittle && share < mostPeriods, "%s", text)
+	return page.If(share >= measure.CPUContentionLow && share < mostPeriods, "%s", text)
 }
 
 // withheldCPU: the machine had no processors left for it.
@@ -104,7 +104,7 @@ func withheldCPU(s *server) string {
 	if s.Around != nil {
 		lost = s.Around.CPULost()
 	}
-	return page.If(lost >= measure.CPUMuch, "CPU taken by other processes or the hypervisor: %.0f %% of the time", 100*lost)
+	return page.If(lost >= measure.CPUContentionHigh, "CPU taken by other processes or the hypervisor: %.0f %% of the time", 100*lost)
 }
 
 // littleRoom: the volume of its store is about to be full.
@@ -297,7 +297,7 @@ func (s *server) unheard(o *server) string {
 	mine, theirs := s.routesTo(o), o.routesTo(s)
 	heard, sent := len(mine)-howMany(mine, route.silent), howMany(theirs, route.sends)
 	deaf := heard < sent && (heard == 0 && slices.ContainsFunc(mine, route.sends) || lacks(mine, theirs))
-	return page.If(deaf, "within %s %s sent to it on %s, and it received on %d", page.Duration(s.elapsed()), o.name, measure.Counted(sent, "route"), heard)
+	return page.If(deaf, "within %s %s sent to it on %s, and it received on %d", page.Duration(s.elapsed()), o.name, measure.Plural(sent, "route"), heard)
 }
 
 // lacks says whether a silent route has not received what was sent before the first look. Both ends count the same bytes. The looks

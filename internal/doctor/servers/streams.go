@@ -119,7 +119,7 @@ func ofConsumers(sign func(s *server, name string, c stream, o consumer) string)
 func ahead(s *server, _ string, c stream, o consumer) string {
 	d := o.was.Delivered
 	if d.Count > 0 && d.Last == 0 && o.now.Delivered == d && s.leads(c) { // 2.15 has set it back to the end of its stream
-		return fmt.Sprintf("has delivered %s, and its stream began anew", measure.Counted(int64(d.Count), "message"))
+		return fmt.Sprintf("has delivered %s, and its stream began anew", measure.Plural(int64(d.Count), "message"))
 	}
 	return page.If(d.Count > 0 && d.Last > c.State.Last && s.leads(c) && !s.lagging(c), "has delivered sequence %d, and its stream ends at %d", d.Last, c.State.Last)
 }
@@ -145,7 +145,7 @@ func stuck(s *server, _ string, _ stream, o consumer) string {
 	full := n.Config.MaxPending > 0 && int(min(n.Pending, n.Again)) >= n.Config.MaxPending && n.Left > 0
 	still := n.Delivered.Last == o.was.Delivered.Last && n.Acked == o.was.Acked && (n.Config.MaxDeliver <= 0 || n.Delivered != o.was.Delivered)
 	return page.If(full && still && n.Delivered.Count > n.Acked.Count+2*uint64(n.Pending) && (n.Cluster == nil || n.Cluster.Leader == s.name),
-		"waits for %s, and %s more are not delivered", measure.Counted(int(n.Pending), "acknowledgement"), measure.Grouped(int64(n.Left)))
+		"waits for %s, and %s more are not delivered", measure.Plural(int(n.Pending), "acknowledgement"), measure.Comma(int64(n.Left)))
 }
 
 // overtaken: a limit has dropped messages that it had not delivered. A purge moves it along. What a newer message of its
@@ -299,7 +299,7 @@ func notCopying(s *server, _ string, c stream) string {
 			switch origin, is := at.streams[c.account.Name+" > "+o.Name]; {
 			case !is || !at.leads(origin) || !at.apart():
 			case c.Mirror != nil && origin.State.Last < has:
-				return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Grouped(int64(has)), o.Name, measure.Grouped(int64(origin.State.Last)))
+				return fmt.Sprintf("is at sequence %s, and %s ends at %s: it was made anew, or lost messages", measure.Comma(int64(has)), o.Name, measure.Comma(int64(origin.State.Last)))
 			case takesAll && origin.was.State.Messages > 0 && origin.Created.Sub(c.State.LastTime) > settled:
 				return "has got no message since its source " + o.Name + " was made, which has some"
 			}
@@ -319,7 +319,7 @@ func refuses(s *server, _ string, c stream) string {
 	if l == nil || l.Discard != "new" || l.Sealed || !s.leads(c) {
 		return ""
 	}
-	return page.If(full(l, c.State) && full(l, c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Counted(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
+	return page.If(full(l, c.State) && full(l, c.was.State), "is full, or nearly, with %s of %s, and refuses what does not fit (discard: new)", measure.Plural(int64(c.State.Messages), "message"), page.Size(int64(c.State.Bytes)))
 }
 
 // crowded: consumers that are meant to come and go have filled it. Each server tells of its own. With more than the

@@ -158,7 +158,7 @@ func election(groups int, on Volume) Cost {
 		took = fmt.Sprintf("%s with %d slots", page.Duration(electionTime(groups, on.Slots)), on.Slots)
 	}
 	note := "2 synced writes for each group, its term and its vote; at 10 ms each that takes " + took
-	return Cost{Name: "election-storm", Title: fmt.Sprintf("election of %s", measure.Counted(groups, "group")), Files: n, Bytes: 16 * n, Syncs: n, Note: note}
+	return Cost{Name: "election-storm", Title: fmt.Sprintf("election of %s", measure.Plural(groups, "group")), Files: n, Bytes: 16 * n, Syncs: n, Note: note}
 }
 
 func catchup(store *storedir.Store) Cost {
@@ -181,5 +181,5 @@ func (c Cost) sentence() string {
 			took = page.Duration(d) + " " + c.By
 		}
 	}
-	return page.List(measure.Counted(c.Files, "file"), page.If(c.Bytes > 0, "%s", page.Size(c.Bytes)), page.If(c.Syncs > 0, "%s", measure.Counted(c.Syncs, "synced write")), took) + "; " + c.Note
+	return page.List(measure.Plural(c.Files, "file"), page.If(c.Bytes > 0, "%s", page.Size(c.Bytes)), page.If(c.Syncs > 0, "%s", measure.Plural(c.Syncs, "synced write")), took) + "; " + c.Note
 }

@@ -23,13 +23,13 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	if n == 0 {
 		return 0, ""
 	}
-	text := measure.Counted(n, "block") + " missing, empty or cut short"
+	text := measure.Plural(n, "block") + " missing, empty or cut short"
 	switch {
 	case st == nil || !st.Known:
 	case s.Log.Counted != nil:
-		text += fmt.Sprintf("; %s of %s can be read", measure.Grouped(int64(s.Log.Counted.Msgs)), measure.Counted(int64(st.Msgs), "message"))
+		text += fmt.Sprintf("; %s of %s can be read", measure.Comma(int64(s.Log.Counted.Msgs)), measure.Plural(int64(st.Msgs), "message"))
 	default:
-		text += fmt.Sprintf("; it had %s (--deep counts what is left)", measure.Counted(int64(st.Msgs), "message"))
+		text += fmt.Sprintf("; it had %s (--deep counts what is left)", measure.Plural(int64(st.Msgs), "message"))
 	}
 	return n, text
 }
@@ -39,14 +39,14 @@ func goneMessages(_ *storedir.Store, s storedir.Stream) (int64, string) {
 func blockGap(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	c, l := s.Config, s.Log
 	if l.State != nil && l.State.Absent > 0 {
-		return l.State.Absent, measure.Counted(l.State.Absent, "block") + " of its state file missing or cut short"
+		return l.State.Absent, measure.Plural(l.State.Absent, "block") + " of its state file missing or cut short"
 	}
 	if c == nil || c.Retention != "limits" || c.MaxMsgsPer > 0 || c.Rollup || l.Expiries != nil || l.Current() && uint64(l.Blocks) >= l.State.Blocks ||
 		l.State != nil && l.State.Intact && (!l.State.Known || l.State.Deleted > 0 || l.State.Lost > 0) {
 		return 0, ""
 	}
 	n := l.Missing()
-	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Counted(n, "block"), l.FirstBlock, l.LastBlock)
+	return n, fmt.Sprintf("%s missing between %d.blk and %d.blk", measure.Plural(n, "block"), l.FirstBlock, l.LastBlock)
 }
 
 // beforeConsumer finds streams that end before a message that a consumer knows. Consumers of a stream with replicas
@@ -81,7 +81,7 @@ func endsBefore(store *storedir.Store, s storedir.Stream, seq uint64) (int64, st
 	if n, _ := goneMessages(store, s); n > 0 || !sure || last >= seq {
 		return 0, ""
 	}
-	return int64(seq - last), fmt.Sprintf("it ends at sequence %s, before %s", measure.Grouped(int64(last)), measure.Grouped(int64(seq)))
+	return int64(seq - last), fmt.Sprintf("it ends at sequence %s, before %s", measure.Comma(int64(last)), measure.Comma(int64(seq)))
 }
 
 // lastSequence is where a stream ends. Blocks tell that only where the last message stays in them: not where
@@ -114,7 +114,7 @@ func unread(about *finding.About, what string) func(*storedir.Store, Volume) *fi
 			}
 			return about != finding.DamagedFile || judgedFile.MatchString(i.Path)
 		}))
-		return about.In(where, "%s %s", measure.Counted(len(where), "file"), what)
+		return about.In(where, "%s %s", measure.Plural(len(where), "file"), what)
 	}
 }
 
@@ -129,9 +129,9 @@ func damagedBlocks(store *storedir.Store, _ Volume) *finding.Finding {
 	if store.Deep == nil || store.Deep.Damaged == 0 {
 		return nil
 	}
-	f := finding.DamagedBlock.Says("%s with a damaged record", measure.Counted(store.Deep.Damaged, "block"))
+	f := finding.DamagedBlock.Says("%s with a damaged record", measure.Plural(store.Deep.Damaged, "block"))
 	for _, d := range store.Deep.Damages {
-		text := fmt.Sprintf("%s at byte %s, after sequence %s: %v", d.Path, measure.Grouped(d.Offset), measure.Grouped(int64(d.After)), d.Why)
+		text := fmt.Sprintf("%s at byte %s, after sequence %s: %v", d.Path, measure.Comma(d.Offset), measure.Comma(int64(d.After)), d.Why)
 		if d.Last {
 			text += " (the last block)"
 		} else {
@@ -149,7 +149,7 @@ func damagedSnapshots(store *storedir.Store, _ Volume) *finding.Finding {
 			where = append(where, g.Name+" "+g.Asset)
 		}
 	}
-	return finding.DamagedSnapshot.In(where, "%s with a wrong checksum", measure.Counted(len(where), "Raft snapshot"))
+	return finding.DamagedSnapshot.In(where, "%s with a wrong checksum", measure.Plural(len(where), "Raft snapshot"))
 }
 
 func lostMetaSnapshot(store *storedir.Store, _ Volume) *finding.Finding {

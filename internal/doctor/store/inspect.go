@@ -96,7 +96,7 @@ var storeRules = []func(*storedir.Store, Volume) *finding.Finding{
 		return map[bool]int64{true: 1}[s.KeyRewritten], "meta.key is newer than meta.inf"
 	}),
 	streams(finding.LikeCompressed, "with blocks that older servers take for compressed ones", func(_ *storedir.Store, s storedir.Stream) (int64, string) {
-		return s.Log.LikeCompressed, measure.Counted(s.Log.LikeCompressed, "block")
+		return s.Log.LikeCompressed, measure.Plural(s.Log.LikeCompressed, "block")
 	}),
 	damagedBlocks, damagedSnapshots, stoppedReading, foreignFiles, foreignMounts, tooManyGroups, fullVolume,
 	streams(finding.DamagedState, "with a state file that a start cannot use", damagedState),
@@ -116,7 +116,7 @@ type figure func(*storedir.Store, storedir.Stream) (n int64, text string)
 func streams(about *finding.About, what string, of figure) func(*storedir.Store, Volume) *finding.Finding {
 	return func(store *storedir.Store, _ Volume) *finding.Finding {
 		where := chosen(store, of)
-		return about.In(where, "%s %s", measure.Counted(len(where), "stream"), what)
+		return about.In(where, "%s %s", measure.Plural(len(where), "stream"), what)
 	}
 }
 
@@ -151,7 +151,7 @@ func tooManyGroups(store *storedir.Store, on Volume) *finding.Finding {
 	if took.Seconds() <= finding.Election.Value {
 		return nil
 	}
-	f := finding.GroupsForSlots.Says("%s with %s: an election of all of them takes %s when a synced write takes %s", measure.Counted(len(store.Groups), "Raft group"), measure.Counted(slots, "I/O slot"), page.Duration(took), page.Duration(slowWrite))
+	f := finding.GroupsForSlots.Says("%s with %s: an election of all of them takes %s when a synced write takes %s", measure.Plural(len(store.Groups), "Raft group"), measure.Plural(slots, "I/O slot"), page.Duration(took), page.Duration(slowWrite))
 	if on.Slots == 0 {
 		f.Status = results.Warn
 		f.What += "; servers since 2.12.14 and 2.14.4 have 4,096 slots (--io-semaphore says how many this one has)"
@@ -193,14 +193,14 @@ func manySubjects(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	if c == nil {
 		return 0, ""
 	}
-	subjects, text := uint64(storedir.MostSubjects+1), "over "+measure.Grouped(storedir.MostSubjects)
+	subjects, text := uint64(storedir.MostSubjects+1), "over "+measure.Comma(storedir.MostSubjects)
 	if c.Subjects != nil {
-		subjects, text = *c.Subjects, measure.Grouped(int64(*c.Subjects))
+		subjects, text = *c.Subjects, measure.Comma(int64(*c.Subjects))
 	}
 	if float64(max(subjects, c.Deleted)) <= finding.HighCardinal.Value {
 		return 0, ""
 	}
-	return int64(max(subjects, c.Deleted)), fmt.Sprintf("%s subjects, %s interior deletes", text, measure.Grouped(int64(c.Deleted)))
+	return int64(max(subjects, c.Deleted)), fmt.Sprintf("%s subjects, %s interior deletes", text, measure.Comma(int64(c.Deleted)))
 }
 
 func smallBlocks(_ *storedir.Store, s storedir.Stream) (int64, string) {
@@ -209,18 +209,18 @@ func smallBlocks(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	if float64(l.Blocks) < finding.FewBlocks.Value || !tiny && 2*l.Small < l.Blocks {
 		return 0, ""
 	}
-	return l.Blocks, fmt.Sprintf("%s blocks, mean %s, block size %s", measure.Grouped(l.Blocks), page.Size(l.BlockBytes/l.Blocks), page.Size(l.BlockSize))
+	return l.Blocks, fmt.Sprintf("%s blocks, mean %s, block size %s", measure.Comma(l.Blocks), page.Size(l.BlockBytes/l.Blocks), page.Size(l.BlockSize))
 }
 
 func oversizedBlocks(_ *storedir.Store, s storedir.Stream) (int64, string) {
-	return s.Log.Oversized, fmt.Sprintf("%s, the largest %s, block size %s", measure.Counted(s.Log.Oversized, "block"), page.Size(s.Log.Largest), page.Size(s.Log.BlockSize))
+	return s.Log.Oversized, fmt.Sprintf("%s, the largest %s, block size %s", measure.Plural(s.Log.Oversized, "block"), page.Size(s.Log.Largest), page.Size(s.Log.BlockSize))
 }
 
 func encryptedBlocks(_ *storedir.Store, s storedir.Stream) (int64, string) {
 	if s.Cipher == storedir.Plain {
 		return 0, ""
 	}
-	return s.Log.Blocks, fmt.Sprintf("%s blocks, %s, %s", measure.Grouped(s.Log.Blocks), page.Size(s.Log.BlockBytes), s.Cipher)
+	return s.Log.Blocks, fmt.Sprintf("%s blocks, %s, %s", measure.Comma(s.Log.Blocks), page.Size(s.Log.BlockBytes), s.Cipher)
 }
 
 func manyEncryptedBlocks(store *storedir.Store, _ Volume) *finding.Finding {
@@ -233,20 +233,20 @@ func manyEncryptedBlocks(store *storedir.Store, _ Volume) *finding.Finding {
 	if float64(total) < finding.ManyEncrypted.Value {
 		return nil
 	}
-	return finding.EncryptedBlocks.In(chosen(store, encryptedBlocks), "%s encrypted blocks of %s", measure.Grouped(total), page.Size(bytes))
+	return finding.EncryptedBlocks.In(chosen(store, encryptedBlocks), "%s encrypted blocks of %s", measure.Comma(total), page.Size(bytes))
 }
 
 func manyConsumers(store *storedir.Store, _ Volume) *finding.Finding {
 	where := chosen(store, func(_ *storedir.Store, s storedir.Stream) (int64, string) {
 		if n := len(s.Consumers); float64(n) >= finding.ManyAssets.Value {
-			return int64(n), measure.Counted(n, "consumer")
+			return int64(n), measure.Plural(n, "consumer")
 		}
 		return 0, ""
 	})
 	if where == nil && float64(len(store.Groups)) <= finding.ManyAssets.Value {
 		return nil
 	}
-	f := finding.ManyConsumers.Says("%s with 1,000 consumers or more, %s on this server", measure.Counted(len(where), "stream"), measure.Counted(len(store.Groups), "Raft group"))
+	f := finding.ManyConsumers.Says("%s with 1,000 consumers or more, %s on this server", measure.Plural(len(where), "stream"), measure.Plural(len(store.Groups), "Raft group"))
 	f.Where = where
 	return f
 }
@@ -273,15 +273,15 @@ func shrinkingLimit(store *storedir.Store, on Volume) *finding.Finding {
 
 func leftovers(store *storedir.Store, _ Volume) *finding.Finding {
 	l := store.Leftovers
-	return finding.Leftovers.In(items(l.Items), "%s of %s", measure.Counted(l.Count, "leftover"), page.Size(l.Bytes))
+	return finding.Leftovers.In(items(l.Items), "%s of %s", measure.Plural(l.Count, "leftover"), page.Size(l.Bytes))
 }
 
 func foreignFiles(store *storedir.Store, _ Volume) *finding.Finding {
-	return finding.ForeignFiles.In(items(store.Foreign.Items), "%s that the store's user may not read or write", measure.Counted(store.Foreign.Count, "file"))
+	return finding.ForeignFiles.In(items(store.Foreign.Items), "%s that the store's user may not read or write", measure.Plural(store.Foreign.Count, "file"))
 }
 
 func foreignMounts(store *storedir.Store, _ Volume) *finding.Finding {
-	return finding.Mounts.In(items(store.Mounts.Items), "%s of another file system inside the store", measure.Counted(store.Mounts.Count, "mount"))
+	return finding.Mounts.In(items(store.Mounts.Items), "%s of another file system inside the store", measure.Plural(store.Mounts.Count, "mount"))
 }
 
 // items are those of a list in words.
@@ -298,7 +298,7 @@ func stoppedReading(store *storedir.Store, _ Volume) *finding.Finding {
 		return nil
 	}
 	f := finding.ReadStopped.In([]string{d.Stopped.Path}, "reading blocks was stopped after %s, because the volume became slow: %s of %s were not read",
-		page.Size(d.Stopped.Bytes), measure.Counted(d.Left, "block"), page.Size(d.LeftBytes))
+		page.Size(d.Stopped.Bytes), measure.Plural(d.Left, "block"), page.Size(d.LeftBytes))
 	f.Threshold = fmt.Sprintf("the median of the last 20 reads of 128 KiB, %s, is over twice that of the first 20, %s, and 10 ms above it", page.Seconds(d.Stopped.Last), page.Seconds(d.Stopped.First))
 	return f
 }

@@ -54,10 +54,10 @@ func (i *Inspection) Summary() string {
 		accounts[stream.Account] = true
 		consumers += len(stream.Consumers)
 	}
-	text := fmt.Sprintf("%s: %s in %s; %s, %s, %s, %s", s.Dir, page.Size(s.Bytes), measure.Counted(s.Files, "file"),
-		measure.Counted(len(accounts), "account"), measure.Counted(len(s.Streams), "stream"), measure.Counted(consumers, "consumer"), measure.Counted(len(s.Groups), "Raft group"))
+	text := fmt.Sprintf("%s: %s in %s; %s, %s, %s, %s", s.Dir, page.Size(s.Bytes), measure.Plural(s.Files, "file"),
+		measure.Plural(len(accounts), "account"), measure.Plural(len(s.Streams), "stream"), measure.Plural(consumers, "consumer"), measure.Plural(len(s.Groups), "Raft group"))
 	if d := s.Deep; d != nil {
-		text += fmt.Sprintf("; %s in %s read (%s), %s encrypted and not checked", measure.Counted(d.Records, "record"), measure.Counted(d.Blocks, "block"), page.Size(d.Bytes), measure.Counted(d.Encrypted, "block"))
+		text += fmt.Sprintf("; %s in %s read (%s), %s encrypted and not checked", measure.Plural(d.Records, "record"), measure.Plural(d.Blocks, "block"), page.Size(d.Bytes), measure.Plural(d.Encrypted, "block"))
 	}
 	if i.Free != nil {
 		text += "; " + page.Size(i.Free.Bytes) + " free"
@@ -76,7 +76,7 @@ func (i *Inspection) table(title string, n int, row func(int) []string, columns 
 		p.Rows = append(p.Rows, row(at))
 	}
 	if shown < n {
-		p.Rest = "… and " + measure.Counted(n-shown, "more row") + " (--top 0 shows all)"
+		p.Rest = "… and " + measure.Plural(n-shown, "more row") + " (--top 0 shows all)"
 	}
 	return p
 }
@@ -99,13 +99,13 @@ func (i *Inspection) streamRow(s storedir.Stream) []string {
 	}
 	blockSize, small := "?", "?"
 	if s.Log.BlockSize > 0 {
-		blockSize, small = page.Size(s.Log.BlockSize), measure.Grouped(s.Log.Small)
+		blockSize, small = page.Size(s.Log.BlockSize), measure.Comma(s.Log.Small)
 	}
 	known := []string{"?", "?", "?", "?", "?"}
 	if c := s.Log.Holds(); c != nil {
-		known = []string{measure.Grouped(int64(c.Msgs)), measure.Grouped(int64(c.First)), measure.Grouped(int64(c.Last)), "?", measure.Grouped(int64(c.Deleted))}
+		known = []string{measure.Comma(int64(c.Msgs)), measure.Comma(int64(c.First)), measure.Comma(int64(c.Last)), "?", measure.Comma(int64(c.Deleted))}
 		if c.Subjects != nil {
-			known[3] = measure.Grouped(int64(*c.Subjects))
+			known[3] = measure.Comma(int64(*c.Subjects))
 		}
 	}
 	state, age := "none", ""
@@ -113,7 +113,7 @@ func (i *Inspection) streamRow(s storedir.Stream) []string {
 		state, age = page.Size(st.Bytes), i.age(st.Written)
 	}
 	row := append([]string{s.Account + " > " + s.Name, replicas, retention, page.Size(s.Bytes)}, known...)
-	return append(row, measure.Grouped(s.Log.Blocks), blockSize, small, kind, state, age, nextStart(s.Log), measure.Grouped(int64(len(s.Consumers))))
+	return append(row, measure.Comma(s.Log.Blocks), blockSize, small, kind, state, age, nextStart(s.Log), measure.Comma(int64(len(s.Consumers))))
 }
 
 // indexes have a row for each thing that waits or is copied in a stream.
@@ -125,7 +125,7 @@ func (i *Inspection) indexes() page.Part {
 			index *storedir.Index
 		}{{"messages with a TTL", s.Log.Expiries}, {"scheduled messages", s.Log.Schedules}, {"sources", s.Log.Sources}} {
 			if x := of.index; x != nil {
-				rows = append(rows, []string{s.Account + " > " + s.Name, of.what, measure.Grouped(int64(x.Count)), i.due(x.Next), measure.Grouped(int64(x.Last)), page.Size(x.Bytes), i.age(x.Written)})
+				rows = append(rows, []string{s.Account + " > " + s.Name, of.what, measure.Comma(int64(x.Count)), i.due(x.Next), measure.Comma(int64(x.Last)), page.Size(x.Bytes), i.age(x.Written)})
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func (i *Inspection) consumers() page.Part {
 	return i.table("Consumers, the largest state first", len(all), func(n int) []string {
 		row := []string{all[n].name, page.Size(all[n].StateBytes), "?", "?", "?", "?"}
 		if st := all[n].State; st != nil {
-			row = append(row[:2], measure.Grouped(int64(st.DeliveredStream)), measure.Grouped(int64(st.AckedStream)), measure.Grouped(int64(st.Pending)), measure.Grouped(int64(st.Redelivered)))
+			row = append(row[:2], measure.Comma(int64(st.DeliveredStream)), measure.Comma(int64(st.AckedStream)), measure.Comma(int64(st.Pending)), measure.Comma(int64(st.Redelivered)))
 		}
 		return row
 	}, "account > stream > consumer", "#state", "#delivered", "#acknowledged", "#pending", "#redelivered")
@@ -181,18 +181,18 @@ func (i *Inspection) groups() page.Part {
 	return i.table("Raft groups, the largest first", len(i.Store.Groups), func(n int) []string {
 		group, entries, snap, age, index := i.Store.Groups[n], "?", "none", "", ""
 		if group.Entries != nil {
-			entries = measure.Grouped(int64(*group.Entries))
+			entries = measure.Comma(int64(*group.Entries))
 		}
 		if s := group.Snapshot; s != nil {
-			snap, age, index = page.Size(s.Bytes), i.age(s.Written), measure.Grouped(int64(s.Index))
+			snap, age, index = page.Size(s.Bytes), i.age(s.Written), measure.Comma(int64(s.Index))
 		}
-		return []string{group.Name, group.Asset, measure.Grouped(int64(group.Term)), strconv.Itoa(group.Peers), entries, page.Size(group.Log.BlockBytes), measure.Grouped(group.Log.Blocks), snap, age, index, nextStart(group.Log)}
+		return []string{group.Name, group.Asset, measure.Comma(int64(group.Term)), strconv.Itoa(group.Peers), entries, page.Size(group.Log.BlockBytes), measure.Comma(group.Log.Blocks), snap, age, index, nextStart(group.Log)}
 	}, "group", "of", "#term", "#peers", "#entries", "#log", "#blocks", "#snapshot", "#age", "#index", "next start")
 }
 
 func (i *Inspection) unread() page.Part {
 	u := i.Store.Unread
-	return i.table("Not read: "+measure.Grouped(u.Count), len(u.Items), func(n int) []string { return []string{u.Items[n].Path, u.Items[n].Why} }, "path", "why")
+	return i.table("Not read: "+measure.Comma(u.Count), len(u.Items), func(n int) []string { return []string{u.Items[n].Path, u.Items[n].Why} }, "path", "why")
 }
 
 // namedConsumer is a consumer with its full name.

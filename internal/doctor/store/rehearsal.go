@@ -75,12 +75,12 @@ func lostByStarts(r *rehearsal.Report) (found []*finding.Finding) {
 				}
 				text := l.Stream
 				if l.Had > 0 {
-					text += fmt.Sprintf(": %s of %s", measure.Grouped(int64(l.Has)), measure.Grouped(int64(l.Had)))
+					text += fmt.Sprintf(": %s of %s", measure.Comma(int64(l.Has)), measure.Comma(int64(l.Had)))
 				}
 				where = append(where, text+reasonOf(s, l.Stream))
 			}
 			if where != nil {
-				f := w.about.Says("%s %s %s", measure.Counted(len(where), "stream"), w.what, afterStart(s))
+				f := w.about.Says("%s %s %s", measure.Plural(len(where), "stream"), w.what, afterStart(s))
 				f.Where = where
 				found = append(found, f)
 			}
@@ -150,7 +150,7 @@ func (i *Inspection) rehearsed() string {
 		text += fmt.Sprintf("; nats-server %s wrote the store: whether it can go back there is seen with --nats-server and that program", r.Writer)
 	}
 	if n := len(r.Changed); n > 0 {
-		text += fmt.Sprintf("; a server writes to %s, so the next start looked like one after a crash", measure.Counted(n, "stream"))
+		text += fmt.Sprintf("; a server writes to %s, so the next start looked like one after a crash", measure.Plural(n, "stream"))
 	}
 	return text
 }
@@ -176,12 +176,12 @@ func (i *Inspection) rehearsals() []page.Part {
 		s := i.Store.Streams[n]
 		row := []string{s.Account + " > " + s.Name, "?"}
 		if messages, is := r.Files[row[0]]; is {
-			row[1] = measure.Grouped(int64(messages))
+			row[1] = measure.Comma(int64(messages))
 		}
 		for _, start := range r.Starts {
 			cell := "none"
 			if restored, is := start.Streams[row[0]]; is {
-				cell = measure.Grouped(int64(restored.Messages))
+				cell = measure.Comma(int64(restored.Messages))
 			}
 			row = append(row, cell)
 		}

@@ -26,7 +26,7 @@ func acks(t *testing.T, doc clitest.Judged, title string) *measure.Distribution 
 			if m.Metric != "ack" {
 				continue
 			}
-			if err := all.MergeWhole(r.Distribution); err != nil {
+			if err := all.MergeTotals(r.Distribution); err != nil {
 				t.Fatal(err)
 			}
 		}

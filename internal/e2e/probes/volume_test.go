@@ -19,7 +19,7 @@ import (
 	"storebench/results/measure"
 )
 
-// A round on a hung volume ends with ErrCut and counts the operations that never finished.
+// A round on a hung volume ends with ErrAborted and counts the operations that never finished.
 func TestHungVolume(t *testing.T) {
 	t.Parallel()
 	for probe, test := range map[string]struct {
@@ -40,7 +40,7 @@ func TestHungVolume(t *testing.T) {
 			measured, err := wait()
 			setFaults(t, volume)
 			await(t, "the servers to exit", func() bool { return !inUse(t, volume.Path()) })
-			if !errors.Is(err, probes.ErrCut) {
+			if !errors.Is(err, probes.ErrAborted) {
 				t.Errorf("got %v, want ErrCut", err)
 			}
 			switch r := metric(t, measured, test.metric); {
@@ -82,7 +82,7 @@ func TestSlowVotes(t *testing.T) {
 	env := newEnv(t, newVolume(t, "flush 1500ms").Path(), time.Second)
 	env.Raft.Memory = ""
 	measured, err := newProbe(t, "raft-propose", "form-bound=1s", "place=all").Run(t.Context(), env)
-	if err != nil && !errors.Is(err, probes.ErrCut) { // a server may be blocked in the kernel
+	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
 	if d := metric(t, measured, "cluster_formed").Distribution; d.Unfinished != 1 {
@@ -127,8 +127,8 @@ func TestLastChecksumWaitsForSemaphore(t *testing.T) {
 	p := newProbe(t, "last-checksum", "concurrency=16", "io-semaphore=4", "block-size=128KiB", "cipher=chacha")
 	measured := run(t, p, newEnv(t, newVolume(t, "read 100ms").Path(), time.Millisecond))
 	requireColdCache(t, metric(t, measured, "disk"))
-	if drain := metric(t, measured, "drain"); *drain.Value < 0.39 || drain.Context.Slots.Seconds == 0 {
-		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *drain.Value, drain.Context.Slots.Seconds)
+	if drain := metric(t, measured, "drain"); *drain.Value < 0.39 || drain.Context.Semaphore.Seconds == 0 {
+		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *drain.Value, drain.Context.Semaphore.Seconds)
 	}
 }
 

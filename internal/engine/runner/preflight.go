@@ -142,7 +142,7 @@ func (r *Runner) checkSpace() error {
 		return cmderr.Usagef("a store of %s does not fit on %s, which has %s in all: ask for a smaller one", size(r.StoreSize), f.Path, size(f.SizeBytes))
 	}
 	for _, s := range r.Steps {
-		if projected := s.Info().Foretold; projected > f.SizeBytes {
+		if projected := s.Info().ProjectedBytes; projected > f.SizeBytes {
 			return cmderr.Usagef("step %s: a store of %s does not fit on %s, which has %s in all: ask for a smaller one", s.Title(), size(projected), f.Path, size(f.SizeBytes))
 		}
 		if err := s.checkMemory(FreeMemory()); err != nil {
@@ -167,7 +167,7 @@ func (r *Runner) checkSpace() error {
 // checkMemory returns an error if a round needs more than free bytes of memory; 0 means unknown.
 func (s *Step) checkMemory(free int64) error {
 	if need := s.Info().Memory; free > 0 && need > free {
-		return cmderr.Usagef("step %s needs up to %s of memory, and this machine or a limit on this container has %s left: ask for less (%s)", s.Title(), size(need), size(free), s.Asked)
+		return cmderr.Usagef("step %s needs up to %s of memory, and this machine or a limit on this container has %s left: ask for less (%s)", s.Title(), size(need), size(free), s.Load)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (r *Runner) reserveOn(t *target) int64 {
 }
 
 // needOn returns the space that t and the other targets on its file system need together.
-func (r *Runner) needOn(t *target) probes.Need {
+func (r *Runner) needOn(t *target) probes.Footprint {
 	need := t.need
 	for _, other := range r.targets {
 		if other != t && t.onFileSystemOf(other) {
@@ -225,7 +225,7 @@ func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
 	return nil
 }
 
-func (t *target) lacksInodes(need probes.Need) bool {
+func (t *target) lacksInodes(need probes.Footprint) bool {
 	return t.Facts.Inodes > 0 && t.Facts.InodesFree < need.Files+t.spareInodes
 }
 
@@ -234,7 +234,7 @@ func (t *target) lacksInodes(need probes.Need) bool {
 func (r *Runner) checkMemorySpace(t *target) error {
 	f, need := t.Facts, r.needOn(t)
 	total := need.Bytes + t.reserve
-	wanted := fmt.Sprintf("the %s of a Raft group that are not on the volume need up to %s there", measure.Counted(ServersInMemory(r.Steps, len(r.Targets)), "server"), size(t.need.Bytes+t.reserve))
+	wanted := fmt.Sprintf("the %s of a Raft group that are not on the volume need up to %s there", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), size(t.need.Bytes+t.reserve))
 	if need != t.need {
 		wanted += fmt.Sprintf(" (%s with what else this run writes to the same file system)", size(total))
 	}
@@ -251,7 +251,7 @@ func (r *Runner) checkMemorySpace(t *target) error {
 
 // CheckStep returns an error if a step that is added after preflight cannot run, or does not fit.
 func (r *Runner) CheckStep(s *Step) error {
-	if reason := s.Info().Unfit; reason != "" {
+	if reason := s.Info().InvalidReason; reason != "" {
 		return errors.New(reason)
 	}
 	if err := s.checkMemory(FreeMemory()); err != nil {

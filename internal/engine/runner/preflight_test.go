@@ -22,12 +22,12 @@ func TestCheckSpace(t *testing.T) {
 		return inspection{ID: volume.Identity{Device: 9, File: 9}, FreeMemory: free,
 			Facts: system.Volume{Path: "/mem", FileSystem: "tmpfs", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 100, InodesFree: 50}}
 	}
-	peer := probes.Need{Bytes: 50 * mib, Files: 20} // two in memory: 100 MiB and 10 MiB more
+	peer := probes.Footprint{Bytes: 50 * mib, Files: 20} // two in memory: 100 MiB and 10 MiB more
 	tests := []struct {
 		name     string
 		volume   inspection
 		memory   inspection
-		peer     probes.Need
+		peer     probes.Footprint
 		reserve  Reserve
 		usage    bool
 		contains []string // in the error; nil if the run fits
@@ -38,7 +38,7 @@ func TestCheckSpace(t *testing.T) {
 			[]string{"/mem has 64.0 MiB available", "the 2 servers", "need up to 110 MiB there", "emptyDir of medium Memory", "--memory-dir", "or skip steps"}},
 		{"a small machine", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
 			[]string{"has 109 MiB left", "110 MiB", "--memory-dir"}},
-		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Need{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
+		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
 		{"peers on a disk of their own", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Share: 0.05}, false, nil},
 		{"and too little reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Share: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
 		{"peers on the volume's own disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Share: 0.05}, false, nil},

@@ -179,7 +179,7 @@ func (r *Runner) aborted(s *Step) {
 	}
 	s.Stopped = true
 	if !s.Informative {
-		r.incident(results.Cut, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
+		r.incident(results.Aborted, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
 	}
 }
 

@@ -63,7 +63,7 @@ func TestRoundOnTargets(t *testing.T) {
 	}{
 		{"it ends", nil, false},
 		{"it fails", errors.New("failed"), false},
-		{"it is cut", probes.ErrCut, true},
+		{"it is cut", probes.ErrAborted, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestRaftSeconds(t *testing.T) {
 		}
 		return m
 	}
-	disk, raft, all := &Step{}, raftStep("raft", "leader", smallPeer), raftStep("raft-all", placeAll, probes.Need{})
+	disk, raft, all := &Step{}, raftStep("raft", "leader", smallPeer), raftStep("raft-all", placeAll, probes.Footprint{})
 	r := &Runner{Steps: []*Step{disk, raft, all}, result: &results.Run{Raft: &results.Raft{}}}
 	other := lived(100)
 	other.Metric = "publish"
@@ -158,11 +158,11 @@ func TestRaftSeconds(t *testing.T) {
 // The metrics of a round share one CPU wait record, but different records stay separate.
 func TestDedupCPUWait(t *testing.T) {
 	round := func(late float64) measure.Measurement {
-		w := measure.Withheld{Width: 0.1, Slices: []measure.WithheldSlice{{Late: late}}}
-		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{Withheld: &w}}}}
+		w := measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Late: late}}}
+		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{CPUWait: &w}}}}
 	}
 	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
-	of := func(i int) *measure.Withheld { return all[i].Rounds[0].Context.Withheld }
+	of := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
 	if of(0) != of(1) || of(1) == of(2) || of(2).Slices[0].Late != 0.02 || of(3) != nil {
 		t.Errorf("%p %p %p %p", of(0), of(1), of(2), of(3))
 	}
@@ -196,7 +196,7 @@ func TestRoundErrors(t *testing.T) {
 		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
 		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
-		{"budget ended in the round", errOverBudget, results.Cut, results.Inconclusive, false},
+		{"budget ended in the round", errOverBudget, results.Aborted, results.Inconclusive, false},
 		{"budget ended before the cluster formed", errNoTimeToForm, results.OutOfTime, results.Inconclusive, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestRoundErrors(t *testing.T) {
 				rounds := 0
 				var steps []*Step
 				for _, s := range profile.Steps {
-					if !s.Beside {
+					if !s.Background {
 						steps = append(steps, &Step{Step: results.Step{Name: s.Name, Probe: s.Probe, Rounds: 3}, Instance: &fakeProbe{}})
 					}
 				}

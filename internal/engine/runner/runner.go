@@ -146,7 +146,7 @@ type Runner struct {
 // descriptions of the tool and the host from there. The budget starts now.
 func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	now := time.Now()
-	result.Schema, result.ID, result.Started, result.Budget = results.Schema, volume.NewRunID("", now), now.UTC(), c.Budget.Seconds()
+	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.Budget.Seconds()
 	r := &Runner{
 		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.Budget),
 		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)),
@@ -274,7 +274,7 @@ func (r *Runner) timeLeft() time.Duration {
 	var left time.Duration
 	for _, s := range r.Steps {
 		switch {
-		case s.Beside || s.Stopped:
+		case s.Background || s.Stopped:
 		case s.Done > s.Rounds:
 			return budget
 		case s.Done == 0 || s.Longest == 0:

@@ -31,7 +31,7 @@ var errStarved = errors.New("no answer in time while this machine was short of C
 // discountCPUWait marks a timeout with errStarved if a large fraction of CPU time was lost. It
 // does not if the worker was blocked in the kernel, where it needs no CPU.
 func discountCPUWait(err error, cpuLost float64) error {
-	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUMuch {
+	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUContentionHigh {
 		return fmt.Errorf("%w %.0f %% of the time, so this run cannot say whether the volume or the CPU is the cause (%w)", errStarved, 100*cpuLost, err)
 	}
 	return err
@@ -55,7 +55,7 @@ func (r *Runner) reap(p process, s *Step, outcome error, cpuLost float64) error 
 	case outcome != nil && !errors.Is(outcome, worker.ErrTimeout):
 		r.warn("process %d of %s is still blocked in the kernel and was left behind", pid, s.Title())
 		return nil // not a stall: it did not get the stall timeout
-	case cpuLost >= measure.CPUMuch && !p.Stuck():
+	case cpuLost >= measure.CPUContentionHigh && !p.Stuck():
 		return fmt.Errorf("%w from process %d, which was killed", worker.ErrTimeout, pid)
 	}
 	return fmt.Errorf("%w from process %d, which is %w and was left behind", worker.ErrTimeout, pid, p.Blocked())

@@ -29,7 +29,7 @@ type Step struct {
 func (s *Step) Info() probes.Info { return s.Instance.Info() }
 
 // HasPeers reports whether the step runs cluster servers outside the primary volume.
-func (s *Step) HasPeers() bool { return s.Info().Peers != probes.Need{} }
+func (s *Step) HasPeers() bool { return s.Info().Peers != probes.Footprint{} }
 
 // ClusterSize is the number of servers in a test cluster.
 const ClusterSize = 3
@@ -49,7 +49,7 @@ func UsesCluster(steps []*Step) bool {
 
 // CanaryOf returns the step that runs concurrently with the rounds of all others, or nil.
 func CanaryOf(steps []*Step) *Step {
-	if i := slices.IndexFunc(steps, func(s *Step) bool { return s.Beside }); i >= 0 {
+	if i := slices.IndexFunc(steps, func(s *Step) bool { return s.Background }); i >= 0 {
 		return steps[i]
 	}
 	return nil
@@ -79,14 +79,14 @@ func (s *Step) merge(measured []measure.Measurement) {
 // dedupCPUWait makes the metrics of a round share one CPU wait record. Each arrives from the
 // worker with a copy, which adds up over hours.
 func dedupCPUWait(measured []measure.Measurement) []measure.Measurement {
-	var last *measure.Withheld
+	var last *measure.CPUWait
 	for _, m := range measured {
 		for i := range m.Rounds {
 			c := &m.Rounds[i].Context
-			if reflect.DeepEqual(c.Withheld, last) {
-				c.Withheld = last
+			if reflect.DeepEqual(c.CPUWait, last) {
+				c.CPUWait = last
 			}
-			last = c.Withheld
+			last = c.CPUWait
 		}
 	}
 	return measured

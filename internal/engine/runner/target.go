@@ -35,7 +35,7 @@ type target struct {
 	inspection
 	role        role
 	dir         string                           // as the user named it; empty selects a directory in memory
-	need        probes.Need                      // of the whole run
+	need        probes.Footprint                 // of the whole run
 	reserve     int64                            // bytes that stay free
 	spareInodes int64                            // inodes that stay free
 	supervisor  *worker.Process[supervisorEvent] // nil until the scratch directory is locked
@@ -62,31 +62,31 @@ func (r *Runner) updateNeeds() {
 }
 
 // need returns the space that steps need on a target with the given role.
-func (r *Runner) need(role role, steps []*Step) (need probes.Need) {
+func (r *Runner) need(role role, steps []*Step) (need probes.Footprint) {
 	add := sum
 	if r.ReuseSpace || role == roleMemory {
 		add = larger
 	}
 	for _, s := range steps {
 		if role == rolePrimary {
-			need = add(need, s.Info().Need)
+			need = add(need, s.Info().Footprint)
 		} else {
 			need = add(need, s.Info().Peers)
 		}
 	}
 	if role == roleMemory {
 		servers := int64(ServersInMemory(steps, len(r.Targets)))
-		need = probes.Need{Bytes: servers * need.Bytes, Files: servers * need.Files}
+		need = probes.Footprint{Bytes: servers * need.Bytes, Files: servers * need.Files}
 	}
 	return need
 }
 
-func sum(a, b probes.Need) probes.Need {
-	return probes.Need{Bytes: a.Bytes + b.Bytes, Files: a.Files + b.Files}
+func sum(a, b probes.Footprint) probes.Footprint {
+	return probes.Footprint{Bytes: a.Bytes + b.Bytes, Files: a.Files + b.Files}
 }
 
-func larger(a, b probes.Need) probes.Need {
-	return probes.Need{Bytes: max(a.Bytes, b.Bytes), Files: max(a.Files, b.Files)}
+func larger(a, b probes.Footprint) probes.Footprint {
+	return probes.Footprint{Bytes: max(a.Bytes, b.Bytes), Files: max(a.Files, b.Files)}
 }
 
 // String names the target in messages.

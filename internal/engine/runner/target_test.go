@@ -38,17 +38,17 @@ func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measureme
 const placeAll = "all"
 
 // raftStep returns a cluster step whose other servers each need the given space.
-func raftStep(name, place string, peer probes.Need) *Step {
+func raftStep(name, place string, peer probes.Footprint) *Step {
 	if place == placeAll {
-		peer = probes.Need{}
+		peer = probes.Footprint{}
 	}
 	return &Step{
 		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}},
-		Instance: &fakeProbe{info: probes.Info{Name: "fake", Need: probes.Need{Bytes: 1 << 20, Files: 10}, Peers: peer}},
+		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, Peers: peer}},
 	}
 }
 
-var smallPeer = probes.Need{Bytes: 1 << 20, Files: 10}
+var smallPeer = probes.Footprint{Bytes: 1 << 20, Files: 10}
 
 // emptyDir returns an empty directory, in memory if possible.
 func emptyDir(t *testing.T) string {
@@ -160,7 +160,7 @@ func TestTargets(t *testing.T) {
 // A run has only the targets that its steps need.
 func TestTargetsOfSteps(t *testing.T) {
 	plain := func() *Step {
-		return &Step{Step: results.Step{Name: "plain"}, Instance: &fakeProbe{info: probes.Info{Need: smallPeer}}}
+		return &Step{Step: results.Step{Name: "plain"}, Instance: &fakeProbe{info: probes.Info{Footprint: smallPeer}}}
 	}
 	leader := func() *Step { return raftStep("raft", "leader", smallPeer) }
 	all := func() *Step { return raftStep("raft-all", placeAll, smallPeer) }
@@ -169,15 +169,15 @@ func TestTargetsOfSteps(t *testing.T) {
 		targets []string
 		steps   []*Step
 		roles   []role
-		need    probes.Need // of the last
+		need    probes.Footprint // of the last
 		raft    bool
 	}{
 		{"no Raft group", nil, []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
-		{"all servers on the volume", nil, []*Step{plain(), all()}, []role{rolePrimary}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
-		{"two in memory", nil, []*Step{leader(), all()}, []role{rolePrimary, roleMemory}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
-		{"the largest counts in memory", nil, []*Step{leader(), raftStep("more", "follower", probes.Need{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Need{Bytes: 10 << 20, Files: 20}, true},
+		{"all servers on the volume", nil, []*Step{plain(), all()}, []role{rolePrimary}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
+		{"two in memory", nil, []*Step{leader(), all()}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
+		{"the largest counts in memory", nil, []*Step{leader(), raftStep("more", "follower", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
 		{"one in memory", []string{"b"}, []*Step{leader()}, []role{rolePrimary, roleExtra, roleMemory}, smallPeer, true},
-		{"none in memory", []string{"b", "c"}, []*Step{leader(), leader()}, []role{rolePrimary, roleExtra, roleExtra}, probes.Need{Bytes: 2 << 20, Files: 20}, true},
+		{"none in memory", []string{"b", "c"}, []*Step{leader(), leader()}, []role{rolePrimary, roleExtra, roleExtra}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -243,16 +243,16 @@ func TestBadTargets(t *testing.T) {
 	tests := []struct {
 		name     string
 		options  Config
-		peer     probes.Need
+		peer     probes.Footprint
 		usage    bool
 		contains []string
 	}{
 		{"a target that is missing", Config{Targets: []string{file + "-not"}}, smallPeer, true, []string{"file-not does not exist"}},
 		{"a target that is a file", Config{Targets: []string{file}}, smallPeer, true, []string{"is not a directory"}},
 		{"memory that is missing", Config{MemoryDir: file + "-not"}, smallPeer, true, []string{"file-not does not exist", "--memory-dir"}},
-		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Need{Bytes: 1 << 50, Files: 1}, true,
+		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1}, true,
 			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir", "or skip steps"}},
-		{"a target that is too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Need{Bytes: 1 << 50, Files: 1}, false,
+		{"a target that is too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Footprint{Bytes: 1 << 50, Files: 1}, false,
 			[]string{" available; this run needs up to"}},
 	}
 	for _, test := range tests {

@@ -48,7 +48,7 @@ type roundEvent struct {
 }
 
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
-	defer measure.StartSentinel(in.Servers, in.Devices)()
+	defer measure.StartJitterMonitor(in.Servers, in.Devices)()
 	probe, err := probes.With(in.Probe, in.Parameters)
 	if err != nil {
 		return err
@@ -79,10 +79,10 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 		measured = nil
 	}
 	if in.MinSlice > 0 {
-		measure.Coarsen(measured, in.MinSlice)
+		measure.Downsample(measured, in.MinSlice)
 	}
 	// Send the measurements first, in case the removal hangs.
-	aborted := errors.Is(err, probes.ErrCut)
+	aborted := errors.Is(err, probes.ErrAborted)
 	probe.Info().Describe(measured)
 	send(roundEvent{Measurements: measured, Aborted: aborted, PeakMemory: peakMemory()})
 	if aborted {
@@ -94,7 +94,7 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 }
 
 // suspendedFor is a variable for tests.
-var suspendedFor = measure.Stopped
+var suspendedFor = measure.LongestPause
 
 // suspended returns an error if this process was suspended during the round.
 func suspended() error {
@@ -109,7 +109,7 @@ func suspended() error {
 const canaryFile = "canary"
 
 // startCanary calls setup. If the round has a canary, that times setup and then starts writing.
-func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*probes.Watching, error) {
+func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*probes.CanaryHandle, error) {
 	if in.Canary == nil {
 		return nil, setup()
 	}
@@ -119,7 +119,7 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 	}
 	canary, report := probe.(*probes.Canary), func(r measure.Round) {
 		if suspended() == nil {
-			send(roundEvent{Canary: probes.Seen(r)})
+			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
 		}
 	}
 	if err := canary.Await(setup, in.Devices, report); err != nil {

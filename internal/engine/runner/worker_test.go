@@ -33,8 +33,8 @@ func TestStoppedRound(t *testing.T) {
 	t.Chdir(".")
 	s := scratchIn(t, t.TempDir())
 	suspendedFor = func() time.Duration { return 5 * time.Second }
-	defer func() { suspendedFor = measure.Stopped }()
-	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrCut }}
+	defer func() { suspendedFor = measure.LongestPause }()
+	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
 	err := runProbe(t.Context(), roundInput{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe, send)

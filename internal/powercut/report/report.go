@@ -43,7 +43,7 @@ func (v Verification) Page() page.Page {
 		}
 	}
 	notes := page.Items("Notes", v.unsynced(),
-		page.If(v.Broken > 0, "%s of the log did not count: cut off, or of something else.", measure.Counted(v.Broken, "line")))
+		page.If(v.Broken > 0, "%s of the log did not count: cut off, or of something else.", measure.Plural(v.Broken, "line")))
 	files := page.Part{Title: "The files of a test stay until you remove them", Code: strings.Join(clean, "\n")}
 	return page.Page{
 		Command: "powercut verify", Status: v.Verdict().String(), Lines: v.answer(),
@@ -56,11 +56,11 @@ func (v Verification) answer() (lines page.Lines) {
 	lost, kept := len(v.Of(powercut.Lost)), len(v.Of(powercut.Kept))
 	switch v.Verdict() {
 	case results.Fail:
-		lines.Add("LOST", fmt.Sprintf("this volume lost acknowledged data in %d of %s", lost, measure.Counted(lost+kept, "power cut")))
+		lines.Add("LOST", fmt.Sprintf("this volume lost acknowledged data in %d of %s", lost, measure.Plural(lost+kept, "power cut")))
 		lines.Add("to do", "One cut that loses something is proof: do not keep JetStream data on this volume as it is.")
 		lines.Add("but", page.If(v.onlyServers(), "Plain files were all kept. What is lost was stored by nats-server's code, and may be its fault."))
 	case results.Pass:
-		lines.Add("KEPT", measure.Counted(kept, "power cut")+" lost nothing that this volume had acknowledged")
+		lines.Add("KEPT", measure.Plural(kept, "power cut")+" lost nothing that this volume had acknowledged")
 		lines.Add("but", fmt.Sprintf("That is evidence and no proof: with 95 %% confidence fewer than %.0f of 100 power cuts lose something here. "+
 			"A disk that drops one flush in a hundred takes %d cuts to be found as surely. No cut shows what a battery hides; "+
 			"a reset is none, and the end of a virtual machine tests its host's cache at most.", 100*powercut.LossAtMost(kept), powercut.CutsToFind(0.01)))
@@ -69,16 +69,16 @@ func (v Verification) answer() (lines page.Lines) {
 	}
 	powered := len(slices.DeleteFunc(v.Of(powercut.Kept), func(c powercut.Cut) bool { return c.Cache != "kept" }))
 	lines.Add("cache", page.If(powered > 0, "In %s the device also had what it was never told to flush: it did not lose its power (a reset, a virtual "+
-		"machine that was ended), or it has a battery, or was quick. Such a cut does not test its cache.", measure.Counted(powered, "cut")))
+		"machine that was ended), or it has a battery, or was quick. Such a cut does not test its cache.", measure.Plural(powered, "cut")))
 	return lines
 }
 
 // begun is when a test began, by the clock of that time.
 func begun(c powercut.Cut) string { return page.Time(c.Started.UTC()) }
 
-func number(n uint64) string { return measure.Grouped(int64(n)) }
+func number(n uint64) string { return measure.Comma(int64(n)) }
 
-func seconds(s float64) string { return measure.Figure(s, measure.Seconds) }
+func seconds(s float64) string { return measure.FormatFixed(s, measure.Seconds) }
 
 // kinds adds up the cuts for each kind of operation.
 func (v Verification) kinds() page.Part {

@@ -92,7 +92,7 @@ func infrequent(op func(d *sim.Disk, s *step, t float64) float64) func(*sim.Volu
 
 // thresholdTruth is the ground truth of one threshold on one step.
 type thresholdTruth struct {
-	limit  *profiles.Limit
+	limit  *profiles.Threshold
 	step   string
 	met    bool
 	margin float64 // one of sim.Distances, or 1
@@ -101,8 +101,8 @@ type thresholdTruth struct {
 // thresholdTruths returns the ground truth of all thresholds of a run.
 func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
 	known, lasts := map[string]sim.Truth{}, run.Ended.Sub(run.Started).Seconds()
-	for i := range run.Profile.Limits {
-		limit := &run.Profile.Limits[i]
+	for i := range run.Profile.Thresholds {
+		limit := &run.Profile.Thresholds[i]
 		for _, recorded := range run.Steps {
 			s := &step{Step: recorded}
 			if s.Informative || !s.measures(limit) {
@@ -130,7 +130,7 @@ func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
 }
 
 // measures reports whether a threshold applies to the step, even if the run ended before its first round.
-func (s *step) measures(limit *profiles.Limit) bool {
+func (s *step) measures(limit *profiles.Threshold) bool {
 	if limit.Probe == "full-state" && (limit.Metric == "alone") != (s.Parameters["mode"] == "alone") {
 		return false
 	}

@@ -18,7 +18,7 @@ import (
 // simulation performs rounds on a virtual disk.
 type simulation struct {
 	began  time.Time
-	canary *probes.Watching // of the round
+	canary *probes.CanaryHandle // of the round
 
 	mu   sync.Mutex // guards disk
 	disk *sim.Disk
@@ -89,7 +89,7 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 	x.canary = canary
 	x.until(x.now() + setup[s.Probe])
 	resume := func() {}
-	if canary != nil && !s.Beside {
+	if canary != nil && !s.Background {
 		resume = canary.Pause(s.probe.Info())
 	}
 	before := x.work()
@@ -99,7 +99,7 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 	for waiting := true; waiting; {
 		select {
 		case seen := <-canaryRounds:
-			task.RecordCanary(probes.Seen(seen))
+			task.RecordCanary(probes.CanaryMeasurements(seen))
 		case r = <-ended:
 			waiting = false
 		case <-ctx.Done():
@@ -120,7 +120,7 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 	}
 	err := canary.End(r.cut)
 	for len(canaryRounds) > 0 {
-		task.RecordCanary(probes.Seen(<-canaryRounds))
+		task.RecordCanary(probes.CanaryMeasurements(<-canaryRounds))
 	}
 	if r.cut {
 		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Abandon(x.now()) }))
@@ -129,11 +129,11 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 }
 
 // startCanary starts the real canary with a simulated write and simulated device counters.
-func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Round)) *probes.Watching {
+func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Round)) *probes.CanaryHandle {
 	if canary == nil {
 		return nil
 	}
-	return canary.WatchVolume(probes.Watched{
+	return canary.WatchVolume(probes.CanaryTarget{
 		Write: func() (time.Duration, error) { return x.commitTimed(), nil },
 		Completed: func() (requests uint64, more bool) {
 			return withDisk(x, func(d *sim.Disk) uint64 { requests, more = d.Completed(x.now()); return requests }), more
@@ -288,7 +288,7 @@ func (x *simulation) blockWrite(s *step) round {
 	for i := range outcomes {
 		op := op
 		if shared {
-			log := probes.NewReplicated(writers, func(int) error { x.commit(); return nil })
+			log := probes.NewGroupCommitModel(writers, func(int) error { x.commit(); return nil })
 			op = func(writer int) { _ = log.Publish(writer) }
 		}
 		all.Go(func() { outcomes[i] = x.operate(s, writers, pacer, op) })
@@ -387,7 +387,7 @@ func (x *simulation) recovery(s *step) round {
 	}
 	all := restarts.Distribution()
 	if r.cut { // after its bound, whatever the seconds of the clock are rounded to
-		all.GiveUp(r.elapsed, bound, 1)
+		all.Censor(r.elapsed, bound, 1)
 	}
 	r.metrics = []measure.Measurement{latencies("restart", all)}
 	return r
@@ -414,7 +414,7 @@ func (x *simulation) termVote(s *step) round {
 	all := elections.Distribution()
 	r.metrics = []measure.Measurement{latencies("election", all), value("groups_elected", measure.Count, elected*bound/r.elapsed)}
 	if r.cut {
-		all.GiveUp(bound, bound, int64(groups-elected))
+		all.Censor(bound, bound, int64(groups-elected))
 		r.metrics[0].Rounds[0].Progress = bound / took
 	}
 	for i := range r.metrics {

@@ -82,9 +82,9 @@ func classify(v results.Verdict, truth results.Status) Outcome {
 	got, openWarning := results.Pass, false
 	for _, f := range v.Findings {
 		switch {
-		case f.Status != results.Warn || f.Limit != nil && !f.Undecided:
+		case f.Status != results.Warn || f.Threshold != nil && !f.Undecided:
 			got = max(got, f.Status)
-		case f.Limit != nil:
+		case f.Threshold != nil:
 			openWarning = true
 		}
 	}
@@ -108,7 +108,7 @@ func classify(v results.Verdict, truth results.Status) Outcome {
 // finding returns the finding for the threshold, if the verdict has one.
 func (th thresholdTruth) finding(v results.Verdict) (results.Finding, bool) {
 	i := slices.IndexFunc(v.Findings, func(f results.Finding) bool {
-		return f.Limit != nil && f.Limit.Text == th.limit.Text && f.Step == th.step
+		return f.Threshold != nil && f.Threshold.Text == th.limit.Text && f.Step == th.step
 	})
 	if i < 0 {
 		return results.Finding{}, false
@@ -126,7 +126,7 @@ func (s Score) Explain() string {
 		}
 	}
 	for _, f := range s.Verdict.Findings {
-		if f.Limit == nil {
+		if f.Threshold == nil {
 			fmt.Fprintf(&b, "  %s: %s\n", f.Name, f.Reason())
 		}
 	}

@@ -138,7 +138,7 @@ func TestStallInAnyStep(t *testing.T) {
 			s.Machine.Shown.Device = test.device
 			healthy := s.Run(t)
 			for _, step := range healthy.Steps {
-				if step.Beside || step.Name == test.except {
+				if step.Background || step.Name == test.except {
 					continue
 				}
 				s.Volume.Stalls = sim.Spells{First: secondRound(healthy, step) + 0.01, Every: 1000, Lasts: test.lasts}
@@ -172,13 +172,13 @@ func TestCanaryIsExtended(t *testing.T) {
 
 // A step with an undecided threshold gets the time of the decided steps' later rounds.
 func TestUndecidedStepIsExtended(t *testing.T) {
-	limit, err := profiles.ParseLimit("fsync.fdatasync{step=fsync} p99.99 < 1s") // needs 36,888 samples
+	limit, err := profiles.ParseThreshold("fsync.fdatasync{step=fsync} p99.99 < 1s") // needs 36,888 samples
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := Healthy("raft")
 	s.Configure = func(req *engine.Request) {
-		req.Profile.Limits = append(req.Profile.Limits, limit)
+		req.Profile.Thresholds = append(req.Profile.Thresholds, limit)
 		req.Only, req.Skip, req.Budget = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
 	}
 	run := s.Run(t)

@@ -18,9 +18,9 @@ const ms = time.Millisecond
 var Started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // Limit is a limit as the engine puts it into a run.
-func Limit(t testing.TB, text string, level profiles.Level) profiles.Limit {
+func Limit(t testing.TB, text string, level profiles.Level) profiles.Threshold {
 	t.Helper()
-	l, err := profiles.ParseLimit(text)
+	l, err := profiles.ParseThreshold(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,18 +34,18 @@ func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
 	t.Helper()
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1",
-		Started: Started, Ended: Started.Add(time.Minute), Budget: 60,
+		Started: Started, Ended: Started.Add(time.Minute), MaxDuration: 60,
 		Volume: system.Volume{Path: "/data", FileSystem: "ext4", Persistence: system.Persistence{State: system.PersistenceAssumed}},
 		Profile: profiles.Profile{Name: "test", Steps: []profiles.Step{
 			{Name: "disk", Probe: "disk"},
 		}},
-		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Asked: "writes of 4 KiB", Loop: measure.Closed, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
+		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Load: "writes of 4 KiB", Loop: measure.ClosedLoop, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
 	}
 	if len(rounds) > 0 {
 		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
 	}
 	for _, text := range limits {
-		run.Profile.Limits = append(run.Profile.Limits, Limit(t, text, profiles.LevelFail))
+		run.Profile.Thresholds = append(run.Profile.Thresholds, Limit(t, text, profiles.LevelFail))
 	}
 	return run
 }
@@ -108,14 +108,14 @@ func Full(t testing.TB) *results.Run {
 	})
 	rotational := true
 	run := New(t, []measure.Round{Latencies(Ops(1000, ms)), WithContext(slow, measure.Context{
-		Slots:    &measure.SlotWaits{Slots: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
-		Device:   &measure.Device{Name: "vdb", Busy: .9, Writes: 7, WriteSeconds: .01},
-		Pressure: &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
+		Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
+		Device:    &measure.Device{Name: "vdb", Busy: .9, Writes: 7, WriteSeconds: .01},
+		Pressure:  &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
 	})}, "disk.write p99 < 10ms", "disk.write max < 2s", "disk.write{size=4KiB} rate > 10/s")
 	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", &rotational
-	run.Profile.Budget = profiles.Duration(time.Minute)
+	run.Profile.MaxDuration = profiles.Duration(time.Minute)
 	run.Labels, run.Skipped, run.Notes = map[string]string{"class": "gp3"}, []string{"tape"}, []string{"a caveat"}
-	run.Slots = results.Slots{Judged: []int{4096}, Source: "the default"}
+	run.Semaphore = results.Semaphore{Evaluated: []int{4096}, Source: "the default"}
 	run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "disk", Round: 2, At: Started.Add(time.Second), Detail: "EIO"}}
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements,
 		measure.Measurement{Metric: "drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: Values(1, 2), Warnings: []string{"w"}},
@@ -129,8 +129,8 @@ func Plan(t *testing.T, a, b map[float64]int) *results.Run {
 	t.Helper()
 	l := Limit(t, "writes.write max < 10ms", profiles.LevelFail)
 	l.Title, l.Why = "Longest write", ""
-	run := &results.Run{Profile: profiles.Profile{Limits: []profiles.Limit{l}}}
-	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Asked: 1000}
+	run := &results.Run{Profile: profiles.Profile{Thresholds: []profiles.Threshold{l}}}
+	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000}
 	for name, tried := range map[string]map[float64]int{"a": a, "b": b} {
 		for value, took := range tried {
 			step := results.Step{Name: name, Probe: "writes", Variant: d.Text(value), Rounds: 1}
@@ -151,7 +151,7 @@ func Plan(t *testing.T, a, b map[float64]int) *results.Run {
 // round of a cell; one of 0 is a round in which nothing ended.
 func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *results.Run {
 	run := &results.Run{
-		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1", Started: Started, Ended: Started, Budget: 60,
+		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1", Started: Started, Ended: Started, MaxDuration: 60,
 		Bench: &results.Bench{Operations: []results.BenchOp{{Probe: "disk", Axes: axes, Metric: "write"}}},
 	}
 	places := []map[string]string{{}}
@@ -169,7 +169,7 @@ func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *res
 		places = next
 	}
 	for _, at := range places {
-		step := results.Step{Name: "disk", Probe: "disk", Variant: results.FormatParameters(at), Labels: at, Parameters: at, Loop: measure.Closed}
+		step := results.Step{Name: "disk", Probe: "disk", Variant: results.FormatParameters(at), Labels: at, Parameters: at, Loop: measure.ClosedLoop}
 		var rounds []measure.Round
 		for _, rate := range rates(at) {
 			r := Latencies(Ops(20, ms))

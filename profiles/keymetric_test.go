@@ -15,7 +15,7 @@ func TestParseFigure(t *testing.T) {
 		"fsync p99 < 10ms":                  "text after the statistic",
 		"fsync":                             "the statistic is missing",
 	} {
-		f, err := ParseFigure(text)
+		f, err := ParseKeyMetric(text)
 		got := f.Of.Text
 		if err != nil {
 			got = err.Error()
@@ -28,12 +28,12 @@ func TestParseFigure(t *testing.T) {
 
 // TestFigureJSON: a figure in a document reads back as the same.
 func TestFigureJSON(t *testing.T) {
-	for _, f := range builtinProfile(t, Default).Figures {
+	for _, f := range builtinProfile(t, Default).KeyMetrics {
 		data, err := json.Marshal(f)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var back Figure
+		var back KeyMetric
 		if err := json.Unmarshal(data, &back); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func TestFigureJSON(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", data, diff)
 		}
 	}
-	if err := new(Figure).UnmarshalJSON([]byte(`{"figure":"fsync p99 < 1s","title":"x"}`)); err == nil {
+	if err := new(KeyMetric).UnmarshalJSON([]byte(`{"figure":"fsync p99 < 1s","title":"x"}`)); err == nil {
 		t.Error("a bound was taken")
 	}
 }
@@ -77,7 +77,7 @@ steps: [{name: a, probe: fsync, duration: 1s}]
 func TestBuiltinFigures(t *testing.T) {
 	for _, name := range Names() {
 		p := builtinProfile(t, name)
-		if len(p.Figures) == 0 {
+		if len(p.KeyMetrics) == 0 {
 			t.Errorf("%s has no figures", name)
 		}
 	}

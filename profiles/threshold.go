@@ -17,14 +17,14 @@ import (
 const stepLabel = "step"
 
 // String returns the canonical text: labels sorted, one space between the
-// parts, the bound in the unit that shows it best. ParseLimit reads it back as
+// parts, the bound in the unit that shows it best. ParseThreshold reads it back as
 // the same limit. Level, Why and Title are not part of it.
-func (l Limit) String() string {
+func (l Threshold) String() string {
 	return fmt.Sprintf("%s %s %s", l.selection(), l.Op, formatBound(l.Bound, l.Unit))
 }
 
 // selection is the part of the text before the comparison.
-func (l Limit) selection() string {
+func (l Threshold) selection() string {
 	var b strings.Builder
 	b.WriteString(l.Probe)
 	if l.Metric != "" {
@@ -41,8 +41,8 @@ func (l Limit) selection() string {
 	return b.String()
 }
 
-// Holds says whether x, in the bound's base unit, keeps the bound.
-func (l Limit) Holds(x float64) bool {
+// Passes says whether x, in the bound's base unit, keeps the bound.
+func (l Threshold) Passes(x float64) bool {
 	switch l.Op {
 	case Less:
 		return x < l.Bound
@@ -63,7 +63,7 @@ type Subject struct {
 // Matches says whether the limit is about something: its probe, its metric and every
 // label. A label's value may hold the wildcards of path.Match; the label "step" is the
 // step's name.
-func (l Limit) Matches(s Subject) bool {
+func (l Threshold) Matches(s Subject) bool {
 	if s.Probe != l.Probe || s.Metric != l.Metric {
 		return false
 	}
@@ -81,7 +81,7 @@ func (l Limit) Matches(s Subject) bool {
 
 // MayMatch says whether a step, with several values of a parameter perhaps, could measure
 // what the limit is about. Labels that are none of its parameters may come from its probe.
-func (l Limit) MayMatch(s Step) bool {
+func (l Threshold) MayMatch(s Step) bool {
 	if s.Probe != l.Probe {
 		return false
 	}
@@ -97,7 +97,7 @@ func (l Limit) MayMatch(s Step) bool {
 	return true
 }
 
-// matchValue compares a label's value with a pattern that ParseLimit accepted.
+// matchValue compares a label's value with a pattern that ParseThreshold accepted.
 func matchValue(pattern, value string) bool {
 	if pattern == value {
 		return true
@@ -108,7 +108,7 @@ func matchValue(pattern, value string) bool {
 
 // CheckUnit says whether the bound can be compared with a metric in a unit. A bound
 // without a unit is a count or a ratio, for a rate operations per second.
-func (l Limit) CheckUnit(metric measure.Unit) error {
+func (l Threshold) CheckUnit(metric measure.Unit) error {
 	want := l.Stat.Unit(metric)
 	if l.Unit == want || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
 		return nil
@@ -133,20 +133,20 @@ func unitExample(u measure.Unit) string {
 
 // UnmarshalJSON reads a limit and checks that its text says the same as its
 // parts: a document that shows one limit and judges by another is refused.
-func (l *Limit) UnmarshalJSON(data []byte) error {
+func (l *Threshold) UnmarshalJSON(data []byte) error {
 	if bytes.Equal(data, []byte("null")) {
 		return nil
 	}
-	type plain Limit // without this method
+	type plain Threshold // without this method
 	var v plain
 	if err := json.Unmarshal(data, &v); err != nil {
 		return fmt.Errorf("limit: %w", err)
 	}
 	if reflect.ValueOf(v).IsZero() {
-		*l = Limit{}
+		*l = Threshold{}
 		return nil
 	}
-	parsed, err := ParseLimit(v.Text)
+	parsed, err := ParseThreshold(v.Text)
 	if err != nil {
 		return fmt.Errorf("limit: %w", err)
 	}
@@ -155,7 +155,7 @@ func (l *Limit) UnmarshalJSON(data []byte) error {
 	if len(v.Labels) == 0 {
 		v.Labels = nil
 	}
-	if !reflect.DeepEqual(Limit(v), parsed) {
+	if !reflect.DeepEqual(Threshold(v), parsed) {
 		return fmt.Errorf("limit %q: its parts say something else than its text; the document was changed", v.Text)
 	}
 	*l = parsed
@@ -172,6 +172,6 @@ type limitYAML struct {
 }
 
 // MarshalYAML returns the form that profiles have: limit, when, title, level, why.
-func (l Limit) MarshalYAML() (any, error) {
+func (l Threshold) MarshalYAML() (any, error) {
 	return limitYAML{Limit: l.String(), When: l.When, Title: l.Title, Level: l.Level, Why: l.Why}, nil
 }

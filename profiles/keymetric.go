@@ -5,33 +5,33 @@ import (
 	"fmt"
 )
 
-// Figure is a plain figure that a report gives of the volume: a statistic of a metric,
+// KeyMetric is a plain figure that a report gives of the volume: a statistic of a metric,
 // without a bound. The first ones of a profile stand in the answer.
 //
 //	probe ["." metric] ["{" label "=" value, … "}"] stat
-type Figure struct {
+type KeyMetric struct {
 	// Title is what a reader sees; it may name parameters of the step, as a limit's may.
 	Title string
-	// Asked is the key of the workload that the figure is held against, such as
+	// Required is the key of the workload that the figure is held against, such as
 	// raft-groups; empty where the workload asks for no such thing.
-	Asked string
+	Required string
 	// Of says what is taken: a limit's probe, metric, labels and statistic.
-	Of Limit
+	Of Threshold
 }
 
-// ParseFigure reads the text of a figure. Every error is a *LimitError.
-func ParseFigure(s string) (Figure, error) {
+// ParseKeyMetric reads the text of a figure. Every error is a *ThresholdError.
+func ParseKeyMetric(s string) (KeyMetric, error) {
 	p := limitParser{text: s}
 	if fault := p.parse(p.probe, p.metric, p.labels, p.stat, p.end); fault != nil {
-		return Figure{}, fault
+		return KeyMetric{}, fault
 	}
 	p.limit.Text = p.limit.selection()
-	return Figure{Of: p.limit}, nil
+	return KeyMetric{Of: p.limit}, nil
 }
 
-// Wanted is what the workload asks for by that key; ok is false where it is none of the
+// Value is what the workload asks for by that key; ok is false where it is none of the
 // workload's numbers.
-func (w Workload) Wanted(key string) (wanted float64, ok bool) {
+func (w Workload) Value(key string) (wanted float64, ok bool) {
 	switch key {
 	case "messages-per-second":
 		return w.Rate, true
@@ -52,26 +52,26 @@ type figureText struct {
 	Asked  string `yaml:"asked,omitempty" json:"asked,omitempty"`
 }
 
-func (f Figure) text() figureText { return figureText{f.Of.selection(), f.Title, f.Asked} }
+func (f KeyMetric) text() figureText { return figureText{f.Of.selection(), f.Title, f.Required} }
 
-func (f *Figure) read(v figureText) error {
-	parsed, err := ParseFigure(v.Figure)
+func (f *KeyMetric) read(v figureText) error {
+	parsed, err := ParseKeyMetric(v.Figure)
 	if err != nil {
 		return err
 	}
-	parsed.Title, parsed.Asked = v.Title, v.Asked
+	parsed.Title, parsed.Required = v.Title, v.Asked
 	*f = parsed
 	return nil
 }
 
 // MarshalYAML returns the form that profiles have: figure, title, asked.
-func (f Figure) MarshalYAML() (any, error) { return f.text(), nil }
+func (f KeyMetric) MarshalYAML() (any, error) { return f.text(), nil }
 
 // MarshalJSON returns the form that profiles have.
-func (f Figure) MarshalJSON() ([]byte, error) { return json.Marshal(f.text()) }
+func (f KeyMetric) MarshalJSON() ([]byte, error) { return json.Marshal(f.text()) }
 
 // UnmarshalJSON reads the form that profiles have.
-func (f *Figure) UnmarshalJSON(data []byte) error {
+func (f *KeyMetric) UnmarshalJSON(data []byte) error {
 	var v figureText
 	if err := json.Unmarshal(data, &v); err != nil {
 		return fmt.Errorf("figure: %w", err)
@@ -86,10 +86,10 @@ func (f *Figure) UnmarshalJSON(data []byte) error {
 }
 
 func (v *validator) figures(p *Profile) {
-	for i, f := range p.Figures {
+	for i, f := range p.KeyMetrics {
 		at := fmt.Sprintf("figures[%d]", i)
-		_, known := p.Workload.Wanted(f.Asked)
-		v.require(f.Asked == "" || known, at+".asked", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Asked)
+		_, known := p.Workload.Value(f.Required)
+		v.require(f.Required == "" || known, at+".asked", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
 		v.title(at+".title", f.Title)
 		if f.Of.Probe != "" {
 			reason := f.Of.unmet(p.Steps)

@@ -10,8 +10,8 @@ import (
 	"storebench/results/measure"
 )
 
-// LimitError says where the text of a limit is wrong.
-type LimitError struct {
+// ThresholdError says where the text of a limit is wrong.
+type ThresholdError struct {
 	Text   string // the whole text
 	Offset int    // of the fault in Text, in bytes
 	Reason string // what is wrong there
@@ -20,7 +20,7 @@ type LimitError struct {
 
 // Error returns the reason and, on two lines below, the text and a caret under
 // the place of the fault.
-func (e *LimitError) Error() string {
+func (e *ThresholdError) Error() string {
 	message := e.Reason
 	if e.Hint != "" {
 		message += " (" + e.Hint + ")"
@@ -39,7 +39,7 @@ func (e *LimitError) Error() string {
 // limitExample is shown where the whole shape is in doubt.
 const limitExample = "write a limit such as block-write.store{mode=open} p99 < 10ms"
 
-// ParseLimit reads a limit:
+// ParseThreshold reads a limit:
 //
 //	probe ["." metric] ["{" label "=" value, … "}"] stat op bound
 //
@@ -47,11 +47,11 @@ const limitExample = "write a limit such as block-write.store{mode=open} p99 < 1
 // < <= > >=, and bound a number that is not negative: a duration (ns, us, ms, s,
 // m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, or plain.
 // The limit's level is fail and its text the canonical one. Whether the probe,
-// metric and labels exist is not known here. Every error is a *LimitError.
-func ParseLimit(s string) (Limit, error) {
+// metric and labels exist is not known here. Every error is a *ThresholdError.
+func ParseThreshold(s string) (Threshold, error) {
 	p := limitParser{text: s}
 	if fault := p.parse(p.probe, p.metric, p.labels, p.stat, p.op, p.bound); fault != nil {
-		return Limit{}, fault
+		return Threshold{}, fault
 	}
 	p.limit.Level = LevelFail
 	p.limit.Text = p.limit.String()
@@ -63,10 +63,10 @@ func ParseLimit(s string) (Limit, error) {
 type limitParser struct {
 	text  string
 	pos   int
-	limit Limit
+	limit Threshold
 }
 
-func (p *limitParser) parse(parts ...func() *LimitError) *LimitError {
+func (p *limitParser) parse(parts ...func() *ThresholdError) *ThresholdError {
 	if at := invalidUTF8(p.text); at >= 0 {
 		return p.fault(at, "not text in UTF-8", limitExample)
 	}
@@ -88,11 +88,11 @@ func invalidUTF8(text string) int {
 	return -1
 }
 
-func (p *limitParser) fault(at int, reason, hint string) *LimitError {
-	return &LimitError{Text: p.text, Offset: at, Reason: reason, Hint: hint}
+func (p *limitParser) fault(at int, reason, hint string) *ThresholdError {
+	return &ThresholdError{Text: p.text, Offset: at, Reason: reason, Hint: hint}
 }
 
-func (p *limitParser) probe() *LimitError {
+func (p *limitParser) probe() *ThresholdError {
 	p.space()
 	if p.limit.Probe = p.name("-"); p.limit.Probe == "" {
 		return p.fault(p.pos, "the name of a probe is missing", limitExample)
@@ -104,7 +104,7 @@ func (p *limitParser) probe() *LimitError {
 	return nil
 }
 
-func (p *limitParser) metric() *LimitError {
+func (p *limitParser) metric() *ThresholdError {
 	if !p.take('.') {
 		return nil
 	}
@@ -125,7 +125,7 @@ func (p *limitParser) endsName(follow string) bool {
 	return r == utf8.RuneError || isSpace(r) || strings.ContainsRune(follow, r)
 }
 
-func (p *limitParser) labels() *LimitError {
+func (p *limitParser) labels() *ThresholdError {
 	p.space()
 	if !p.take('{') {
 		return nil
@@ -144,7 +144,7 @@ func (p *limitParser) labels() *LimitError {
 	}
 }
 
-func (p *limitParser) label() *LimitError {
+func (p *limitParser) label() *ThresholdError {
 	p.space()
 	at := p.pos
 	name := p.name("-_")
@@ -163,7 +163,7 @@ func (p *limitParser) label() *LimitError {
 
 // labelValue reads a value up to the next comma or brace, which it cannot hold
 // (a ? stands for them).
-func (p *limitParser) labelValue(name string) *LimitError {
+func (p *limitParser) labelValue(name string) *ThresholdError {
 	p.space()
 	at := p.pos
 	value := strings.TrimSpace(p.until(",{}"))
@@ -191,7 +191,7 @@ var opSynonyms = map[string]Op{
 	"<<": Less, ">>": Greater,
 }
 
-func (p *limitParser) stat() *LimitError {
+func (p *limitParser) stat() *ThresholdError {
 	p.space()
 	at := p.pos
 	text := p.until(opCharacters + " \t\r\n")
@@ -206,7 +206,7 @@ func (p *limitParser) stat() *LimitError {
 	return nil
 }
 
-func (p *limitParser) op() *LimitError {
+func (p *limitParser) op() *ThresholdError {
 	p.space()
 	at := p.pos
 	for p.pos < len(p.text) && strings.ContainsRune(opCharacters, p.peek()) {
@@ -229,8 +229,8 @@ func (p *limitParser) op() *LimitError {
 
 // direction refuses a comparison that slow volumes would keep and quick ones break. A value may
 // be of either kind.
-func (p *limitParser) direction(at int) *LimitError {
-	switch upward := p.limit.Op.Upward(); {
+func (p *limitParser) direction(at int) *ThresholdError {
+	switch upward := p.limit.Op.HigherIsBetter(); {
 	case p.limit.Stat.Name == StatValue:
 	case p.limit.Stat.Name == StatRate && !upward:
 		return p.fault(at, "a low rate is no good sign", "write > for the operations a second that are needed")
@@ -241,7 +241,7 @@ func (p *limitParser) direction(at int) *LimitError {
 }
 
 // end reads nothing more.
-func (p *limitParser) end() *LimitError {
+func (p *limitParser) end() *ThresholdError {
 	p.space()
 	if p.pos < len(p.text) {
 		return p.fault(p.pos, "text after the statistic", "a figure has no bound; write one such as fsync.fdatasync p99")
@@ -249,7 +249,7 @@ func (p *limitParser) end() *LimitError {
 	return nil
 }
 
-func (p *limitParser) bound() *LimitError {
+func (p *limitParser) bound() *ThresholdError {
 	p.space()
 	at := p.pos
 	number, fault := p.number()
@@ -278,7 +278,7 @@ func (p *limitParser) bound() *LimitError {
 }
 
 // number reads digits with at most one dot between them.
-func (p *limitParser) number() (string, *LimitError) {
+func (p *limitParser) number() (string, *ThresholdError) {
 	at := p.pos
 	for p.pos < len(p.text) && strings.IndexByte("0123456789.", p.text[p.pos]) >= 0 {
 		p.pos++
