@@ -21,8 +21,8 @@ func (machine) read([]string, []int, *sample) {}
 // Completions tells of none: only Linux shows what a device has completed.
 func Completions(string) func() (uint64, bool) { return func() (uint64, bool) { return 0, false } }
 
-// ThreadWaited is 0: only Linux tells for how long a thread had no CPU.
-func ThreadWaited() time.Duration { return 0 }
+// ThreadCPUWait is 0: only Linux tells for how long a thread had no CPU.
+func ThreadCPUWait() time.Duration { return 0 }
 
 func (machine) withheld() withheldCounters { return withheldCounters{steal: -1, quota: -1} }
 
