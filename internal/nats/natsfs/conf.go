@@ -45,4 +45,3 @@ func Decrypter(conf string) (func(account, stream string, key, sealed []byte) ([
 
 // longestNonce is that of chacha, which stands before what is encrypted.
 const longestNonce = 24
-
