@@ -48,7 +48,7 @@ func lineOf(major, minor int) (line lineSlots, newer, known bool) {
 	return line, false, known && major == 2
 }
 
-// ParseSemaphore returns the I/O slots of a nats-server of the given version, 2.10 or
+// SlotsOf returns the I/O slots of a nats-server of the given version, 2.10 or
 // newer ("2.12", "2.12.12", "v2.14.4"), that runs with so many cores (GOMAXPROCS)
 // and without max_concurrent_io. A version without a patch means the newest
 // patch; the note then says so where older ones differ, and names the rule where
@@ -167,7 +167,7 @@ func HasRaftz(version string) bool { return since(version, 10, 18) }
 
 // TakesSlots says whether a nats-server of this version knows max_concurrent_io;
 // one that does not refuses a configuration that names it. Versions newer than
-// those that ParseSemaphore knows do. A version without a patch means the newest patch.
+// those that SlotsOf knows do. A version without a patch means the newest patch.
 func TakesSlots(version string) bool {
 	major, minor, patch, err := parseServerVersion(version)
 	if patch < 0 {

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// SemaphoreWaits is how operations waited for an I/O slot since the slots were made,
+// SlotWaits is how operations waited for an I/O slot since the slots were made,
 // from nats-server's own counters. A wait still under way is in Waiters alone.
 type SlotWaits struct {
 	Slots   int           // how many there are

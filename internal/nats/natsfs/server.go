@@ -169,7 +169,7 @@ func (s *Server) connect() error {
 // most 200, oldest first, each with its level in front: "[WRN] …".
 func (s *Server) Warnings() []string { return s.log.all() }
 
-// SemaphoreWaits returns how the server's operations waited for its I/O slots.
+// SlotWaits returns how the server's operations waited for its I/O slots.
 func (s *Server) SlotWaits() SlotWaits { return s.slots.Waits() }
 
 // Close shuts the server down: its stores write their state and close. When ctx
