@@ -6,15 +6,15 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// encryption is what a nats.conf says about it: the settings that hold a key or name a
-// file with one, and those of the cipher.
+// encryption collects the settings that contain a key or name a key file, and those that select the
+// cipher.
 type encryption struct{ keys, ciphers []setting }
 
-// readTPM reads the block that has the key in a trusted platform module.
+// readTPM reads the tpm block.
 func (e *encryption) readTPM(s setting) error {
 	b, ok := s.value.(*block)
 	if !ok {
-		return s.wants("a block in braces")
+		return s.typeError("a block in braces")
 	}
 	for _, t := range b.sorted() {
 		switch t.key {
@@ -27,53 +27,52 @@ func (e *encryption) readTPM(s setting) error {
 	return nil
 }
 
-// cipherInForce follows nats-server: a key decides whether it encrypts (jsKeyGen in its
-// jetstream.go), and chacha is the zero value of its cipher. Of a cipher without a key it
-// does not even log a word.
-func (r *reader) cipherInForce() (natsfs.Cipher, error) {
-	keyed, err := r.keyed()
+// effectiveCipher returns the cipher that nats-server would use. It encrypts only if there is a key
+// (jsKeyGen in its jetstream.go), defaults to chacha, and silently ignores a cipher without a key.
+func (r *reader) effectiveCipher() (natsfs.Cipher, error) {
+	hasKey, err := r.hasKey()
 	if err != nil {
 		return "", err
 	}
 	cipher := natsfs.CipherChaCha
 	for _, s := range r.encryption.ciphers {
-		h, unknown := s.value.(hole)
+		u, unknown := s.value.(unresolved)
 		if !unknown {
 			cipher, err = s.cipher()
-		} else if keyed {
-			r.assume(s, h, "taken as chacha, nats-server's default; --cipher aes says otherwise")
+		} else if hasKey {
+			r.assume(s, u, "taken as chacha, nats-server's default; --cipher aes says otherwise")
 		}
 		if err != nil {
 			return "", err
 		}
 	}
-	if keyed {
+	if hasKey {
 		return cipher, nil
 	}
-	const nothing = "so nats-server encrypts nothing, without a word"
+	const consequence = "so nats-server encrypts nothing, without a word"
 	if keys, ciphers := r.encryption.keys, r.encryption.ciphers; len(keys) > 0 {
-		r.note("%s: %s is empty, %s", keys[0].position, keys[0].key, nothing)
+		r.note("%s: %s is empty, %s", keys[0].position, keys[0].key, consequence)
 	} else if len(ciphers) > 0 {
-		r.note("%s: cipher is set and no key is, %s", ciphers[0].position, nothing)
+		r.note("%s: cipher is set and no key is, %s", ciphers[0].position, consequence)
 	}
 	return natsfs.CipherNone, nil
 }
 
-// keyed says whether there is a key. One that is empty is none.
-func (r *reader) keyed() (keyed bool, err error) {
+// hasKey reports whether a non-empty encryption key is configured.
+func (r *reader) hasKey() (hasKey bool, err error) {
 	for _, s := range r.encryption.keys {
-		if h, unknown := s.value.(hole); unknown {
-			r.assume(s, h, "a server does not start without it, so the store is taken as encrypted; --cipher none says otherwise")
-			keyed = true
+		if u, unknown := s.value.(unresolved); unknown {
+			r.assume(s, u, "a server does not start without it, so the store is taken as encrypted; --cipher none says otherwise")
+			hasKey = true
 			continue
 		}
 		key, err := s.text()
 		if err != nil {
 			return false, err
 		}
-		keyed = keyed || key != ""
+		hasKey = hasKey || key != ""
 	}
-	return keyed, nil
+	return hasKey, nil
 }
 
 func (s setting) cipher() (natsfs.Cipher, error) {
@@ -87,5 +86,5 @@ func (s setting) cipher() (natsfs.Cipher, error) {
 	case "aes":
 		return natsfs.CipherAES, nil
 	}
-	return "", s.wants("chacha or aes")
+	return "", s.typeError("chacha or aes")
 }

@@ -22,65 +22,61 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// Config is what a nats.conf says about the disk.
+// Config holds the storage and monitoring settings of a nats.conf.
 type Config struct {
-	// JetStream says whether the configuration turns JetStream on.
+	// JetStream reports whether JetStream is enabled.
 	JetStream bool
 	// StoreDir is store_dir as written, empty if it is not set. The server keeps
 	// its data in the directory jetstream below it.
 	StoreDir   string
 	SyncAlways bool
-	// Slots is max_concurrent_io, 0 if it is not set. Servers before 2.12.14 and
-	// 2.14.4 do not know it.
+	// Slots is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
 	Slots int
-	// MaxFileStore is max_file_store in bytes, 0 if it is not set: a server then takes
-	// 75 % of what is free at its start.
+	// MaxFileStore is max_file_store in bytes, or 0 if it is not set. The default is 75% of the
+	// free space at startup.
 	MaxFileStore int64
-	// Monitor is the port for monitoring, with its host where one is set and https:// where it
-	// speaks TLS; empty if there is none. LogFile is where the log goes, as written.
+	// Monitor is the monitoring address as [https://][host]:port, or empty. LogFile is log_file as
+	// written.
 	Monitor, LogFile string
 	Name             string // server_name
-	// Host is where it listens for clients, and for monitoring unless Monitor has a host. BasePath is http_base_path.
+	// Host is the listen address for clients, and for monitoring unless Monitor has a host.
+	// BasePath is http_base_path.
 	Host, BasePath string
-	// Cipher is the one in force: a cipher without a key encrypts nothing, and a
-	// key without a cipher means chacha.
+	// Cipher is the effective cipher: none without a key, and chacha if only a key is set.
 	Cipher natsfs.Cipher
-	// Assumed says what Cipher was taken for, and why, where it hangs on a variable that is not
-	// set here.
+	// Assumed explains how Cipher was guessed if it depends on an unset variable.
 	Assumed []string
-	// Notes are what the user should know of how nats-server reads the file.
+	// Notes are warnings about how nats-server interprets the file.
 	Notes []string
 }
 
-// Read reads a nats-server configuration file as nats-server does: included files,
-// variables and the environment work as there. Only what stands in Config is looked at, so
-// that certificates and the like need not be here. A variable that is not set, or an included
-// file that cannot be read, is an error where a value of Config hangs on it, and else a note.
-// Only that of a key is taken as set, since the server has it. With an error about one value
-// the others are in Config all the same.
+// Read parses a nats-server configuration file, including variables and includes. It interprets
+// only the settings in Config, so certificates and other referenced files need not exist. An unset
+// variable or unreadable include is an error if Config depends on it, and a note otherwise; an
+// unset variable for the encryption key is assumed to be set for the server. If one setting is
+// invalid, the others are still returned.
 //
-// No error and no note holds a value of the file, nor the name of a variable or
-// of a file that could not be read: any of them may be a secret. They name the
-// file, the line and the position instead.
+// Errors and notes give a file position. They never contain a value, or the name of a variable or
+// unreadable file, because those may be secrets.
 func Read(path string) (Config, error) {
-	return namedByUser.Read(path)
+	return localSource.Read(path)
 }
 
-// Source is where a configuration comes from.
+// Source provides the files and environment of a configuration.
 type Source struct {
-	// Variable is one of the environment, such as that of the nats-server whose file it is.
+	// Variable looks up an environment variable, for example in a running nats-server.
 	Variable func(name string) (value string, set bool)
-	// Open opens the file and all that it includes, and refuses what is no regular file.
+	// Open opens the file and its includes. It must reject anything but regular files.
 	Open func(name string) (*os.File, error)
-	Most int64 // bytes of all these files
-	// Files are texts by their names. Where there are some, nothing is opened.
+	Most int64 // limit on the total size of all files, in bytes
+	// Files maps names to contents. If it is not nil, Open is not used.
 	Files map[string]string
 }
 
-// Read is Read from there.
+// Read is like the function Read, but uses s.
 func (s Source) Read(path string) (Config, error) {
-	tree := syntaxTree{Source: s}
-	whole, err := tree.file(path)
+	l := loader{Source: s}
+	root, err := l.load(path)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
 		return Config{}, fmt.Errorf("%s: %w", path, unreadable)
 	}
@@ -88,51 +84,50 @@ func (s Source) Read(path string) (Config, error) {
 		return Config{}, err
 	}
 	var r reader
-	err = r.readTop(whole)
-	cipher, cipherErr := r.cipherInForce()
+	err = r.readRoot(root)
+	cipher, cipherErr := r.effectiveCipher()
 	r.cfg.Cipher = cipher
-	r.noteHoles(tree.holes)
+	r.noteUnresolved(l.unresolved)
 	return r.cfg, cmp.Or(err, cipherErr)
 }
 
-// reader gathers the values while the keys are walked.
+// reader builds a Config from parsed settings.
 type reader struct {
 	cfg        Config
-	jetStream  string // the position of the setting that turns it on or off
+	jetStream  string // position of the jetstream setting
 	encryption encryption
-	assumed    []hole // what they hide is taken for something, and a note says so
+	assumed    []unresolved // references that are already reported in Config.Assumed
 }
 
 func (r *reader) note(format string, args ...any) {
 	r.cfg.Notes = append(r.cfg.Notes, fmt.Sprintf(format, args...))
 }
 
-// assume notes what the value of a setting is taken for that is not known here.
-func (r *reader) assume(s setting, h hole, what string) {
-	r.assumed = append(r.assumed, h)
-	r.cfg.Assumed = append(r.cfg.Assumed, fmt.Sprintf("%s: %s is %s: %s", s.position, s.key, h.reason, what))
+// assume records an assumption about a setting with an unresolved value.
+func (r *reader) assume(s setting, u unresolved, detail string) {
+	r.assumed = append(r.assumed, u)
+	r.cfg.Assumed = append(r.cfg.Assumed, fmt.Sprintf("%s: %s is %s: %s", s.position, s.key, u.reason, detail))
 }
 
-// noteHoles says what could not be read and did not matter.
-func (r *reader) noteHoles(holes []hole) {
+// noteUnresolved adds notes for unresolved references that did not affect the result.
+func (r *reader) noteUnresolved(unresolved []unresolved) {
 	byReason := map[string][]string{}
 	var reasons []string
-	for _, h := range holes {
-		if slices.Contains(r.assumed, h) {
+	for _, u := range unresolved {
+		if slices.Contains(r.assumed, u) {
 			continue
 		}
-		if byReason[h.reason] == nil {
-			reasons = append(reasons, h.reason)
+		if byReason[u.reason] == nil {
+			reasons = append(reasons, u.reason)
 		}
-		byReason[h.reason] = append(byReason[h.reason], h.position)
+		byReason[u.reason] = append(byReason[u.reason], u.position)
 	}
 	for _, reason := range reasons {
 		r.note("%s: %s; not needed here", strings.Join(byReason[reason], ", "), reason)
 	}
 }
 
-// sorted returns the settings of a block in order, so that of two errors always the same
-// one is told.
+// sorted returns the settings ordered by key, so that errors are deterministic.
 func (b *block) sorted() []setting {
 	var all []setting
 	for _, key := range slices.Sorted(maps.Keys(b.settings)) {
@@ -141,34 +136,34 @@ func (b *block) sorted() []setting {
 	return all
 }
 
-// wants says what the key takes, and nothing of what it has.
-func (s setting) wants(what string) error {
-	if h, ok := s.value.(hole); ok {
-		return fmt.Errorf("%s: %s is needed, and its value is %s", s.position, s.key, h.reason)
+// typeError returns an error that describes the expected value without quoting the actual one.
+func (s setting) typeError(detail string) error {
+	if u, ok := s.value.(unresolved); ok {
+		return fmt.Errorf("%s: %s is needed, and its value is %s", s.position, s.key, u.reason)
 	}
-	return fmt.Errorf("%s: %s must be %s", s.position, s.key, what)
+	return fmt.Errorf("%s: %s must be %s", s.position, s.key, detail)
 }
 
 func (s setting) text() (string, error) {
 	if v, ok := s.value.(string); ok {
 		return v, nil
 	}
-	return "", s.wants("a string; put it in quotes")
+	return "", s.typeError("a string; put it in quotes")
 }
 
 func (s setting) bool() (bool, error) {
 	if v, ok := s.value.(bool); ok {
 		return v, nil
 	}
-	return false, s.wants("true or false")
+	return false, s.typeError("true or false")
 }
 
-// byteOrderMark begins a file that some editors of Windows write.
+// byteOrderMark is prepended to files by some Windows editors.
 const byteOrderMark = "\ufeff"
 
-func (r *reader) readTop(whole *block) error {
-	var failed error // the first one; what comes after it is read as well
-	for _, s := range whole.sorted() {
+func (r *reader) readRoot(root *block) error {
+	var firstErr error
+	for _, s := range root.sorted() {
 		var err error
 		switch s.key {
 		case "store_dir", "storedir":
@@ -189,20 +184,20 @@ func (r *reader) readTop(whole *block) error {
 			r.cfg.Name, _ = s.value.(string)
 		case "jetstream":
 			r.jetStream = s.position
-			if s.twice {
+			if s.duplicate {
 				r.note("%s: jetstream is set more than once; nats-server takes the last one alone", s.position)
 			}
 			err = r.readJetStream(s)
 		default:
 			r.noteKey(s)
 		}
-		failed = cmp.Or(failed, err)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	if failed != nil {
-		return failed
+	if firstErr != nil {
+		return firstErr
 	}
-	if len(whole.holes) > 0 && r.jetStream == "" {
-		return fmt.Errorf("%s: %s, and nothing else says whether JetStream is on", whole.holes[0].position, whole.holes[0].reason)
+	if len(root.unresolved) > 0 && r.jetStream == "" {
+		return fmt.Errorf("%s: %s, and nothing else says whether JetStream is on", root.unresolved[0].position, root.unresolved[0].reason)
 	}
 	switch {
 	case r.jetStream != "" && !r.cfg.JetStream:
@@ -213,8 +208,7 @@ func (r *reader) readTop(whole *block) error {
 	return nil
 }
 
-// monitorAddress is where a server is told to listen for monitoring; empty for a port that
-// it chooses itself, and for what it would refuse.
+// monitorAddress returns the monitoring address, or "" if the port is random or invalid.
 func monitorAddress(s setting) string {
 	address := fmt.Sprint(s.value)
 	host, port, err := net.SplitHostPort(address)
@@ -231,7 +225,7 @@ func monitorAddress(s setting) string {
 	return address
 }
 
-// noteKey warns of keys beside JetStream's that are not what somebody meant by them.
+// noteKey warns about common mistakes in top-level keys.
 func (r *reader) noteKey(s setting) {
 	switch {
 	case strings.HasPrefix(s.key, byteOrderMark):
@@ -271,23 +265,23 @@ func (r *reader) readJetStream(s setting) error {
 		r.cfg.JetStream = true
 		return r.readJetStreamBlock(v)
 	}
-	return s.wants("true, false, enabled, disabled or a block in braces")
+	return s.typeError("true, false, enabled, disabled or a block in braces")
 }
 
 func (r *reader) readJetStreamBlock(b *block) error {
-	var failed error
-	if len(b.holes) > 0 {
-		failed = fmt.Errorf("%s: %s, and it belongs to the jetstream block", b.holes[0].position, b.holes[0].reason)
+	var firstErr error
+	if len(b.unresolved) > 0 {
+		firstErr = fmt.Errorf("%s: %s, and it belongs to the jetstream block", b.unresolved[0].position, b.unresolved[0].reason)
 	}
 	for _, s := range b.sorted() {
-		failed = cmp.Or(failed, r.readJetStreamKey(s))
+		firstErr = cmp.Or(firstErr, r.readJetStreamKey(s))
 	}
-	return failed
+	return firstErr
 }
 
-// jetStreamKeys are those of the jetstream block that say nothing of what is read here
+// ignoredJetStreamKeys are the valid keys of the jetstream block that Config does not need
 // (parseJetStream in nats-server's opts.go).
-var jetStreamKeys = []string{
+var ignoredJetStreamKeys = []string{
 	"strict", "max_memory_store", "max_mem_store", "max_mem", "domain",
 	"prev_key", "prev_ek", "prev_encryption_key", "extension_hint", "limits", "unique_tag",
 	"max_outstanding_catchup", "max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit",
@@ -303,7 +297,7 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 	case "sync", "sync_interval":
 		return r.readSync(s)
 	case "max_concurrent_io":
-		return r.readSlots(s)
+		return r.readConcurrentIO(s)
 	case "max_file_store", "max_file":
 		return r.readMaxFile(s)
 	case "key", "ek", "encryption_key":
@@ -318,59 +312,58 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 	return err
 }
 
-// noteJetStreamKey warns of keys that nats-server refuses.
+// noteJetStreamKey warns about keys that nats-server rejects.
 func (r *reader) noteJetStreamKey(s setting) {
 	switch {
-	case slices.Contains(jetStreamKeys, s.key):
+	case slices.Contains(ignoredJetStreamKeys, s.key):
 	case s.key == "sync_always":
 		r.note("%s: sync_always is no key of nats-server, which refuses the file: write sync_interval: always", s.position)
 	case strings.HasPrefix(s.key, "{"):
 		r.note("%s: this looks like a template that was not rendered: render it first (helm template), or take the file from the running pod", s.position)
 	default:
-		r.note("%s: nats-server v%s does not know the key here, and refuses the jetstream block", s.position, server.VERSION) // nor is it shown: see noValue
+		r.note("%s: nats-server v%s does not know the key here, and refuses the jetstream block", s.position, server.VERSION) // the key may be a secret: see missingValueError
 	}
 }
 
-// readSync follows nats-server: a string is "always" or a duration, a number is
-// seconds.
+// readSync accepts what nats-server does: "always", a duration, or a number of seconds.
 func (r *reader) readSync(s setting) error {
-	const wanted = `"always" or a positive duration such as "2m", in quotes`
+	const expected = `"always" or a positive duration such as "2m", in quotes`
 	switch v := s.value.(type) {
 	case string:
 		if strings.EqualFold(v, "always") {
 			r.cfg.SyncAlways = true
 			return nil
 		}
-		// Its error would show the value.
+		// Do not wrap the error, which quotes the value.
 		d, err := time.ParseDuration(v)
 		if err != nil || d < 0 {
-			return s.wants(wanted)
+			return s.typeError(expected)
 		}
 	case int64:
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
-			return s.wants(wanted)
+			return s.typeError(expected)
 		}
 		r.note("%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key)
 	default:
-		return s.wants(wanted)
+		return s.typeError(expected)
 	}
 	return nil
 }
 
-func (r *reader) readSlots(s setting) error {
+func (r *reader) readConcurrentIO(s setting) error {
 	n, ok := s.value.(int64)
 	if !ok || n < natsfs.MinSlots || n > natsfs.MaxSlots {
-		return s.wants(fmt.Sprintf("a whole number from %d to %d", natsfs.MinSlots, natsfs.MaxSlots))
+		return s.typeError(fmt.Sprintf("a whole number from %d to %d", natsfs.MinSlots, natsfs.MaxSlots))
 	}
 	r.cfg.Slots = int(n)
 	return nil
 }
 
-// readMaxFile follows nats-server: a number, or one in quotes that ends in K, M, G or T
+// readMaxFile accepts what nats-server does: a number, or a string with the suffix K, M, G or T
 // (getStorageSize in its opts.go).
 func (r *reader) readMaxFile(s setting) error {
 	switch v := s.value.(type) {
-	case hole: // nothing that is measured hangs on it
+	case unresolved: // no measurement depends on it
 		return nil
 	case int64:
 		r.cfg.MaxFileStore = max(0, v)
@@ -386,5 +379,5 @@ func (r *reader) readMaxFile(s setting) error {
 			return nil
 		}
 	}
-	return s.wants(`a number of bytes, or in quotes a whole number with K, M, G or T behind it`)
+	return s.typeError(`a number of bytes, or in quotes a whole number with K, M, G or T behind it`)
 }

@@ -18,8 +18,8 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// write puts files into a new directory and returns the path of nats.conf.
-func write(t *testing.T, files map[string]string) string {
+// writeConfig writes files to a new directory and returns the path of nats.conf.
+func writeConfig(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range files {
@@ -69,7 +69,7 @@ func TestReadConfig(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := Read(write(t, map[string]string{"nats.conf": tt.text}))
+			got, err := Read(writeConfig(t, map[string]string{"nats.conf": tt.text}))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,10 +81,10 @@ func TestReadConfig(t *testing.T) {
 	}
 }
 
-// nats-server takes an unquoted 2m for two million seconds.
-func TestReadConfigNumberOfSeconds(t *testing.T) {
+// nats-server parses an unquoted 2m as two million seconds.
+func TestReadUnquotedSyncInterval(t *testing.T) {
 	for _, text := range []string{"5", "2m"} {
-		got, err := Read(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
+		got, err := Read(writeConfig(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +95,7 @@ func TestReadConfigNumberOfSeconds(t *testing.T) {
 }
 
 func TestReadConfigIncludes(t *testing.T) {
-	path := write(t, map[string]string{
+	path := writeConfig(t, map[string]string{
 		"nats.conf": "include ./js.conf\nauthorization {\n  include 'auth.conf'\n}\n",
 		"js.conf":   "# include nats.conf\njetstream {\n  include \"slots.conf\"\n  note: \"include nats.conf\"\n}\n",
 		"auth.conf": "user: a, password: b\n", "slots.conf": "max_concurrent_io: 64\n",
@@ -144,7 +144,7 @@ func TestReadConfigErrors(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := Read(write(t, tt.files))
+			_, err := Read(writeConfig(t, tt.files))
 			if err == nil {
 				t.Fatal("no error")
 			}
@@ -158,8 +158,7 @@ func TestReadConfigErrors(t *testing.T) {
 	}
 }
 
-// TestReadConfigNotes: what is not needed need not be readable, and what nats-server takes in
-// another way than its author meant is said. Each is a file as people have them.
+// Unresolved references that do not matter and common mistakes produce notes, not errors.
 func TestReadConfigNotes(t *testing.T) {
 	const on = "jetstream { store_dir: /d }\n"
 	t.Setenv("STOREBENCH_TEST_BAD", `"`+secret)
@@ -197,7 +196,7 @@ func TestReadConfigNotes(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := Read(write(t, tt.files))
+			got, err := Read(writeConfig(t, tt.files))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -215,27 +214,26 @@ func TestReadConfigNotes(t *testing.T) {
 	}
 }
 
-// TestReadConfigServersVariables: a server does not start without its variables, so it has
-// those of its key although they are not set here, and encrypts.
-func TestReadConfigServersVariables(t *testing.T) {
+// A server cannot start with an unset variable, so a key that is unset here must exist there.
+func TestReadUnsetKeyVariables(t *testing.T) {
 	t.Setenv("STOREBENCH_TEST_BAD", `"`+secret)
-	const aKey, aCipher = "taken as encrypted", "taken as chacha"
+	const keyNote, cipherNote = "taken as encrypted", "taken as chacha"
 	for _, tt := range []struct {
 		name, text string
 		want       natsfs.Cipher
-		notes      []string // each in one of its own
+		notes      []string // one substring per note
 	}{
-		{"key", "key: $" + secret, natsfs.CipherChaCha, []string{aKey}},
-		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", natsfs.CipherAES, []string{aKey}},
-		{"key of another variable", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{aKey, "does not know the key here"}},
-		{"key that cannot be read here", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{aKey}},
-		{"key of a TPM", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{aKey}},
-		{"cipher", "key: k, cipher: $" + secret, natsfs.CipherChaCha, []string{aCipher}},
-		{"all", "key: $" + secret + ", cipher: $" + secret + "2", natsfs.CipherChaCha, []string{aKey, aCipher}},
+		{"key", "key: $" + secret, natsfs.CipherChaCha, []string{keyNote}},
+		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", natsfs.CipherAES, []string{keyNote}},
+		{"key of another variable", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{keyNote, "does not know the key here"}},
+		{"key that cannot be read here", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{keyNote}},
+		{"key of a TPM", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{keyNote}},
+		{"cipher", "key: k, cipher: $" + secret, natsfs.CipherChaCha, []string{cipherNote}},
+		{"all", "key: $" + secret + ", cipher: $" + secret + "2", natsfs.CipherChaCha, []string{keyNote, cipherNote}},
 		{"cipher without a key", "cipher: $" + secret, natsfs.CipherNone, []string{"cipher is set and no key is", "not needed here"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := Read(write(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, " + tt.text + " }"}))
+			got, err := Read(writeConfig(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, " + tt.text + " }"}))
 			notes := slices.Concat(got.Notes, got.Assumed)
 			if err != nil || got.Cipher != tt.want || len(notes) != len(tt.notes) {
 				t.Fatalf("%+v, %v; want %s and %d notes", got, err, tt.want, len(tt.notes))
@@ -252,8 +250,8 @@ func TestReadConfigServersVariables(t *testing.T) {
 	}
 }
 
-// TestReadConfigNeeded: what hangs on something that is not there is an error that says what.
-func TestReadConfigNeeded(t *testing.T) {
+// An unresolved reference is an error if Config depends on it.
+func TestReadRequiredValueMissing(t *testing.T) {
 	for _, tt := range []struct{ name, text, want string }{
 		{"slots", "jetstream { max_concurrent_io: $SLOTS_NOT_SET }", "nats.conf:1:13: max_concurrent_io is needed, and its value is a variable that is not set here"},
 		{"store_dir", "store_dir: $HOME/nats", "nats-server takes all that follows the $ for its name"},
@@ -271,7 +269,7 @@ func TestReadConfigNeeded(t *testing.T) {
 		{"a ConfigMap", "apiVersion: v1\nkind: ConfigMap\ndata:\n  nats.conf: |\n    port: 4222\n", "kubectl get configmap NAME"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := Read(write(t, map[string]string{"nats.conf": tt.text}))
+			_, err := Read(writeConfig(t, map[string]string{"nats.conf": tt.text}))
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q in it", err, tt.want)
 			}
@@ -279,9 +277,9 @@ func TestReadConfigNeeded(t *testing.T) {
 	}
 }
 
-// TestReadConfigRest: one value that is not known here does not take the others along.
-func TestReadConfigRest(t *testing.T) {
-	got, err := Read(write(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
+// An invalid setting does not hide the others.
+func TestReadReturnsPartialConfig(t *testing.T) {
+	got, err := Read(writeConfig(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
 	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is needed") {
 		t.Errorf("error %v", err)
 	}
@@ -300,7 +298,7 @@ func TestJetStreamKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := append(slices.Clone(jetStreamKeys), "store", "store_dir", "storedir", "enable", "enabled", "sync", "sync_interval",
+	known := append(slices.Clone(ignoredJetStreamKeys), "store", "store_dir", "storedir", "enable", "enabled", "sync", "sync_interval",
 		"max_concurrent_io", "max_file_store", "max_file", "key", "ek", "encryption_key", "cipher", "tpm")
 	var got []string
 	ast.Inspect(opts, func(n ast.Node) bool {
@@ -316,7 +314,7 @@ func TestJetStreamKeys(t *testing.T) {
 		}
 		return true
 	})
-	for _, word := range []string{"disabled", "disable"} { // of the value that is no block
+	for _, word := range []string{"disabled", "disable"} { // values of the jetstream setting, not keys
 		got = slices.DeleteFunc(got, func(label string) bool { return label == word })
 	}
 	slices.Sort(known)
@@ -335,10 +333,10 @@ func TestReadConfigNoFile(t *testing.T) {
 	}
 }
 
-// TestConfigSource: only the environment that is given counts.
+// A Source does not fall back to this process's environment.
 func TestConfigSource(t *testing.T) {
 	t.Setenv("STORE", "/ours")
-	path := write(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
+	path := writeConfig(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
 	got, err := Source{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
 	if err == nil || got.StoreDir != "" || got.LogFile != "/log" {
 		t.Errorf("%+v, %v; the store is not known", got, err)
@@ -369,9 +367,8 @@ func FuzzReadConfig(f *testing.F) {
 	})
 }
 
-// FuzzConfigTree compares what is read of a file with what nats-server's own parser makes of
-// it, wherever it makes something.
-func FuzzConfigTree(f *testing.F) {
+// FuzzParser compares the loader with nats-server's parser.
+func FuzzParser(f *testing.F) {
 	for _, seed := range []string{
 		"a: 1k, b: [1.5, {c: yes}, [x]] # end\nd {e = $a}", `{"a": {"b": "c\n"}, "d": 10GiB}`, "a: 2026-01-02T03:04:05Z; b 'x'\nc: (\ntext\n)\n",
 		"a { b: c }\na { d: $a }", "a: -5\nb: $2a$11$x", "a: [$b]\nb: off", "a {\n b:\n}", "a: ./b", "}", "a: 99999999999999999999", "a: 9\u07c0",
@@ -382,18 +379,18 @@ func FuzzConfigTree(f *testing.F) {
 	path := filepath.Join(f.TempDir(), "nats.conf")
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.Contains(text, "include") {
-			return // of files that are not there
+			return // the included files would not exist
 		}
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		tree := syntaxTree{Source: Source{os.LookupEnv, os.Open, maxConfigBytes, nil}}
-		got, err := tree.file(path)
+		l := loader{Source: Source{os.LookupEnv, os.Open, maxConfigBytes, nil}}
+		got, err := l.load(path)
 		want, natsErr := natsParse(text)
 		switch {
 		case err != nil && natsErr == nil && !strings.Contains(err.Error(), "has no value"):
 			t.Errorf("nats-server reads it, and here is an error: %v", err)
-		case err == nil && natsErr != nil && len(tree.holes) == 0:
+		case err == nil && natsErr != nil && len(l.unresolved) == 0:
 			t.Errorf("it is read, and nats-server says: %v", natsErr)
 		case err == nil && natsErr == nil:
 			if diff := cmp.Diff(want, plainValue(got)); diff != "" {
@@ -403,7 +400,7 @@ func FuzzConfigTree(f *testing.F) {
 	})
 }
 
-// natsParse runs nats-server's parser, which panics on some texts.
+// natsParse runs nats-server's parser, which panics on some inputs.
 func natsParse(text string) (values any, err error) {
 	defer func() {
 		if recover() != nil {
@@ -414,7 +411,7 @@ func natsParse(text string) (values any, err error) {
 	return m, err
 }
 
-// plainValue is a value as nats-server's parser hands it out.
+// plainValue converts v to the representation of nats-server's parser.
 func plainValue(v any) any {
 	switch v := v.(type) {
 	case *block:

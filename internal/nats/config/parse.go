@@ -17,73 +17,70 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// block is what stands between two braces, or in a whole file.
+// block holds the settings between a pair of braces, or those of a whole file.
 type block struct {
 	settings map[string]setting // by the key as written
-	// holes are the places of included files that could not be read: their keys may be
-	// missing.
-	holes []hole
+	// unresolved lists the unreadable includes, whose keys are missing from settings.
+	unresolved []unresolved
 }
 
-// setting is a key with its value: a string, a bool, an int64, a float64, a time.Time, a
-// []any, a *block, or a hole.
+// setting is a key and its value: a string, bool, int64, float64, time.Time, []any, *block or
+// unresolved.
 type setting struct {
-	key      string // lower case
-	value    any
-	position string // file:line:position of the key
-	twice    bool   // an earlier one of the same name does not count
+	key       string // lower case
+	value     any
+	position  string // file:line:position of the key
+	duplicate bool   // it overrides an earlier setting with the same key
 }
 
-// hole stands for what could not be known: a variable that is not set, an included file
-// that cannot be read.
-type hole struct{ position, reason string }
+// unresolved is a reference to an unset variable or an unreadable include.
+type unresolved struct{ position, reason string }
 
-// What a configuration may have, a file that is included several times counted each time.
+// Limits on a configuration. A file counts each time it is included.
 const (
 	maxConfigFiles = 1000
-	maxConfigBytes = 8 << 20 // of one that the user names
-	maxConfigDepth = 100     // blocks and lists within each other
+	maxConfigBytes = 8 << 20 // for a file named by the user
+	maxConfigDepth = 100     // nested blocks and lists
 )
 
-// syntaxTree reads configuration files by the items of nats-server's lexer, as its parser
-// does (conf/parse.go), and goes on where that would stop: where a variable is not set or
-// an included file cannot be read there is a hole. Errors hold positions, and no value.
-type syntaxTree struct {
+// loader parses configuration files like nats-server's conf/parse.go, but records an unset variable
+// or unreadable include as unresolved and continues. Errors contain positions, never values.
+type loader struct {
 	Source
 
-	reading []string // the files under way, the outermost first
-	files   int      // that were included
-	bytes   int64    // of all files
-	// Holes are all that were met, in the order of the files.
-	holes []hole
+	stack []string // files being parsed, outermost first
+	files int      // number of included files
+	bytes int64    // total size of the files
+	// unresolved lists all unresolved references in source order.
+	unresolved []unresolved
 }
 
-// file reads a file and all that it includes.
-func (t *syntaxTree) file(path string) (*block, error) {
-	data, err := t.text(path)
+// load parses a file and its includes.
+func (l *loader) load(path string) (*block, error) {
+	data, err := l.readFile(path)
 	if err != nil {
 		return nil, unreadableError{err}
 	}
-	if t.bytes += int64(len(data)); t.bytes > t.Most {
-		return nil, fmt.Errorf("%s: with this file the configuration has over %d MB, which none has", filepath.Clean(path), t.Most>>20)
+	if l.bytes += int64(len(data)); l.bytes > l.Most {
+		return nil, fmt.Errorf("%s: with this file the configuration has over %d MB, which none has", filepath.Clean(path), l.Most>>20)
 	}
-	t.reading = append(t.reading, filepath.Clean(path))
-	defer func() { t.reading = t.reading[:len(t.reading)-1] }()
-	f := fileReader{tree: t, path: path, whole: &block{settings: map[string]setting{}}}
-	f.open = []*unclosed{{block: f.whole}}
-	return f.whole, f.read(string(data))
+	l.stack = append(l.stack, filepath.Clean(path))
+	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
+	f := fileParser{loader: l, path: path, root: &block{settings: map[string]setting{}}}
+	f.stack = []*container{{block: f.root}}
+	return f.root, f.read(string(data))
 }
 
-// unreadableError is why a file could not be read.
+// unreadableError reports that a file could not be read.
 type unreadableError struct{ reason error }
 
 func (e unreadableError) Error() string { return "read configuration: " + e.reason.Error() }
 func (e unreadableError) Unwrap() error { return e.reason }
 
-// namedByUser is the source of a configuration that the user names.
-var namedByUser = Source{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
+// localSource reads a configuration named by the user, with this process's environment.
+var localSource = Source{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
 
-// openRegular opens a file that the user names, and no pipe, which may never end.
+// openRegular opens a regular file. Reading a pipe could block forever.
 func openRegular(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("not a regular file")
@@ -91,18 +88,17 @@ func openRegular(path string) (*os.File, error) {
 	return os.Open(path)
 }
 
-// text reads a file, and of one that is longer than it may be a byte more than that; its errors do
-// not name it.
-func (t *syntaxTree) text(path string) (data []byte, err error) {
-	if text, has := t.Files[path]; has {
+// readFile reads a file, up to one byte past the size limit. Its errors omit the path.
+func (l *loader) readFile(path string) (data []byte, err error) {
+	if text, ok := l.Files[path]; ok {
 		return []byte(text), nil
-	} else if t.Files != nil {
+	} else if l.Files != nil {
 		return nil, fs.ErrNotExist
 	}
-	file, err := t.Open(path)
+	f, err := l.Open(path)
 	if err == nil {
-		defer file.Close()
-		data, err = io.ReadAll(io.LimitReader(file, t.Most-t.bytes+1))
+		defer f.Close()
+		data, err = io.ReadAll(io.LimitReader(f, l.Most-l.bytes+1))
 	}
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
@@ -110,27 +106,27 @@ func (t *syntaxTree) text(path string) (data []byte, err error) {
 	return data, err
 }
 
-// unclosed is a block or a list that is not closed yet.
-type unclosed struct {
+// container is a block or list that is being parsed.
+type container struct {
 	block *block // nil for a list
 	list  []any
-	key   *setting // of the block, that has no value yet
+	key   *setting // the block's key that awaits a value
 }
 
-// fileReader reads one file.
-type fileReader struct {
-	tree  *syntaxTree
-	path  string
-	whole *block
-	open  []*unclosed // the innermost last
+// fileParser parses one file.
+type fileParser struct {
+	loader *loader
+	path   string
+	root   *block
+	stack  []*container // innermost last
 }
 
-func (f *fileReader) top() *unclosed { return f.open[len(f.open)-1] }
+func (f *fileParser) top() *container { return f.stack[len(f.stack)-1] }
 
-func (f *fileReader) position(it natsfs.Token) string { return positionOf(f.path, it.Line, it.Pos) }
+func (f *fileParser) position(it natsfs.Token) string { return formatPosition(f.path, it.Line, it.Pos) }
 
-// read walks over the items of a file's text. nats-server's lexer panics on some texts.
-func (f *fileReader) read(text string) (err error) {
+// read parses text. It recovers from panics, which nats-server's lexer raises on some inputs.
+func (f *fileParser) read(text string) (err error) {
 	var it natsfs.Token
 	defer func() {
 		if recover() != nil {
@@ -142,7 +138,7 @@ func (f *fileReader) read(text string) (err error) {
 		it = next()
 		switch it.Type {
 		case natsfs.ItemEOF:
-			if key := f.top().key; key != nil && key.key != "}" { // JSON ends so
+			if key := f.top().key; key != nil && key.key != "}" { // the closing brace of a JSON file is lexed as a key
 				return f.invalid(it, text, "a key has no value")
 			}
 			return nil
@@ -155,16 +151,16 @@ func (f *fileReader) read(text string) (err error) {
 	}
 }
 
-// errConfigInvalid is what every file has that nats-server would not read.
+// errConfigInvalid marks syntax errors.
 var errConfigInvalid = errors.New("not valid as a nats-server configuration")
 
-// invalid says where a file is not valid, why, and what it may be instead.
-func (f *fileReader) invalid(it natsfs.Token, text, reason string) error {
-	parts := []string{positionOf(f.path, max(it.Line, 1), it.Pos), errConfigInvalid.Error()}
+// invalid returns a syntax error, with a hint if the text looks like another format.
+func (f *fileParser) invalid(it natsfs.Token, text, reason string) error {
+	parts := []string{formatPosition(f.path, max(it.Line, 1), it.Pos), errConfigInvalid.Error()}
 	if reason != "" {
 		parts = append(parts, reason)
 	}
-	if hint := foreign(text); hint != "" {
+	if hint := formatHint(text); hint != "" {
 		parts = append(parts, hint)
 	}
 	return invalidError(strings.Join(parts, ": "))
@@ -175,22 +171,22 @@ type invalidError string
 func (e invalidError) Error() string        { return string(e) }
 func (e invalidError) Is(target error) bool { return target == errConfigInvalid }
 
-// item takes one item of the file.
-func (f *fileReader) item(it natsfs.Token) error {
-	if len(f.open) > maxConfigDepth {
+// item handles one token.
+func (f *fileParser) item(it natsfs.Token) error {
+	if len(f.stack) > maxConfigDepth {
 		return fmt.Errorf("%s: over %d blocks and lists within each other", f.position(it), maxConfigDepth)
 	}
 	switch it.Type {
 	case natsfs.ItemText, natsfs.ItemCommentStart:
 	case natsfs.ItemKey:
 		if f.top().key != nil {
-			return noValue(*f.top().key)
+			return missingValueError(*f.top().key)
 		}
 		f.top().key = &setting{key: it.Value, position: f.position(it)}
 	case natsfs.ItemMapStart:
-		f.open = append(f.open, &unclosed{block: &block{settings: map[string]setting{}}})
+		f.stack = append(f.stack, &container{block: &block{settings: map[string]setting{}}})
 	case natsfs.ItemArrayStart:
-		f.open = append(f.open, &unclosed{list: []any{}})
+		f.stack = append(f.stack, &container{list: []any{}})
 	case natsfs.ItemMapEnd, natsfs.ItemArrayEnd:
 		return f.close(it)
 	case natsfs.ItemInclude:
@@ -201,7 +197,7 @@ func (f *fileReader) item(it natsfs.Token) error {
 		if it.Type == natsfs.ItemInteger && unknownUnit.MatchString(it.Value) {
 			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", f.position(it))
 		}
-		value, ok := scalar(it)
+		value, ok := parseScalar(it)
 		if !ok {
 			return fmt.Errorf("%s: a number or date here is out of its range; put it in quotes if it is text", f.position(it))
 		}
@@ -210,32 +206,31 @@ func (f *fileReader) item(it natsfs.Token) error {
 	return nil
 }
 
-// close ends a block or a list and makes it the value of what it stands in.
-func (f *fileReader) close(it natsfs.Token) error {
-	ended := f.top()
+// close ends a block or list and assigns it to its parent.
+func (f *fileParser) close(it natsfs.Token) error {
+	closed := f.top()
 	switch {
-	case len(f.open) == 1 || (ended.block != nil) != (it.Type == natsfs.ItemMapEnd):
+	case len(f.stack) == 1 || (closed.block != nil) != (it.Type == natsfs.ItemMapEnd):
 		return f.invalid(it, "", "a brace or bracket too many")
-	case ended.key != nil:
-		return noValue(*ended.key)
+	case closed.key != nil:
+		return missingValueError(*closed.key)
 	}
-	f.open = f.open[:len(f.open)-1]
-	if ended.block != nil {
-		return f.set(it, ended.block)
+	f.stack = f.stack[:len(f.stack)-1]
+	if closed.block != nil {
+		return f.set(it, closed.block)
 	}
-	return f.set(it, ended.list)
+	return f.set(it, closed.list)
 }
 
-// noValue is what an unfilled placeholder leaves. nats-server takes the end of the block for
-// the value, and so does not see the block. The name is not told: behind a comma a part of a
-// secret without quotes is read as one.
-func noValue(s setting) error {
+// missingValueError reports a key without a value, typically an unfilled placeholder. nats-server
+// would take the closing brace as the value and lose the block. The key is not quoted, because the
+// part of an unquoted secret after a comma is lexed as a key.
+func missingValueError(s setting) error {
 	return fmt.Errorf("%s: the key here has no value, and nats-server would not see the block that it stands in: fill it in, take the line out, or put a value with a comma in quotes", s.position)
 }
 
-// foreign says what else a text looks like than a configuration; empty where it looks like
-// nothing else.
-func foreign(text string) string {
+// formatHint returns advice if text looks like a ConfigMap or a template, and "" otherwise.
+func formatHint(text string) string {
 	switch {
 	case configMap.MatchString(text):
 		return "this is a Kubernetes ConfigMap: take the file out of it (kubectl get configmap NAME -o jsonpath='{.data.nats\\.conf}' > nats.conf)"
@@ -247,52 +242,52 @@ func foreign(text string) string {
 
 var configMap = regexp.MustCompile(`(?m)^kind:\s*ConfigMap\s*$`)
 
-// set gives a value to the key before it, or adds it to the list.
-func (f *fileReader) set(it natsfs.Token, value any) error {
-	at := f.top()
+// set assigns value to the pending key, or appends it to the current list.
+func (f *fileParser) set(it natsfs.Token, value any) error {
+	top := f.top()
 	switch {
-	case at.block == nil:
-		at.list = append(at.list, value)
+	case top.block == nil:
+		top.list = append(top.list, value)
 		return nil
-	case at.key == nil:
+	case top.key == nil:
 		return f.invalid(it, "", "a value without a key")
 	}
-	s := *at.key
-	at.key = nil
+	s := *top.key
+	top.key = nil
 	s.value = value
-	at.block.put(s)
+	top.block.put(s)
 	return nil
 }
 
-// put adds a setting; of two with one name the later counts, as for nats-server.
+// put adds a setting. As in nats-server, the last duplicate wins.
 func (b *block) put(s setting) {
 	name := s.key
-	_, s.twice = b.settings[name]
+	_, s.duplicate = b.settings[name]
 	s.key = strings.ToLower(name)
 	b.settings[name] = s
 }
 
-// include reads a file into the block in which it is included.
-func (f *fileReader) include(it natsfs.Token) error {
-	at := f.position(it)
-	// nats-server joins, so that even an absolute name is below the directory.
+// include merges a file into the current block.
+func (f *fileParser) include(it natsfs.Token) error {
+	position := f.position(it)
+	// nats-server treats even an absolute name as relative to the including file.
 	file := filepath.Join(filepath.Dir(f.path), it.Value)
-	if slices.Contains(f.tree.reading, file) {
-		return fmt.Errorf("%s: this file includes itself; remove one of the includes", at)
+	if slices.Contains(f.loader.stack, file) {
+		return fmt.Errorf("%s: this file includes itself; remove one of the includes", position)
 	}
-	if f.tree.files++; f.tree.files > maxConfigFiles {
-		return fmt.Errorf("%s: over %d included files", at, maxConfigFiles)
+	if f.loader.files++; f.loader.files > maxConfigFiles {
+		return fmt.Errorf("%s: over %d included files", position, maxConfigFiles)
 	}
 	if f.top().block == nil {
 		return f.invalid(it, "", "an include within a list")
 	}
-	included, err := f.tree.file(file)
+	included, err := f.loader.load(file)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
 		reason := "the file included here cannot be read: " + unreadable.reason.Error()
 		if filepath.IsAbs(it.Value) {
 			reason += "; nats-server looks for it below the directory of the file that includes it, even when its name is absolute"
 		}
-		f.top().block.holes = append(f.top().block.holes, f.hole(hole{at, reason}))
+		f.top().block.unresolved = append(f.top().block.unresolved, f.record(unresolved{position, reason}))
 		return nil
 	}
 	if err != nil {
@@ -302,26 +297,26 @@ func (f *fileReader) include(it natsfs.Token) error {
 		s.key = name
 		f.top().block.put(s)
 	}
-	f.top().block.holes = append(f.top().block.holes, included.holes...)
+	f.top().block.unresolved = append(f.top().block.unresolved, included.unresolved...)
 	return nil
 }
 
-// hole keeps what could not be known.
-func (f *fileReader) hole(h hole) hole {
-	f.tree.holes = append(f.tree.holes, h)
-	return h
+// record adds u to the loader's unresolved references and returns it.
+func (f *fileParser) record(u unresolved) unresolved {
+	f.loader.unresolved = append(f.loader.unresolved, u)
+	return u
 }
 
-// bcryptPrefix begins passwords that nats-server takes for text although they begin with $.
+// bcryptPrefix follows the $ of a password hash, which nats-server does not treat as a variable.
 const bcryptPrefix = "2a$"
 
-// variable is the value of a variable: of the nearest block that has a key of that name
-// before this place, else of the environment.
-func (f *fileReader) variable(it natsfs.Token) any {
+// variable resolves a variable in the enclosing blocks, innermost first, and then in the
+// environment.
+func (f *fileParser) variable(it natsfs.Token) any {
 	if strings.HasPrefix(it.Value, bcryptPrefix) {
 		return "$" + it.Value
 	}
-	for _, c := range slices.Backward(f.open) {
+	for _, c := range slices.Backward(f.stack) {
 		if c.block == nil {
 			continue
 		}
@@ -333,19 +328,19 @@ func (f *fileReader) variable(it natsfs.Token) any {
 	if strings.ContainsAny(it.Value, "/{}") {
 		reason += " (nats-server takes all that follows the $ for its name, slashes and braces too: write the value out, in quotes)"
 	}
-	text, set := f.tree.Variable(it.Value)
+	text, set := f.loader.Variable(it.Value)
 	if !set {
-		return f.hole(hole{f.position(it), reason})
+		return f.record(unresolved{f.position(it), reason})
 	}
 	const key = "value"
-	values, err := conf.Parse(key + "=" + text) // as nats-server reads one of the environment
+	values, err := conf.Parse(key + "=" + text) // as nats-server parses environment variables
 	if err != nil {
-		return f.hole(hole{f.position(it), "a variable of the environment that nats-server cannot read: put quotes into it"})
+		return f.record(unresolved{f.position(it), "a variable of the environment that nats-server cannot read: put quotes into it"})
 	}
 	return values[key]
 }
 
-// lexerReason says what is wrong without the text that is.
+// lexerReason paraphrases a lexer error, whose message may quote the file.
 func lexerReason(message string) string {
 	switch {
 	case strings.HasPrefix(message, "Unexpected EOF"):
@@ -358,9 +353,9 @@ func lexerReason(message string) string {
 	return "unexpected character or missing value"
 }
 
-// positionOf prints a position of the lexer. Its positions count from 0 on the first
-// line and from 1 on the others.
-func positionOf(file string, line, pos int) string {
+// formatPosition returns file:line:column. The lexer's columns start at 0 on the first line and at
+// 1 on the others.
+func formatPosition(file string, line, pos int) string {
 	if line == 1 {
 		pos++
 	}

@@ -9,8 +9,8 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// scalar converts an item as nats-server's parser does.
-func scalar(it natsfs.Token) (value any, ok bool) {
+// parseScalar converts a token as nats-server's parser does.
+func parseScalar(it natsfs.Token) (value any, ok bool) {
 	var err error
 	switch it.Type {
 	case natsfs.ItemString:
@@ -23,7 +23,7 @@ func scalar(it natsfs.Token) (value any, ok bool) {
 			value = false
 		}
 	case natsfs.ItemInteger:
-		value, err = integer(it.Value)
+		value, err = parseInteger(it.Value)
 	case natsfs.ItemFloat:
 		value, err = strconv.ParseFloat(it.Value, 64)
 	case natsfs.ItemDatetime:
@@ -34,15 +34,15 @@ func scalar(it natsfs.Token) (value any, ok bool) {
 	return value, err == nil
 }
 
-// suffixes multiply a whole number; with a b or an i they are powers of 1024.
+// suffixes are the unit prefixes of integers: powers of 1000, or of 1024 if b or i follows.
 const suffixes = "kmgtpe"
 
-// unknownUnit finds what nats-server's lexer takes for a suffix, and its parser does not: any b's and i's but b, i and ib.
+// unknownUnit matches suffixes that nats-server's lexer accepts but its parser does not: any run of
+// b and i other than b, i and ib.
 var unknownUnit = regexp.MustCompile(`(?i)(?:b[bi]|ii)`)
 
-// integer reads a whole number with its suffix. One that is too large wraps around, as for
-// nats-server.
-func integer(text string) (int64, error) {
+// parseInteger parses an integer with an optional unit. As in nats-server, it wraps on overflow.
+func parseInteger(text string) (int64, error) {
 	digits := strings.TrimRightFunc(text, func(r rune) bool { return r < '0' || r > '9' })
 	n, err := strconv.ParseInt(digits, 10, 64)
 	suffix := strings.ToLower(strings.TrimSpace(text[len(digits):]))
@@ -54,7 +54,7 @@ func integer(text string) (int64, error) {
 		base = 1024
 	}
 	power := strings.IndexByte(suffixes, suffix[0]) + 1
-	if power == 0 { // digits of other scripts, which nats-server does not read either
+	if power == 0 { // non-ASCII digits, which nats-server also rejects
 		return 0, strconv.ErrSyntax
 	}
 	for range power {

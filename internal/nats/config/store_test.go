@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// TestStoreSettings: a nats-server that gets the settings has the keys of the file, and nobody else sees them.
+// The generated configuration preserves the keys, and printing the settings does not reveal them.
 func TestStoreSettings(t *testing.T) {
 	t.Setenv("STOREBENCH_TEST_KEY", "s3cret")
 	type settings struct {
@@ -29,7 +29,7 @@ func TestStoreSettings(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s, err := ReadStoreSettings(write(t, map[string]string{"nats.conf": test.text, "keys.conf": "jetstream { encryption_key: s3cret }"}))
+			s, err := ReadStoreSettings(writeConfig(t, map[string]string{"nats.conf": test.text, "keys.conf": "jetstream { encryption_key: s3cret }"}))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -48,7 +48,7 @@ func TestStoreSettings(t *testing.T) {
 	}
 }
 
-// TestStoreSettingsErrors: what a server could not read either, or reads where it runs, is an error without a value.
+// Errors never quote keys or variable names.
 func TestStoreSettingsErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"jetstream { key: $STOREBENCH_TEST_UNSET }":          "set it in the environment of storebench",
@@ -56,7 +56,7 @@ func TestStoreSettingsErrors(t *testing.T) {
 		"jetstream { key: s3cret":                            "",
 		"jetstream { cipher: aes, key: [ s3cret, s3cret ] }": "must be a string",
 	} {
-		_, err := ReadStoreSettings(write(t, map[string]string{"nats.conf": text}))
+		_, err := ReadStoreSettings(writeConfig(t, map[string]string{"nats.conf": text}))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "UNSET") {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}

@@ -18,62 +18,61 @@ import (
 )
 
 const (
-	// answerWait bounds how long a program may take to tell its version.
-	answerWait = 5 * time.Second
-	// oldestMinor is the first 2.x whose servers the Raft probes can read.
-	oldestMinor = 10
-	// answerLimit is how many bytes are read of what a program prints, and
-	// quoteLimit how many characters of its first line an error quotes.
-	answerLimit, quoteLimit = 4 << 10, 80
+	// versionTimeout limits a run of nats-server --version.
+	versionTimeout = 5 * time.Second
+	// minMinorVersion is the oldest 2.x release that the Raft probes support.
+	minMinorVersion = 10
+	// maxVersionOutput is the number of bytes read from the program, and maxQuoteLength the number
+	// of characters quoted in an error.
+	maxVersionOutput, maxQuoteLength = 4 << 10, 80
 )
 
 // versionLine is what nats-server --version prints (PrintServerAndExit in its
 // server.go).
 var versionLine = regexp.MustCompile(`^nats-server: v((\d+)\.(\d+)\.\d+\S*)$`)
 
-// ProgramVersion asks an installed nats-server for its version, such as 2.12.4. The
-// error says why the program is none that a Raft group can be made of, and what to
-// do. It returns within a few seconds, also when the program or the file system
-// that it lies on gives no answer; then it leaves a goroutine behind.
+// ProgramVersion returns the version of an installed nats-server, such as 2.12.4, or an error if
+// the Raft probes cannot use it. It returns within versionTimeout even if the program or its file
+// system hangs, in which case it leaks a goroutine.
 func ProgramVersion(ctx context.Context, path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return "", fmt.Errorf("make %s absolute: %w", path, err)
 	}
-	ctx, stop := context.WithTimeout(ctx, answerWait)
+	ctx, stop := context.WithTimeout(ctx, versionTimeout)
 	defer stop()
-	type answer struct {
+	type result struct {
 		text string
 		err  error
 	}
-	answers := make(chan answer, 1)
+	results := make(chan result, 1)
 	go func() {
-		text, err := askVersion(ctx, path)
-		answers <- answer{text, err}
+		text, err := runVersion(ctx, path)
+		results <- result{text, err}
 	}()
 	select {
-	case a := <-answers:
-		if a.err == nil {
-			return parseVersion(path, a.text)
+	case r := <-results:
+		if r.err == nil {
+			return parseVersion(path, r.text)
 		}
-		err = a.err
+		err = r.err
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%s --version gave no answer within %v: name a nats-server that runs here", path, answerWait)
+		err = fmt.Errorf("%s --version gave no answer within %v: name a nats-server that runs here", path, versionTimeout)
 	}
 	return "", err
 }
 
-// askVersion returns what the program prints, whether it ends well or not.
-func askVersion(ctx context.Context, path string) (string, error) {
+// runVersion runs the program with --version and returns its output regardless of exit status.
+func runVersion(ctx context.Context, path string) (string, error) {
 	if err := checkProgram(path); err != nil {
 		return "", err
 	}
 	cmd := exec.CommandContext(ctx, path, "--version")
-	printed := &firstBytes{}
-	cmd.Stdout, cmd.Stderr = printed, printed
+	output := &limitedBuffer{}
+	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = 100 * time.Millisecond // for children that keep its pipes open
 	err := cmd.Run()
 	var exit *exec.ExitError
@@ -83,7 +82,7 @@ func askVersion(ctx context.Context, path string) (string, error) {
 	case err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay):
 		return "", fmt.Errorf("%s cannot be run: %w; name a nats-server that is built for %s/%s", path, err, runtime.GOOS, runtime.GOARCH)
 	}
-	return printed.kept.String(), nil
+	return output.buf.String(), nil
 }
 
 func checkProgram(path string) error {
@@ -103,34 +102,32 @@ func checkProgram(path string) error {
 	return nil
 }
 
-// parseVersion reads the version in what a program printed.
-func parseVersion(path, printed string) (string, error) {
-	line, _, _ := strings.Cut(strings.TrimSpace(printed), "\n")
+func parseVersion(path, output string) (string, error) {
+	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
 	line = strings.TrimSpace(line)
 	match := versionLine.FindStringSubmatch(line)
 	if match == nil {
-		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, said(line))
+		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, describeOutput(line))
 	}
 	major, errMajor := strconv.Atoi(match[2])
 	minor, errMinor := strconv.Atoi(match[3])
 	if errMajor != nil || errMinor != nil {
-		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, said(line))
+		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, describeOutput(line))
 	}
-	if major < 2 || major == 2 && minor < oldestMinor {
-		return "", fmt.Errorf("%s is nats-server %s: the Raft probes need 2.%d or newer", path, match[1], oldestMinor)
+	if major < 2 || major == 2 && minor < minMinorVersion {
+		return "", fmt.Errorf("%s is nats-server %s: the Raft probes need 2.%d or newer", path, match[1], minMinorVersion)
 	}
 	return match[1], nil
 }
 
-// said tells what a program printed, cut short and without what would steer a
-// terminal.
-func said(line string) string {
+// describeOutput quotes a line of output, truncated and without control characters.
+func describeOutput(line string) string {
 	if line == "" {
 		return "printed nothing"
 	}
 	text := []rune(strings.Map(printable, line))
-	if len(text) > quoteLimit {
-		text = append(text[:quoteLimit], '…')
+	if len(text) > maxQuoteLength {
+		text = append(text[:maxQuoteLength], '…')
 	}
 	return fmt.Sprintf("printed %q", string(text))
 }
@@ -142,13 +139,13 @@ func printable(r rune) rune {
 	return r
 }
 
-// firstBytes keeps the first of what is written to it. The buffer is no embedded
-// one, whose ReadFrom would take all.
-type firstBytes struct{ kept bytes.Buffer }
+// limitedBuffer keeps the first maxVersionOutput bytes written to it. It must not embed the buffer,
+// whose ReadFrom would bypass the limit.
+type limitedBuffer struct{ buf bytes.Buffer }
 
-func (b *firstBytes) Write(p []byte) (int, error) {
-	if room := answerLimit - b.kept.Len(); room > 0 {
-		b.kept.Write(p[:min(room, len(p))])
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if n := maxVersionOutput - b.buf.Len(); n > 0 {
+		b.buf.Write(p[:min(n, len(p))])
 	}
 	return len(p), nil
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// program writes a shell script that stands for an installed program.
-func program(t *testing.T, mode os.FileMode, script string) string {
+// writeScript writes a shell script that stands in for nats-server.
+func writeScript(t *testing.T, mode os.FileMode, script string) string {
 	t.Helper()
 	if runtime.GOOS == "windows" {
 		t.Skip("there is no shell")
@@ -27,7 +27,7 @@ func program(t *testing.T, mode os.FileMode, script string) string {
 func TestProgramVersion(t *testing.T) {
 	tests := []struct {
 		name, script, want string
-		says               []string
+		wantErr            []string
 	}{
 		{"a release", `echo "nats-server: v2.12.4"`, "2.12.4", nil},
 		{"what it was asked", `[ "$*" = --version ] && echo "nats-server: v2.10.0"`, "2.10.0", nil},
@@ -46,18 +46,18 @@ func TestProgramVersion(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			path := program(t, 0o755, test.script)
+			path := writeScript(t, 0o755, test.script)
 			got, err := ProgramVersion(t.Context(), path)
 			if got != test.want || (err == nil) != (test.want != "") {
 				t.Fatalf("%q, %v; want %q", got, err, test.want)
 			}
-			requireSays(t, err, append(test.says, path)...)
+			requireErrorContains(t, err, append(test.wantErr, path)...)
 		})
 	}
 }
 
-// requireSays looks for words in an error; of none it asks nothing.
-func requireSays(t *testing.T, err error, words ...string) {
+// requireErrorContains checks that a non-nil error is one short line that contains words.
+func requireErrorContains(t *testing.T, err error, words ...string) {
 	t.Helper()
 	if err == nil {
 		return
@@ -74,17 +74,17 @@ func requireSays(t *testing.T, err error, words ...string) {
 
 func TestNoProgram(t *testing.T) {
 	dir := t.TempDir()
-	odd := filepath.Join(dir, "odd")
-	if err := os.WriteFile(odd, []byte("\x7fELF and no more"), 0o755); err != nil {
+	garbage := filepath.Join(dir, "odd")
+	if err := os.WriteFile(garbage, []byte("\x7fELF and no more"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	tests := []struct{ name, path, says string }{
+	tests := []struct{ name, path, wantErr string }{
 		{"missing", filepath.Join(dir, "missing"), "does not exist: name the file of an installed nats-server"},
 		{"a directory", dir, "is a directory: name the nats-server in it"},
-		{"no program of this system", odd, "cannot be run"},
+		{"no program of this system", garbage, "cannot be run"},
 	}
 	if runtime.GOOS != "windows" {
-		tests = append(tests, struct{ name, path, says string }{"not executable", program(t, 0o644, "exit 0"), "chmod +x"})
+		tests = append(tests, struct{ name, path, wantErr string }{"not executable", writeScript(t, 0o644, "exit 0"), "chmod +x"})
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -92,36 +92,35 @@ func TestNoProgram(t *testing.T) {
 			if err == nil {
 				t.Fatalf("it has the version %q", version)
 			}
-			requireSays(t, err, test.says, test.path)
+			requireErrorContains(t, err, test.wantErr, test.path)
 		})
 	}
 }
 
-// TestRelativeProgram: the error names the file so that it can be found.
+// Errors show the absolute path.
 func TestRelativeProgram(t *testing.T) {
 	_, err := ProgramVersion(t.Context(), "no-such-server")
 	dir, wdErr := os.Getwd()
 	if err == nil || wdErr != nil {
 		t.Fatalf("%v, %v", err, wdErr)
 	}
-	requireSays(t, err, filepath.Join(dir, "no-such-server"))
+	requireErrorContains(t, err, filepath.Join(dir, "no-such-server"))
 }
 
-// TestProgramHangs: a program that says nothing, and leaves a child with its
-// pipes, holds nobody.
+// ProgramVersion returns even if the program hangs and its child keeps the pipes open.
 func TestProgramHangs(t *testing.T) {
-	path := program(t, 0o755, "sleep 5 & exec sleep 5")
+	path := writeScript(t, 0o755, "sleep 5 & exec sleep 5")
 	ctx, stop := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer stop()
 	_, err := ProgramVersion(ctx, path)
 	if err == nil {
 		t.Fatal("it has a version")
 	}
-	requireSays(t, err, "gave no answer", path)
+	requireErrorContains(t, err, "gave no answer", path)
 
-	ended, end := context.WithCancel(t.Context())
-	end()
-	if _, err := ProgramVersion(ended, path); !errors.Is(err, context.Canceled) {
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := ProgramVersion(canceled, path); !errors.Is(err, context.Canceled) {
 		t.Errorf("after an end: %v, want that it was canceled", err)
 	}
 }

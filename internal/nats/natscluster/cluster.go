@@ -1,10 +1,9 @@
-// Package natscluster runs three nats-server processes on the loopback interface
-// as one JetStream cluster: each with a store directory of its own, all of them
-// of one program, through the same configuration, monitoring endpoints and log.
-// Whoever started them is told what happened; they end with it.
+// Package natscluster runs a JetStream cluster of three nats-server processes on the loopback
+// interface. The servers exit when the process that started them does.
 //
-// A server's working directory is its store, which is opened once and never again by its
-// path; the configuration names no other, and no file holds it, for it has credentials.
+// Each server runs with its store as the working directory. The store is opened once and never
+// accessed by path again. The configuration contains credentials, so it is passed through a pipe
+// and never written to a file.
 package natscluster
 
 import (
@@ -20,56 +19,49 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Size is how many servers a cluster has.
+// Size is the number of servers in a cluster.
 const Size = 3
 
-// Account is the one that streams are made in.
+// Account is the account in which streams are created.
 const Account = "BENCH"
 
-// Options say what cluster to start.
+// Options configures a cluster.
 type Options struct {
 	// Program is a nats-server binary; empty is the nats-server linked into this
 	// program.
 	Program string
-	// Stores are the store directories of the servers. They exist and are empty,
-	// or hold what an earlier cluster with the same Secrets left there. What is put in
-	// their place later is not touched.
+	// Stores are the servers' store directories, which must exist. Renaming or replacing one after
+	// Start does not affect the server.
 	Stores [Size]string
-	// Inherit are descriptors that each server keeps open for as long as it lives.
+	// Inherit lists files that each server keeps open until it exits.
 	Inherit []*os.File
-	// Slots is max_concurrent_io; 0 leaves the server's own default, as it has to
-	// be for servers that do not know the setting.
+	// Slots is max_concurrent_io. 0 omits the setting, which older servers reject.
 	Slots int
 	// Cipher is chacha or aes, or empty for none.
 	Cipher string
-	// SyncAlways is sync_interval: always; else SyncInterval is the interval, 0
-	// the server's own 2 minutes.
+	// SyncAlways sets sync_interval: always. Otherwise SyncInterval is used; 0 means the default of
+	// 2 minutes.
 	SyncAlways   bool
 	SyncInterval time.Duration
-	// MaxOutstandingCatchup is max_outstanding_catchup in bytes; 0 leaves the server's own
-	// default, 64 MB.
+	// MaxOutstandingCatchup is max_outstanding_catchup in bytes; 0 means the default of 64 MB.
 	MaxOutstandingCatchup int64
-	// Environment has further variables of the servers' environment, as GOMEMLIMIT=2GiB.
+	// Environment lists extra environment variables, such as GOMEMLIMIT=2GiB.
 	Environment []string
-	// Profiled servers have a profiling port: see Node.HeapProfile.
+	// Profiled enables the profiling port; see Node.HeapProfile.
 	Profiled bool
-	// Report is from how long on the linked-in server logs pauses of its read
-	// loops and internal subscriptions; 0 is nats-server's 2 s, which other
-	// programs always have.
+	// Report is the threshold above which the linked-in server logs slow read loops and internal
+	// subscriptions. 0 means 2s, which external programs always use.
 	Report time.Duration
-	// Logs take what the servers write to stderr, byte for byte and over all their
-	// lives, where they are not nil. They must not fail, and what they hold may be read
-	// once the server is gone.
+	// Logs optionally receive each server's unmodified stderr, across restarts. Writes must not
+	// fail. The output is complete once the server has exited.
 	Logs [Size]io.Writer
-	// Route, where it is set, is asked at each start of a server for the address that
-	// it finds another one at, 0 to Size-1, instead of that one's own: for whoever
-	// stands between them (see Link). With from and to the same it is the address that
-	// the server tells the others as its own.
+	// Route, if set, is called when server from starts and returns the address at which it reaches
+	// server to, so that a proxy can be inserted (see Link). If from equals to, it returns the
+	// address that the server advertises.
 	Route func(from, to int, address string) string `json:"-"`
 }
 
-// Cluster is three servers. Its methods are safe for concurrent use, but WaitFormed
-// is for one caller at a time.
+// Cluster is a running cluster. Its methods are safe for concurrent use, except WaitFormed.
 type Cluster struct {
 	opts     Options
 	name     string
@@ -77,43 +69,42 @@ type Cluster struct {
 	key      string
 	nodes    [Size]*Node
 	launches int
-	began    time.Time // the last launch
-	formed   bool      // once, since Start
+	launched time.Time // time of the last launch
+	formed   bool      // the cluster has formed at least once
 }
 
-// Start starts the servers, which says nothing of whether they find each other: see
-// WaitFormed. The error of a server that ends at once carries its last lines.
+// Start starts the servers. Use WaitFormed to wait until they form a cluster.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
-	c := &Cluster{opts: opts, name: "storebench-" + secret(4), password: secret(16)}
+	c := &Cluster{opts: opts, name: "storebench-" + randomHex(4), password: randomHex(16)}
 	if opts.Cipher != "" {
-		c.key = secret(32)
+		c.key = randomHex(32)
 	}
 	var err error
 	for i := range c.nodes {
-		c.nodes[i] = &Node{cluster: c, Name: fmt.Sprintf("%s-%d", c.name, i), whole: opts.Logs[i]}
+		c.nodes[i] = &Node{cluster: c, Name: fmt.Sprintf("%s-%d", c.name, i), logWriter: opts.Logs[i]}
 		err = errors.Join(err, c.nodes[i].openStore(opts.Stores[i]))
 	}
 	if err == nil {
 		err = c.launch()
 	}
 	if err != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestWait)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		return nil, errors.Join(err, c.Close(ctx))
 	}
 	return c, nil
 }
 
-// launch starts all servers on ports that are free at this moment.
+// launch starts all servers on free ports.
 func (c *Cluster) launch() error {
-	free, err := freePorts(portsEach * Size)
+	free, err := freePorts(portsPerServer * Size)
 	if err != nil {
 		return err
 	}
 	c.launches++
-	c.began = time.Now()
+	c.launched = time.Now()
 	for i, n := range c.nodes {
-		n.ports.Store(portsOf(free[portsEach*i:]))
+		n.ports.Store(newPorts(free[portsPerServer*i:]))
 	}
 	for _, n := range c.nodes {
 		if err := n.start(); err != nil {
@@ -123,13 +114,13 @@ func (c *Cluster) launch() error {
 	return nil
 }
 
-// maxLaunches is how often the servers are started on ports that somebody else
-// takes: they are looked for first, and a server comes to them a moment later.
+// maxLaunches limits the attempts to start the servers. Another process can take a port between
+// freePorts and the server's bind.
 const maxLaunches = 3
 
-// relaunch starts the servers on other ports. Their logs begin anew.
+// relaunch restarts the servers on new ports and clears their logs.
 func (c *Cluster) relaunch(ctx context.Context) error {
-	if err := c.end(ctx); err != nil {
+	if err := c.killAll(ctx); err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
@@ -140,21 +131,21 @@ func (c *Cluster) relaunch(ctx context.Context) error {
 	return c.launch()
 }
 
-// secret is so many random bytes in hexadecimal.
-func secret(bytes int) string {
+// randomHex returns the given number of random bytes in hexadecimal.
+func randomHex(bytes int) string {
 	b := make([]byte, bytes)
 	_, _ = rand.Read(b) // never fails
 	return hex.EncodeToString(b)
 }
 
-// Node is one of the servers, 0 to Size-1.
+// Node returns server i, from 0 to Size-1.
 func (c *Cluster) Node(i int) *Node { return c.nodes[i] }
 
-// Nodes are all servers.
+// Nodes returns all servers.
 func (c *Cluster) Nodes() []*Node { return c.nodes[:] }
 
-// Connect connects a client to one server, and to no other after it. system
-// connects to the system account, which the requests of an operator go to.
+// Connect returns a client that connects only to server i, in the system account if system is true
+// and in Account otherwise.
 func (c *Cluster) Connect(i int, system bool, options ...nats.Option) (*nats.Conn, error) {
 	user := "bench"
 	if system {
@@ -162,7 +153,7 @@ func (c *Cluster) Connect(i int, system bool, options ...nats.Option) (*nats.Con
 	}
 	options = append([]nats.Option{
 		nats.UserInfo(user, c.password), nats.Name("storebench"), nats.NoEcho(), nats.IgnoreDiscoveredServers(),
-		nats.MaxReconnects(-1), nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(requestWait),
+		nats.MaxReconnects(-1), nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(requestTimeout),
 	}, options...)
 	nc, err := nats.Connect(fmt.Sprintf("nats://%s:%d", loopback, c.nodes[i].ports.Load().client), options...)
 	if err != nil {
@@ -171,42 +162,40 @@ func (c *Cluster) Connect(i int, system bool, options ...nats.Option) (*nats.Con
 	return nc, nil
 }
 
-// Close kills the servers: what they stored is thrown away. It waits until they
-// are gone or ctx ends; those that are not are left behind, and the error is a
-// LeftError.
+// Close kills the servers and waits until they exit. If ctx ends first, it returns a LeftError.
 func (c *Cluster) Close(ctx context.Context) error {
-	err := c.end(ctx)
+	err := c.killAll(ctx)
 	for _, n := range c.nodes {
 		n.closeStore()
 	}
 	return err
 }
 
-// end is Close of servers that may be started again.
-func (c *Cluster) end(ctx context.Context) error {
+// killAll is like Close, but keeps the stores open for a restart.
+func (c *Cluster) killAll(ctx context.Context) error {
 	for _, n := range c.nodes {
 		n.kill()
 	}
-	var left []int
+	var running []int
 	for i, n := range c.nodes {
-		if n.gone(ctx) != nil {
-			left = append(left, i)
+		if n.waitExit(ctx) != nil {
+			running = append(running, i)
 		}
 	}
-	if left != nil {
-		return &LeftError{left}
+	if running != nil {
+		return &LeftError{running}
 	}
 	return nil
 }
 
-// ErrLeft is returned when a killed server did not end in time: it is blocked in the
-// kernel, on a volume that gives no answer, or gets no CPU.
-var ErrLeft = errors.New("a killed nats-server has not ended in time")
+// ErrStillRunning means that a killed server did not exit in time, because it is blocked on a hung
+// volume or starved of CPU.
+var ErrStillRunning = errors.New("a killed nats-server has not ended in time")
 
-// LeftError names the servers that Close left behind, 0 to Size-1.
+// LeftError lists the servers that were still running when Close gave up.
 type LeftError struct{ Nodes []int }
 
-func (e *LeftError) Error() string { return fmt.Sprintf("%v: servers %v", ErrLeft, e.Nodes) }
+func (e *LeftError) Error() string { return fmt.Sprintf("%v: servers %v", ErrStillRunning, e.Nodes) }
 
-// Unwrap returns ErrLeft.
-func (e *LeftError) Unwrap() error { return ErrLeft }
+// Unwrap returns ErrStillRunning.
+func (e *LeftError) Unwrap() error { return ErrStillRunning }

@@ -7,59 +7,58 @@ import (
 	"strings"
 )
 
-// loopback is the only address that anything listens on.
+// loopback is the only address that the servers listen on.
 const loopback = "127.0.0.1"
 
-// room is more than any store of a test takes: the room on a volume is the
-// caller's care, and without an explicit size nats-server asks the volume.
-const room = 1 << 50
+// maxFileStore is effectively unlimited. The caller manages free space, and without an explicit
+// limit nats-server would derive one from the volume.
+const maxFileStore = 1 << 50
 
-// ports are those that a server listens on.
+// ports are the listen ports of a server.
 type ports struct{ client, monitor, route, profile int }
 
-// portsEach is how many ports a server has.
-const portsEach = 4
+const portsPerServer = 4
 
-func portsOf(p []int) *ports { return &ports{client: p[0], monitor: p[1], route: p[2], profile: p[3]} }
+func newPorts(p []int) *ports { return &ports{client: p[0], monitor: p[1], route: p[2], profile: p[3]} }
 
-// free says whether nobody has any of the ports.
+// free reports whether all the ports are unused.
 func (p *ports) free() bool {
 	for _, port := range []int{p.client, p.monitor, p.route, p.profile} {
 		l, err := net.Listen("tcp", fmt.Sprintf("%s:%d", loopback, port))
 		if err != nil {
 			return false
 		}
-		_ = l.Close() // the server takes it next
+		_ = l.Close()
 	}
 	return true
 }
 
-// freePorts finds so many ports that nobody listens on.
+// freePorts returns n unused ports.
 func freePorts(n int) (ports []int, err error) {
 	for range n {
 		l, err := net.Listen("tcp", loopback+":0")
 		if err != nil {
 			return nil, fmt.Errorf("find a free port on %s: %w", loopback, err)
 		}
-		defer l.Close() // only when all are found, so that none is found twice
+		defer l.Close() // held until the end, so that the ports are distinct
 		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
 	}
 	return ports, nil
 }
 
-// config is the configuration of a server. Every duration is quoted: nats-server takes
-// an unquoted one for a number in some versions.
+// config returns the server's configuration. Durations are quoted, because some versions of
+// nats-server parse an unquoted one as a number.
 func (n *Node) config() string {
 	c := n.cluster
 	var routes []string
-	from, told := slices.Index(c.nodes[:], n), ""
+	from, advertise := slices.Index(c.nodes[:], n), ""
 	for to, other := range c.nodes {
 		address := fmt.Sprintf("%s:%d", loopback, other.ports.Load().route)
 		switch {
 		case c.opts.Route != nil && to != from:
 			address = c.opts.Route(from, to, address)
 		case c.opts.Route != nil:
-			told = fmt.Sprintf("  advertise: %q\n  no_advertise: true\n", c.opts.Route(from, to, address))
+			advertise = fmt.Sprintf("  advertise: %q\n  no_advertise: true\n", c.opts.Route(from, to, address))
 		}
 		routes = append(routes, fmt.Sprintf("nats-route://route:%s@%s", c.password, address))
 	}
@@ -87,11 +86,11 @@ jetstream {
   max_memory_store: 64MB
 %s}
 `, n.Name, n.Name, loopback, own.client, loopback, own.monitor, Account, c.password, c.password,
-		c.profiling(own), c.name, loopback, own.route, told, c.password, strings.Join(routes, ", "),
-		int64(room), c.storeConfig())
+		c.profiling(own), c.name, loopback, own.route, advertise, c.password, strings.Join(routes, ", "),
+		int64(maxFileStore), c.storeConfig())
 }
 
-// profiling is the line of a profiled server, empty for another.
+// profiling returns the prof_port line, or "" if profiling is off.
 func (c *Cluster) profiling(own *ports) string {
 	if !c.opts.Profiled {
 		return ""
@@ -99,7 +98,7 @@ func (c *Cluster) profiling(own *ports) string {
 	return fmt.Sprintf("prof_port: %d\n", own.profile)
 }
 
-// storeConfig are the lines of the configuration that differ among clusters.
+// storeConfig returns the lines of the jetstream block that depend on Options.
 func (c *Cluster) storeConfig() string {
 	var b strings.Builder
 	if c.opts.Slots > 0 {

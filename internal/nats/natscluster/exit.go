@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// toldLines is how many of a server's last lines an error carries.
-const toldLines = 6
+// maxErrorLines is the number of log lines included in an error.
+const maxErrorLines = 6
 
-// ended is the error of a server that ended by itself.
-func (n *Node) ended(r *run) error {
+// exitError returns the error for a server that exited unexpectedly.
+func (n *Node) exitError(r *process) error {
 	state := "its process has not ended"
 	select {
 	case <-r.exited:
 		state = cmp.Or(r.state, r.cmd.ProcessState.String())
-	case <-time.After(requestWait):
+	case <-time.After(requestTimeout):
 	}
 	last := n.lastLines()
 	if strings.Contains(last, "address already in use") {
@@ -25,24 +25,24 @@ func (n *Node) ended(r *run) error {
 	return &EndedError{Node: n.Name, State: state, Last: last}
 }
 
-// EndedError is a server that ended by itself.
+// EndedError reports that a server exited unexpectedly.
 type EndedError struct {
 	Node  string
-	State string // how its process ended
-	Last  string // of its log; empty when it logged nothing
+	State string // exit status or signal
+	Last  string // last log lines, if any
 }
 
 func (e *EndedError) Error() string {
-	return fmt.Sprintf("nats-server %s ended by itself (%s); %s", e.Node, e.State, lastWords(e.Last))
+	return fmt.Sprintf("nats-server %s ended by itself (%s); %s", e.Node, e.State, describeLog(e.Last))
 }
 
-// Crashed says whether it failed by itself. A signal comes from outside, and one that
-// was asked to stop ends well. Go's runtime ends one that gets no more threads or memory with a fatal error.
+// Crashed reports whether the server itself failed. That excludes signals, clean exits, and fatal
+// errors of the Go runtime, which indicate a lack of memory or threads.
 func (e *EndedError) Crashed() bool {
 	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0" && !strings.Contains(e.Last, "fatal error: ")
 }
 
-func lastWords(lines string) string {
+func describeLog(lines string) string {
 	if lines == "" {
 		return "it logged nothing"
 	}

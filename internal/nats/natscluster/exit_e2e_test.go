@@ -19,25 +19,25 @@ import (
 	"storebench/internal/testutil/natstest"
 )
 
-// TestHolderKilled: servers end with the process that holds them, however that ends.
-func TestHolderKilled(t *testing.T) {
+// Servers exit when their parent is killed.
+func TestParentKilled(t *testing.T) {
 	programs := map[string]func(t *testing.T) string{
 		"linked":  func(*testing.T) string { return "" },
 		"program": func(t *testing.T) string { return natstest.Program(t) },
-		"script":  func(t *testing.T) string { return program(t, 0o755, natstest.Program(t)+` "$@"; exit $?`) },
+		"script":  func(t *testing.T) string { return writeScript(t, 0o755, natstest.Program(t)+` "$@"; exit $?`) },
 	}
-	for name, of := range programs {
+	for name, programPath := range programs {
 		t.Run(name, func(t *testing.T) {
-			opts := options(t, Options{Program: of(t)})
+			opts := testOptions(t, Options{Program: programPath(t)})
 			task, err := json.Marshal(opts)
 			if err != nil {
 				t.Fatal(err)
 			}
-			holder := exec.Command(os.Args[0], holderCommand)
-			holder.Stderr = os.Stderr
-			in, errIn := holder.StdinPipe()
-			out, errOut := holder.StdoutPipe()
-			if err := errors.Join(errIn, errOut, holder.Start()); err != nil {
+			parent := exec.Command(os.Args[0], parentCommand)
+			parent.Stderr = os.Stderr
+			in, errIn := parent.StdinPipe()
+			out, errOut := parent.StdoutPipe()
+			if err := errors.Join(errIn, errOut, parent.Start()); err != nil {
 				t.Fatal(err)
 			}
 			var pids []int
@@ -48,50 +48,48 @@ func TestHolderKilled(t *testing.T) {
 			if n := len(processes(t)); n < 1+Size {
 				t.Errorf("%d processes, want at least the holder and %d servers", n, Size)
 			}
-			if err := holder.Process.Kill(); err != nil {
+			if err := parent.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
-			_ = holder.Wait() // it was killed
-			await(t, "the end of the servers", func() bool { return len(processes(t)) == 0 })
+			_ = parent.Wait() // it was killed
+			waitFor(t, "the end of the servers", func() bool { return len(processes(t)) == 0 })
 		})
 	}
 }
 
-// TestGuardKilled: a nats-server that is a program of its own ends with its guard, and so does
-// one that a script started.
-func TestGuardKilled(t *testing.T) {
+// An external nats-server exits when its supervisor is killed, even behind a wrapper script.
+func TestSupervisorKilled(t *testing.T) {
 	server := natstest.Program(t)
 	for name, script := range map[string]string{"program": "exec " + server + ` "$@"`, "script": server + ` "$@"; exit $?`} {
 		t.Run(name, func(t *testing.T) {
-			c := formed(t, options(t, Options{Program: program(t, 0o755, script)}))
+			c := formCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, script)}))
 			n := c.Node(1)
 			group := n.PID()
-			if err := n.life().cmd.Process.Kill(); err != nil {
+			if err := n.current().cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
-			await(t, "the end of the server", func() bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
-			await(t, "that it is told", func() bool { return n.Died() != nil })
+			waitFor(t, "the end of the server", func() bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
+			waitFor(t, "that it is told", func() bool { return n.Died() != nil })
 		})
 	}
 }
 
-// TestScriptKilled: what a script started is killed with it.
+// Close also kills the children of a wrapper script.
 func TestScriptKilled(t *testing.T) {
-	c := formed(t, options(t, Options{Program: program(t, 0o755, natstest.Program(t)+` "$@" & wait`)}))
-	closed(t, c)
+	c := formCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, natstest.Program(t)+` "$@" & wait`)}))
+	closeCluster(t, c)
 }
 
-// TestServerEnds: the error of a server that ends by itself says how, and what it
-// said last.
-func TestServerEnds(t *testing.T) {
-	c := formed(t, options(t, Options{}))
+// The error for an unexpected exit includes the exit status and the last log lines.
+func TestServerExits(t *testing.T) {
+	c := formCluster(t, testOptions(t, Options{}))
 	n := c.Node(2)
 	if err := syscall.Kill(n.PID(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "that it is told", func() bool { return n.Died() != nil })
+	waitFor(t, "that it is told", func() bool { return n.Died() != nil })
 	requireEnded(t, c, n.Died(), n.Name, "killed")
-	_, err := c.WaitFormed(soon(t))
+	_, err := c.WaitFormed(testContext(t))
 	requireEnded(t, c, err, n.Name, "killed")
 }
 
@@ -109,68 +107,67 @@ func requireEnded(t *testing.T, c *Cluster, err error, words ...string) {
 	requireNoSecrets(t, c, err.Error())
 }
 
-// TestStopped: of a cluster that one server keeps from being whole, that one is
-// named. A caller that gives up is told nothing of the servers.
-func TestStopped(t *testing.T) {
-	c := formed(t, options(t, Options{}))
-	if err := c.LeadMeta(soon(t), 1); err != nil {
+// WaitFormed names a stopped server as missing, unless the caller canceled.
+func TestStoppedServer(t *testing.T) {
+	c := formCluster(t, testOptions(t, Options{}))
+	if err := c.LeadMeta(testContext(t), 1); err != nil {
 		t.Fatal(err)
 	}
 	stopped := c.Node(0).PID()
 	if err := syscall.Kill(stopped, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "that it is missed", func() bool { return slices.Equal(c.missing(t.Context()), []int{0}) })
+	waitFor(t, "that it is missed", func() bool { return slices.Equal(c.missing(t.Context()), []int{0}) })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	_, err := c.WaitFormed(ctx)
 	requireNotFormed(t, c, err, []int{0})
-	requireOthersAnswer(t, c)
+	requireOthersRespond(t, c)
 
-	gone, leave := context.WithCancel(t.Context())
-	leave()
-	if _, err := c.WaitFormed(gone); !errors.Is(err, context.Canceled) {
+	waitExit, cancelNow := context.WithCancel(t.Context())
+	cancelNow()
+	if _, err := c.WaitFormed(waitExit); !errors.Is(err, context.Canceled) {
 		t.Errorf("after the caller's end: %v", err)
 	}
 	if err := syscall.Kill(stopped, syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.WaitFormed(soon(t)); err != nil {
+	if _, err := c.WaitFormed(testContext(t)); err != nil {
 		t.Error(err)
 	}
 }
 
-// requireOthersAnswer: through the system account the others answer while server 0 hangs, and
-// that one is named. It is here for the cluster.
-func requireOthersAnswer(t *testing.T, c *Cluster) {
+// requireOthersRespond checks that monitoring through the system account works while server 0
+// hangs, and reports that server as hung. It tests package monitor, which has no cluster of its
+// own.
+func requireOthersRespond(t *testing.T, c *Cluster) {
 	t.Helper()
 	system, err := monitor.Connect(monitor.Login{URL: fmt.Sprintf("nats://system:%s@%s:%d", c.password, loopback, c.Node(1).ports.Load().client)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer system.Close()
-	all, err := system.Servers(soon(t))
+	all, err := system.Servers(testContext(t))
 	if err != nil || len(all) != Size {
 		t.Fatalf("%d servers, %v; want also the one that hangs", len(all), err)
 	}
 	for i, one := range all {
-		wait := patience
+		timeout := testTimeout
 		if i == 0 {
-			wait = 100 * time.Millisecond
+			timeout = 100 * time.Millisecond
 		}
-		look := monitor.Take(t.Context(), one, wait)
-		if one.Name != c.Node(i).Name || look.Answered() != (i != 0) || look.Timing("routez").Hung != (i == 0) {
-			t.Errorf("%s: %+v", one.Name, look.Timings)
+		snapshot := monitor.Take(t.Context(), one, timeout)
+		if one.Name != c.Node(i).Name || snapshot.Answered() != (i != 0) || snapshot.Timing("routez").Hung != (i == 0) {
+			t.Errorf("%s: %+v", one.Name, snapshot.Timings)
 		}
 	}
 }
 
-// TestLeft: a server that does not end in time is left, and said to be.
-func TestLeft(t *testing.T) {
-	c := started(t, options(t, Options{}))
-	ended, end := context.WithCancel(t.Context())
-	end()
-	if err := c.Node(0).gone(ended); !errors.Is(err, ErrLeft) {
+func TestWaitExitTimeout(t *testing.T) {
+	c := startCluster(t, testOptions(t, Options{}))
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := c.Node(0).waitExit(canceled); !errors.Is(err, ErrStillRunning) {
 		t.Errorf("%v, want ErrLeft", err)
 	}
 }

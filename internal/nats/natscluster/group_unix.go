@@ -4,7 +4,7 @@ package natscluster
 
 import "syscall"
 
-// killGroup kills a process that leads a group of its own, and the others in it.
+// killGroup kills the process group of leader.
 func killGroup(leader int) {
-	_ = syscall.Kill(-leader, syscall.SIGKILL) // they may be gone already
+	_ = syscall.Kill(-leader, syscall.SIGKILL)
 }

@@ -4,9 +4,9 @@ import (
 	"os"
 )
 
-// killGroup kills a process; the system knows no group of it.
+// killGroup kills only leader, because Windows has no equivalent of a group signal.
 func killGroup(leader int) {
 	if p, err := os.FindProcess(leader); err == nil {
-		_ = p.Kill() // it may be gone already
+		_ = p.Kill()
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// requireLoopback fails the test when a server listens where others reach it.
+// requireLoopback checks that the servers listen only on their loopback ports.
 func requireLoopback(t *testing.T, c *Cluster) {
 	t.Helper()
 	proc, err := procfs.NewDefaultFS()
@@ -53,14 +53,14 @@ func requireLoopback(t *testing.T, c *Cluster) {
 	requireNoUDP(t, proc, c)
 }
 
-// tcpListener is a line of /proc/net/tcp or tcp6 of a socket that listens.
+// tcpListener is a listening socket in /proc/net/tcp or tcp6.
 type tcpListener struct {
 	address string // as net.JoinHostPort writes it
 	inode   uint64
 }
 
-// tcpListeners reads such a file (proc_net(5)): the local address in hexadecimal,
-// each group of four bytes in the machine's order, and the port.
+// tcpListeners parses such a file (proc_net(5)). Addresses are hexadecimal, in 32-bit words of
+// native byte order.
 func tcpListeners(t *testing.T, file string) (all []tcpListener) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -104,7 +104,7 @@ func requireNoUDP(t *testing.T, proc procfs.FS, c *Cluster) {
 	}
 }
 
-// ignoreMissing: a system without IPv6 has no table of it.
+// ignoreMissing tolerates the missing tables of a system without IPv6.
 func ignoreMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -112,20 +112,20 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// sockets are the inodes of a process's sockets.
+// sockets returns the inodes of a process's sockets.
 func sockets(t *testing.T, pid int) map[uint64]bool {
 	t.Helper()
 	all := map[uint64]bool{}
 	for _, name := range descriptors(t, pid) {
-		number, is := strings.CutPrefix(name, "socket:[")
-		if inode, err := strconv.ParseUint(strings.TrimSuffix(number, "]"), 10, 64); is && err == nil {
+		number, ok := strings.CutPrefix(name, "socket:[")
+		if inode, err := strconv.ParseUint(strings.TrimSuffix(number, "]"), 10, 64); ok && err == nil {
 			all[inode] = true
 		}
 	}
 	return all
 }
 
-// descriptors are what a process has open.
+// descriptors returns the targets of a process's file descriptors.
 func descriptors(t *testing.T, pid int) (names []string) {
 	t.Helper()
 	links, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
@@ -140,12 +140,11 @@ func descriptors(t *testing.T, pid int) (names []string) {
 	return names
 }
 
-// requirePrivate: no file holds the credentials, neither where the servers store nor among
-// temporary ones, and no command line or environment.
+// requirePrivate checks that the password is in no file, command line or environment.
 func requirePrivate(t *testing.T, c *Cluster) {
 	t.Helper()
 	for _, dir := range append(c.opts.Stores[:], strings.TrimPrefix(c.opts.Environment[0], "TMPDIR=")) {
-		for _, name := range names(t, dir) {
+		for _, name := range listTree(t, dir) {
 			text, err := os.ReadFile(filepath.Join(dir, name))
 			if err == nil && bytes.Contains(text, []byte(c.password)) {
 				t.Errorf("the password is in %s", filepath.Join(dir, name))
@@ -162,7 +161,7 @@ func requirePrivate(t *testing.T, c *Cluster) {
 	}
 }
 
-// requireCredentials: nobody else comes in, neither as a client nor as a server.
+// requireCredentials checks that clients and routes need the password.
 func requireCredentials(t *testing.T, c *Cluster) {
 	t.Helper()
 	p := c.Node(0).ports.Load()
@@ -182,16 +181,16 @@ func requireCredentials(t *testing.T, c *Cluster) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := fmt.Fprintf(conn, "CONNECT {\"user\":\"route\",\"pass\":\"\",\"name\":\"other\",\"cluster\":%q}\r\n", c.name); err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
-	_, _ = said.ReadFrom(conn) // until the server closes it
-	if !strings.Contains(said.String(), "Authorization") {
-		t.Errorf("a route without credentials got %q", said.String())
+	var reply bytes.Buffer
+	_, _ = reply.ReadFrom(conn) // until the server closes it
+	if !strings.Contains(reply.String(), "Authorization") {
+		t.Errorf("a route without credentials got %q", reply.String())
 	}
 }
 

@@ -15,22 +15,21 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// patience is how long what has to happen may take. It tells what never happens.
-const patience = time.Minute
+// testTimeout is generous, so that it expires only on a hang.
+const testTimeout = time.Minute
 
-// holderCommand is a process that holds a cluster of the Options in JSON on its
-// stdin: it writes the numbers of its servers' processes and waits for its end.
-const holderCommand = "hold-cluster"
+// parentCommand starts a cluster from the JSON Options on stdin, prints the servers' PIDs, and
+// waits until it is killed.
+const parentCommand = "hold-cluster"
 
-// TestMain makes this test binary three programs: a server of a cluster, the holder
-// of one, and the tests.
+// TestMain also lets the test binary act as a server or as the parent of a cluster.
 func TestMain(m *testing.M) {
 	var err error
 	switch role(os.Args) {
 	case Command:
 		err = Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
-	case holderCommand:
-		err = holdCluster()
+	case parentCommand:
+		err = runParent()
 	default:
 		os.Exit(volumetest.Run(m.Run))
 	}
@@ -48,9 +47,9 @@ func role(args []string) string {
 	return args[1]
 }
 
-func holdCluster() error {
+func runParent() error {
 	var opts Options
-	ctx, stop := context.WithTimeout(context.Background(), patience)
+	ctx, stop := context.WithTimeout(context.Background(), testTimeout)
 	defer stop()
 	in := json.NewDecoder(os.Stdin)
 	if err := in.Decode(&opts); err != nil {

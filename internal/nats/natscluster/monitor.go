@@ -10,77 +10,74 @@ import (
 	"storebench/internal/nats/monitor"
 )
 
-// Group is a Raft group as one server sees it.
+// Group is one server's view of a Raft group.
 type Group = monitor.Group
 
 // ErrNoRaftz is returned by servers that have no such endpoint.
 var ErrNoRaftz = errors.New("this nats-server has no /raftz (2.10.18 and later have)")
 
-// MonitorURL is the server's monitoring port.
+// MonitorURL returns the URL of the server's monitoring port.
 func (n *Node) MonitorURL() string {
 	return fmt.Sprintf("http://%s:%d", loopback, n.ports.Load().monitor)
 }
 
-// asked is what a server answers to a question within requestWait.
-func asked[T any](ctx context.Context, n *Node, question func(*monitor.Server, context.Context) (T, error)) (answer T, err error) {
+// query makes a monitoring request with requestTimeout.
+func query[T any](ctx context.Context, n *Node, request func(*monitor.Server, context.Context) (T, error)) (response T, err error) {
 	server, err := monitor.At(n.MonitorURL())
 	if err != nil {
-		return answer, err
+		return response, err
 	}
 	server.Name = n.Name
-	ctx, cancel := context.WithTimeout(ctx, requestWait)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return question(server, ctx)
+	return request(server, ctx)
 }
 
-// Raftz returns the Raft groups of Account's streams and consumers on this server
-// by their names. It takes each group's lock, so how long it takes to answer shows
-// how long that is held.
+// Raftz returns the Raft groups of Account's streams and consumers by name. The endpoint takes each
+// group's lock, so its latency reflects lock contention.
 func (n *Node) Raftz(ctx context.Context) (map[string]Group, error) { return n.raftz(ctx, Account) }
 
-// MetaRaftz is the meta group on this server.
+// MetaRaftz is like Raftz for the meta group.
 func (n *Node) MetaRaftz(ctx context.Context) (map[string]Group, error) { return n.raftz(ctx, "") }
 
 func (n *Node) raftz(ctx context.Context, account string) (map[string]Group, error) {
-	groups, err := asked(ctx, n, func(s *monitor.Server, ctx context.Context) (map[string]Group, error) { return s.Raftz(ctx, account) })
+	groups, err := query(ctx, n, func(s *monitor.Server, ctx context.Context) (map[string]Group, error) { return s.Raftz(ctx, account) })
 	if errors.Is(err, monitor.ErrNoEndpoint) {
 		return nil, ErrNoRaftz
 	}
 	return groups, err
 }
 
-// members are a Raft group as its leader tells of it to operators; other servers
-// name the leader alone.
-type members struct {
+// clusterInfo describes a Raft group. Only the leader reports Replicas.
+type clusterInfo struct {
 	Leader   string            `json:"leader"`
 	Replicas []monitor.Replica `json:"replicas"`
 }
 
-func (n *Node) meta(ctx context.Context) (members, error) {
-	m, err := asked(ctx, n, (*monitor.Server).Meta)
+func (n *Node) meta(ctx context.Context) (clusterInfo, error) {
+	m, err := query(ctx, n, (*monitor.Server).Meta)
 	if err != nil {
-		return members{}, err
+		return clusterInfo{}, err
 	}
 	if m == nil {
-		return members{}, errors.New("it has no meta group yet")
+		return clusterInfo{}, errors.New("it has no meta group yet")
 	}
-	return members{m.Leader, m.Replicas}, nil
+	return clusterInfo{m.Leader, m.Replicas}, nil
 }
 
-// MetaLeader is the server that leads the meta group, as this one sees it; empty
-// without one.
+// MetaLeader returns the meta leader according to this server, or "" if there is none.
 func (n *Node) MetaLeader(ctx context.Context) (string, error) {
 	m, err := n.meta(ctx)
 	return m.Leader, err
 }
 
-// StreamState is what a server itself holds of a stream.
+// StreamState is the state of one replica of a stream.
 type StreamState = monitor.StreamState
 
-// Stream returns what this server holds of a stream of Account, whoever leads it; all
-// zero where it does not have the stream.
+// Stream returns the state of this server's replica of a stream in Account, or the zero value if it
+// has none.
 func (n *Node) Stream(ctx context.Context, name string) (StreamState, error) {
-	jsz, err := asked(ctx, n, (*monitor.Server).Jsz)
+	jsz, err := query(ctx, n, (*monitor.Server).Jsz)
 	if err != nil {
 		return StreamState{}, err
 	}
@@ -94,10 +91,9 @@ func (n *Node) Stream(ctx context.Context, name string) (StreamState, error) {
 	return StreamState{}, nil
 }
 
-// Pending is how many bytes wait on this server to be sent to another one, over all routes
-// between the two.
+// Pending returns the bytes queued on all routes from n to another server.
 func (n *Node) Pending(ctx context.Context, to *Node) (bytes int64, err error) {
-	routes, err := asked(ctx, n, (*monitor.Server).Routez)
+	routes, err := query(ctx, n, (*monitor.Server).Routez)
 	if err != nil {
 		return 0, err
 	}
@@ -109,19 +105,19 @@ func (n *Node) Pending(ctx context.Context, to *Node) (bytes int64, err error) {
 	return bytes, nil
 }
 
-// Memory is what a server has of the machine's, in bytes.
+// Memory is a server's memory usage in bytes.
 type Memory struct {
 	Resident int64
-	Files    int64 // what of it are pages of files: the program itself, as nats-server maps no other
+	Files    int64 // file-backed part of Resident, which is only the executable
 }
 
-// Reads are how many bytes a server has read; zero where that is not known.
+// Reads counts the bytes that a server has read. The zero value means unknown.
 type Reads struct {
 	Files  int64 // from files, page cache included
-	Device int64 // what of it came from a device
+	Device int64 // the part of Files that came from a device
 }
 
-// Sub is what was read since; zero where either is not known.
+// Sub returns the difference, or the zero value if either operand is unknown.
 func (r Reads) Sub(before Reads) Reads {
 	if r == (Reads{}) || before == (Reads{}) {
 		return Reads{}
@@ -129,8 +125,8 @@ func (r Reads) Sub(before Reads) Reads {
 	return Reads{r.Files - before.Files, r.Device - before.Device}
 }
 
-// HeapProfile returns a heap profile of a Profiled server, as Go writes it or, with text,
-// as one that ends with the runtime's own figures.
+// HeapProfile returns a heap profile of a Profiled server, in pprof format or as text that ends
+// with the runtime's MemStats.
 func (n *Node) HeapProfile(ctx context.Context, text bool) ([]byte, error) {
 	if text {
 		return n.heap(ctx, "debug=1")
@@ -138,18 +134,18 @@ func (n *Node) HeapProfile(ctx context.Context, text bool) ([]byte, error) {
 	return n.heap(ctx, "")
 }
 
-// CollectGarbage has a Profiled server collect its garbage, and returns when that is done.
+// CollectGarbage runs a garbage collection in a Profiled server and waits for it.
 func (n *Node) CollectGarbage(ctx context.Context) error {
 	_, err := n.heap(ctx, "gc=1")
 	return err
 }
 
 func (n *Node) heap(ctx context.Context, query string) (profile []byte, err error) {
-	at := &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", loopback, n.ports.Load().profile), Path: "/debug/pprof/heap", RawQuery: query}
-	ctx, cancel := context.WithTimeout(ctx, requestWait)
+	u := &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", loopback, n.ports.Load().profile), Path: "/debug/pprof/heap", RawQuery: query}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = monitor.Fetch(ctx, at, func(answer io.Reader) error {
-		profile, err = io.ReadAll(answer)
+	err = monitor.Fetch(ctx, u, func(response io.Reader) error {
+		profile, err = io.ReadAll(response)
 		return err
 	})
 	return profile, err

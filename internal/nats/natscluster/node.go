@@ -21,89 +21,86 @@ import (
 	"storebench/internal/sys/reexec"
 )
 
-// Node is one server of a cluster. Its process is this program itself with the
-// hidden command Command: the linked-in nats-server, or a guard that starts
-// another one. It ends when the pipe from here does.
+// Node is one server of a cluster. Its process is this program run with Command, which either is
+// the linked-in nats-server or supervises an external one. It exits when its stdin closes.
 type Node struct {
 	cluster *Cluster
-	// Name is the server's in the cluster, and its tag, for streams that are to be on it.
-	Name  string
-	store *os.Root
-	dir   *os.File  // the same, for its processes
-	whole io.Writer // takes its log; nil for nobody
-	ports atomic.Pointer[ports]
+	// Name is the server name. It is also a server tag, for stream placement.
+	Name      string
+	store     *os.Root
+	dir       *os.File  // the store, as passed to child processes
+	logWriter io.Writer // may be nil
+	ports     atomic.Pointer[ports]
 
-	mu    sync.Mutex
-	run   *run // the process, or the last one that was
-	log   []logged
-	lines []string // the newest of this life, of any level
-	grave []string // of these, warnings and worse
+	mu       sync.Mutex
+	proc     *process // the current or most recent process
+	log      []logEntry
+	lines    []string // last log lines of proc
+	warnings []string // likewise, but only warnings and errors
 }
 
-// logged is an event of a log, and when it was read.
-type logged struct {
+// logEntry is a log event and the time it was read.
+type logEntry struct {
 	serverlog.Event
 	at time.Time
 }
 
-// run is one life of a server.
-type run struct {
-	cmd     *exec.Cmd
-	stdin   io.WriteCloser
-	answers chan []byte   // lines on its stdout; closed when that ends
-	guarded bool          // it is a guard, and nats-server its child
-	state   string        // how a guarded program ended, once exited is closed
-	pid     int           // of nats-server itself; under the node's mu
-	killed  atomic.Bool   // by us
-	read    chan struct{} // closed when its stderr has ended
-	told    chan struct{} // closed when its stdout has ended
-	exited  chan struct{}
-	asking  sync.Mutex // one command at a time
-	owed    int        // answers to commands that nobody waited for; under asking
+// process is one run of a server.
+type process struct {
+	cmd        *exec.Cmd
+	stdin      io.WriteCloser
+	replies    chan []byte // lines of stdout; closed at EOF
+	supervised bool        // nats-server is a child of cmd
+	state      string      // the child's exit status, valid once exited is closed
+	pid        int         // of nats-server; guarded by Node.mu
+	killed     atomic.Bool // by Node.kill
+	stderrDone chan struct{}
+	stdoutDone chan struct{}
+	exited     chan struct{}
+	commandMu  sync.Mutex // serializes commands
+	pending    int        // unread replies; guarded by commandMu
 }
 
 const (
-	// startWait is how long a process may take until it says that it runs, and
-	// requestWait a client's or an operator's request to a server.
-	startWait   = 10 * time.Second
-	requestWait = 5 * time.Second
-	// maxEvents and maxLines bound what is kept of a log, in events that matter
-	// and in lines of any kind.
+	// startTimeout limits the wait for a process to report its PID, and requestTimeout any request
+	// to a server.
+	startTimeout   = 10 * time.Second
+	requestTimeout = 5 * time.Second
+	// maxEvents and maxLines limit the retained log events and raw lines.
 	maxEvents = 1000
 	maxLines  = 40
 )
 
 var errPortTaken = errors.New("a port was taken in between")
 
-// start starts the server and waits until its process runs.
+// start starts the server and waits for its PID.
 func (n *Node) start() error {
-	r, stderr, err := n.spawn()
+	p, stderr, err := n.spawn()
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)
 	}
 	n.mu.Lock()
-	n.run, n.lines, n.grave = r, nil, nil
+	n.proc, n.lines, n.warnings = p, nil, nil
 	n.mu.Unlock()
-	go n.follow(r, stderr)
-	go r.wait()
+	go n.readLog(p, stderr)
+	go p.wait()
 	select {
-	case line, ok := <-r.answers:
+	case line, ok := <-p.replies:
 		pid, err := strconv.Atoi(string(bytes.TrimSpace(line)))
 		if !ok || err != nil {
-			return n.ended(r)
+			return n.exitError(p)
 		}
 		n.mu.Lock()
-		r.pid = pid
+		p.pid = pid
 		n.mu.Unlock()
-	case <-time.After(startWait):
-		return fmt.Errorf("%s did not start within %v", n.Name, startWait)
+	case <-time.After(startTimeout):
+		return fmt.Errorf("%s did not start within %v", n.Name, startTimeout)
 	}
 	return nil
 }
 
-// spawn starts the process. It has no group of the shell's, so that Ctrl-C
-// reaches only whoever decides.
-func (n *Node) spawn() (*run, io.Reader, error) {
+// spawn starts the process in its own process group, so that Ctrl-C reaches only the parent.
+func (n *Node) spawn() (*process, io.Reader, error) {
 	path, err := reexec.Path()
 	if err != nil {
 		return nil, nil, err
@@ -128,79 +125,78 @@ func (n *Node) spawn() (*run, io.Reader, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, nil, err
 	}
-	r := &run{cmd: cmd, stdin: stdin, answers: make(chan []byte, 1), guarded: c.opts.Program != "", read: make(chan struct{}), told: make(chan struct{}), exited: make(chan struct{})}
-	go r.listen(stdout)
+	p := &process{cmd: cmd, stdin: stdin, replies: make(chan []byte, 1), supervised: c.opts.Program != "", stderrDone: make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{})}
+	go p.readReplies(stdout)
 	t := task{Config: n.config(), Report: c.opts.Report, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
-	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // one that does not read it does not start either
-	return r, stderr, nil
+	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // start detects a process that does not read it
+	return p, stderr, nil
 }
 
-// listen hands on what the process answers. A guard says two things: the number of
-// its child's process, and how that ended. One that was killed cannot say the second, and
-// what a script of a child had started may live on.
-func (r *run) listen(stdout io.Reader) {
-	defer close(r.told)
-	defer close(r.answers)
+// readReplies forwards lines of stdout to p.replies. A supervisor writes two lines: its child's PID
+// and exit status. If the second is missing, the supervisor was killed, and the child's process
+// group is killed here so that nothing started by a wrapper script survives.
+func (p *process) readReplies(stdout io.Reader) {
+	defer close(p.stdoutDone)
+	defer close(p.replies)
 	in := bufio.NewReader(stdout)
 	for child := 0; ; {
 		line, err := in.ReadBytes('\n')
 		switch {
-		case err != nil && child > 0 && r.state == "":
+		case err != nil && child > 0 && p.state == "":
 			killGroup(child)
 			return
 		case err != nil:
 			return
 		case child > 0:
-			r.state = string(bytes.TrimSpace(line))
+			p.state = string(bytes.TrimSpace(line))
 			continue
-		case r.guarded:
-			child, _ = strconv.Atoi(string(bytes.TrimSpace(line))) // start looks at it as well
+		case p.supervised:
+			child, _ = strconv.Atoi(string(bytes.TrimSpace(line))) // start reports a malformed PID
 		}
-		r.answers <- line
+		p.replies <- line
 	}
 }
 
-// wait waits for the end of the process. os/exec would close the pipes with lines
-// still unread; answers that nobody reads are not waited for.
-func (r *run) wait() {
-	<-r.read
-	if r.guarded {
-		<-r.told
+// wait reaps the process. It first waits for the pipes to be drained, because cmd.Wait closes them.
+// The stdout of a linked-in server is not waited for, since nobody may be reading it.
+func (p *process) wait() {
+	<-p.stderrDone
+	if p.supervised {
+		<-p.stdoutDone
 	}
-	_ = r.cmd.Wait() // the state tells more
-	close(r.exited)
+	_ = p.cmd.Wait() // exitError uses ProcessState
+	close(p.exited)
 }
 
-// follow reads the log of the server as long as it lives. What is kept of it has no
-// credentials that a line might carry; of directories it names those below the store.
-func (n *Node) follow(r *run, stderr io.Reader) {
-	defer close(r.read)
+// readLog parses the server's log until EOF and redacts credentials.
+func (n *Node) readLog(p *process, stderr io.Reader) {
+	defer close(p.stderrDone)
 	c := n.cluster
-	hide := []string{c.password, "…"}
+	secrets := []string{c.password, "…"}
 	if c.key != "" {
-		hide = append(hide, c.key, "…")
+		secrets = append(secrets, c.key, "…")
 	}
-	hidden := strings.NewReplacer(hide...)
-	if n.whole != nil {
-		stderr = io.TeeReader(stderr, n.whole)
+	redact := strings.NewReplacer(secrets...)
+	if n.logWriter != nil {
+		stderr = io.TeeReader(stderr, n.logWriter)
 	}
-	_ = serverlog.Parser{Server: true}.Read(stderr, func(e serverlog.Event) { // the end of a log is no error
+	_ = serverlog.Parser{Server: true}.Read(stderr, func(e serverlog.Event) { // a read error means that the server exited
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		e.Text = hidden.Replace(e.Text)
+		e.Text = redact.Replace(e.Text)
 		if e.Storage() || e.Kind == serverlog.CatchupDone {
-			n.log = keep(n.log, logged{e, time.Now()})
+			n.log = appendEvent(n.log, logEntry{e, time.Now()})
 		}
-		n.lines = newest(n.lines, Line(e))
-		if e.Level >= serverlog.Warning || crash(e.Text) {
-			n.grave = newest(n.grave, Line(e))
+		n.lines = appendLine(n.lines, Line(e))
+		if e.Level >= serverlog.Warning || isCrash(e.Text) {
+			n.warnings = appendLine(n.warnings, Line(e))
 		}
 	})
 }
 
-// keep adds an event to a log. In a full one a grave event takes the place of the
-// newest that is not.
-func keep(log []logged, e logged) []logged {
+// appendEvent adds e to log. If log is full, a severe event evicts the newest event that is not
+// severe, and any other event is dropped.
+func appendEvent(log []logEntry, e logEntry) []logEntry {
 	if len(log) < maxEvents {
 		return append(log, e)
 	}
@@ -212,25 +208,23 @@ func keep(log []logged, e logged) []logged {
 	return log
 }
 
-// crash says whether a line is the first of a program that the Go runtime ends; the
-// stacks behind it are no help.
-func crash(line string) bool {
+// isCrash reports whether line is the first line of a Go panic or fatal error.
+func isCrash(line string) bool {
 	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 }
 
-// newest adds a line and drops the oldest of too many.
-func newest(lines []string, line string) []string {
+// appendLine adds a line, keeping the last maxLines.
+func appendLine(lines []string, line string) []string {
 	if len(lines) == maxLines {
 		lines = lines[1:]
 	}
 	return append(lines, line)
 }
 
-// Line is an event as a reader of the result sees it.
+// Line formats an event for a result.
 func Line(e serverlog.Event) string { return fmt.Sprintf("[%s] %s", e.Level, e.Text) }
 
-// Log is what the server logged of storage, or of what slow storage does, from a moment
-// on, over all its lives.
+// Log returns the storage-related events since the given time, across restarts.
 func (n *Node) Log(since time.Time) []serverlog.Event {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -243,8 +237,8 @@ func (n *Node) Log(since time.Time) []serverlog.Event {
 	return events
 }
 
-// CatchupsDone is how many catch-ups of streams have ended well from a moment on, as the
-// server logged it. One that others caught up from counts them, too.
+// CatchupsDone returns the number of completed stream catch-ups logged since the given time. The
+// source of a catch-up logs it too.
 func (n *Node) CatchupsDone(since time.Time) (done int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -256,45 +250,43 @@ func (n *Node) CatchupsDone(since time.Time) (done int) {
 	return done
 }
 
-// lastLines are the newest warnings and errors of the server's log, or its newest
-// lines where it has none.
+// lastLines returns the latest warnings and errors, or the latest lines if there are none.
 func (n *Node) lastLines() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	lines := n.grave
+	lines := n.warnings
 	if len(lines) == 0 {
 		lines = n.lines
 	}
-	return strings.Join(lines[max(0, len(lines)-toldLines):], "; ")
+	return strings.Join(lines[max(0, len(lines)-maxErrorLines):], "; ")
 }
 
-// Died returns an EndedError when the server is not running though nobody killed
-// it, else nil.
+// Died returns an EndedError if the server exited without being killed by Kill or Close.
 func (n *Node) Died() error {
-	r := n.life()
-	if r == nil || r.killed.Load() {
+	p := n.current()
+	if p == nil || p.killed.Load() {
 		return nil
 	}
 	select {
-	case <-r.exited:
-		return n.ended(r)
+	case <-p.exited:
+		return n.exitError(p)
 	default:
 		return nil
 	}
 }
 
-func (n *Node) life() *run {
+func (n *Node) current() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.run
+	return n.proc
 }
 
-// ErrForeign is returned for commands to a server that is not the linked-in one.
+// ErrForeign is returned by Do for an external nats-server.
 var ErrForeign = errors.New("only the nats-server linked into this program takes commands")
 
-// Do sends a command line to the linked-in server and decodes its answer. It is done
-// also when ctx ends first.
-func (n *Node) Do(ctx context.Context, command, into any) error {
+// Do sends a command to the linked-in server and decodes the reply into result. If ctx ends first,
+// the command still runs.
+func (n *Node) Do(ctx context.Context, command, result any) error {
 	if n.cluster.opts.Program != "" {
 		return ErrForeign
 	}
@@ -302,20 +294,20 @@ func (n *Node) Do(ctx context.Context, command, into any) error {
 	if err != nil {
 		return fmt.Errorf("encode a command for %s: %w", n.Name, err)
 	}
-	r := n.life()
-	r.asking.Lock()
-	defer r.asking.Unlock()
-	if _, err := r.stdin.Write(append(line, '\n')); err != nil {
+	p := n.current()
+	p.commandMu.Lock()
+	defer p.commandMu.Unlock()
+	if _, err := p.stdin.Write(append(line, '\n')); err != nil {
 		return fmt.Errorf("ask %s: %w", n.Name, err)
 	}
-	for r.owed++; ; {
+	for p.pending++; ; {
 		select {
-		case answer, ok := <-r.answers:
+		case reply, ok := <-p.replies:
 			if !ok {
-				return n.ended(r)
+				return n.exitError(p)
 			}
-			if r.owed--; r.owed == 0 {
-				return json.Unmarshal(answer, into)
+			if p.pending--; p.pending == 0 {
+				return json.Unmarshal(reply, result)
 			}
 		case <-ctx.Done():
 			return fmt.Errorf("ask %s: %w", n.Name, context.Cause(ctx))
@@ -323,70 +315,69 @@ func (n *Node) Do(ctx context.Context, command, into any) error {
 	}
 }
 
-// Kill kills the server as a crash would, and waits until it is gone or ctx ends.
+// Kill sends SIGKILL and waits until the server exits or ctx ends.
 func (n *Node) Kill(ctx context.Context) error {
 	n.kill()
-	return n.gone(ctx)
+	return n.waitExit(ctx)
 }
 
-// Restart starts a killed server again on the same ports and the same store.
+// Restart starts a killed server with the same ports and store.
 func (n *Node) Restart() error { return n.start() }
 
-// Return is Restart of a server that was away for so long that somebody may have taken one
-// of its ports: then it has others, which clients of it do not know.
+// Return is like Restart, but picks new ports if one of the old ones has been taken. Existing
+// clients cannot reconnect in that case.
 func (n *Node) Return() error {
 	if !n.ports.Load().free() {
-		fresh, err := freePorts(portsEach)
+		fresh, err := freePorts(portsPerServer)
 		if err != nil {
 			return err
 		}
-		n.ports.Store(portsOf(fresh))
+		n.ports.Store(newPorts(fresh))
 	}
 	return n.start()
 }
 
-// PID is the process of nats-server, 0 when it has none.
+// PID returns the process ID of nats-server, or 0 if it has not started.
 func (n *Node) PID() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.run == nil {
+	if n.proc == nil {
 		return 0
 	}
-	return n.run.pid
+	return n.proc.pid
 }
 
-// kill ends the process. A guard kills its server when the pipe ends, and ends
-// when that is gone.
+// kill terminates the process. A supervisor kills its child when stdin closes and then exits.
 func (n *Node) kill() {
-	r := n.life()
-	if r == nil {
+	p := n.current()
+	if p == nil {
 		return
 	}
-	r.killed.Store(true)
-	_ = r.stdin.Close()
+	p.killed.Store(true)
+	_ = p.stdin.Close()
 	if n.cluster.opts.Program == "" {
-		_ = r.cmd.Process.Kill()
+		_ = p.cmd.Process.Kill()
 	}
 }
 
-// gone waits until the process has ended.
-func (n *Node) gone(ctx context.Context) error {
-	r := n.life()
-	if r == nil {
+// waitExit waits until the process exits or ctx ends.
+func (n *Node) waitExit(ctx context.Context) error {
+	p := n.current()
+	if p == nil {
 		return nil
 	}
 	go func() {
-		for range r.answers { // it may still speak
+		for range p.replies { // unblock readReplies
 		}
 	}()
 	select {
-	case <-r.exited:
+	case <-p.exited:
 	case <-ctx.Done():
 	}
-	select { // ctx may have ended over another server
-	case <-r.exited:
+	select { // prefer the exit if ctx ended while waiting for another server
+	case <-p.exited:
 		return nil
 	default:
-		return ErrLeft
+		return ErrStillRunning
 	}
 }

@@ -8,24 +8,23 @@ import (
 	"testing"
 )
 
-// TestCloseLeaves: of a cluster's servers those that do not end are named, and no other.
-func TestCloseLeaves(t *testing.T) {
+func TestCloseReportsRunningServers(t *testing.T) {
 	c := &Cluster{opts: Options{Program: "nats-server"}}
 	for i := range c.nodes {
 		stdin, other := net.Pipe()
 		defer other.Close()
-		r := &run{stdin: stdin, answers: make(chan []byte), exited: make(chan struct{})}
-		close(r.answers)
+		r := &process{stdin: stdin, replies: make(chan []byte), exited: make(chan struct{})}
+		close(r.replies)
 		if i != 1 {
 			close(r.exited)
 		}
-		c.nodes[i] = &Node{cluster: c, run: r}
+		c.nodes[i] = &Node{cluster: c, proc: r}
 	}
-	ended, end := context.WithCancel(t.Context())
-	end()
-	for range 20 { // what has ended is told, whatever else has
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 20 { // select picks randomly between an exit and a canceled context
 		var left *LeftError
-		if err := c.Close(ended); !errors.As(err, &left) || !slices.Equal(left.Nodes, []int{1}) {
+		if err := c.Close(canceled); !errors.As(err, &left) || !slices.Equal(left.Nodes, []int{1}) {
 			t.Fatalf("%v, want that server 1 is left", err)
 		}
 	}

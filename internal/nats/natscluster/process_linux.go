@@ -2,7 +2,7 @@ package natscluster
 
 import "syscall"
 
-// diesWithParent has the kernel kill the child when its parent ends.
-func diesWithParent() *syscall.SysProcAttr {
+// childProcAttr puts a child in its own process group and has it killed when its parent exits.
+func childProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -8,6 +8,6 @@ import (
 	"storebench/internal/sys/reexec"
 )
 
-// diesWithParent is a group of its own where the system has no more to offer: the pipe
-// tells the guard, unless the guard itself is killed.
-func diesWithParent() *syscall.SysProcAttr { return reexec.OwnGroup() }
+// childProcAttr puts a child in its own process group. Without a parent-death signal, the child
+// survives if its supervisor is killed.
+func childProcAttr() *syscall.SysProcAttr { return reexec.OwnGroup() }

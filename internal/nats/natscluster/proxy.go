@@ -12,33 +12,30 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Link is the way between one server of a cluster and the others. It is as fast as this
-// machine until Slow makes it slower. All connections share it, as they share the network
-// card of a server.
+// Link is a TCP proxy between one server and the rest of the cluster that can limit bandwidth and
+// add latency. All connections share the bandwidth, as they would share a network interface.
 type Link struct {
-	node   int
-	relays [Size]*relay     // in front of each server
-	speeds [2]*rate.Limiter // to the server, and from it
-	delay  atomic.Int64     // in nanoseconds
-	closed chan struct{}
-	ended  sync.WaitGroup
+	node     int
+	relays   [Size]*relay     // one in front of each server
+	limiters [2]*rate.Limiter // inbound and outbound
+	delay    atomic.Int64     // in nanoseconds
+	closed   chan struct{}
+	wg       sync.WaitGroup
 }
 
 const (
-	// carried is how many bytes a connection has read at once at most, and held how many
-	// such pieces may be on their way: so much that a fast way with a long delay is not
-	// held up.
-	carried, held = 16 << 10, 1024
-	// taken is how many bytes the system keeps for us of what a server sends: few, so that
-	// what a slow way does not take waits in the server, where it can be seen.
-	taken = 128 << 10
+	// chunkSize is the size of one read. maxChunks limits the chunks in flight on a connection, and
+	// is large enough not to throttle a fast link with a long delay.
+	chunkSize, maxChunks = 16 << 10, 1024
+	// readBufferSize is small so that a backlog stays in the server, where it can be measured.
+	readBufferSize = 128 << 10
 )
 
-// NewLink makes the way of a server, 0 to Size-1. Its Route is for Options.Route.
+// NewLink returns an unthrottled link for a server. Use its Route method as Options.Route.
 func NewLink(node int) (*Link, error) {
 	l := &Link{node: node, closed: make(chan struct{})}
-	for i := range l.speeds {
-		l.speeds[i] = rate.NewLimiter(rate.Inf, carried)
+	for i := range l.limiters {
+		l.limiters[i] = rate.NewLimiter(rate.Inf, chunkSize)
 	}
 	for to := range l.relays {
 		listener, err := net.Listen("tcp", loopback+":0")
@@ -46,39 +43,39 @@ func NewLink(node int) (*Link, error) {
 			return nil, errors.Join(fmt.Errorf("listen between the servers: %w", err), l.Close())
 		}
 		l.relays[to] = &relay{Listener: listener}
-		l.ended.Go(func() { l.accept(to) })
+		l.wg.Go(func() { l.accept(to) })
 	}
 	return l, nil
 }
 
-// Slow lets so many bytes a second pass each way, 0 for any number, and keeps each for a
-// time. Connections that are there already feel it, too.
+// Slow limits each direction to speed bytes per second (0 means unlimited) and adds a one-way
+// delay. It also affects existing connections.
 func (l *Link) Slow(speed int64, delay time.Duration) {
 	limit := rate.Inf
 	if speed > 0 {
 		limit = rate.Limit(speed)
 	}
-	for _, s := range l.speeds {
+	for _, s := range l.limiters {
 		s.SetLimit(limit)
 		s.SetBurst(burst(speed))
 	}
 	l.delay.Store(int64(delay))
 }
 
-// burst is how many bytes may pass at once: what 50 ms let through, so that a busy machine
-// that wakes us late does not make the way slower than it was asked to be.
-func burst(speed int64) int { return max(carried, int(speed/20)) }
+// burst returns 50 ms worth of bytes, so that late wakeups on a busy machine do not reduce the
+// throughput.
+func burst(speed int64) int { return max(chunkSize, int(speed/20)) }
 
-// Route is where a server finds another one.
+// Route implements Options.Route.
 func (l *Link) Route(from, to int, address string) string {
 	if from != l.node && to != l.node {
 		return address
 	}
-	l.relays[to].leads.Store(&address)
+	l.relays[to].target.Store(&address)
 	return l.relays[to].Addr().String()
 }
 
-// Close ends all connections, and waits until they have ended.
+// Close closes all connections and waits for their goroutines.
 func (l *Link) Close() error {
 	close(l.closed)
 	var errs []error
@@ -87,25 +84,25 @@ func (l *Link) Close() error {
 			errs = append(errs, r.close())
 		}
 	}
-	l.ended.Wait()
+	l.wg.Wait()
 	return errors.Join(errs...)
 }
 
-// relay stands in front of a server.
+// relay is the listener in front of one server.
 type relay struct {
 	net.Listener
-	leads atomic.Pointer[string] // the server's address; nil before it is known
+	target atomic.Pointer[string] // the server's address; nil until Route is called
 
-	mu    sync.Mutex
-	ended bool
-	conns []io.Closer
+	mu     sync.Mutex
+	closed bool
+	conns  []io.Closer
 }
 
-// keep has a connection closed in the end, or now where that has been.
-func (r *relay) keep(c io.Closer) {
+// track arranges for c to be closed with the relay.
+func (r *relay) track(c io.Closer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ended {
+	if r.closed {
 		_ = c.Close()
 	}
 	r.conns = append(r.conns, c)
@@ -114,56 +111,56 @@ func (r *relay) keep(c io.Closer) {
 func (r *relay) close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ended = true
+	r.closed = true
 	for _, c := range r.conns {
-		_ = c.Close() // most have ended
+		_ = c.Close() // most are already closed
 	}
 	return r.Listener.Close()
 }
 
-// accept connects whoever comes to a server with it.
+// accept proxies incoming connections to server to.
 func (l *Link) accept(to int) {
 	r := l.relays[to]
 	for {
-		near, err := r.Accept()
+		client, err := r.Accept()
 		if err != nil {
 			return
 		}
-		r.keep(near)
-		address := r.leads.Load()
+		r.track(client)
+		address := r.target.Load()
 		if address == nil {
-			_ = near.Close()
+			_ = client.Close()
 			continue
 		}
-		far, err := net.DialTimeout("tcp", *address, requestWait)
-		if err != nil { // the server is away
-			_ = near.Close()
+		server, err := net.DialTimeout("tcp", *address, requestTimeout)
+		if err != nil { // the server is down
+			_ = client.Close()
 			continue
 		}
-		r.keep(far)
-		there, back := l.speeds[0], l.speeds[1]
+		r.track(server)
+		toServer, toClient := l.limiters[0], l.limiters[1]
 		if to != l.node {
-			there, back = back, there
+			toServer, toClient = toClient, toServer
 		}
-		l.ended.Go(func() { l.carry(near, far, there) })
-		l.ended.Go(func() { l.carry(far, near, back) })
+		l.wg.Go(func() { l.forward(client, server, toServer) })
+		l.wg.Go(func() { l.forward(server, client, toClient) })
 	}
 }
 
-// piece is what was read at once, and when it arrives.
-type piece struct {
+// chunk is the data of one read and its delivery time.
+type chunk struct {
 	due   time.Time
 	bytes []byte
 }
 
-// carry hands on what one side sends until either side ends.
-func (l *Link) carry(from, to net.Conn, speed *rate.Limiter) {
-	way := make(chan piece, held)
-	l.ended.Go(func() {
-		defer close(way)
-		l.take(from, speed, way)
+// forward copies one direction of a connection until either side closes.
+func (l *Link) forward(from, to net.Conn, limiter *rate.Limiter) {
+	queue := make(chan chunk, maxChunks)
+	l.wg.Go(func() {
+		defer close(queue)
+		l.readChunks(from, limiter, queue)
 	})
-	for p := range way {
+	for p := range queue {
 		if !l.wait(time.Until(p.due)) {
 			break
 		}
@@ -172,26 +169,26 @@ func (l *Link) carry(from, to net.Conn, speed *rate.Limiter) {
 		}
 	}
 	_, _ = from.Close(), to.Close()
-	for range way { // what comes too late
+	for range queue { // unblock readChunks
 	}
 }
 
-// take reads as fast as the way allows.
-func (l *Link) take(from net.Conn, speed *rate.Limiter, way chan<- piece) {
+// readChunks reads from a connection at the limiter's rate.
+func (l *Link) readChunks(from net.Conn, limiter *rate.Limiter, queue chan<- chunk) {
 	if tcp, ok := from.(*net.TCPConn); ok {
-		_ = tcp.SetReadBuffer(taken) // a larger one only hides what waits
+		_ = tcp.SetReadBuffer(readBufferSize)
 	}
 	for {
-		bytes := make([]byte, carried)
+		bytes := make([]byte, chunkSize)
 		n, err := from.Read(bytes)
-		if err != nil || !l.wait(speed.ReserveN(time.Now(), n).Delay()) {
+		if err != nil || !l.wait(limiter.ReserveN(time.Now(), n).Delay()) {
 			return
 		}
-		way <- piece{time.Now().Add(time.Duration(l.delay.Load())), bytes[:n]}
+		queue <- chunk{time.Now().Add(time.Duration(l.delay.Load())), bytes[:n]}
 	}
 }
 
-// wait says whether the link is still there after a time.
+// wait sleeps for d. It returns false if the link is closed meanwhile.
 func (l *Link) wait(d time.Duration) bool {
 	if d <= 0 {
 		return true

@@ -23,15 +23,14 @@ func echo(t *testing.T) string {
 			}
 			go func() {
 				defer c.Close()
-				_, _ = io.Copy(c, c) // it ends with the connection
+				_, _ = io.Copy(c, c)
 			}()
 		}
 	}()
 	return l.Addr().String()
 }
 
-// TestLink: only what comes to a server or from it takes the way, and a
-// throttled link delivers all of it.
+// Only traffic to or from the link's server is proxied, and throttling loses no data.
 func TestLink(t *testing.T) {
 	l, err := NewLink(0)
 	if err != nil {
@@ -44,11 +43,11 @@ func TestLink(t *testing.T) {
 	if own, others := l.Route(0, 0, address), l.Route(2, 0, address); own == address || own != others {
 		t.Errorf("server 0 says that it is at %s, the others find it at %s", own, others)
 	}
-	const speed, each = 1 << 20, 128 << 10
+	const speed, size = 1 << 20, 128 << 10
 	l.Slow(speed, 20*time.Millisecond)
 	done := make(chan error, 2)
 	for range cap(done) {
-		go func() { done <- there(l.Route(0, 1, address), each) }()
+		go func() { done <- roundTrip(l.Route(0, 1, address), size) }()
 	}
 	for range cap(done) {
 		if err := <-done; err != nil {
@@ -58,19 +57,19 @@ func TestLink(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := there(l.Route(0, 1, address), 1); err == nil {
+	if err := roundTrip(l.Route(0, 1, address), 1); err == nil {
 		t.Error("it carries something after its end")
 	}
 }
 
-// there sends so many bytes and waits until all have come back.
-func there(address string, bytes int64) error {
+// roundTrip sends the given number of bytes and waits for their echo.
+func roundTrip(address string, bytes int64) error {
 	c, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	go func() { _, _ = c.Write(make([]byte, bytes)) }() // it shows below
+	go func() { _, _ = c.Write(make([]byte, bytes)) }() // a failed write fails the read
 	_, err = io.CopyN(io.Discard, c, bytes)
 	return err
 }

@@ -12,27 +12,25 @@ import (
 	"time"
 )
 
-// Command is the hidden command of this program that is one server of a cluster.
+// Command is the hidden subcommand that runs one server of a cluster.
 const Command = "raft-server"
 
 // task is the first line that a server process reads.
 type task struct {
-	Config    string        `json:"config"` // the text
+	Config    string        `json:"config"` // contents, not a path
 	Report    time.Duration `json:"report,omitempty"`
 	Program   string        `json:"program,omitempty"`
-	Inherited int           `json:"inherited,omitempty"` // descriptors from 3 on that are held; the store directory follows
+	Inherited int           `json:"inherited,omitempty"` // number of descriptors from 3 to keep open; the store directory is next
 }
 
-// Linked runs the nats-server linked into this program until commands end; its
-// answers are lines. config is the text of a configuration.
-type Linked func(config string, report time.Duration, commands io.Reader, answers io.Writer) error
+// ServeFunc runs the linked-in nats-server with the given configuration text until commands reaches
+// EOF. It writes one reply line per command.
+type ServeFunc func(config string, report time.Duration, commands io.Reader, replies io.Writer) error
 
-// Serve is the process of one server: it reads its task from stdin, writes the
-// process number of nats-server to stdout, and then is that server, or guards
-// the program that is. It returns when stdin ends, which it does with whoever
-// started it, and its process has to end then. What a guarded program ended with is
-// its last line.
-func Serve(stdin io.Reader, stdout io.Writer, linked Linked) error {
+// Serve implements Command. It reads a task from stdin, writes the PID of nats-server to stdout,
+// and then runs the linked-in server or supervises an external one, whose exit status it writes
+// last. It returns when stdin closes, and the caller must then exit.
+func Serve(stdin io.Reader, stdout io.Writer, linked ServeFunc) error {
 	in := bufio.NewReader(stdin)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
@@ -47,56 +45,55 @@ func Serve(stdin io.Reader, stdout io.Writer, linked Linked) error {
 			return err
 		}
 	}
-	// Whoever starts this process does not do it: a volume that gives no answer would hold him.
+	// The parent does not set the directory, because it would block on a hung volume.
 	store := os.NewFile(uintptr(3+t.Inherited), "the store directory")
 	if err := errors.Join(store.Chdir(), store.Close()); err != nil {
 		return err
 	}
 	if t.Program != "" {
-		return guard(t, in, stdout)
+		return supervise(t, in, stdout)
 	}
 	return linked(t.Config, t.Report, in, stdout)
 }
 
-// guard runs another nats-server as a child. It kills it, and what it started, when
-// the commands end; where the system can tell, the child also dies with this
-// process, however that ends.
-func guard(t task, commands io.Reader, answers io.Writer) error {
-	runtime.LockOSThread() // the kernel tells the child of the end of the thread that started it
-	// nats-server 2.10 to 2.15 reads its configuration once, at its start.
-	config, give, err := os.Pipe()
+// supervise runs an external nats-server and kills its process group when commands reaches EOF. On
+// Linux, the child is also killed if this process dies.
+func supervise(t task, commands io.Reader, replies io.Writer) error {
+	runtime.LockOSThread() // Pdeathsig fires when the parent thread exits
+	// A pipe suffices, because nats-server 2.10 to 2.15 reads its configuration only once.
+	config, configWriter, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	cmd := exec.Command(t.Program, "-c", fmt.Sprintf("/dev/fd/%d", 3+t.Inherited))
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = diesWithParent()
+	cmd.SysProcAttr = childProcAttr()
 	for i := range t.Inherited {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(3+i), "held"))
 	}
 	cmd.ExtraFiles = append(cmd.ExtraFiles, config)
 	err = cmd.Start()
-	_ = config.Close() // the child has it
+	_ = config.Close() // inherited by the child
 	if err != nil {
 		return fmt.Errorf("start %s: %w", t.Program, err)
 	}
 	go func() {
-		_, _ = io.WriteString(give, t.Config) // a program that does not read it ends, and the pipe with it
-		_ = give.Close()
+		_, _ = io.WriteString(configWriter, t.Config) // fails if the child exits without reading
+		_ = configWriter.Close()
 	}()
 	go func() {
 		_, _ = io.Copy(io.Discard, commands)
 		killGroup(cmd.Process.Pid)
 	}()
-	told := json.NewEncoder(answers).Encode(cmd.Process.Pid)
-	if told != nil {
+	pidErr := json.NewEncoder(replies).Encode(cmd.Process.Pid)
+	if pidErr != nil {
 		killGroup(cmd.Process.Pid)
 	}
 	err = cmd.Wait()
-	killGroup(cmd.Process.Pid) // a script may have left its nats-server behind
+	killGroup(cmd.Process.Pid) // a wrapper script may have left nats-server running
 	if errors.As(err, new(*exec.ExitError)) {
-		err = nil // that is the state
+		err = nil // reported through ProcessState
 	}
-	_, failed := fmt.Fprintln(answers, cmd.ProcessState)
-	return errors.Join(told, err, failed)
+	_, stateErr := fmt.Fprintln(replies, cmd.ProcessState)
+	return errors.Join(pidErr, err, stateErr)
 }

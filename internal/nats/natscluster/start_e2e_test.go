@@ -19,15 +19,14 @@ import (
 	"storebench/internal/testutil/natstest"
 )
 
-// TestNoDirectory: a nats-server that cannot start says why.
-func TestNoDirectory(t *testing.T) {
-	opts := options(t, Options{})
+func TestInvalidStore(t *testing.T) {
+	opts := testOptions(t, Options{})
 	file := filepath.Join(opts.Stores[1], "jetstream")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := started(t, opts)
-	_, err := c.WaitFormed(soon(t))
+	c := startCluster(t, opts)
+	_, err := c.WaitFormed(testContext(t))
 	requireEnded(t, c, err, c.Node(1).Name, "[fatal]", "not a directory")
 	opts.Stores[1] = file
 	if _, err := Start(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "not a directory") {
@@ -35,10 +34,9 @@ func TestNoDirectory(t *testing.T) {
 	}
 }
 
-// TestOtherPrograms: what a program does that is no nats-server, or a broken one, is
-// told; none holds anybody.
-func TestOtherPrograms(t *testing.T) {
-	tests := []struct{ name, script, says string }{
+// A program that exits, crashes or hangs produces an error that explains it.
+func TestBrokenPrograms(t *testing.T) {
+	tests := []struct{ name, script, want string }{
 		{"ends at once", "exit 3", "exit status 3"},
 		{"is another program", "echo what is -c >&2; exit 1", "what is -c"},
 		{"crashes", `for i in 1 2 3; do echo "[1] 2025/01/01 00:00:00.000000 [WRN] line $i" >&2; done
@@ -47,13 +45,13 @@ echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine 
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c := started(t, options(t, Options{Program: program(t, 0o755, test.script)}))
-			_, err := c.WaitFormed(soon(t))
-			requireEnded(t, c, err, test.says)
+			c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, test.script)}))
+			_, err := c.WaitFormed(testContext(t))
+			requireEnded(t, c, err, test.want)
 		})
 	}
 	t.Run("says nothing", func(t *testing.T) {
-		c := started(t, options(t, Options{Program: program(t, 0o755, "exec sleep 1000")}))
+		c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, "exec sleep 1000")}))
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := c.WaitFormed(ctx)
@@ -64,10 +62,10 @@ echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine 
 		if err := os.WriteFile(path, []byte("\x7fELF and no more"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		opts := options(t, Options{Program: path})
+		opts := testOptions(t, Options{Program: path})
 		c, err := Start(t.Context(), opts)
 		if err == nil {
-			closed(t, c)
+			closeCluster(t, c)
 			t.Fatal("it started")
 		}
 		if !strings.Contains(err.Error(), "exec format error") {
@@ -81,12 +79,12 @@ echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine 
 
 func requireNotFormed(t *testing.T, c *Cluster, err error, missing []int, words ...string) {
 	t.Helper()
-	var late *FormError
-	if !errors.As(err, &late) {
+	var formErr *FormError
+	if !errors.As(err, &formErr) {
 		t.Fatalf("%v, want a FormError", err)
 	}
-	if !slices.Equal(late.Missing, missing) || late.After <= 0 {
-		t.Errorf("%+v, want that %v are missing", late, missing)
+	if !slices.Equal(formErr.Missing, missing) || formErr.After <= 0 {
+		t.Errorf("%+v, want that %v are missing", formErr, missing)
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
@@ -96,33 +94,32 @@ func requireNotFormed(t *testing.T, c *Cluster, err error, missing []int, words 
 	requireNoSecrets(t, c, err.Error())
 }
 
-// TestTakenPort: ports that are taken when the servers come to them are no error, as
-// long as that ends.
-func TestTakenPort(t *testing.T) {
+// A port conflict is retried on new ports, up to maxLaunches times.
+func TestPortInUse(t *testing.T) {
 	const line = `echo '[1] 2025/01/01 00:00:00.000000 [FTL] Error listening on port: 127.0.0.1:1, "listen tcp 127.0.0.1:1: bind: address already in use"' >&2; exit 1`
 	t.Run("once", func(t *testing.T) {
 		first := filepath.Join(t.TempDir(), "first")
-		c := started(t, options(t, Options{Program: program(t, 0o755, fmt.Sprintf("mkdir %q 2>/dev/null && { %s; }\nexec %q \"$@\"", first, line, natstest.Program(t)))}))
+		c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, fmt.Sprintf("mkdir %q 2>/dev/null && { %s; }\nexec %q \"$@\"", first, line, natstest.Program(t)))}))
 		before := *c.Node(0).ports.Load()
-		if _, err := c.WaitFormed(soon(t)); err != nil {
+		if _, err := c.WaitFormed(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		if after := *c.Node(0).ports.Load(); after == before || c.launches != 2 {
 			t.Errorf("ports %+v after %+v, with %d launches; want others at the second", after, before, c.launches)
 		}
-		connected(t, c, 0)
+		connect(t, c, 0)
 	})
 	t.Run("for good", func(t *testing.T) {
-		c := started(t, options(t, Options{Program: program(t, 0o755, line)}))
-		_, err := c.WaitFormed(soon(t))
+		c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, line)}))
+		_, err := c.WaitFormed(testContext(t))
 		if !errors.Is(err, errPortTaken) || c.launches != maxLaunches {
 			t.Errorf("%v after %d launches", err, c.launches)
 		}
 	})
 	t.Run("while it was away", func(t *testing.T) {
-		c := formed(t, options(t, Options{}))
+		c := formCluster(t, testOptions(t, Options{}))
 		n := c.Node(0)
-		if err := n.Kill(soon(t)); err != nil {
+		if err := n.Kill(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		l, err := net.Listen("tcp", net.JoinHostPort(loopback, strconv.Itoa(n.ports.Load().client)))
@@ -133,14 +130,14 @@ func TestTakenPort(t *testing.T) {
 		if err := n.Return(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.WaitFormed(soon(t)); err != nil {
+		if _, err := c.WaitFormed(testContext(t)); err != nil {
 			t.Error(err)
 		}
 	})
-	// What a nats-server says of a port that is taken is what is looked for.
-	c := formed(t, options(t, Options{}))
+	// A real server's bind error is recognized, and a cluster that has formed keeps its ports.
+	c := formCluster(t, testOptions(t, Options{}))
 	n := c.Node(0)
-	if err := n.Kill(soon(t)); err != nil {
+	if err := n.Kill(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	p := n.ports.Load()
@@ -152,9 +149,9 @@ func TestTakenPort(t *testing.T) {
 		if err := n.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "its end", func() bool { return n.Died() != nil })
+		waitFor(t, "its end", func() bool { return n.Died() != nil })
 		before := *p
-		if _, err := c.WaitFormed(soon(t)); !errors.Is(err, errPortTaken) || !strings.Contains(err.Error(), strconv.Itoa(port)) {
+		if _, err := c.WaitFormed(testContext(t)); !errors.Is(err, errPortTaken) || !strings.Contains(err.Error(), strconv.Itoa(port)) {
 			t.Errorf("%s port %d: %v", what, port, err)
 		}
 		if after := *n.ports.Load(); after != before || c.launches != 1 {
@@ -166,24 +163,23 @@ func TestTakenPort(t *testing.T) {
 	}
 }
 
-// TestOptions: they reach the servers.
 func TestOptions(t *testing.T) {
-	ways := map[[2]int]string{}
-	c := formed(t, options(t, Options{
+	routes := map[[2]int]string{}
+	c := formCluster(t, testOptions(t, Options{
 		Slots: 7, Cipher: "aes", SyncInterval: 1500 * time.Millisecond, MaxOutstandingCatchup: 1 << 20, Profiled: true,
 		Route: func(from, to int, address string) string {
-			ways[[2]int{from, to}] = address
+			routes[[2]int{from, to}] = address
 			return address
 		},
 	}))
-	if len(ways) != Size*Size || ways[[2]int{0, 2}] != ways[[2]int{1, 2}] || ways[[2]int{0, 2}] == ways[[2]int{0, 1}] {
-		t.Errorf("the ways between the servers that were asked for are %v", ways)
+	if len(routes) != Size*Size || routes[[2]int{0, 2}] != routes[[2]int{1, 2}] || routes[[2]int{0, 2}] == routes[[2]int{0, 1}] {
+		t.Errorf("the ways between the servers that were asked for are %v", routes)
 	}
-	jsz, err := asked(soon(t), c.Node(0), (*monitor.Server).Jsz)
+	jsz, err := query(testContext(t), c.Node(0), (*monitor.Server).Jsz)
 	if err != nil || jsz.Config.SyncInterval != 1500*time.Millisecond || jsz.Config.SyncAlways {
 		t.Errorf("%+v, %v", jsz, err)
 	}
-	replicated(t, connected(t, c, 0))
+	createStream(t, connect(t, c, 0))
 	found, err := filepath.Glob(filepath.Join(c.opts.Stores[0], "jetstream", Account, "streams", "S", "meta.key"))
 	if err != nil || len(found) != 1 {
 		t.Errorf("the stream's key: %v, %v; want one, as the store is encrypted", found, err)

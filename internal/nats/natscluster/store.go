@@ -7,8 +7,7 @@ import (
 	"os"
 )
 
-// openStore opens the store directory for as long as the cluster lives: its path may lead
-// elsewhere later.
+// openStore keeps the store directory open, because its path may be replaced later.
 func (n *Node) openStore(path string) (err error) {
 	if n.store, err = os.OpenRoot(path); err != nil {
 		return fmt.Errorf("open the store of a server: %w", err)
@@ -18,15 +17,15 @@ func (n *Node) openStore(path string) (err error) {
 }
 
 func (n *Node) closeStore() {
-	if n.store != nil { // it could be opened
+	if n.store != nil {
 		_, _ = n.store.Close(), n.dir.Close()
 	}
 }
 
-// Wipe removes what a killed server stored.
+// Wipe empties the store of a killed server.
 func (n *Node) Wipe() error {
-	all, err := fs.ReadDir(n.store.FS(), ".")
-	for _, entry := range all {
+	entries, err := fs.ReadDir(n.store.FS(), ".")
+	for _, entry := range entries {
 		err = errors.Join(err, n.store.RemoveAll(entry.Name()))
 	}
 	return err

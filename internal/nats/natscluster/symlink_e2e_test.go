@@ -12,12 +12,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// TestSwapped: whoever may rename the directory that the stores lie in can put links in its
-// place. The servers go on in the directories that they were started in, also when they are
-// started again.
-func TestSwapped(t *testing.T) {
-	each(t, func(t *testing.T, program string) {
-		opts := options(t, Options{Program: program})
+// Servers keep using their original store directories, even across a restart, if an attacker
+// replaces them with symlinks.
+func TestStoreReplacedBySymlinks(t *testing.T) {
+	forEachProgram(t, func(t *testing.T, program string) {
+		opts := testOptions(t, Options{Program: program})
 		scratch := filepath.Join(t.TempDir(), "scratch")
 		for i, name := range []string{`it's "odd" \x41 $HOME #{}`, "tab\tline\nbell\a and é\u00a0\u2028", "bytes \xff\xfe"} {
 			opts.Stores[i] = filepath.Join(scratch, name)
@@ -25,9 +24,9 @@ func TestSwapped(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c := formed(t, opts)
-		nc := connected(t, c, 1)
-		js := replicated(t, nc)
+		c := formCluster(t, opts)
+		nc := connect(t, c, 1)
+		js := createStream(t, nc)
 		victim := filepath.Join(t.TempDir(), "victim")
 		if err := os.WriteFile(victim, []byte("precious"), 0o600); err != nil {
 			t.Fatal(err)
@@ -36,33 +35,33 @@ func TestSwapped(t *testing.T) {
 
 		store := func(stream string) {
 			t.Helper()
-			if _, err := js.CreateOrUpdateStream(soon(t), jetstream.StreamConfig{Name: stream, Subjects: []string{strings.ToLower(stream)}, Replicas: Size}); err != nil {
+			if _, err := js.CreateOrUpdateStream(testContext(t), jetstream.StreamConfig{Name: stream, Subjects: []string{strings.ToLower(stream)}, Replicas: Size}); err != nil {
 				t.Error(err)
 			}
-			if _, err := js.Publish(soon(t), strings.ToLower(stream), []byte("message")); err != nil {
+			if _, err := js.Publish(testContext(t), strings.ToLower(stream), []byte("message")); err != nil {
 				t.Error(err)
 			}
 		}
 		store("S")
 		store("LATER")
-		if err := c.Node(0).Kill(soon(t)); err != nil {
+		if err := c.Node(0).Kill(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Node(0).Restart(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.WaitFormed(soon(t)); err != nil {
+		if _, err := c.WaitFormed(testContext(t)); err != nil {
 			t.Error(err)
 		}
 		store("LAST")
 		if text, err := os.ReadFile(victim); err != nil || string(text) != "precious" {
 			t.Errorf("the file that the links lead to has %d other bytes, %v", len(text), err)
 		}
-		if now := names(t, scratch); len(now) != planted {
+		if now := listTree(t, scratch); len(now) != planted {
 			t.Errorf("%d files in the directory that was put there, of %d", len(now), planted)
 		}
 		for _, stream := range []string{"S", "LATER", "LAST"} {
-			await(t, stream+" in the directory that the server was started in", func() bool {
+			waitFor(t, stream+" in the directory that the server was started in", func() bool {
 				blocks, err := os.ReadDir(filepath.Join(scratch+"-away", filepath.Base(opts.Stores[0]), "jetstream", Account, "streams", stream, "msgs"))
 				return err == nil && len(blocks) > 0
 			})
@@ -70,33 +69,33 @@ func TestSwapped(t *testing.T) {
 	})
 }
 
-// swap renames a directory and puts one in its place in which each file is a link to another
-// one. It returns how many names that has.
+// swap renames dir and replaces it with a copy in which every file is a symlink to victim. It
+// returns the number of entries in the copy.
 func swap(t *testing.T, dir, victim string) int {
 	t.Helper()
-	away := dir + "-away"
-	if err := os.Rename(dir, away); err != nil {
+	moved := dir + "-away"
+	if err := os.Rename(dir, moved); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range names(t, away) {
-		there := filepath.Join(dir, name)
-		info, err := os.Stat(filepath.Join(away, name))
+	for _, name := range listTree(t, moved) {
+		path := filepath.Join(dir, name)
+		info, err := os.Stat(filepath.Join(moved, name))
 		switch {
-		case err != nil: // it is gone since
+		case err != nil: // removed meanwhile
 		case info.IsDir():
-			err = os.MkdirAll(there, 0o777)
+			err = os.MkdirAll(path, 0o777)
 		default:
-			err = os.Symlink(victim, there)
+			err = os.Symlink(victim, path)
 		}
 		if err != nil && !os.IsNotExist(err) {
 			t.Fatal(err)
 		}
 	}
-	return len(names(t, dir))
+	return len(listTree(t, dir))
 }
 
-// names are all files and directories below one.
-func names(t *testing.T, dir string) (all []string) {
+// listTree returns the relative paths of everything under dir.
+func listTree(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil {

@@ -8,59 +8,56 @@ import (
 	"storebench/internal/nats/monitor"
 )
 
-// PeakMemory is the largest resident memory of the server so far in bytes, 0 if
-// unknown.
+// PeakMemory returns the server's peak resident memory in bytes, or 0 if unknown.
 func (n *Node) PeakMemory() int64 {
-	status, err := fromProc(n, procfs.Proc.NewStatus)
+	status, err := readProc(n, procfs.Proc.NewStatus)
 	if err != nil {
 		return 0
 	}
 	return int64(status.VmHWM)
 }
 
-// Memory is what memory the server has now, zero if unknown.
+// Memory returns the server's current memory usage, or the zero value if unknown.
 func (n *Node) Memory() Memory {
-	status, err := fromProc(n, procfs.Proc.NewStatus)
+	status, err := readProc(n, procfs.Proc.NewStatus)
 	if err != nil {
 		return Memory{}
 	}
 	return Memory{Resident: int64(status.VmRSS), Files: int64(status.RssFile)}
 }
 
-// WrittenBytes is how much the server has had written to its file system so far, in
-// bytes: pages that it made dirty, as /proc/PID/io counts them. It is 0 if unknown, and on
-// a file system in memory.
+// WrittenBytes returns the bytes of page cache that the server has dirtied (write_bytes in
+// /proc/PID/io). It is 0 if unknown and on in-memory file systems.
 func (n *Node) WrittenBytes() int64 {
-	io, err := fromProc(n, procfs.Proc.IO)
+	io, err := readProc(n, procfs.Proc.IO)
 	if err != nil {
 		return 0
 	}
 	return int64(io.WriteBytes)
 }
 
-// ReadBytes is how much the server has read so far. Its process tells what it read from
-// files and connections together (rchar in /proc/PID/io), and the server what messages came
-// over connections; what the protocol adds to these counts as read from files.
+// ReadBytes returns the bytes that the server has read. File reads are estimated as rchar in
+// /proc/PID/io minus the message bytes received, so they include protocol overhead.
 func (n *Node) ReadBytes(ctx context.Context) Reads {
-	io, err := fromProc(n, procfs.Proc.IO)
+	io, err := readProc(n, procfs.Proc.IO)
 	if err != nil {
 		return Reads{}
 	}
-	server, err := asked(ctx, n, (*monitor.Server).Varz)
+	server, err := query(ctx, n, (*monitor.Server).Varz)
 	if err != nil {
 		return Reads{}
 	}
 	return Reads{Files: int64(io.RChar) - server.InBytes, Device: int64(io.ReadBytes)}
 }
 
-// stopped says whether a signal keeps the server from running.
+// stopped reports whether the server is stopped by a signal.
 func (n *Node) stopped() bool {
-	stat, err := fromProc(n, procfs.Proc.Stat)
+	stat, err := readProc(n, procfs.Proc.Stat)
 	return err == nil && stat.State == "T"
 }
 
-// fromProc reads a file of the server's process in /proc.
-func fromProc[T any](n *Node, read func(procfs.Proc) (T, error)) (none T, err error) {
+// readProc reads one of the server's files in /proc.
+func readProc[T any](n *Node, read func(procfs.Proc) (T, error)) (none T, err error) {
 	proc, err := procfs.NewProc(n.PID())
 	if err != nil {
 		return none, err

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// TestLastChecksumBuffers: each read of an encrypted block's checksum takes a fresh buffer
-// for the block, since none goes back to its pool; a plain block needs none. The table of
-// claims in docs/catch-up.md says so.
+// Each checksum read of an encrypted block allocates a buffer, because nats-server never returns it
+// to the pool. docs/catch-up.md cites this test.
 func TestLastChecksumBuffers(t *testing.T) {
 	const reads, buffer = 20, 256 << 10 // defaultTinyBlockSize: the blocks are smaller
 	for cipher, fresh := range map[Cipher]uint64{CipherNone: 0, CipherAES: reads, CipherChaCha: reads} {
@@ -24,7 +23,7 @@ func TestLastChecksumBuffers(t *testing.T) {
 			if st, err = OpenStore(dir, cfg); err != nil {
 				t.Fatal(err)
 			}
-			for range 2 { // the pools are empty then
+			for range 2 { // empty the pools
 				runtime.GC()
 			}
 			var before, after runtime.MemStats

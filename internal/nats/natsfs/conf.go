@@ -28,14 +28,14 @@ func Lex(text string) (next func() Token) {
 func Decrypter(conf string) (func(account, stream string, key, sealed []byte) ([]byte, error), error) {
 	opts := &server.Options{}
 	if err := opts.ProcessConfigString(conf); err != nil {
-		return nil, errors.New("nats-server does not take the keys of the configuration") // its error may show them
+		return nil, errors.New("nats-server does not take the keys of the configuration") // the original error may quote them
 	}
 	ns, err := server.NewServer(opts)
 	if err != nil {
 		return nil, fmt.Errorf("make nats-server: %w", err)
 	}
 	return func(account, stream string, key, sealed []byte) ([]byte, error) {
-		if len(sealed) < longestNonce {
+		if len(sealed) < maxNonceSize {
 			return nil, errors.New("too short to be encrypted")
 		}
 		plain, _, err := serverDecryptMeta(ns, opts.JetStreamCipher, key, sealed, account, stream)
@@ -43,5 +43,5 @@ func Decrypter(conf string) (func(account, stream string, key, sealed []byte) ([
 	}, nil
 }
 
-// longestNonce is that of chacha, which stands before what is encrypted.
-const longestNonce = 24
+// maxNonceSize is the size of the ChaCha nonce that precedes the ciphertext.
+const maxNonceSize = 24

@@ -9,16 +9,15 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Consumer is the file store of one consumer's state. It is not safe for
-// concurrent use: nats-server drops a write while another is under way.
+// Consumer is the file store of a consumer's state. It is not safe for concurrent use, because
+// nats-server drops a write while another is in progress.
 type Consumer struct {
 	store server.ConsumerStore
 	file  unsafe.Pointer // the same store as *consumerFileStore
 }
 
-// OpenConsumer opens or makes the state of a durable consumer with explicit
-// acknowledgements in the store's directory. The consumer is closed with its
-// store.
+// OpenConsumer opens or creates the state of a durable consumer with explicit acks. It is closed
+// with the store.
 func (s *Store) OpenConsumer(name string) (*Consumer, error) {
 	cfg := &server.ConsumerConfig{Durable: name, AckPolicy: server.AckExplicit}
 	store, err := s.ss.ConsumerStore(name, time.Now().UTC(), cfg)
@@ -32,11 +31,11 @@ func (s *Store) OpenConsumer(name string) (*Consumer, error) {
 	return &Consumer{store: store, file: v.UnsafePointer()}, nil
 }
 
-// SetPending gives the consumer n messages that were delivered and not
-// acknowledged; each takes a few bytes of its state, which is written.
+// SetPending writes a state with n delivered but unacknowledged messages, each of which adds a few
+// bytes.
 func (c *Consumer) SetPending(n int) error {
 	now := time.Now().UnixNano()
-	delivered := uint64(n) + 1 // and one that was acknowledged
+	delivered := uint64(n) + 1 // plus one acknowledged message
 	state := server.ConsumerState{
 		Delivered: server.SequencePair{Consumer: delivered, Stream: delivered},
 		AckFloor:  server.SequencePair{Consumer: 1, Stream: 1},
@@ -51,10 +50,9 @@ func (c *Consumer) SetPending(n int) error {
 	return nil
 }
 
-// WriteState writes the state as nats-server does at most every 100 ms while
-// messages are delivered or acknowledged: all of it is encoded and goes to a
-// temporary file, which is renamed, both under one slot. With SyncAlways it is
-// durable when this returns nil.
+// WriteState encodes the state, writes it to a temporary file and renames that, holding the I/O
+// semaphore. nats-server does this at most every 100 ms for an active consumer. The write is
+// durable only with SyncAlways.
 func (c *Consumer) WriteState() error {
 	state, err := c.store.EncodedState()
 	if err == nil {

@@ -9,15 +9,15 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// wantedField is a field of nats-server's that is taken by name.
-type wantedField struct {
+// fieldSpec describes an unexported nats-server field that is accessed by offset.
+type fieldSpec struct {
 	owner string // struct type in package server
 	name  string
 	typ   string // as reflect prints it
 }
 
-// wantedFields is every field taken by name, in the order of layout's fields.
-var wantedFields = []wantedField{
+// requiredFields lists those fields in the order of layout's.
+var requiredFields = []fieldSpec{
 	{"fileStore", "mu", "sync.RWMutex"},
 	{"fileStore", "werr", "error"},
 	{"fileStore", "lmb", "*server.msgBlock"},
@@ -27,8 +27,7 @@ var wantedFields = []wantedField{
 	{"fileStore", "dirty", "int"},
 }
 
-// layout is where the wanted fields stand, in bytes from the start of their
-// struct.
+// layout holds the byte offsets of requiredFields.
 type layout struct {
 	storeLock, storeErr, storeLast uintptr
 	blockLock, blockFile           uintptr
@@ -36,14 +35,13 @@ type layout struct {
 	storeDirty                     uintptr
 }
 
-// loadLayout finds the wanted fields once for the process. It touches no disk.
+// loadLayout computes the layout once. It does no I/O.
 var loadLayout = sync.OnceValues(func() (layout, error) {
 	store := fileStorePointer(nil).Type().Elem()
 	return findLayout(store)
 })
 
-// findLayout looks the wanted fields up in the store's struct type and in that
-// of its blocks. A field that is gone or of another type is an error.
+// findLayout looks up requiredFields. It fails if one is missing or has a different type.
 func findLayout(store reflect.Type) (layout, error) {
 	config := reflect.TypeFor[server.FileStoreConfig]()
 	owners := map[string]reflect.Type{store.Name(): store, config.Name(): config}
@@ -51,12 +49,12 @@ func findLayout(store reflect.Type) (layout, error) {
 		owners[last.Type.Elem().Name()] = last.Type.Elem()
 	}
 	var offsets [7]uintptr
-	for i, w := range wantedFields {
-		owner := owners[w.owner]
+	for i, spec := range requiredFields {
+		owner := owners[spec.owner]
 		if owner == nil {
-			return layout{}, fmt.Errorf("nats-server %s has no %s behind its file store: storebench was made for %s", server.VERSION, w.owner, TestedVersion)
+			return layout{}, fmt.Errorf("nats-server %s has no %s behind its file store: storebench was made for %s", server.VERSION, spec.owner, TestedVersion)
 		}
-		offset, err := fieldOffset(owner, w)
+		offset, err := fieldOffset(owner, spec)
 		if err != nil {
 			return layout{}, err
 		}
@@ -69,20 +67,19 @@ func findLayout(store reflect.Type) (layout, error) {
 	}, nil
 }
 
-func fieldOffset(owner reflect.Type, w wantedField) (uintptr, error) {
-	f, ok := owner.FieldByName(w.name)
+func fieldOffset(owner reflect.Type, spec fieldSpec) (uintptr, error) {
+	f, ok := owner.FieldByName(spec.name)
 	if !ok || len(f.Index) != 1 {
-		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench was made for %s", server.VERSION, w.owner, w.name, TestedVersion)
+		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench was made for %s", server.VERSION, spec.owner, spec.name, TestedVersion)
 	}
-	if got := f.Type.String(); got != w.typ {
+	if got := f.Type.String(); got != spec.typ {
 		return 0, fmt.Errorf("nats-server %s has field %s.%s of type %s, not %s: storebench was made for %s",
-			server.VERSION, w.owner, w.name, got, w.typ, TestedVersion)
+			server.VERSION, spec.owner, spec.name, got, spec.typ, TestedVersion)
 	}
 	return f.Offset, nil
 }
 
-// fileStorePointer is the pointer fs, which may be nil, as a value of
-// nats-server's real type *fileStore.
+// fileStorePointer returns fs, which may be nil, as a value of type *server.fileStore.
 func fileStorePointer(fs unsafe.Pointer) reflect.Value {
 	var v any
 	// An interface value is its type descriptor and, for a pointer type, the
@@ -92,18 +89,18 @@ func fileStorePointer(fs unsafe.Pointer) reflect.Value {
 	return reflect.ValueOf(v)
 }
 
-// setServer puts a store that is made with cfg into a server.
+// setServer attaches the store created from cfg to s.
 func (l layout) setServer(cfg *server.FileStoreConfig, s *server.Server) {
 	*(**server.Server)(unsafe.Add(unsafe.Pointer(cfg), l.configServer)) = s
 }
 
-// The fields below are read under the lock that nats-server holds for them.
+// Callers must hold the same locks as nats-server when reading the fields below.
 
-func (l layout) lockOfStore(fs unsafe.Pointer) *sync.RWMutex {
+func (l layout) storeMutex(fs unsafe.Pointer) *sync.RWMutex {
 	return (*sync.RWMutex)(unsafe.Add(fs, l.storeLock))
 }
 
-func (l layout) lockOfBlock(mb unsafe.Pointer) *sync.RWMutex {
+func (l layout) blockMutex(mb unsafe.Pointer) *sync.RWMutex {
 	return (*sync.RWMutex)(unsafe.Add(mb, l.blockLock))
 }
 
@@ -115,6 +112,6 @@ func (l layout) lastBlock(fs unsafe.Pointer) unsafe.Pointer {
 	return *(*unsafe.Pointer)(unsafe.Add(fs, l.storeLast))
 }
 
-func (l layout) fileOfBlock(mb unsafe.Pointer) string {
+func (l layout) blockPath(mb unsafe.Pointer) string {
 	return *(*string)(unsafe.Add(mb, l.blockFile))
 }

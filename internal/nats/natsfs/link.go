@@ -7,10 +7,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Each entry below is a symbol of nats-server with its real declaration in the
-// nats: line. unsafe.Pointer stands for a pointer to an unexported type. The
-// test TestLinkedSymbols holds every nats: line against nats-server's source
-// and against the Go declaration under it, and fails on an entry without one.
+// Each entry below links to a nats-server symbol, whose original declaration is on the nats: line.
+// unsafe.Pointer stands for a pointer to an unexported type. TestLinkedSymbols compares that line
+// with nats-server's source and with the declaration below it.
 //
 // A struct that mirrors the memory layout of one in nats-server needs a
 // "nats:struct package.Type" marker. The same test compares their fields.
@@ -24,8 +23,8 @@ func accountLookupStream(a *server.Account, name string) (unsafe.Pointer, error)
 func streamStore(mset unsafe.Pointer) server.StreamStore
 
 //nats:func (s *Server) diskIOSemaphore() *diskIOSemaphore
-//go:linkname serverSlots github.com/nats-io/nats-server/v2/server.(*Server).diskIOSemaphore
-func serverSlots(s *server.Server) unsafe.Pointer
+//go:linkname serverSemaphore github.com/nats-io/nats-server/v2/server.(*Server).diskIOSemaphore
+func serverSemaphore(s *server.Server) unsafe.Pointer
 
 // The receiver is not used by nats-server and may be nil.
 //
@@ -78,8 +77,8 @@ func consumerWriteState(o unsafe.Pointer, buf []byte) error
 func newDiskIOSemaphore(n int) unsafe.Pointer
 
 //nats:func (d *diskIOSemaphore) cap() int
-//go:linkname slotsCap github.com/nats-io/nats-server/v2/server.(*diskIOSemaphore).cap
-func slotsCap(d unsafe.Pointer) int
+//go:linkname semaphoreCap github.com/nats-io/nats-server/v2/server.(*diskIOSemaphore).cap
+func semaphoreCap(d unsafe.Pointer) int
 
 //nats:func diskIOWaitStats(d *diskIOSemaphore) *DiskIOWaitStats
 //go:linkname diskIOWaitStats github.com/nats-io/nats-server/v2/server.diskIOWaitStats
@@ -127,9 +126,8 @@ type storeMsg struct {
 	ts   int64
 }
 
-// fileStoreType is the type descriptor of *fileStore. It gives reflection a
-// grip on the type before a store exists (see fields.go), and turns the pointer
-// of a store without a server into an interface value.
+// fileStoreType is the type descriptor of *fileStore. It allows reflection on the type before a
+// store exists, and converts a raw pointer to an interface value (see fields.go).
 //
 //nats:type *fileStore
 //go:linkname fileStoreType type:*github.com/nats-io/nats-server/v2/server.fileStore
@@ -147,16 +145,15 @@ func jetStreamMetaGroup(js unsafe.Pointer) server.RaftNode
 //go:linkname jetStreamMetaSnapshot github.com/nats-io/nats-server/v2/server.(*jetStream).metaSnapshot
 func jetStreamMetaSnapshot(js unsafe.Pointer) ([]byte, int, int, error)
 
-// readLoopReport is from how long on nats-server reports pauses of read loops and
-// internal subscriptions.
+// readLoopReport is the threshold above which nats-server logs slow read loops and internal
+// subscriptions.
 //
 //nats:var readLoopReportThreshold = readLoopReport
 //go:linkname readLoopReport github.com/nats-io/nats-server/v2/server.readLoopReportThreshold
 var readLoopReport time.Duration
 
-// The configuration lexer, for the place of a syntax error and the files that
-// a file includes: the parser built on it gives neither, and follows a file
-// that includes itself until the stack overflows.
+// The configuration lexer is linked because nats-server's parser reports neither error positions
+// nor includes, and overflows the stack on a recursive include.
 
 //nats:func lex(input string) *lexer
 //go:linkname confLex github.com/nats-io/nats-server/v2/conf.lex

@@ -18,11 +18,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// source is Go source, one parsed file a name.
+// source maps file names to parsed Go files.
 type source map[string]*ast.File
 
-// natsSource is nats-server's source in the two packages that are linked to,
-// parsed once: "server/raft.go".
+// natsSource parses the two linked packages of nats-server once. Keys look like "server/raft.go".
 var natsSource = sync.OnceValues(func() (source, error) {
 	dir, err := natsDir()
 	if err != nil {
@@ -76,7 +75,7 @@ func (s source) parse(name, text string) error {
 	return err
 }
 
-// decls calls each for the declarations of a package, in the order of files.
+// decls calls each for the declarations of a package, in file order.
 func (s source) decls(pkg string, each func(ast.Decl)) {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if strings.HasPrefix(name, pkg+"/") {
@@ -192,7 +191,7 @@ func (e entry) pkg() string {
 	return "server"
 }
 
-// ownSource parses this package, tests left out.
+// ownSource parses this package without its tests.
 func ownSource(t *testing.T) source {
 	t.Helper()
 	src := source{}
@@ -230,8 +229,7 @@ func groupEntries(group *ast.CommentGroup) (entries []entry) {
 	return entries
 }
 
-// check compares an entry with nats-server's source and with this package's
-// own declaration, and says what differs.
+// check compares an entry with nats-server's source and with its local declaration.
 func check(e entry, nats, own source) error {
 	if e.nats == "" {
 		return fmt.Errorf("%s has no nats: line with the original declaration", e.local)
@@ -270,8 +268,7 @@ func checkType(e entry, name string, nats source) error {
 	return nil
 }
 
-// checkVariable compares a package variable with its declaration in nats-server,
-// "name = value", where the value is a constant of durations.
+// checkVariable compares a duration variable with its declaration in nats-server, "name = value".
 func checkVariable(e entry, text string, nats, own source) error {
 	name, value, _ := strings.Cut(text, " = ")
 	if want := serverModule + "/server." + name; e.symbol != want {
@@ -309,7 +306,7 @@ func (s source) spec(pkg, name string) (found *ast.ValueSpec, at int) {
 	return found, at
 }
 
-// value prints what a variable or constant is declared as; empty without one.
+// value returns the initializer of a variable or constant, or "".
 func (s source) value(pkg, name string) string {
 	if v, at := s.spec(pkg, name); v != nil && at < len(v.Values) {
 		return types.ExprString(v.Values[at])
@@ -317,7 +314,7 @@ func (s source) value(pkg, name string) string {
 	return ""
 }
 
-// valueType prints the type of a variable; empty where none is named.
+// valueType returns the declared type of a variable, or "".
 func (s source) valueType(pkg, name string) string {
 	if v, _ := s.spec(pkg, name); v != nil && v.Type != nil {
 		return types.ExprString(v.Type)
@@ -325,22 +322,21 @@ func (s source) valueType(pkg, name string) string {
 	return ""
 }
 
-// checkDeclaration compares the Go function under the directive with what the
-// original becomes from outside its package.
+// checkDeclaration compares the local declaration with nats-server's signature.
 func checkDeclaration(e entry, real signature, nats, own source) error {
 	decl := own.function("natsfs", e.local)
 	if decl == nil {
 		return fmt.Errorf("%s has no declaration", e.local)
 	}
-	want := signature{Params: fromOutside(e.pkg(), real.Params, nats, own), Results: fromOutside(e.pkg(), real.Results, nats, own)}
+	want := signature{Params: externalTypes(e.pkg(), real.Params, nats, own), Results: externalTypes(e.pkg(), real.Results, nats, own)}
 	if diff := cmp.Diff(want, signatureOf(decl)); diff != "" {
 		return fmt.Errorf("%s does not fit nats-server's declaration (- there, + here):\n%s", e.local, diff)
 	}
 	return nil
 }
 
-// fromOutside turns nats-server's types into those that this package may name.
-func fromOutside(pkg string, list []string, nats, own source) (out []string) {
+// externalTypes translates nats-server's types to those usable outside its package.
+func externalTypes(pkg string, list []string, nats, own source) (out []string) {
 	mirrors := ownMirrors(own)
 	for _, typ := range list {
 		name := strings.TrimPrefix(typ, "*")
@@ -373,7 +369,7 @@ func underlying(e ast.Expr) string {
 // checkFields compares the fields accessed by name and the lexer's item types
 // with nats-server's source.
 func checkFields(nats source) error {
-	for _, w := range wantedFields {
+	for _, w := range requiredFields {
 		want := w.name + " " + strings.Replace(w.typ, "*server.", "*", 1)
 		if !slices.Contains(fields(nats.typeExpr("server", w.owner)), want) {
 			return fmt.Errorf("nats-server's %s has no field %q", w.owner, want)
@@ -438,8 +434,7 @@ func TestLinkedSymbols(t *testing.T) {
 	})
 }
 
-// TestLinkedSymbolsChange shows that the comparison sees a nats-server that
-// changed: each case is a copy of its source with one change.
+// TestLinkedSymbolsChange checks that the comparison detects changes to nats-server's source.
 func TestLinkedSymbolsChange(t *testing.T) {
 	tests := []struct{ name, file, old, new string }{
 		{"parameter added", "server/raft.go", "func writeTermVote(dios *diskIOSemaphore, sd string, wtv []byte) error", "func writeTermVote(dios *diskIOSemaphore, sd string, wtv []byte, sync bool) error"},
@@ -485,11 +480,11 @@ func TestLinkedSymbolsChange(t *testing.T) {
 			if strings.Count(string(text), tt.old) != 1 {
 				t.Fatalf("%s does not hold %q once", tt.file, tt.old)
 			}
-			doctored := maps.Clone(base)
-			if err := doctored.parse(tt.file, strings.Replace(string(text), tt.old, tt.new, 1)); err != nil {
+			modified := maps.Clone(base)
+			if err := modified.parse(tt.file, strings.Replace(string(text), tt.old, tt.new, 1)); err != nil {
 				t.Fatal(err)
 			}
-			if err := checkAll(doctored, own); err == nil {
+			if err := checkAll(modified, own); err == nil {
 				t.Error("the change was not seen")
 			}
 		})

@@ -11,15 +11,14 @@ const (
 	maxLogLine  = 1 << 10 // bytes
 )
 
-// logLines keeps the newest warnings and errors of a server. It is nats-server's
-// Logger, so it must never end the process, not even on Fatalf.
-type logLines struct {
+// logBuffer is a server.Logger that keeps the latest warnings and errors. Fatalf does not exit.
+type logBuffer struct {
 	mu    sync.Mutex
 	lines []string
 	fatal string // the first fatal error
 }
 
-func (l *logLines) add(level, text string) string {
+func (l *logBuffer) add(level, text string) string {
 	line := "[" + level + "] " + text
 	if len(line) > maxLogLine {
 		line = line[:maxLogLine] + "…"
@@ -33,22 +32,22 @@ func (l *logLines) add(level, text string) string {
 	return line
 }
 
-func (l *logLines) all() []string {
+func (l *logBuffer) all() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.lines)
 }
 
-func (l *logLines) fatalLine() string {
+func (l *logBuffer) fatalLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fatal
 }
 
-func (l *logLines) Warnf(format string, v ...any)  { l.add("WRN", fmt.Sprintf(format, v...)) }
-func (l *logLines) Errorf(format string, v ...any) { l.add("ERR", fmt.Sprintf(format, v...)) }
+func (l *logBuffer) Warnf(format string, v ...any)  { l.add("WRN", fmt.Sprintf(format, v...)) }
+func (l *logBuffer) Errorf(format string, v ...any) { l.add("ERR", fmt.Sprintf(format, v...)) }
 
-func (l *logLines) Fatalf(format string, v ...any) {
+func (l *logBuffer) Fatalf(format string, v ...any) {
 	line := l.add("FTL", fmt.Sprintf(format, v...))
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,6 +56,6 @@ func (l *logLines) Fatalf(format string, v ...any) {
 	}
 }
 
-func (l *logLines) Noticef(string, ...any) {}
-func (l *logLines) Debugf(string, ...any)  {}
-func (l *logLines) Tracef(string, ...any)  {}
+func (l *logBuffer) Noticef(string, ...any) {}
+func (l *logBuffer) Debugf(string, ...any)  {}
+func (l *logBuffer) Tracef(string, ...any)  {}

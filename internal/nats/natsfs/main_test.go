@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// TestMain also makes the test binary a process that another test kills, where
-// its environment says so.
+// TestMain also lets the test binary act as a writer that a test kills.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(writerEnv); dir != "" {
 		writeUntilKilled(dir)
@@ -20,10 +19,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// killedAfter runs this test binary with an environment that makes it a writer,
-// kills it once it has told so many acknowledged messages, and returns how many it
-// told: it goes on for a while before it dies, and what it told counts.
-func killedAfter(t *testing.T, messages uint64, env ...string) (acknowledged uint64) {
+// runAndKill runs the test binary as a writer and kills it after it has acknowledged the given
+// number of messages. It returns the final count, which may be higher.
+func runAndKill(t *testing.T, messages uint64, env ...string) (acknowledged uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -64,7 +64,7 @@ func checkMirror(m mirror, nats, own source) error {
 	}
 	for i, field := range want {
 		fieldName, typ, _ := strings.Cut(field, " ")
-		want[i] = fieldName + " " + fromOutside(pkg, []string{typ}, nats, own)[0]
+		want[i] = fieldName + " " + externalTypes(pkg, []string{typ}, nats, own)[0]
 	}
 	if diff := cmp.Diff(want, fields(own.typeExpr("natsfs", m.local))); diff != "" {
 		return fmt.Errorf("%s differs from %s (- upstream, + mirror):\n%s", m.local, m.upstream, diff)

@@ -1,18 +1,13 @@
-// Package natsfs is the one door to nats-server's unexported disk code: the
-// file store of a stream, its sync and state writes, the term and vote writes
-// of Raft, and the I/O slots. What a probe times is nats-server's own code, not
-// an imitation of it.
+// Package natsfs exposes nats-server's unexported disk code: the file store with its fsyncs and
+// state writes, Raft term and vote writes, and the I/O semaphore. Probes therefore measure the real
+// code and not a model of it.
 //
-// The code is reached by go:linkname, its fields by reflection on its real
-// types. The linker checks neither, so three things stand guard: CheckVersion
-// refuses any nats-server but TestedVersion before a pointer is followed, it
-// compares the fields with what this package expects, and a test compares every
-// symbol and field with nats-server's source. An upgrade that moves something
-// fails there and never reaches a user's memory.
+// Functions are accessed with go:linkname and fields by reflection, neither of which the compiler
+// checks. Instead, CheckVersion rejects any nats-server other than TestedVersion and verifies the
+// field types, and a test compares every symbol and field with nats-server's source.
 //
-// Nothing here can be interrupted once it is inside the kernel: a call on a
-// hung disk returns when the disk does. Whoever needs a bound runs it in a
-// process of its own.
+// Calls on a hung disk block and cannot be interrupted. To enforce a timeout, make them in a
+// separate process.
 package natsfs
 
 import (
@@ -21,23 +16,21 @@ import (
 	"time"
 )
 
-// The range and the default of nats-server's I/O slots (max_concurrent_io),
-// from its dios.go.
+// The range and default of max_concurrent_io, from nats-server's dios.go.
 const (
 	MinSlots     = 4
 	MaxSlots     = 8192
 	DefaultSlots = 4096
 )
 
-// noBackgroundSync is a sync interval longer than any run, so that no sync but
-// the probe's own falls into a measurement. The first sync of a store comes
-// between half of it and the whole of it.
+// noBackgroundSync is a sync interval longer than any run, which keeps background fsyncs out of
+// measurements. A store's first sync occurs after 50% to 100% of the interval.
 const noBackgroundSync = 48 * time.Hour
 
-// ErrClosed says that the store, or the server that holds it, is closed.
+// ErrClosed is returned if the store or its server is closed.
 var ErrClosed = errors.New("the store is closed")
 
-// Cipher names how JetStream encrypts its blocks.
+// Cipher is a JetStream encryption algorithm.
 type Cipher string
 
 // The ciphers of nats-server. The zero value means CipherNone.
@@ -47,7 +40,7 @@ const (
 	CipherAES    Cipher = "aes"
 )
 
-// Compression names how JetStream compresses a block once it is full.
+// Compression is the algorithm with which JetStream compresses full blocks.
 type Compression string
 
 // The compressions of nats-server. The zero value means CompressionNone.
@@ -58,7 +51,7 @@ const (
 
 func (c Cipher) encrypts() bool { return c != "" && c != CipherNone }
 
-func checkSlots(n int) error {
+func checkSemaphoreSize(n int) error {
 	if n < MinSlots || n > MaxSlots {
 		return fmt.Errorf("%d I/O slots: nats-server takes %d to %d (max_concurrent_io)", n, MinSlots, MaxSlots)
 	}

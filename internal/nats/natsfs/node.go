@@ -12,47 +12,43 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// NodeCommand is one line that a node takes on its commands: what nats-server
-// does by itself every minute or two, asked for now.
+// NodeCommand triggers a task that nats-server normally runs every minute or two.
 type NodeCommand struct {
-	Do      string `json:"do"` // one of those below
+	Do      string `json:"do"` // one of the Command constants
 	Account string `json:"account,omitempty"`
 	Stream  string `json:"stream,omitempty"`
 }
 
-// What a node can be asked for.
+// Values of NodeCommand.Do.
 const (
-	CommandMetaSnapshot   = "meta-snapshot"   // of the meta group; the node has to lead it
+	CommandMetaSnapshot   = "meta-snapshot"   // the node must be the meta leader
 	CommandStreamSnapshot = "stream-snapshot" // of a stream's Raft group
-	CommandFullState      = "full-state"      // WriteFullState of a stream, even where nothing is due
+	CommandFullState      = "full-state"      // ForceWriteFullState of a stream
 	CommandSync           = "sync"            // the periodic sync of a stream's blocks
 )
 
-// NodeAnswer is the line that a node writes for each command.
+// NodeAnswer is the reply to a NodeCommand.
 type NodeAnswer struct {
 	Begin time.Time `json:"begin"`
 	End   time.Time `json:"end"`
-	// Generate is what making a snapshot of the meta group took, which is CPU
-	// and locks; Install what writing it took, which is the disk. In seconds.
+	// Generate is the time to build a meta snapshot (CPU and locks), and Install the time to write
+	// it (disk), in seconds.
 	Generate float64 `json:"generate_seconds,omitempty"`
 	Install  float64 `json:"install_seconds,omitempty"`
 	Bytes    int     `json:"bytes,omitempty"`
-	// Nothing says that there was nothing to do since the last time, or that
-	// nats-server takes no snapshot at the moment.
+	// Nothing is true if there was no work to do or nats-server declined to take a snapshot.
 	Nothing bool   `json:"nothing,omitempty"`
 	Error   string `json:"error,omitempty"`
-	// NotLeader says that the error is that the node does not lead the meta group.
+	// NotLeader is true if the command failed because the node is not the meta leader.
 	NotLeader bool `json:"not_leader,omitempty"`
 }
 
-// ServeNode is a nats-server of this process, with the text of a configuration as the
-// nats-server program takes it in a file. It logs to stderr and listens as that says.
-// Pauses of read loops and of internal subscriptions are logged from report on; 0
-// leaves nats-server's 2 s.
+// ServeNode runs a nats-server in this process with the given configuration text, logging to
+// stderr, and executes commands. The server logs read loops and internal subscriptions that are
+// slower than report; 0 means the default of 2s.
 //
-// It returns when the commands end, for whoever gave them is gone then, with the
-// server still running: the process has to end.
-func ServeNode(config string, report time.Duration, commands io.Reader, answers io.Writer) error {
+// It returns when commands reaches EOF. The server is still running then, so the caller must exit.
+func ServeNode(config string, report time.Duration, commands io.Reader, replies io.Writer) error {
 	if err := CheckVersion(); err != nil {
 		return err
 	}
@@ -60,24 +56,24 @@ func ServeNode(config string, report time.Duration, commands io.Reader, answers 
 	if err := opts.ProcessConfigString(config); err != nil {
 		return fmt.Errorf("read the configuration of a node: %w", err)
 	}
-	opts.NoSigs = true // its handler ends the process
+	opts.NoSigs = true // the signal handler would exit the process
 	ns, err := server.NewServer(opts)
 	if err != nil {
 		return fmt.Errorf("make nats-server: %w", err)
 	}
 	if report > 0 {
-		readLoopReport = report // before any goroutine of a server reads it
+		readLoopReport = report // set before the server's goroutines start
 	}
 	ns.ConfigureLogger()
 	go ns.Start()
-	return (&node{ns}).serveCommands(commands, answers)
+	return (&node{ns}).serveCommands(commands, replies)
 }
 
-// node is a nats-server that does what it is told.
+// node executes commands on a server.
 type node struct{ ns *server.Server }
 
-func (n *node) serveCommands(commands io.Reader, answers io.Writer) error {
-	out := json.NewEncoder(answers)
+func (n *node) serveCommands(commands io.Reader, replies io.Writer) error {
+	out := json.NewEncoder(replies)
 	for lines := bufio.NewScanner(commands); lines.Scan(); {
 		var c NodeCommand
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
@@ -91,22 +87,22 @@ func (n *node) serveCommands(commands io.Reader, answers io.Writer) error {
 }
 
 func (n *node) do(c NodeCommand) NodeAnswer {
-	answer := NodeAnswer{Begin: time.Now()}
-	err := n.try(c, &answer)
-	answer.End = time.Now()
+	reply := NodeAnswer{Begin: time.Now()}
+	err := n.execute(c, &reply)
+	reply.End = time.Now()
 	switch {
 	case err == nil:
-	case slices.Contains(nothingTexts, err.Error()):
-		answer.Nothing = true
+	case slices.Contains(noopErrors, err.Error()):
+		reply.Nothing = true
 	default:
-		answer.Error, answer.NotLeader = err.Error(), errors.Is(err, errNotLeader)
+		reply.Error, reply.NotLeader = err.Error(), errors.Is(err, errNotLeader)
 	}
-	return answer
+	return reply
 }
 
-// nothingTexts are what nats-server's errNoSnapAvailable says, where nothing was
-// applied since the last snapshot, and its errSnapInProgress and errCatchupsRunning.
-var nothingTexts = []string{
+// noopErrors are the messages of nats-server's errNoSnapAvailable, errSnapInProgress and
+// errCatchupsRunning.
+var noopErrors = []string{
 	"raft: no snapshot available",
 	"raft: snapshot is already in progress",
 	"raft: snapshot can not be installed while catchups running",
@@ -114,10 +110,10 @@ var nothingTexts = []string{
 
 var errNotLeader = errors.New("this server does not lead the meta group")
 
-func (n *node) try(c NodeCommand, answer *NodeAnswer) error {
+func (n *node) execute(c NodeCommand, reply *NodeAnswer) error {
 	switch c.Do {
 	case CommandMetaSnapshot:
-		return n.metaSnapshot(answer)
+		return n.metaSnapshot(reply)
 	case CommandStreamSnapshot:
 		return n.ns.JetStreamSnapshotStream(c.Account, c.Stream)
 	case CommandFullState:
@@ -128,8 +124,8 @@ func (n *node) try(c NodeCommand, answer *NodeAnswer) error {
 	return fmt.Errorf("a node cannot %q", c.Do)
 }
 
-// metaSnapshot does what JetStreamSnapshotMeta does, and times its two halves.
-func (n *node) metaSnapshot(answer *NodeAnswer) error {
+// metaSnapshot is equivalent to JetStreamSnapshotMeta, but times its two phases.
+func (n *node) metaSnapshot(reply *NodeAnswer) error {
 	if !n.ns.JetStreamIsLeader() {
 		return errNotLeader
 	}
@@ -141,12 +137,12 @@ func (n *node) metaSnapshot(answer *NodeAnswer) error {
 		return err
 	}
 	err = jetStreamMetaGroup(js).InstallSnapshot(snapshot, false)
-	answer.Generate, answer.Install = generated.Sub(begin).Seconds(), time.Since(generated).Seconds()
-	answer.Bytes = len(snapshot)
+	reply.Generate, reply.Install = generated.Sub(begin).Seconds(), time.Since(generated).Seconds()
+	reply.Bytes = len(snapshot)
 	return err
 }
 
-// withStore does something with the file store of the command's stream.
+// withStore calls do with the file store of the command's stream.
 func (n *node) withStore(c NodeCommand, do func(*Store) error) error {
 	account, err := n.ns.LookupAccount(c.Account)
 	if err != nil {

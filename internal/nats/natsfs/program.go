@@ -6,9 +6,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// RunProgram is the nats-server linked into this program as its own program is: it takes its
-// configuration from a file, logs to stderr, ends well at SIGTERM, and ends the process when it
-// cannot start. It returns after a clean stop.
+// RunProgram runs the linked-in nats-server like the standalone binary: it reads a configuration
+// file, logs to stderr, shuts down on SIGTERM, and exits the process if it cannot start. It returns
+// after a clean shutdown.
 func RunProgram(config string) error {
 	if err := CheckVersion(); err != nil {
 		return err

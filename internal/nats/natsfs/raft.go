@@ -17,14 +17,14 @@ const (
 	peersFile      = "peers.idx" // peerStateFile in its raft.go
 )
 
-// NoRoute is what a server warns whose groups have no other server to talk to.
+// NoRoute is the warning of a server whose Raft groups have no reachable peers.
 const NoRoute = "[WRN] Waiting for routing to be established..."
 
-// otherPeers are the servers that a group has besides this one. They never answer.
+// otherPeers are the other members of a group. They do not exist.
 var otherPeers = []string{"storebnB", "storebnC"}
 
-// MakeGroup makes the files of a Raft group of three servers as a clean stop leaves them:
-// its peers, term and vote, a snapshot, and a log without entries.
+// MakeGroup creates the files of a three-server Raft group as a clean shutdown leaves them: peers,
+// term and vote, a snapshot, and an empty log.
 func (s *Server) MakeGroup(name string) error {
 	log, err := s.openLog(name)
 	if err != nil {
@@ -36,7 +36,7 @@ func (s *Server) MakeGroup(name string) error {
 	self := s.ns.Node()
 	err = errors.Join(
 		serverBootstrapRaftNode(s.ns, &server.RaftConfig{Name: name, Store: log.dir}, append([]string{self}, otherPeers...), true),
-		s.slots.WriteTermVote(log.dir, TermVote(1, self)))
+		s.semaphore.WriteTermVote(log.dir, TermVote(1, self)))
 	if err != nil {
 		return errors.Join(fmt.Errorf("make Raft group %q: %w", name, err), log.Close())
 	}
@@ -54,23 +54,22 @@ func (s *Server) MakeGroup(name string) error {
 	return raftInstallSnapshot(reflect.ValueOf(n).UnsafePointer(), unsafe.Pointer(&snapshot))
 }
 
-// StartGroup starts a Raft group from its files, as createRaftGroup in nats-server's
-// jetstream_cluster.go does, which only a server of a cluster can. A cluster's server does so
-// for one group after the other when it starts. The group runs until the server closes; it
-// takes part in no election, since no other server is connected.
+// StartGroup starts a Raft group from its files, as a clustered server does for each group at
+// startup (createRaftGroup in jetstream_cluster.go). The group runs until the server closes. It
+// holds no elections, because no peer is connected.
 func (s *Server) StartGroup(name string) error {
 	log, err := s.openLog(name)
 	if err != nil {
 		return err
 	}
-	if _, err := readPeerState(s.slots.sem, log.dir); err != nil {
+	if _, err := readPeerState(s.semaphore.sem, log.dir); err != nil {
 		return errors.Join(fmt.Errorf("start Raft group %q: %w", name, err), log.Close())
 	}
 	_, err = s.startGroup(name, log)
 	return err
 }
 
-// openLog opens or makes the log of a group.
+// openLog opens or creates a group's log.
 func (s *Server) openLog(name string) (*Store, error) {
 	dir := filepath.Join(s.opts.StoreDir, server.JetStreamStoreDir, s.ns.SystemAccount().GetName(), groupsDir, name)
 	return s.OpenStore(dir, StoreConfig{Name: name, BlockSize: groupBlockSize, Cipher: s.opts.Cipher, Key: s.key, SyncAlways: s.opts.SyncAlways})

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestGroup: a group is started again from the files that were made, with its term and its
-// snapshot, and the server stops with it.
+// A group restarts from the files of MakeGroup with its term and snapshot.
 func TestGroup(t *testing.T) {
 	opts := Options{StoreDir: t.TempDir(), Cipher: CipherChaCha, Key: NewKey()}
 	s, err := Open(t.Context(), opts)

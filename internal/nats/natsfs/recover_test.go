@@ -11,11 +11,10 @@ import (
 	"time"
 )
 
-// writerEnv makes the test binary a writer to be killed, in the directory that
-// it names.
+// writerEnv names the directory in which the test binary acts as a writer.
 const writerEnv = "STOREBENCH_TEST_WRITER"
 
-// writeUntilKilled stores messages and says on stdout which are acknowledged.
+// writeUntilKilled stores messages and prints the count after each.
 func writeUntilKilled(dir string) {
 	st, err := OpenStore(dir, killedConfig)
 	for n := 1; err == nil; n++ {
@@ -31,14 +30,12 @@ func writeUntilKilled(dir string) {
 
 var killedConfig = StoreConfig{Name: "KILLED", Subjects: []string{"s"}, BlockSize: 64 << 10}
 
-// TestKill holds Abandon against what it stands for: a process that is killed
-// while it stores. Both leave a state that is older than the blocks, and all that
-// was acknowledged.
-func TestKill(t *testing.T) {
-	for name, leave := range map[string]func(t *testing.T, dir string) (acked uint64){"killed": killWriter, "abandoned": abandonWriter} {
+// Abandon and a real kill both leave a stale index.db and all acknowledged messages.
+func TestAbandonMatchesKill(t *testing.T) {
+	for name, write := range map[string]func(t *testing.T, dir string) (acked uint64){"killed": killWriter, "abandoned": abandonWriter} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			acked := leave(t, dir)
+			acked := write(t, dir)
 			if acked < 500 {
 				t.Fatalf("%d messages were acknowledged", acked)
 			}
@@ -47,7 +44,7 @@ func TestKill(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// The one after the last that was told may have been stored too.
+			// One more message may have been stored but not printed.
 			if got := st.State(); got.Msgs < acked || got.Msgs > acked+1 || got.FirstSeq != 1 {
 				t.Errorf("%d messages acknowledged, recovered %+v", acked, got)
 			}
@@ -62,7 +59,7 @@ func TestKill(t *testing.T) {
 }
 
 func killWriter(t *testing.T, dir string) (acked uint64) {
-	return killedAfter(t, 700, writerEnv+"="+dir)
+	return runAndKill(t, 700, writerEnv+"="+dir)
 }
 
 func abandonWriter(t *testing.T, dir string) (acked uint64) {
@@ -86,9 +83,8 @@ func abandonWriter(t *testing.T, dir string) (acked uint64) {
 	return acked
 }
 
-// TestServerAgain starts a server on the streams of another one, in every way of
-// writing, after a clean stop and after its stores were abandoned.
-func TestServerAgain(t *testing.T) {
+// A server recovers streams and consumers in every mode, after a clean shutdown and after Abandon.
+func TestServerRestart(t *testing.T) {
 	const messages, consumers = 300, 3
 	for _, m := range modes {
 		for _, clean := range []bool{true, false} {
@@ -118,11 +114,11 @@ func TestServerAgain(t *testing.T) {
 					t.Errorf("state after the stop: %v", err)
 				}
 				s = open(t, opts)
-				again, err := s.Stream(cfg)
+				reopened, err := s.Stream(cfg)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := again.State().Msgs; got != messages {
+				if got := reopened.State().Msgs; got != messages {
 					t.Errorf("%d messages were recovered, want %d", got, messages)
 				}
 				if got, err := s.Consumers(t.Context(), cfg.Name); err != nil || got != consumers {
@@ -133,24 +129,23 @@ func TestServerAgain(t *testing.T) {
 	}
 }
 
-func TestStreamThatIsNotThere(t *testing.T) {
+func TestStreamNotFound(t *testing.T) {
 	if _, err := open(t, Options{}).Stream(StreamConfig{Name: "NONE"}); err == nil {
 		t.Error("a stream that was never made was found")
 	}
 }
 
-// A store that a server opened for us takes that server's slots.
-func TestOpenStoreTakesSlots(t *testing.T) {
+func TestOpenStoreUsesServerSemaphore(t *testing.T) {
 	s := open(t, Options{Slots: MinSlots, SyncAlways: true})
 	deadline := time.Now().Add(time.Minute)
 	for s.SlotWaits().Waits == 0 {
 		if time.Now().After(deadline) {
 			t.Fatal("32 stores that were opened at once never waited for 4 slots")
 		}
-		var all sync.WaitGroup
+		var wg sync.WaitGroup
 		for i := range 32 {
 			dir := t.TempDir()
-			all.Go(func() {
+			wg.Go(func() {
 				st, err := s.OpenStore(dir, StoreConfig{Name: fmt.Sprint(i)})
 				if err == nil {
 					err = st.Close()
@@ -160,7 +155,7 @@ func TestOpenStoreTakesSlots(t *testing.T) {
 				}
 			})
 		}
-		all.Wait()
+		wg.Wait()
 	}
 }
 
@@ -177,10 +172,9 @@ func TestRemoveMsg(t *testing.T) {
 	}
 }
 
-// TestOutageShape: the state files of the outage had 71 to 73 bytes, which is a
-// store of one block with one subject or none. A few bytes more or less are the
-// length of its sequences.
-func TestOutageShape(t *testing.T) {
+// The state file of a one-block store with at most one subject is about as small as those in the
+// outage that the probes model: 71 to 73 bytes, depending on the sequence numbers.
+func TestSmallStateFileSize(t *testing.T) {
 	for name, subject := range map[string]string{"no subject": "", "one subject": "storebench"} {
 		t.Run(name, func(t *testing.T) {
 			st, err := OpenStore(t.TempDir(), StoreConfig{Name: "S"})
@@ -238,11 +232,11 @@ func TestConsumerState(t *testing.T) {
 				}
 				last = now
 			}
-			again, err := st.OpenConsumer("c")
+			reopened, err := st.OpenConsumer("c")
 			if err != nil {
 				t.Fatal(err)
 			}
-			state, err := again.store.State()
+			state, err := reopened.store.State()
 			if err != nil || state.Delivered.Consumer != 6 || len(state.Pending) != 5 {
 				t.Errorf("read back %+v, %v; want 6 delivered, 5 of them pending", state, err)
 			}
@@ -250,11 +244,11 @@ func TestConsumerState(t *testing.T) {
 	}
 }
 
-// AwaitReaders waits for who writes and for nobody else.
+// AwaitReaders blocks only while the write lock is held.
 func TestAwaitReaders(t *testing.T) {
 	st := createStream(t, open(t, Options{}), StreamConfig{})
 	st.AwaitReaders()
-	lock := st.layout.lockOfStore(st.fs)
+	lock := st.layout.storeMutex(st.fs)
 	lock.Lock()
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {

@@ -8,53 +8,48 @@ import (
 	"strings"
 )
 
-// olderFormula describes coreSlots for a person.
-const olderFormula = "4 to 16 by its CPUs (half of them above 32)"
+// cpuRuleText describes sizeForCores to the user.
+const cpuRuleText = "4 to 16 by its CPUs (half of them above 32)"
 
-// lineSlots is how the servers of one minor version choose their slots.
-type lineSlots struct {
-	// Patches below byCores have 4; patches below fixed have coreSlots; from
-	// fixed on it is DefaultSlots, and max_concurrent_io can be configured.
-	byCores, fixed int
+// semaphoreRule describes the default I/O semaphore size of one minor version.
+type semaphoreRule struct {
+	// The size is 4 before patch byCoresFrom, and sizeForCores before patch fixedFrom. After that
+	// it is DefaultSlots, and max_concurrent_io exists.
+	byCoresFrom, fixedFrom int
 }
 
 const (
-	noPatch     = 1 << 30 // no patch of the line has it
-	newestPatch = noPatch - 1
+	never       = 1 << 30 // a patch number that no release reaches
+	newestPatch = never - 1
 )
 
-// slotsByLine is read from the source of the first and last patch of each kind:
-// 2.10.25 has 4 and 2.10.26 the formula; 2.12.12 and 2.14.3 have the formula,
-// 2.12.14 and 2.14.4 the fixed number (nats-server pull request 8336).
-// There is no 2.13 and the module proxy has no 2.12.13.
-var slotsByLine = map[int]lineSlots{
-	10: {byCores: 26, fixed: noPatch},
-	11: {byCores: 0, fixed: noPatch},
-	12: {byCores: 0, fixed: 14},
-	14: {byCores: 0, fixed: 4},
-	15: {byCores: 0, fixed: 0},
+// semaphoreRules is keyed by minor version, and was read from the source of the releases on both
+// sides of each change: 2.10.25 and 2.10.26, 2.12.12 and 2.12.14, 2.14.3 and 2.14.4 (nats-server
+// pull request 8336). There is no 2.13, and 2.12.13 is not available as a module.
+var semaphoreRules = map[int]semaphoreRule{
+	10: {byCoresFrom: 26, fixedFrom: never},
+	11: {byCoresFrom: 0, fixedFrom: never},
+	12: {byCoresFrom: 0, fixedFrom: 14},
+	14: {byCoresFrom: 0, fixedFrom: 4},
+	15: {byCoresFrom: 0, fixedFrom: 0},
 }
 
-// newestLine is the newest minor version whose rule is known.
-var newestLine = slices.Max(slices.Collect(maps.Keys(slotsByLine)))
+// newestMinor is the newest minor version with a known rule.
+var newestMinor = slices.Max(slices.Collect(maps.Keys(semaphoreRules)))
 
-// lineOf returns the rule of a minor version; a newer one than all that are known has the
-// rule of the newest.
-func lineOf(major, minor int) (line lineSlots, newer, known bool) {
-	if major > 2 || major == 2 && minor > newestLine {
-		return slotsByLine[newestLine], true, true
+// ruleFor returns the rule of a minor version. Versions after newestMinor use its rule.
+func ruleFor(major, minor int) (rule semaphoreRule, newer, known bool) {
+	if major > 2 || major == 2 && minor > newestMinor {
+		return semaphoreRules[newestMinor], true, true
 	}
-	line, known = slotsByLine[minor]
-	return line, false, known && major == 2
+	rule, known = semaphoreRules[minor]
+	return rule, false, known && major == 2
 }
 
-// SlotsOf returns the I/O slots of a nats-server of the given version, 2.10 or
-// newer ("2.12", "2.12.12", "v2.14.4"), that runs with so many cores (GOMAXPROCS)
-// and without max_concurrent_io. A version without a patch means the newest
-// patch; the note then says so where older ones differ, and names the rule where
-// cores decide. It also says when the version is newer than those that are known.
-// The note may be empty.
-func SlotsOf(version string, cores int) (slots int, note string, err error) {
+// SlotsOf returns the default I/O semaphore size of a nats-server version, 2.10 or newer ("2.12",
+// "2.12.12", "v2.14.4"), with the given GOMAXPROCS. A version without a patch number means the
+// newest patch. The note, if any, explains the assumptions made.
+func SlotsOf(version string, cores int) (size int, note string, err error) {
 	if cores < 1 {
 		return 0, "", fmt.Errorf("%d cores: a nats-server has at least 1", cores)
 	}
@@ -62,117 +57,114 @@ func SlotsOf(version string, cores int) (slots int, note string, err error) {
 	if err != nil {
 		return 0, "", err
 	}
-	line, newer, known := lineOf(major, minor)
+	rule, newer, known := ruleFor(major, minor)
 	switch {
 	case !known:
-		return 0, "", fmt.Errorf("nats-server version %q: the slots of 2.10 to 2.%d are known (there is no 2.13); give --io-semaphore for another", version, newestLine)
+		return 0, "", fmt.Errorf("nats-server version %q: the slots of 2.10 to 2.%d are known (there is no 2.13); give --io-semaphore for another", version, newestMinor)
 	case newer:
-		slots, _ = line.of(newestPatch, cores)
-		note = fmt.Sprintf("%d.%d counts as 2.%d, the newest version known here", major, minor, newestLine)
+		size, _ = rule.size(newestPatch, cores)
+		note = fmt.Sprintf("%d.%d counts as 2.%d, the newest version known here", major, minor, newestMinor)
 	case patch < 0:
-		slots, note = line.newest(minor, cores)
+		size, note = rule.newestSize(minor, cores)
 	default:
-		slots, note = line.of(patch, cores)
+		size, note = rule.size(patch, cores)
 	}
-	return slots, note, nil
+	return size, note, nil
 }
 
-func (l lineSlots) of(patch, cores int) (slots int, note string) {
+func (r semaphoreRule) size(patch, cores int) (size int, note string) {
 	switch {
-	case patch >= l.fixed:
+	case patch >= r.fixedFrom:
 		return DefaultSlots, ""
-	case patch >= l.byCores:
-		return coreSlots(cores), fmt.Sprintf("%s; %d CPUs assumed", olderFormula, cores)
+	case patch >= r.byCoresFrom:
+		return sizeForCores(cores), fmt.Sprintf("%s; %d CPUs assumed", cpuRuleText, cores)
 	default:
 		return MinSlots, fmt.Sprintf("always %d", MinSlots)
 	}
 }
 
-// newest is for a version without a patch.
-func (l lineSlots) newest(minor, cores int) (slots int, note string) {
-	slots, note = l.of(newestPatch, cores)
+// newestSize is like size for the newest patch, and notes whether older patches differ.
+func (r semaphoreRule) newestSize(minor, cores int) (size int, note string) {
+	size, note = r.size(newestPatch, cores)
 	switch {
-	case l.fixed > 0 && l.fixed < noPatch:
-		note = fmt.Sprintf("2.%d was taken as its newest patch; before 2.%d.%d a nats-server has %s", minor, minor, l.fixed, olderFormula)
-	case l.byCores > 0:
-		note += fmt.Sprintf("; 2.%d was taken as its newest patch, before 2.%d.%d it has %d", minor, minor, l.byCores, MinSlots)
+	case r.fixedFrom > 0 && r.fixedFrom < never:
+		note = fmt.Sprintf("2.%d was taken as its newest patch; before 2.%d.%d a nats-server has %s", minor, minor, r.fixedFrom, cpuRuleText)
+	case r.byCoresFrom > 0:
+		note += fmt.Sprintf("; 2.%d was taken as its newest patch, before 2.%d.%d it has %d", minor, minor, r.byCoresFrom, MinSlots)
 	}
-	return slots, note
+	return size, note
 }
 
-// coreSlots is the rule of filestore.go before the slots became an option.
-func coreSlots(cores int) int {
+// sizeForCores is the formula in filestore.go before max_concurrent_io existed.
+func sizeForCores(cores int) int {
 	if cores > 32 {
 		return cores / 2
 	}
 	return min(16, max(MinSlots, cores))
 }
 
-// parseServerVersion returns the parts of a version, of which the patch is -1 where
-// there is none. What follows the patch ("-RC.1", "+ds") is left out.
+// parseServerVersion parses a version. patch is -1 if absent. Suffixes such as "-RC.1" and "+ds"
+// are ignored.
 func parseServerVersion(version string) (major, minor, patch int, err error) {
-	bad := fmt.Errorf("nats-server version %q: write it as 2.12 or 2.12.14", version)
+	errSyntax := fmt.Errorf("nats-server version %q: write it as 2.12 or 2.12.14", version)
 	core := strings.TrimPrefix(strings.TrimSpace(version), "v")
 	if end := strings.IndexAny(core, "-+"); end >= 0 {
 		core = core[:end]
 	}
 	parts := strings.Split(core, ".")
 	if len(parts) < 2 || len(parts) > 3 {
-		return 0, 0, 0, bad
+		return 0, 0, 0, errSyntax
 	}
 	numbers := []int{0, 0, -1}
 	for i, p := range parts {
 		n, err := strconv.ParseUint(p, 10, 16)
 		if err != nil {
-			return 0, 0, 0, bad
+			return 0, 0, 0, errSyntax
 		}
 		numbers[i] = int(n)
 	}
 	return numbers[0], numbers[1], numbers[2], nil
 }
 
-// ValidVersion says how to write a nats-server's version, if this is none.
+// ValidVersion returns an error if version is not a nats-server version number.
 func ValidVersion(version string) error {
 	_, _, _, err := parseServerVersion(version)
 	return err
 }
 
-// since says whether a version is 2.minor.patch or newer. One without a patch means the newest patch.
-func since(version string, minor, patch int) bool {
-	itsMajor, itsMinor, itsPatch, err := parseServerVersion(version)
-	if itsPatch < 0 {
-		itsPatch = newestPatch
+// atLeast reports whether version is 2.minor.patch or newer. A version without a patch number means
+// the newest patch.
+func atLeast(version string, minor, patch int) bool {
+	gotMajor, gotMinor, gotPatch, err := parseServerVersion(version)
+	if gotPatch < 0 {
+		gotPatch = newestPatch
 	}
-	return err == nil && slices.Compare([]int{itsMajor, itsMinor, itsPatch}, []int{2, minor, patch}) >= 0
+	return err == nil && slices.Compare([]int{gotMajor, gotMinor, gotPatch}, []int{2, minor, patch}) >= 0
 }
 
-// SharesFlushes says whether messages of a replicated stream share flushes on a nats-server of this
-// version with sync_interval: always. Before 2.15.0 the stream's own file store flushes each of them.
-func SharesFlushes(version string) bool { return since(version, 15, 0) }
+// SharesFlushes reports whether a replicated stream with sync_interval: always batches fsyncs.
+// Before 2.15.0, the stream's file store fsyncs every message.
+func SharesFlushes(version string) bool { return atLeast(version, 15, 0) }
 
-// TooOld says whether a nats-server of this version is older than 2.10, the first one whose log is known here.
-func TooOld(version string) bool { return ValidVersion(version) == nil && !since(version, 10, 0) }
+// TooOld reports whether version is older than 2.10, the oldest whose log format is supported.
+func TooOld(version string) bool { return ValidVersion(version) == nil && !atLeast(version, 10, 0) }
 
-// LogsFailedSync says whether a nats-server of this version logs that a block could not be synced; before 2.14.0
-// it does not.
-func LogsFailedSync(version string) bool { return since(version, 14, 0) }
+// LogsFailedSync reports whether version logs a failed fsync of a block.
+func LogsFailedSync(version string) bool { return atLeast(version, 14, 0) }
 
-// PrefersLeader says whether a leader of a nats-server of this version that steps down
-// hands over to the server that the request names; before 2.11 it chooses by itself.
-func PrefersLeader(version string) bool { return since(version, 11, 0) }
+// PrefersLeader reports whether version honors the preferred server in a stepdown request.
+func PrefersLeader(version string) bool { return atLeast(version, 11, 0) }
 
-// HasRaftz says whether a nats-server of this version tells of its Raft groups at the
-// endpoint /raftz; before 2.10.18 it does not.
-func HasRaftz(version string) bool { return since(version, 10, 18) }
+// HasRaftz reports whether version has the /raftz endpoint.
+func HasRaftz(version string) bool { return atLeast(version, 10, 18) }
 
-// TakesSlots says whether a nats-server of this version knows max_concurrent_io;
-// one that does not refuses a configuration that names it. Versions newer than
-// those that SlotsOf knows do. A version without a patch means the newest patch.
+// TakesSlots reports whether version accepts max_concurrent_io. Older servers reject a
+// configuration that sets it. A version without a patch number means the newest patch.
 func TakesSlots(version string) bool {
 	major, minor, patch, err := parseServerVersion(version)
 	if patch < 0 {
 		patch = newestPatch
 	}
-	line, _, known := lineOf(major, minor)
-	return err == nil && known && patch >= line.fixed
+	rule, _, known := ruleFor(major, minor)
+	return err == nil && known && patch >= rule.fixedFrom
 }

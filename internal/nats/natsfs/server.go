@@ -16,52 +16,48 @@ import (
 
 const (
 	serverName = "storebench"
-	// maxStore lets every stream's max_bytes pass: the room on the volume is
-	// the engine's care, and without an explicit size nats-server would ask the
-	// volume for it.
+	// maxStore admits any max_bytes. The engine manages free space, and without an explicit limit
+	// nats-server would derive one from the volume.
 	maxStore = 1 << 60
-	// maxMemory is what memory streams may take; there are none.
+	// maxMemory is the limit for memory streams, which are not used.
 	maxMemory = 64 << 20
-	// requestTimeout bounds a stream's creation when the context has no
-	// deadline. It waits for the disk, so the client's own 5 s are too few.
+	// requestTimeout applies if the context has no deadline. Creating a stream waits for the disk,
+	// so the client's default of 5s is too short.
 	requestTimeout = time.Minute
 )
 
-// Options say what server to open.
+// Options configures a Server.
 type Options struct {
-	// StoreDir is the directory that nats-server makes its directory jetstream in.
+	// StoreDir is store_dir, in which nats-server creates the directory jetstream.
 	StoreDir string
 	// Slots is max_concurrent_io, MinSlots to MaxSlots; 0 means DefaultSlots.
 	Slots int
 	// Cipher encrypts the blocks.
 	Cipher Cipher
-	// Key is what to encrypt with: that of the server which made what lies in
-	// StoreDir. Without one a new key is made.
+	// Key must match any data already in StoreDir. If it is zero, a random key is used.
 	Key Key
-	// SyncAlways is sync_interval: always, an fsync for each stored message.
-	// Without it nothing is synced but by the caller.
+	// SyncAlways sets sync_interval: always, an fsync per message. Otherwise only the caller
+	// triggers fsyncs.
 	SyncAlways bool
 }
 
-// Server is a nats-server in this process that opens no port. It is safe for
-// concurrent use. It has its own slots; other parts of nats-server (buffer
-// pools, memory figures) are shared by all servers of the process.
+// Server is an embedded nats-server that opens no ports. It is safe for concurrent use. It has its
+// own I/O semaphore, but shares buffer pools with other servers in the process.
 type Server struct {
-	ns    *server.Server
-	nc    *nats.Conn
-	js    jetstream.JetStream
-	log   *logLines
-	slots *Slots
-	opts  Options
-	key   Key
+	ns        *server.Server
+	nc        *nats.Conn
+	js        jetstream.JetStream
+	log       *logBuffer
+	semaphore *Slots
+	opts      Options
+	key       Key
 
-	closing sync.Once
-	closed  chan struct{}
+	closeOnce sync.Once
+	closed    chan struct{}
 }
 
-// Open starts a server and waits until JetStream runs. When ctx ends first, as
-// on a hung disk, the start goes on unseen and the server is shut down when it
-// comes back.
+// Open starts a server and waits until JetStream is ready. If ctx ends first, as on a hung disk,
+// startup continues in the background and the server is then shut down.
 func Open(ctx context.Context, opts Options) (*Server, error) {
 	if err := CheckVersion(); err != nil {
 		return nil, err
@@ -71,7 +67,7 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	if err := opts.check(); err != nil {
 		return nil, err
 	}
-	s := &Server{log: &logLines{}, opts: opts, closed: make(chan struct{})}
+	s := &Server{log: &logBuffer{}, opts: opts, closed: make(chan struct{})}
 	if s.key = opts.Key; opts.Cipher.encrypts() && s.key.IsZero() {
 		s.key = NewKey()
 	}
@@ -81,7 +77,7 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	}
 	ns.SetLoggerV2(s.log, false, false, false)
 	s.ns = ns
-	s.slots = &Slots{sem: serverSlots(ns)}
+	s.semaphore = &Slots{sem: serverSemaphore(ns)}
 	if err := s.start(ctx); err != nil {
 		return nil, err
 	}
@@ -93,10 +89,10 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 
 func (o Options) check() error {
 	if o.StoreDir == "" {
-		// nats-server would silently take the temporary directory.
+		// nats-server would silently use the temporary directory.
 		return errors.New("open nats-server: no store directory given")
 	}
-	if err := checkSlots(o.Slots); err != nil {
+	if err := checkSemaphoreSize(o.Slots); err != nil {
 		return fmt.Errorf("open nats-server: %w", err)
 	}
 	if err := checkCipher(o.Cipher); err != nil {
@@ -109,7 +105,7 @@ func (s *Server) natsOptions() *server.Options {
 	o := &server.Options{
 		ServerName:             serverName,
 		DontListen:             true,
-		NoSigs:                 true, // its handler ends the process
+		NoSigs:                 true, // the signal handler would exit the process
 		JetStream:              true,
 		DisableJetStreamBanner: true,
 		StoreDir:               s.opts.StoreDir,
@@ -126,8 +122,7 @@ func (s *Server) natsOptions() *server.Options {
 	return o
 }
 
-// start runs the server's start, which reads and writes the store directory,
-// until it is done or ctx ends.
+// start starts the server and waits until it has recovered its store or ctx ends.
 func (s *Server) start(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("start nats-server in %s: %w", s.opts.StoreDir, context.Cause(ctx))
@@ -165,18 +160,17 @@ func (s *Server) connect() error {
 	return nil
 }
 
-// Warnings returns the newest warnings and errors that the server logged, at
-// most 200, oldest first, each with its level in front: "[WRN] …".
+// Warnings returns the last 200 warnings and errors, oldest first, each prefixed with its level,
+// such as "[WRN] ".
 func (s *Server) Warnings() []string { return s.log.all() }
 
-// SlotWaits returns how the server's operations waited for its I/O slots.
-func (s *Server) SlotWaits() SlotWaits { return s.slots.Waits() }
+// SlotWaits returns the wait statistics of the server's I/O semaphore.
+func (s *Server) SlotWaits() SlotWaits { return s.semaphore.Waits() }
 
-// Close shuts the server down: its stores write their state and close. When ctx
-// ends first the shutdown goes on unseen and Close returns an error; it may be
-// called again to wait on.
+// Close shuts the server down, which writes the state of its stores. If ctx ends first, Close
+// returns an error and shutdown continues in the background; call it again to keep waiting.
 func (s *Server) Close(ctx context.Context) error {
-	s.closing.Do(func() {
+	s.closeOnce.Do(func() {
 		go func() {
 			defer close(s.closed)
 			if s.nc != nil {
@@ -194,29 +188,26 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 }
 
-// StreamConfig says what stream to make: one replica, in files, old messages
-// discarded when it is full.
+// StreamConfig configures a file-based stream with one replica that discards old messages.
 type StreamConfig struct {
 	Name     string
 	Subjects []string
-	// WorkQueue says that a message is to go once it is acknowledged.
+	// WorkQueue removes messages when they are acknowledged.
 	WorkQueue bool
-	// MaxBytes is the size that the stream holds, in bytes; 0 is without bound.
+	// MaxBytes limits the stream's size; 0 means unlimited.
 	MaxBytes int64
-	// MaxAge is when a message goes, 100 ms at least; 0 is never.
+	// MaxAge limits the age of messages. It is at least 100 ms, or 0 for unlimited.
 	MaxAge time.Duration
-	// PerSubject is how many messages are kept of each subject; 0 is all.
+	// PerSubject limits the messages per subject; 0 means unlimited.
 	PerSubject  int
 	Compression Compression
-	// Duplicates is the window in which a message's id is remembered, 100 ms at
-	// least; 0 is nats-server's 2 minutes. A server that starts reads all messages
-	// of that time again.
+	// Duplicates is the deduplication window: at least 100 ms, or 0 for the default of 2 minutes. A
+	// server rereads all messages in the window at startup.
 	Duplicates time.Duration
 }
 
-// CreateStream makes a stream through the normal client and returns its real
-// file store. What is stored there goes past the server's own entrance, so
-// nobody must publish to the stream's subjects meanwhile.
+// CreateStream creates a stream through the JetStream API and returns its file store. Writing to
+// the store bypasses the server, so nothing may publish to the stream's subjects meanwhile.
 func (s *Server) CreateStream(ctx context.Context, cfg StreamConfig) (*Store, error) {
 	if err := checkCompression(cfg.Compression); err != nil {
 		return nil, fmt.Errorf("create stream %q: %w", cfg.Name, err)
@@ -224,14 +215,13 @@ func (s *Server) CreateStream(ctx context.Context, cfg StreamConfig) (*Store, er
 	if cfg.MaxBytes < 0 {
 		return nil, fmt.Errorf("create stream %q: max bytes %d is below 0", cfg.Name, cfg.MaxBytes)
 	}
-	if _, err := s.js.CreateStream(ctx, cfg.client()); err != nil {
+	if _, err := s.js.CreateStream(ctx, cfg.clientConfig()); err != nil {
 		return nil, fmt.Errorf("create stream %q: %w", cfg.Name, err)
 	}
 	return s.Stream(cfg)
 }
 
-// Stream returns the real file store of a stream that the server has: one that
-// it made, or recovered at its start.
+// Stream returns the file store of an existing stream.
 func (s *Server) Stream(cfg StreamConfig) (*Store, error) {
 	stream, err := accountLookupStream(s.ns.GlobalAccount(), cfg.Name)
 	if err != nil {
@@ -240,8 +230,7 @@ func (s *Server) Stream(cfg StreamConfig) (*Store, error) {
 	return newStore(streamStore(stream), s.storeDir(cfg.Name), s.storeConfig(cfg))
 }
 
-// CreateConsumer makes a durable pull consumer, which has files of its own below
-// its stream's, through the normal client.
+// CreateConsumer creates a durable pull consumer through the JetStream API.
 func (s *Server) CreateConsumer(ctx context.Context, stream, name string) error {
 	_, err := s.js.CreateConsumer(ctx, stream, jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
 	if err != nil {
@@ -250,7 +239,7 @@ func (s *Server) CreateConsumer(ctx context.Context, stream, name string) error 
 	return nil
 }
 
-// Consumers is how many consumers a stream of the server has.
+// Consumers returns the number of consumers of a stream.
 func (s *Server) Consumers(ctx context.Context, stream string) (int, error) {
 	found, err := s.js.Stream(ctx, stream)
 	if err != nil {
@@ -259,7 +248,7 @@ func (s *Server) Consumers(ctx context.Context, stream string) (int, error) {
 	return found.CachedInfo().State.Consumers, nil
 }
 
-func (c StreamConfig) client() jetstream.StreamConfig {
+func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	compression := jetstream.NoCompression
 	if c.Compression == CompressionS2 {
 		compression = jetstream.S2Compression

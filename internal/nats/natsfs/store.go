@@ -10,51 +10,47 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Store is the file store of one stream. Its methods are safe for concurrent
-// use, as nats-server's are, but for LastChecksum.
+// Store is the file store of one stream. Its methods are safe for concurrent use, except
+// LastChecksum.
 type Store struct {
-	ss     server.StreamStore
-	fs     unsafe.Pointer // the same store as *fileStore
-	layout layout
-	dir    string
-	cfg    StoreConfig
-	alone  bool   // opened by OpenStore
-	opened uint64 // its last sequence at that time
+	ss         server.StreamStore
+	fs         unsafe.Pointer // the same store as *fileStore
+	layout     layout
+	dir        string
+	cfg        StoreConfig
+	standalone bool   // opened by OpenStore
+	openedSeq  uint64 // last sequence when it was opened
 }
 
-// StoreConfig says how a store on its own is opened. For an existing one, Name,
-// Cipher and Key are those that it was made with.
+// StoreConfig configures a standalone store. To reopen a store, Name, Cipher and Key must match.
 type StoreConfig struct {
-	// Name is the stream's; the blocks' checksums depend on it.
+	// Name is the stream name, on which the block checksums depend.
 	Name string
-	// Subjects are the stream's. A Raft log has none: its messages have the empty
-	// subject, and its state holds no subjects.
+	// Subjects are the stream's subjects. A Raft log has none.
 	Subjects []string
-	// MaxBytes is the size that the store holds, in bytes; 0 is without bound.
+	// MaxBytes limits the store's size; 0 means unlimited.
 	MaxBytes int64
-	// MaxAge is when a message goes; 0 is never.
+	// MaxAge limits the age of messages; 0 means unlimited.
 	MaxAge time.Duration
-	// PerSubject is how many messages are kept of each subject; 0 is all.
+	// PerSubject limits the messages per subject; 0 means unlimited.
 	PerSubject  int
 	Compression Compression
 	Cipher      Cipher
 	Key         Key // needed with a cipher
 	SyncAlways  bool
-	// BlockSize in bytes; 0 is nats-server's choice. Its meta log takes 1 MB,
-	// its Raft logs 4 MB.
+	// BlockSize is in bytes; 0 lets nats-server choose. It uses 1 MB for the meta log and 4 MB for
+	// other Raft logs.
 	BlockSize uint64
 	// AsyncFlush leaves writes to the flush loop, as replicated streams do.
 	AsyncFlush bool
 }
 
-// OpenStore opens or makes the store in dir without a server, and recovers what
-// is in it. Such a store has 4,096 slots of its own, that no counter shows,
-// and writes no log; so a caveat that nats-server would log stays unseen.
+// OpenStore opens and recovers, or creates, a store in dir without a server. The store has a
+// private I/O semaphore of size 4096 and discards nats-server's warnings.
 func OpenStore(dir string, cfg StoreConfig) (*Store, error) { return openStore(nil, dir, cfg) }
 
-// OpenStore opens or makes a store on its own that takes the slots of this
-// server and writes its log. It is none of the server's streams, so close it
-// before the server.
+// OpenStore opens or creates a standalone store that uses the server's I/O semaphore and log. It is
+// not one of the server's streams, so close it before the server.
 func (s *Server) OpenStore(dir string, cfg StoreConfig) (*Store, error) {
 	return openStore(s.ns, dir, cfg)
 }
@@ -74,9 +70,9 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	if cfg.Cipher.encrypts() {
 		keyGen = cfg.Key.keyGen()
 	}
-	files := cfg.files(dir)
-	l.setServer(&files, ns)
-	fs, err := newFileStoreWithCreated(files, cfg.stream(), time.Now().UTC(), keyGen, nil)
+	fileStoreConfig := cfg.fileStoreConfig(dir)
+	l.setServer(&fileStoreConfig, ns)
+	fs, err := newFileStoreWithCreated(fileStoreConfig, cfg.streamConfig(), time.Now().UTC(), keyGen, nil)
 	if err != nil {
 		return nil, fmt.Errorf("open store in %s: %w", dir, err)
 	}
@@ -88,7 +84,7 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.alone, s.opened = true, s.State().LastSeq
+	s.standalone, s.openedSeq = true, s.State().LastSeq
 	return s, nil
 }
 
@@ -102,7 +98,7 @@ func (c StoreConfig) check() error {
 	return errors.Join(checkCipher(c.Cipher), checkCompression(c.Compression))
 }
 
-func (c StoreConfig) files(dir string) server.FileStoreConfig {
+func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 	compression := server.NoCompression
 	if c.Compression == CompressionS2 {
 		compression = server.S2Compression
@@ -118,7 +114,7 @@ func (c StoreConfig) files(dir string) server.FileStoreConfig {
 	}
 }
 
-func (c StoreConfig) stream() server.StreamConfig {
+func (c StoreConfig) streamConfig() server.StreamConfig {
 	return server.StreamConfig{
 		Name:        c.Name,
 		Subjects:    c.Subjects,
@@ -128,12 +124,11 @@ func (c StoreConfig) stream() server.StreamConfig {
 		Discard:     server.DiscardOld,
 		Storage:     server.FileStorage,
 		Replicas:    1,
-		Compression: c.files("").Compression,
+		Compression: c.fileStoreConfig("").Compression,
 	}
 }
 
-// newStore wraps ss, after making sure that it is the type whose fields are
-// known.
+// newStore wraps ss after checking that it is a *fileStore.
 func newStore(ss server.StreamStore, dir string, cfg StoreConfig) (*Store, error) {
 	l, err := loadLayout()
 	if err != nil {
@@ -146,26 +141,25 @@ func newStore(ss server.StreamStore, dir string, cfg StoreConfig) (*Store, error
 	return &Store{ss: ss, fs: v.UnsafePointer(), layout: l, dir: dir, cfg: cfg}, nil
 }
 
-// Dir is the store's directory; its blocks are in msgs below it.
+// Dir returns the store's directory. The blocks are in its subdirectory msgs.
 func (s *Store) Dir() string { return s.dir }
 
-// Alone says whether OpenStore opened it, so that Close closes it.
-func (s *Store) Alone() bool { return s.alone }
+// Alone reports whether the store was opened by OpenStore and must be closed with Close.
+func (s *Store) Alone() bool { return s.standalone }
 
-// Config is what OpenStore needs to open this store again.
+// Config returns the configuration with which OpenStore can reopen the store.
 func (s *Store) Config() StoreConfig { return s.cfg }
 
-// StoreMsg stores a message and returns its sequence; hdr may be nil. By default it is then in the page
-// cache, with SyncAlways it is durable. An earlier write error comes back from
-// every later call, as in nats-server. Nothing is allocated or locked here
-// beyond what nats-server does.
+// StoreMsg stores a message and returns its sequence; hdr may be nil. The message is durable only
+// with SyncAlways. As in nats-server, a write error is sticky. The wrapper adds no allocation or
+// lock.
 func (s *Store) StoreMsg(subject string, hdr, msg []byte) (uint64, error) {
 	seq, _, err := s.ss.StoreMsg(subject, hdr, msg, 0)
 	return seq, err
 }
 
-// LoadMsg returns the payload of a message; nil where none has that sequence, or none any more at the
-// stream's beginning. One deleted in its middle is an error.
+// LoadMsg returns the payload of a message, or nil if seq is outside the stream's range. An
+// interior delete is an error.
 func (s *Store) LoadMsg(seq uint64) ([]byte, error) {
 	m, err := s.ss.LoadMsg(seq, nil)
 	switch {
@@ -177,11 +171,9 @@ func (s *Store) LoadMsg(seq uint64) ([]byte, error) {
 	return (*storeMsg)(unsafe.Pointer(m)).msg, nil
 }
 
-// RemoveMsg deletes a message as a client's delete does, and an acknowledgement in
-// a work queue: it writes a tombstone into the last block, and leaves an interior
-// delete in the stream's state where an older message is still there. A block that
-// is half empty may be written anew, and one that is empty goes. It says whether the
-// message was there.
+// RemoveMsg deletes a message, as an ack in a work queue does, and reports whether it existed. It
+// writes a tombstone to the last block, may leave an interior delete, and may compact or remove the
+// message's block.
 func (s *Store) RemoveMsg(seq uint64) (bool, error) {
 	removed, err := s.ss.RemoveMsg(seq)
 	if err != nil {
@@ -190,8 +182,8 @@ func (s *Store) RemoveMsg(seq uint64) (bool, error) {
 	return removed, nil
 }
 
-// PurgeSubject deletes the messages of a subject but for the newest ones, as the purge of
-// a key in a KV bucket does. nats-server reads each block that has one.
+// PurgeSubject deletes all but the last keep messages of a subject, as purging a KV key does. It
+// reads every block that contains the subject.
 func (s *Store) PurgeSubject(subject string, keep uint64) error {
 	if _, err := s.ss.PurgeEx(subject, 0, keep); err != nil {
 		return fmt.Errorf("purge %s of stream %q: %w", subject, s.cfg.Name, err)
@@ -199,18 +191,16 @@ func (s *Store) PurgeSubject(subject string, keep uint64) error {
 	return nil
 }
 
-// SyncBlocks does what nats-server does every sync_interval (2 minutes by
-// default): an fsync of each block written since the last one, under that
-// block's lock, then one of index.db under the store's lock, and the compaction
-// of blocks that became sparse. When it returns nil all that was stored before
-// is durable. nats-server keeps a failed sync to itself as the store's write
-// error; it is returned here, now and from then on.
+// SyncBlocks runs nats-server's periodic sync (sync_interval, 2 minutes by default). It fsyncs each
+// dirty block under the block's lock and index.db under the store's lock, and compacts sparse
+// blocks. If it returns nil, all earlier messages are durable. A failed fsync becomes the store's
+// sticky write error, which this and every later call returns.
 func (s *Store) SyncBlocks() error {
 	storeSyncBlocks(s.fs)
 	if err := s.writeErr(); err != nil {
 		return fmt.Errorf("sync blocks of stream %q: %w", s.cfg.Name, err)
 	}
-	// A closed store syncs nothing and says nothing.
+	// syncBlocks silently does nothing on a closed store.
 	if storeIsClosed(s.fs) {
 		return fmt.Errorf("sync blocks of stream %q: %w", s.cfg.Name, ErrClosed)
 	}
@@ -218,7 +208,7 @@ func (s *Store) SyncBlocks() error {
 }
 
 func (s *Store) writeErr() error {
-	lock := s.layout.lockOfStore(s.fs)
+	lock := s.layout.storeMutex(s.fs)
 	lock.RLock()
 	defer lock.RUnlock()
 	return s.layout.writeErr(s.fs)
@@ -227,7 +217,7 @@ func (s *Store) writeErr() error {
 // MarkDirty makes the next WriteFullState write, as storing a message would, but without
 // any I/O or wait for the I/O semaphore.
 func (s *Store) MarkDirty() {
-	lock := s.layout.lockOfStore(s.fs)
+	lock := s.layout.storeMutex(s.fs)
 	lock.Lock()
 	defer lock.Unlock()
 	*(*int)(unsafe.Add(s.fs, s.layout.storeDirty))++
@@ -241,9 +231,8 @@ func (s *Store) WriteFullState() error {
 	return s.fullState(storeWriteFullState)
 }
 
-// ForceWriteFullState is WriteFullState as nats-server does it at its stop: it
-// waits for a running one and writes however large the state is. It, too, does
-// nothing when the state is clean.
+// ForceWriteFullState is the variant of WriteFullState used at shutdown. It waits for a running
+// write and has no size limit. It also does nothing if the state is clean.
 func (s *Store) ForceWriteFullState() error {
 	return s.fullState(storeForceWriteFullState)
 }
@@ -258,26 +247,24 @@ func (s *Store) fullState(write func(unsafe.Pointer) error) error {
 	return nil
 }
 
-// LastChecksum reads the checksum of the last message from the last block's
-// file, as recovery does: 8 bytes of a plain block; of an encrypted one its key
-// and the whole block, which is decrypted. An empty block has a checksum of
-// zeros. The time that it takes is the caller's to measure.
+// LastChecksum reads the last message's checksum from the last block, as recovery does. That reads
+// 8 bytes of a plain block, or the key and all of an encrypted one. The checksum of an empty block
+// is zero.
 //
-// nats-server's function changes the block's byte count and its cipher stream
-// while it reads. So it is refused on a store of a server and on one that
-// stored something since OpenStore; nothing else may use the store meanwhile.
+// The underlying function modifies the block's byte count and cipher stream. It therefore requires
+// a standalone store that has not been written to since OpenStore and is not in concurrent use.
 func (s *Store) LastChecksum() ([8]byte, error) {
 	var sum [8]byte
-	if !s.alone {
+	if !s.standalone {
 		return sum, fmt.Errorf("last checksum of stream %q: the store belongs to a server; close it and open the store again", s.cfg.Name)
 	}
 	if storeIsClosed(s.fs) {
 		return sum, fmt.Errorf("last checksum of stream %q: %w", s.cfg.Name, ErrClosed)
 	}
-	if s.State().LastSeq != s.opened {
+	if s.State().LastSeq != s.openedSeq {
 		return sum, fmt.Errorf("last checksum of stream %q: the store was written to since it was opened; close it and open it again", s.cfg.Name)
 	}
-	lock := s.layout.lockOfStore(s.fs)
+	lock := s.layout.storeMutex(s.fs)
 	lock.RLock()
 	defer lock.RUnlock()
 	mb := s.layout.lastBlock(s.fs)
@@ -292,22 +279,22 @@ func (s *Store) LastChecksum() ([8]byte, error) {
 }
 
 func (s *Store) blockChecksum(mb unsafe.Pointer) (sum []byte, file string) {
-	lock := s.layout.lockOfBlock(mb)
+	lock := s.layout.blockMutex(mb)
 	lock.Lock()
 	defer lock.Unlock()
-	return blockLastChecksum(mb), s.layout.fileOfBlock(mb)
+	return blockLastChecksum(mb), s.layout.blockPath(mb)
 }
 
-// StoreState is what a store holds.
+// StoreState summarizes the contents of a store.
 type StoreState struct {
 	Msgs     uint64
-	Bytes    uint64 // records as stored, deleted ones left out
+	Bytes    uint64 // stored size, excluding deleted messages
 	FirstSeq uint64
 	LastSeq  uint64
 	Blocks   int
 }
 
-// State returns what the store holds.
+// State returns the store's current state.
 func (s *Store) State() StoreState {
 	var st server.StreamState
 	s.ss.FastState(&st)
@@ -317,14 +304,12 @@ func (s *Store) State() StoreState {
 	}
 }
 
-// AwaitReaders returns once a reader that comes now has had the store's lock:
-// at once while nobody writes, else as late as any reader that comes with it.
+// AwaitReaders acquires and releases the store's read lock, so it blocks as long as a reader would.
 func (s *Store) AwaitReaders() { _ = s.writeErr() }
 
-// Abandon closes the store and does not write its state, which leaves its files
-// as a kill of the server would: what was acknowledged is in its blocks, and
-// index.db is older. It works on the store of a server, too; close that server
-// afterwards. Messages that an AsyncFlush store still holds are written.
+// Abandon closes the store without writing its state. Like a kill, it leaves all acknowledged
+// messages in the blocks and a stale index.db. Pending AsyncFlush writes are completed. If the
+// store belongs to a server, close the server afterwards.
 func (s *Store) Abandon() error {
 	if err := storeStop(s.fs, false, false); err != nil {
 		return fmt.Errorf("abandon store of stream %q: %w", s.cfg.Name, err)
@@ -332,13 +317,13 @@ func (s *Store) Abandon() error {
 	return nil
 }
 
-// Close writes the state of a store that OpenStore opened and closes it,
-// without an fsync. The store of a server is closed with the server.
+// Close writes the state of a standalone store, without an fsync, and closes it. A server's stores
+// are closed with the server.
 func (s *Store) Close() error {
-	if !s.alone {
+	if !s.standalone {
 		return fmt.Errorf("close store of stream %q: it belongs to a server; close that", s.cfg.Name)
 	}
-	// Stopping writes the state as well, but keeps a failure to itself.
+	// Stop also writes the state, but ignores errors.
 	err := s.ForceWriteFullState()
 	if errors.Is(err, ErrClosed) {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// open starts a server in a directory of the test and closes it at its end.
+// open starts a server in a temporary directory and closes it at the end of the test.
 func open(tb testing.TB, opts Options) *Server {
 	tb.Helper()
 	if opts.StoreDir == "" {
@@ -62,7 +62,7 @@ func fill(tb testing.TB, st *Store, n int) {
 	}
 }
 
-// modes are the ways of writing that the tests range over.
+// modes are the store configurations under test.
 var modes = []struct {
 	name   string
 	opts   Options
@@ -127,8 +127,7 @@ func checkWritten(t *testing.T, st *Store, messages uint64) {
 	}
 }
 
-// checkReopened opens the store without its server, as it is on the disk, and
-// again after its state file is gone.
+// checkReopened reopens the store without its server, with and without index.db.
 func checkReopened(t *testing.T, st *Store, want StoreState) {
 	t.Helper()
 	for _, how := range []string{"from its state", "from its blocks"} {
@@ -137,30 +136,28 @@ func checkReopened(t *testing.T, st *Store, want StoreState) {
 				t.Fatal(err)
 			}
 		}
-		again, err := OpenStore(st.Dir(), st.Config())
+		reopened, err := OpenStore(st.Dir(), st.Config())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want, again.State()); diff != "" {
+		if diff := cmp.Diff(want, reopened.State()); diff != "" {
 			t.Errorf("recovered %s (- want, + got):\n%s", how, diff)
 		}
-		checkChecksum(t, again)
-		if err := again.Close(); err != nil {
+		checkChecksum(t, reopened)
+		if err := reopened.Close(); err != nil {
 			t.Error(err)
 		}
-		if err := again.Close(); !errors.Is(err, ErrClosed) {
+		if err := reopened.Close(); !errors.Is(err, ErrClosed) {
 			t.Errorf("second close: %v", err)
 		}
-		if _, err := again.LastChecksum(); !errors.Is(err, ErrClosed) {
+		if _, err := reopened.LastChecksum(); !errors.Is(err, ErrClosed) {
 			t.Errorf("checksum of a closed store: %v", err)
 		}
 	}
 }
 
-// checkChecksum holds LastChecksum against the end of a plain block's file. An
-// encrypted one cannot be looked at from here: it must be read alike twice,
-// differ from the bytes on the disk, and agree with index.db, from which
-// nats-server recovered the store only if they were the same.
+// checkChecksum compares LastChecksum with the last bytes of the block file. They must be equal for
+// a plain block and differ for an encrypted one.
 func checkChecksum(t *testing.T, st *Store) {
 	t.Helper()
 	first, err := st.LastChecksum()
@@ -184,9 +181,8 @@ func checkChecksum(t *testing.T, st *Store) {
 	}
 }
 
-// An aes store and a plain one of the same name with the same messages and
-// times cannot be made, so the encrypted checksum is shown by what follows from
-// it: messages stored after it was read are recovered.
+// LastChecksum modifies the block's cipher stream. Messages stored afterwards must still be
+// recoverable.
 func TestLastChecksumThenStore(t *testing.T) {
 	for _, cipher := range []Cipher{CipherNone, CipherAES, CipherChaCha} {
 		t.Run(string(cipher), func(t *testing.T) {
@@ -246,8 +242,7 @@ func TestLastChecksumUnreadable(t *testing.T) {
 	}
 }
 
-// TestSyncBlocksError puts something that cannot be opened for writing where
-// index.db belongs: nats-server's sync returns nothing and keeps the error.
+// SyncBlocks returns the error that nats-server only records. A directory named index.db causes it.
 func TestSyncBlocksError(t *testing.T) {
 	s := open(t, Options{})
 	st := createStream(t, s, StreamConfig{})
@@ -294,12 +289,12 @@ func TestWrongKey(t *testing.T) {
 	}
 }
 
-func TestSlotsOfServer(t *testing.T) {
+func TestServerSemaphore(t *testing.T) {
 	s := open(t, Options{Slots: 4, SyncAlways: true})
 	if got := s.SlotWaits(); got != (SlotWaits{Slots: 4}) {
 		t.Fatalf("before any write: %+v", got)
 	}
-	sem := s.slots
+	sem := s.semaphore
 	contend(t, sem)
 	if got := s.SlotWaits(); got.Waits == 0 || got.Wait <= 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
 		t.Errorf("after contended writes: %+v", got)
@@ -309,7 +304,7 @@ func TestSlotsOfServer(t *testing.T) {
 	}
 }
 
-// contend writes with many more writers than slots until one had to wait.
+// contend runs concurrent writers until one has waited for the semaphore.
 func contend(t *testing.T, s *Slots) {
 	t.Helper()
 	dir := t.TempDir()
@@ -331,7 +326,7 @@ func contend(t *testing.T, s *Slots) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -356,20 +351,19 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// A context that ended stands for one that ends on a hung disk: nothing waits.
-func TestEndedContext(t *testing.T) {
+// A canceled context stands in for a deadline on a hung disk.
+func TestCloseCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := open(t, Options{})
 	cancel()
-	// Shutting down takes longer than looking at an ended context, but either
-	// may come first.
+	// The shutdown may finish before Close sees the cancellation.
 	if err := s.Close(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 	closeServer(t, s)
 }
 
-func TestCreateStreamRefuses(t *testing.T) {
+func TestCreateStreamErrors(t *testing.T) {
 	s := open(t, Options{})
 	tests := []struct {
 		name string
@@ -389,7 +383,7 @@ func TestCreateStreamRefuses(t *testing.T) {
 	}
 }
 
-func TestOpenStoreRefuses(t *testing.T) {
+func TestOpenStoreErrors(t *testing.T) {
 	tests := map[string]StoreConfig{
 		"no name":     {},
 		"no key":      {Name: "S", Cipher: CipherAES},
@@ -406,7 +400,7 @@ func TestOpenStoreRefuses(t *testing.T) {
 	}
 }
 
-func TestKeyHidesItself(t *testing.T) {
+func TestKeyIsRedacted(t *testing.T) {
 	k := NewKey()
 	cfg := StoreConfig{Name: "S", Key: k}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%x"} {
@@ -424,8 +418,8 @@ func TestKeyHidesItself(t *testing.T) {
 	}
 }
 
-func TestLogLinesAreBounded(t *testing.T) {
-	var l logLines
+func TestLogBufferIsBounded(t *testing.T) {
+	var l logBuffer
 	for i := range maxLogLines + 10 {
 		l.Warnf("line %d %s", i, strings.Repeat("x", 2*maxLogLine))
 	}
@@ -441,9 +435,8 @@ func TestLogLinesAreBounded(t *testing.T) {
 	}
 }
 
-// Storing through Store costs no allocation and hardly any time more than
-// nats-server's own call.
-func TestStoreMsgAllocates(t *testing.T) {
+// The wrapper adds no allocations to nats-server's StoreMsg.
+func TestStoreMsgAllocations(t *testing.T) {
 	st := createStream(t, open(t, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 1 << 20})
 	msg := make([]byte, 128)
 	ours := testing.AllocsPerRun(2000, func() { _, _ = st.StoreMsg("s", nil, msg) })
@@ -474,7 +467,7 @@ func BenchmarkStoreMsg(b *testing.B) {
 	})
 }
 
-// TestLoadMsg reads messages of a store that was opened again with a key made of the same text.
+// TestLoadMsg reads messages after reopening a store with a key from KeyOf.
 func TestLoadMsg(t *testing.T) {
 	for _, cipher := range []Cipher{CipherNone, CipherChaCha} {
 		t.Run(string(cipher), func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// TestedVersion is the one nats-server whose unexported code this package may
-// touch: its symbols and fields are compared with that version's source.
+// TestedVersion is the only nats-server version that this package supports. Its symbols and fields
+// are checked against that version's source.
 const TestedVersion = "2.15.3"
 
 const (
@@ -17,15 +17,14 @@ const (
 	testedSum = "h1:IgHIKL4DYN9mEfwtPcdM39muvXG8v9FBADQn0f4Whs0="
 )
 
-// CheckVersion refuses a nats-server other than the tested one: another
-// version, a replaced or altered module where the build says so, or a field
-// that is not where this package expects it. It touches no disk. Open, OpenStore
-// and NewSlots call it themselves; a program calls it at its start to fail early.
+// CheckVersion returns an error if the linked nats-server is not TestedVersion, is replaced or
+// modified, or lacks a required field. It does no I/O. Open, OpenStore and NewSlots call it;
+// programs can call it at startup to fail early.
 func CheckVersion() error {
 	if err := checkVersion(server.VERSION); err != nil {
 		return err
 	}
-	// A test binary has no list of modules; the version above always stands.
+	// A test binary has no module list, so only the check above applies to it.
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if err := checkBuild(info); err != nil {
 			return err

@@ -50,7 +50,7 @@ func TestFileStoreType(t *testing.T) {
 	}
 }
 
-func TestFindLayoutRefuses(t *testing.T) {
+func TestFindLayoutErrors(t *testing.T) {
 	tests := map[string]reflect.Type{
 		"other struct": reflect.TypeFor[server.Options](),
 		"empty":        reflect.TypeFor[struct{}](),
@@ -63,7 +63,7 @@ func TestFindLayoutRefuses(t *testing.T) {
 		})
 	}
 	t.Run("field type", func(t *testing.T) {
-		_, err := fieldOffset(reflect.TypeFor[server.Options](), wantedField{"Options", "StoreDir", "int"})
+		_, err := fieldOffset(reflect.TypeFor[server.Options](), fieldSpec{"Options", "StoreDir", "int"})
 		if err == nil || !strings.Contains(err.Error(), "of type string, not int") {
 			t.Error(err)
 		}

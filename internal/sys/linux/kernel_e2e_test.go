@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// TestRealMemoryLimit: a process is told what the limit of its cgroup leaves. The cgroup is made
-// below this process's own, and so is held back as that is.
+// AvailableMemory respects a real cgroup limit. The cgroup is a child of this process's, so it
+// escapes no existing limit.
 func TestRealMemoryLimit(t *testing.T) {
 	if os.Getenv("TELL_MEMORY") != "" {
 		fmt.Println(Running.AvailableMemory())
@@ -32,19 +32,19 @@ func TestRealMemoryLimit(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	const most = 100 << 20
-	limit := "memory.limit_in_bytes"
+	const limitBytes = 100 << 20
+	limitFile := "memory.limit_in_bytes"
 	if groups.Memory[0].unified {
-		limit = "memory.max"
+		limitFile = "memory.max"
 	}
-	if err := os.WriteFile(filepath.Join(dir, limit), []byte(strconv.Itoa(most)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, limitFile), []byte(strconv.Itoa(limitBytes)), 0o600); err != nil {
 		t.Fatalf("no limit can be set: %v", err)
 	}
 	limited := exec.CommandContext(t.Context(), "sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$1" -test.run '^TestRealMemoryLimit$'`, dir, os.Args[0])
 	limited.Env = append(os.Environ(), "TELL_MEMORY=1")
 	out, err := limited.CombinedOutput()
-	told, _ := strconv.Atoi(strings.TrimSpace(string(out)))
-	if err != nil || told < most/2 || told > most {
-		t.Errorf("%s, %v; want less than %d", out, err, most)
+	got, _ := strconv.Atoi(strings.TrimSpace(string(out)))
+	if err != nil || got < limitBytes/2 || got > limitBytes {
+		t.Errorf("%s, %v; want less than %d", out, err, limitBytes)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 const meminfo = "MemTotal:       4194304 kB\nMemAvailable:   1048576 kB"
 
-// trees are what real machines showed of a process, as far as it is read here: each file with
-// its text. On v1 and v2 it ran in a pod of Kubernetes.
+// trees are pairs of path and content recorded on real machines. v1 and v2 are from Kubernetes
+// pods.
 var trees = map[string][]string{
 	"v1": {
 		"proc/meminfo", meminfo,
@@ -34,7 +34,7 @@ var trees = map[string][]string{
 		"sys/fs/cgroup/kubepods.slice/pod7/nats/memory.stat", "anon 1097728\ninactive_file 7704576",
 		"sys/fs/cgroup/kubepods.slice/pod7/memory.max", "max",
 	},
-	// Version 2 has here what version 1 does not: the CPUs.
+	// Only the cpu controller is on v2.
 	"hybrid": {
 		"proc/meminfo", meminfo,
 		"proc/self/cgroup", "9:name=systemd:/\n7:blkio:/\n4:memory:/box\n0::/box",
@@ -45,8 +45,8 @@ var trees = map[string][]string{
 	},
 }
 
-// recorded is a kernel that shows one of the trees, with some files changed or added.
-func recorded(t *testing.T, tree string, changes ...string) Kernel {
+// fakeKernel returns a Kernel for one of the trees, with some files changed or added.
+func fakeKernel(t *testing.T, tree string, changes ...string) Kernel {
 	t.Helper()
 	dir, files := t.TempDir(), slices.Concat(trees[tree], changes)
 	for i := 0; i < len(files); i += 2 {
@@ -61,13 +61,12 @@ func recorded(t *testing.T, tree string, changes ...string) Kernel {
 	return Kernel{Proc: filepath.Join(dir, "proc"), Sys: filepath.Join(dir, "sys")}
 }
 
-// TestAvailableMemory: the limit that leaves least counts, on whichever level and of whichever
-// version it is.
+// The tightest limit wins, at any level and in either cgroup version.
 func TestAvailableMemory(t *testing.T) {
 	const mib = 1 << 20
 	const own1, pod1 = "sys/fs/cgroup/memory/kubepods/pod7/nats/", "sys/fs/cgroup/memory/kubepods/pod7/"
 	const own2, pod2 = "sys/fs/cgroup/kubepods.slice/pod7/nats/", "sys/fs/cgroup/kubepods.slice/pod7/"
-	const many = "8589934592"
+	const huge = "8589934592"
 	tests := []struct {
 		name, tree string
 		changes    []string
@@ -85,12 +84,12 @@ func TestAvailableMemory(t *testing.T) {
 		{"a path outside of the container", "v1", []string{"proc/self/cgroup", "3:memory:/docker/abc", "sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456", "sys/fs/cgroup/memory/memory.usage_in_bytes", "0"}, 256 * mib},
 		{"a path outside of the container", "v2", []string{"proc/self/cgroup", "0::/../../pod", "sys/fs/cgroup/memory.max", "268435456"}, 256 * mib},
 		{"used up", "v2", []string{own2 + "memory.max", "268435456", own2 + "memory.current", "268435999", own2 + "memory.stat", ""}, 1},
-		{"more than the machine has", "v1", []string{own1 + "memory.limit_in_bytes", many}, 1024 * mib},
-		{"more than the machine has", "v2", []string{own2 + "memory.max", many}, 1024 * mib},
+		{"more than the machine has", "v1", []string{own1 + "memory.limit_in_bytes", huge}, 1024 * mib},
+		{"more than the machine has", "v2", []string{own2 + "memory.max", huge}, 1024 * mib},
 	}
 	for _, test := range tests {
 		t.Run(test.tree+" "+test.name, func(t *testing.T) {
-			if got := recorded(t, test.tree, test.changes...).AvailableMemory(); got != test.want {
+			if got := fakeKernel(t, test.tree, test.changes...).AvailableMemory(); got != test.want {
 				t.Errorf("%d MiB, want %d", got/mib, test.want/mib)
 			}
 		})
@@ -100,14 +99,13 @@ func TestAvailableMemory(t *testing.T) {
 	}
 }
 
-// TestCgroups: each controller is found where its hierarchy is, with all levels above.
 func TestCgroups(t *testing.T) {
 	for tree, want := range map[string][]string{
 		"v1":     {"cpu,cpuacct/kubepods/pod7/nats", "cpu,cpuacct/kubepods/pod7", "cpu,cpuacct/kubepods", "cpu,cpuacct"},
 		"v2":     {"kubepods.slice/pod7/nats", "kubepods.slice/pod7", "kubepods.slice", ""},
 		"hybrid": {"unified/box", "unified"},
 	} {
-		k := recorded(t, tree)
+		k := fakeKernel(t, tree)
 		groups, err := k.Cgroups("self")
 		if err != nil {
 			t.Fatal(err)
@@ -119,13 +117,12 @@ func TestCgroups(t *testing.T) {
 		if !slices.Equal(got, want) || (groups.Version == 2) != (tree == "v2") {
 			t.Errorf("%s: version %d, %q, want %q", tree, groups.Version, got, want)
 		}
-		if held, ok := groups.CPU[0].Throttling(); !ok || held != (Throttling{Periods: 9, Throttled: 2, Seconds: 1.5}) {
-			t.Errorf("%s: %+v, %v", tree, held, ok)
+		if throttling, ok := groups.CPU[0].Throttling(); !ok || throttling != (Throttling{Periods: 9, Throttled: 2, Seconds: 1.5}) {
+			t.Errorf("%s: %+v, %v", tree, throttling, ok)
 		}
 	}
 }
 
-// TestProcesses looks at this process and at the kernel's threads.
 func TestProcesses(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "open"))
 	if err != nil {
@@ -143,7 +140,7 @@ func TestProcesses(t *testing.T) {
 		t.Errorf("%v, %v; want this process %d, and no thread of the kernel", all, err, self)
 	}
 	for _, pid := range all {
-		// The kernel's threads alone have no program, which root can tell.
+		// Kernel threads have no executable. Only root can check that.
 		_, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 		if os.Geteuid() == 0 && Running.IsKernelThread(pid) && err == nil {
 			t.Errorf("process %d has a program", pid)

@@ -1,10 +1,8 @@
-// Package linux reads what the Linux kernel shows of processes and of the cgroups that hold
-// them back. It is the one place that knows where these figures stand, and how cgroups of
-// version 1, of version 2 and of machines with both differ. Figures that procfs has are read
-// with procfs, here or by whoever needs them.
+// Package linux reads information about processes and cgroups from /proc and /sys. It hides the
+// differences between cgroup v1, v2 and hybrid systems.
 //
-// Each figure is read anew. What the kernel does not show is 0, unless an error is returned.
-// On other systems nothing is shown.
+// Nothing is cached. Unavailable values are 0 unless an error is returned. On other operating
+// systems, all values are unavailable.
 package linux
 
 import (
@@ -16,36 +14,35 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// Kernel is where a kernel shows its figures: the directories that are mostly /proc and /sys.
+// Kernel holds the mount points of procfs and sysfs.
 type Kernel struct{ Proc, Sys string }
 
-// Running is the kernel that runs here.
+// Running is the kernel of this machine.
 var Running = Kernel{Proc: "/proc", Sys: "/sys"}
 
-// AvailableMemory is how many bytes this process may still take: what the machine has left, or
-// what a limit of one of its cgroups leaves, if that is less. It is 0 when nobody can tell, and
-// at least 1 otherwise.
+// AvailableMemory returns the bytes that this process can still allocate, given the machine's
+// available memory and its cgroup limits. It returns 0 if unknown, and at least 1 otherwise.
 func (k Kernel) AvailableMemory() int64 {
-	least := int64(0)
+	available := int64(0)
 	if fs, err := procfs.NewFS(k.Proc); err == nil {
 		if info, err := fs.Meminfo(); err == nil && info.MemAvailableBytes != nil {
-			least = int64(*info.MemAvailableBytes)
+			available = int64(*info.MemAvailableBytes)
 		}
 	}
 	groups, err := k.Cgroups("self")
 	if err != nil {
-		return least
+		return available
 	}
 	for _, g := range groups.Memory {
 		m := g.Memory()
-		if left := max(1, m.Limit-m.Used+m.Idle); m.Limit > 0 && (least == 0 || left < least) {
-			least = left
+		if left := max(1, m.Limit-m.Used+m.Idle); m.Limit > 0 && (available == 0 || left < available) {
+			available = left
 		}
 	}
-	return least
+	return available
 }
 
-// Text is what stands in a file, without white space around it; "" where it cannot be read.
+// Text returns the trimmed contents of a file, or "" if it cannot be read.
 func Text(file string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -54,7 +51,7 @@ func Text(file string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// Fields are the numbers of a file with a name and a number in each line.
+// Fields parses a file of "name number" lines.
 func Fields(file string) map[string]int64 {
 	fields := map[string]int64{}
 	for line := range strings.Lines(Text(file)) {
@@ -66,7 +63,7 @@ func Fields(file string) map[string]int64 {
 	return fields
 }
 
-// number is what stands in a file, 0 for "max" and whatever else is no number.
+// number parses an integer. It returns 0 for "max" and other non-numbers.
 func number(text string) int64 {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {

@@ -12,25 +12,24 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// Processes are the numbers of all that can be seen, the kernel's own threads among them.
+// Processes returns the PIDs of all visible processes, including kernel threads.
 func (k Kernel) Processes() ([]int, error) {
 	fs, err := procfs.NewFS(k.Proc)
 	if err != nil {
 		return nil, err
 	}
-	all, err := fs.AllProcs()
-	numbers := make([]int, len(all))
-	for i, p := range all {
-		numbers[i] = p.PID
+	procs, err := fs.AllProcs()
+	pids := make([]int, len(procs))
+	for i, p := range procs {
+		pids[i] = p.PID
 	}
-	return numbers, err
+	return pids, err
 }
 
-// kernelsOwn marks the kernel's threads among a process's flags (PF_KTHREAD in
-// include/linux/sched.h).
-const kernelsOwn = 0x00200000
+// kernelThreadFlag is PF_KTHREAD in include/linux/sched.h.
+const kernelThreadFlag = 0x00200000
 
-// IsKernelThread says whether a process is a thread of the kernel. A container sees none.
+// IsKernelThread reports whether pid is a kernel thread. None are visible in a container.
 func (k Kernel) IsKernelThread(pid int) bool {
 	fs, err := procfs.NewFS(k.Proc)
 	if err != nil {
@@ -41,46 +40,47 @@ func (k Kernel) IsKernelThread(pid int) bool {
 		return false
 	}
 	stat, err := p.Stat()
-	return err == nil && stat.Flags&kernelsOwn != 0
+	return err == nil && stat.Flags&kernelThreadFlag != 0
 }
 
-// Frozen says whether a thread of a process waits to write to a frozen file system (fsfreeze), as Linux tells from 5.7 on
-// (sb_start_write in include/linux/fs.h). Others wait in the same function for moments, so it looks twice, and may take frozenFor.
+// Frozen reports whether a thread of pid is blocked on a frozen file system (fsfreeze;
+// sb_start_write in include/linux/fs.h). It needs Linux 5.7. Other brief waits have the same wchan,
+// so it checks again after freezeRecheckDelay.
 func (k Kernel) Frozen(pid int) bool {
-	waits := func(wchan string) bool { return Text(wchan) == "percpu_rwsem_wait" }
-	threads, _ := filepath.Glob(k.process(strconv.Itoa(pid), "task/*/wchan")) // the pattern is a good one
-	i := slices.IndexFunc(threads, waits)
+	blocked := func(wchan string) bool { return Text(wchan) == "percpu_rwsem_wait" }
+	threads, _ := filepath.Glob(k.process(strconv.Itoa(pid), "task/*/wchan")) // the pattern is valid
+	i := slices.IndexFunc(threads, blocked)
 	if i < 0 {
 		return false
 	}
-	time.Sleep(frozenFor)
-	return waits(threads[i])
+	time.Sleep(freezeRecheckDelay)
+	return blocked(threads[i])
 }
 
-const frozenFor = 200 * time.Millisecond
+const freezeRecheckDelay = 200 * time.Millisecond
 
-// OpenFile is what a process has open.
+// OpenFile is an open file descriptor of a process.
 type OpenFile struct {
-	Number string // its file descriptor
-	// Target is a path as the process sees it, or a word such as "socket:[7]"; of a file that
-	// was removed it ends with " (deleted)".
+	Number string
+	// Target is the path as the process sees it, or a name such as "socket:[7]". The path of a
+	// removed file ends with " (deleted)".
 	Target string
 }
 
-// OpenFiles tells what a process has open, which may be millions, one after another. It touches
-// none of it.
-func (k Kernel) OpenFiles(pid int, each func(OpenFile)) error {
+// OpenFiles calls visit for each open file of pid, of which there may be millions. It does not
+// access the files.
+func (k Kernel) OpenFiles(pid int, visit func(OpenFile)) error {
 	dir, err := os.Open(k.process(strconv.Itoa(pid), "fd"))
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	const atOnce = 1000
+	const batchSize = 1000
 	for {
-		numbers, err := dir.Readdirnames(atOnce)
+		numbers, err := dir.Readdirnames(batchSize)
 		for _, number := range numbers {
 			if target, err := os.Readlink(k.process(strconv.Itoa(pid), "fd", number)); err == nil {
-				each(OpenFile{Number: number, Target: target}) // else closed meanwhile
+				visit(OpenFile{Number: number, Target: target})
 			}
 		}
 		if errors.Is(err, io.EOF) {
@@ -92,13 +92,13 @@ func (k Kernel) OpenFiles(pid int, each func(OpenFile)) error {
 	}
 }
 
-// initialNamespace is the number that the kernel gives to the namespace that sees all processes
-// (PROC_PID_INIT_INO in include/linux/proc_ns.h).
-const initialNamespace = "pid:[4026531836]"
+// initialPIDNamespace identifies the host's PID namespace (PROC_PID_INIT_INO in
+// include/linux/proc_ns.h).
+const initialPIDNamespace = "pid:[4026531836]"
 
-// InContainer says whether there may be processes that this one does not see, since it is in
-// a PID namespace of its own.
+// InContainer reports whether this process is in a nested PID namespace and may not see all
+// processes.
 func (k Kernel) InContainer() bool {
 	name, err := os.Readlink(k.process("self", "ns/pid"))
-	return err != nil || name != initialNamespace
+	return err != nil || name != initialPIDNamespace
 }

@@ -4,6 +4,5 @@ package reexec
 
 import "syscall"
 
-// OwnGroup gives a process a group of its own: the terminal sends Ctrl-C to the shell's, and
-// so only to whoever decides.
+// OwnGroup puts a child in its own process group, so that Ctrl-C reaches only the parent.
 func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,5 +1,4 @@
-// Package reexec is for processes that start this program once more: its file, and a process group
-// of their own.
+// Package reexec helps to start this program again as a child process.
 package reexec
 
 import (
@@ -7,23 +6,22 @@ import (
 	"os"
 )
 
-// running is this program's file on Linux, whatever became of its name.
-const running = "/proc/self/exe"
+// selfExe refers to the running executable on Linux, even if it was renamed or removed.
+const selfExe = "/proc/self/exe"
 
-// Path is the file of this program. A long run may outlive an upgrade, which removes or
-// replaces the file: then Path still leads to the version that runs, where the system can
-// tell (Linux).
+// Path returns a path to this program. On Linux, it refers to the running version even if an
+// upgrade has replaced the file.
 func Path() (string, error) {
 	path, err := os.Executable()
 	if err != nil {
 		return "", fmt.Errorf("find this program's file: %w (on Linux this needs /proc)", err)
 	}
-	mine, err := os.Stat(running)
+	self, err := os.Stat(selfExe)
 	if err != nil {
-		return path, nil // another system
+		return path, nil // not Linux
 	}
-	if named, err := os.Stat(path); err == nil && os.SameFile(named, mine) {
+	if named, err := os.Stat(path); err == nil && os.SameFile(named, self) {
 		return path, nil
 	}
-	return running, nil
+	return selfExe, nil
 }

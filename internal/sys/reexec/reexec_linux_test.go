@@ -11,13 +11,13 @@ import (
 	"storebench/internal/sys/reexec"
 )
 
-// part tells a copy of this test program what to do.
-const part = "STOREBENCH_TEST_PART"
+// roleEnv selects what a copy of the test binary does.
+const roleEnv = "STOREBENCH_TEST_PART"
 
 func TestMain(m *testing.M) {
-	switch os.Getenv(part) {
+	switch os.Getenv(roleEnv) {
 	case "upgraded":
-		fmt.Print(upgraded())
+		fmt.Print(replaceAndRerun())
 	case "again":
 		fmt.Print("the same program")
 	default:
@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// upgraded puts another file in the place of this program's, and starts the program again.
-func upgraded() string {
+// replaceAndRerun replaces this program's file and then runs Path.
+func replaceAndRerun() string {
 	path, err := reexec.Path()
 	if err == nil {
 		err = os.Remove(path)
@@ -40,20 +40,20 @@ func upgraded() string {
 	if err != nil {
 		return err.Error()
 	}
-	again := exec.Command(path)
-	again.Env = []string{part + "=again"}
-	said, err := again.CombinedOutput()
-	return fmt.Sprint(string(said), err)
+	cmd := exec.Command(path)
+	cmd.Env = []string{roleEnv + "=again"}
+	out, err := cmd.CombinedOutput()
+	return fmt.Sprint(string(out), err)
 }
 
-// TestPathAfterAnUpgrade: a program whose file was replaced starts itself, and not the new one.
+// Path refers to the running program after its file is replaced.
 func TestPathAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	mine, err := reexec.Path()
+	self, err := reexec.Path()
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := os.ReadFile(mine)
+	file, err := os.ReadFile(self)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,9 +62,9 @@ func TestPathAfterAnUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(path)
-	cmd.Env = []string{part + "=upgraded"}
-	said, err := cmd.CombinedOutput()
-	if want := "the same program<nil>"; err != nil || strings.TrimSpace(string(said)) != want {
-		t.Errorf("it said %q (%v), want %q", said, err, want)
+	cmd.Env = []string{roleEnv + "=upgraded"}
+	out, err := cmd.CombinedOutput()
+	if want := "the same program<nil>"; err != nil || strings.TrimSpace(string(out)) != want {
+		t.Errorf("it said %q (%v), want %q", out, err, want)
 	}
 }

@@ -2,9 +2,9 @@ package userfile
 
 import "golang.org/x/sys/unix"
 
-// listed says whether the working directory has an access list, by which more users than its
-// owner and its group may write to it.
-func listed() bool {
+// hasACL reports whether the working directory has an ACL, which may grant write access to users
+// other than its owner and group.
+func hasACL() bool {
 	_, err := unix.Getxattr(".", "system.posix_acl_access", nil)
 	return err == nil
 }

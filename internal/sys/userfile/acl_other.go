@@ -2,5 +2,5 @@
 
 package userfile
 
-// listed is for Linux: elsewhere the mode of a directory says nothing of its access list.
-func listed() bool { return false }
+// hasACL returns false, because only on Linux do the group mode bits reflect an ACL.
+func hasACL() bool { return false }

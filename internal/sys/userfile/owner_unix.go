@@ -9,48 +9,48 @@ import (
 	"syscall"
 )
 
-// shared says whether others than the user and root can change what lies in a directory, which is
-// the working one. Where it has an access list the bits of the group stand for all that it names.
-// Only a user's own group, which has his number, is taken to have nobody else in it.
-func shared(dir fs.FileInfo) bool {
-	mode, uid, gid := dir.Mode().Perm(), status(dir).Uid, status(dir).Gid
-	return !trusted(uid) || mode&0o002 != 0 || mode&0o020 != 0 && (listed() || gid != uid)
+// writableByOthers reports whether an untrusted user can modify dir, which must be the working
+// directory. With an ACL, the group bits apply to every user it names. Only a private group (GID
+// equal to UID) is assumed to have no other members.
+func writableByOthers(dir fs.FileInfo) bool {
+	mode, uid, gid := dir.Mode().Perm(), sysStat(dir).Uid, sysStat(dir).Gid
+	return !trustedUser(uid) || mode&0o002 != 0 || mode&0o020 != 0 && (hasACL() || gid != uid)
 }
 
-// owned says whether a file can only have been put where it is by the user or root: a second
-// name can have been given to it by others.
-func owned(file fs.FileInfo) bool {
-	return trusted(status(file).Uid) && (file.IsDir() || status(file).Nlink == 1)
+// trustedFile reports whether only a trusted user can have created this directory entry. Others
+// could have created a hard link.
+func trustedFile(file fs.FileInfo) bool {
+	return trustedUser(sysStat(file).Uid) && (file.IsDir() || sysStat(file).Nlink == 1)
 }
 
-// trusted says whether a user can do no harm by leading the program elsewhere: the caller, who
-// called it by sudo, and root. In a container root's files may belong to another number, as / does.
-func trusted(uid uint32) bool {
-	top, err := os.Stat("/")
-	return uid == 0 || int(uid) == os.Geteuid() || behindSudo(uid) || err == nil && uid == status(top).Uid
+// trustedUser reports whether uid is the current user, the user who ran sudo, or root. In a
+// container, root's files may have another UID, so the owner of / is trusted too.
+func trustedUser(uid uint32) bool {
+	root, err := os.Stat("/")
+	return uid == 0 || int(uid) == os.Geteuid() || isSudoUser(uid) || err == nil && uid == sysStat(root).Uid
 }
 
-func behindSudo(uid uint32) bool {
+func isSudoUser(uid uint32) bool {
 	return os.Geteuid() == 0 && os.Getenv("SUDO_UID") == strconv.FormatUint(uint64(uid), 10)
 }
 
-// replaceable says whether the user may put another file in the place of one: in a directory like
-// /tmp only its owner may, the directory's, and root.
+// replaceable reports whether the current user may replace file. In a sticky directory such as
+// /tmp, only root and the owners of the file and the directory may.
 func replaceable(dir, file fs.FileInfo) bool {
-	me := os.Geteuid()
-	return dir.Mode()&fs.ModeSticky == 0 || me == 0 || me == int(status(file).Uid) || me == int(status(dir).Uid)
+	uid := os.Geteuid()
+	return dir.Mode()&fs.ModeSticky == 0 || uid == 0 || uid == int(sysStat(file).Uid) || uid == int(sysStat(dir).Uid)
 }
 
-// sameOwner says whether a file belongs to whom f does, which the process made: a server of
-// files may give those of root to somebody else.
+// sameOwner reports whether file has the same owner as f, which this process created. That may
+// differ from the effective UID, because NFS can squash root.
 func sameOwner(f *os.File, file fs.FileInfo) bool {
-	made, err := f.Stat()
-	return err == nil && status(made).Uid == status(file).Uid
+	created, err := f.Stat()
+	return err == nil && sysStat(created).Uid == sysStat(file).Uid
 }
 
-// keepOwner gives f to the owner of the file that it replaces, as far as the user may.
-func keepOwner(f *os.File, old fs.FileInfo) {
-	_ = f.Chown(int(status(old).Uid), int(status(old).Gid))
+// copyOwner gives f the owner of the file that it replaces, if permitted.
+func copyOwner(f *os.File, old fs.FileInfo) {
+	_ = f.Chown(int(sysStat(old).Uid), int(sysStat(old).Gid))
 }
 
-func status(file fs.FileInfo) *syscall.Stat_t { return file.Sys().(*syscall.Stat_t) }
+func sysStat(file fs.FileInfo) *syscall.Stat_t { return file.Sys().(*syscall.Stat_t) }

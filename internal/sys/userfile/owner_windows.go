@@ -5,10 +5,10 @@ import (
 	"os"
 )
 
-// Who may write where is not looked at on Windows, where making a link takes a right of its own.
+// Ownership is not checked on Windows, where creating a symlink requires a privilege.
 
-func shared(fs.FileInfo) bool              { return false }
-func owned(fs.FileInfo) bool               { return true }
+func writableByOthers(fs.FileInfo) bool    { return false }
+func trustedFile(fs.FileInfo) bool         { return true }
 func replaceable(_, _ fs.FileInfo) bool    { return true }
 func sameOwner(*os.File, fs.FileInfo) bool { return true }
-func keepOwner(*os.File, fs.FileInfo)      {}
+func copyOwner(*os.File, fs.FileInfo)      {}

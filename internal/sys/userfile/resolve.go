@@ -11,36 +11,36 @@ import (
 	"strings"
 )
 
-// place is where a file lies or is to lie.
-type place struct {
-	path    string      // absolute, with links followed
-	name    string      // in the working directory
-	dir     fs.FileInfo // the working directory
-	found   fs.FileInfo // what lies there; nil for nothing
-	settled bool        // nobody but the user and root can change what path leads to
+// location is the resolved location of a file, which need not exist.
+type location struct {
+	path     string      // absolute, with symlinks resolved
+	name     string      // relative to the working directory
+	dir      fs.FileInfo // the working directory
+	existing fs.FileInfo // nil if the file does not exist
+	secure   bool        // only trusted users can change what path refers to
 }
 
 var errReplaced = errors.New("it was replaced meanwhile")
 
-// find makes the directory of a file the working directory, and that directory where mkdir says so.
-func find(file string, mkdir bool) (*place, error) {
+// resolve changes the working directory to the directory of file, creating it if mkdir is true.
+func resolve(file string, mkdir bool) (*location, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	p, err := walk(path, mkdir)
-	if errors.Is(err, errReplaced) { // as a volume seems to be that is mounted when it is entered
+	if errors.Is(err, errReplaced) { // entering an automounted directory looks like a replacement
 		p, err = walk(path, mkdir)
 	}
 	return p, err
 }
 
-func walk(path string, mkdir bool) (*place, error) {
+func walk(path string, mkdir bool) (*location, error) {
 	w := &walker{mkdir: mkdir}
-	if err := w.begin(path); err != nil {
+	if err := w.restart(path); err != nil {
 		return nil, err
 	}
-	for len(w.left) > 0 {
+	for len(w.remaining) > 0 {
 		if p, err := w.step(); p != nil || err != nil {
 			return p, err
 		}
@@ -48,53 +48,53 @@ func walk(path string, mkdir bool) (*place, error) {
 	return nil, fmt.Errorf("%s is a directory; name a file", path)
 }
 
-// walker goes to a file name by name, and judges each link where it lies.
+// walker resolves a path one element at a time and checks each symlink before following it.
 type walker struct {
-	path    string      // of the working directory, without links
-	dir     fs.FileInfo // the working directory
-	settled bool        // nobody but the user and root can change what path leads to
-	left    []string    // the names to go
-	links   int         // that were followed
-	mkdir   bool        // make missing directories
+	path      string      // of the working directory, without symlinks
+	dir       fs.FileInfo // the working directory
+	secure    bool        // only trusted users can change what path refers to
+	remaining []string    // path elements
+	links     int         // number of symlinks followed
+	mkdir     bool        // create missing directories
 }
 
-// maxLinks is how many links may be followed to a file, as on Linux.
+// maxLinks is the same symlink limit as in Linux.
 const maxLinks = 40
 
-// begin goes to the top of an absolute path.
-func (w *walker) begin(path string) error {
-	top := filepath.VolumeName(path) + string(filepath.Separator)
-	w.path, w.settled, w.left = "", true, append(names(path[len(top):]), w.left...)
-	return w.enter(top, nil)
+// restart continues the walk at the root of an absolute path.
+func (w *walker) restart(path string) error {
+	root := filepath.VolumeName(path) + string(filepath.Separator)
+	w.path, w.secure, w.remaining = "", true, append(splitPath(path[len(root):]), w.remaining...)
+	return w.enter(root, nil)
 }
 
-func names(path string) []string {
+func splitPath(path string) []string {
 	all := strings.Split(filepath.ToSlash(path), "/")
 	return slices.DeleteFunc(all, func(name string) bool { return name == "" || name == "." })
 }
 
-// enter makes a directory the working one, which must be the one that was found.
-func (w *walker) enter(name string, found fs.FileInfo) (err error) {
+// enter changes to a directory and verifies that it is the one described by existing.
+func (w *walker) enter(name string, existing fs.FileInfo) (err error) {
 	w.path = filepath.Join(w.path, name)
 	if err = os.Chdir(name); err == nil {
 		w.dir, err = os.Stat(".")
 	}
-	if err == nil && found != nil && runtime.GOOS != "windows" && !os.SameFile(found, w.dir) { // Windows has directories that lead elsewhere
+	if err == nil && existing != nil && runtime.GOOS != "windows" && !os.SameFile(existing, w.dir) { // Windows has junctions
 		err = errReplaced
 	}
 	if err != nil {
-		return fmt.Errorf("enter the directory %s: %w", w.path, reason(err))
+		return fmt.Errorf("enter the directory %s: %w", w.path, withoutPath(err))
 	}
 	return nil
 }
 
-// step goes on by one name. It returns the place if that was the last one.
-func (w *walker) step() (*place, error) {
-	p := &place{path: filepath.Join(w.path, w.left[0]), name: w.left[0], dir: w.dir, settled: w.settled}
-	last := len(w.left) == 1
+// step resolves the next element. It returns a location if that was the last one.
+func (w *walker) step() (*location, error) {
+	p := &location{path: filepath.Join(w.path, w.remaining[0]), name: w.remaining[0], dir: w.dir, secure: w.secure}
+	last := len(w.remaining) == 1
 	var err error
-	if p.found, err = os.Lstat(p.name); err != nil {
-		p.found = nil
+	if p.existing, err = os.Lstat(p.name); err != nil {
+		p.existing = nil
 		switch missing := errors.Is(err, fs.ErrNotExist); {
 		case missing && last:
 			return p, nil
@@ -104,43 +104,43 @@ func (w *walker) step() (*place, error) {
 			return nil, fmt.Errorf("the directory %s does not exist; make it first", p.path)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", p.path, reason(err))
+			return nil, fmt.Errorf("%s: %w", p.path, withoutPath(err))
 		}
-		return nil, nil // it is there now
+		return nil, nil // retry, now that it exists
 	}
-	w.left = w.left[1:]
-	alone := w.dir.Mode()&fs.ModeSticky != 0 || w.dir.Mode()&0o002 == 0 // a group is not taken to rename the user's links
-	settled := !shared(w.dir) || alone && owned(w.dir) && owned(p.found)
-	p.settled = w.settled && settled
-	switch link := p.found.Mode()&fs.ModeSymlink != 0; {
-	case link && !settled:
+	w.remaining = w.remaining[1:]
+	noRename := w.dir.Mode()&fs.ModeSticky != 0 || w.dir.Mode()&0o002 == 0 // group members are trusted not to rename the user's symlinks
+	secure := !writableByOthers(w.dir) || noRename && trustedFile(w.dir) && trustedFile(p.existing)
+	p.secure = w.secure && secure
+	switch link := p.existing.Mode()&fs.ModeSymlink != 0; {
+	case link && !secure:
 		return nil, fmt.Errorf("%s is a link that another user can have put there, so it is not followed; remove it, or name another path", p.path)
 	case link:
 		return w.follow(p)
 	case last:
 		return p, nil
 	}
-	w.settled = p.settled
-	return nil, w.enter(p.name, p.found)
+	w.secure = p.secure
+	return nil, w.enter(p.name, p.existing)
 }
 
-// follow goes where a link leads. One of /proc may lead to a pipe, which has no path but the link's.
-func (w *walker) follow(p *place) (*place, error) {
+// follow resolves a symlink. A link in /proc may refer to a pipe, which has no other path.
+func (w *walker) follow(p *location) (*location, error) {
 	target, err := os.Readlink(p.name)
 	if w.links++; err == nil && w.links > maxLinks {
 		err = errors.New("too many links")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", p.path, reason(err))
+		return nil, fmt.Errorf("%s: %w", p.path, withoutPath(err))
 	}
-	if _, err := os.Lstat(target); err != nil && len(w.left) == 0 {
-		if p.found, err = os.Stat(p.name); err == nil {
+	if _, err := os.Lstat(target); err != nil && len(w.remaining) == 0 {
+		if p.existing, err = os.Stat(p.name); err == nil {
 			return p, nil
 		}
 	}
 	if filepath.IsAbs(target) {
-		return nil, w.begin(target)
+		return nil, w.restart(target)
 	}
-	w.left = append(names(target), w.left...)
+	w.remaining = append(splitPath(target), w.remaining...)
 	return nil, nil
 }

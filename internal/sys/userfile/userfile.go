@@ -1,10 +1,10 @@
-// Package userfile writes files that the user named, also as root in directories of others. It
-// follows a link only where nobody but the user and root can have put it, and where others can
-// write it replaces no file of theirs.
+// Package userfile safely writes files named by the user, even as root in another user's directory.
+// It follows a symlink only if the user or root must have created it, and does not replace another
+// user's file in a shared directory.
 //
-// Look and Save make the directory of the file the working directory of the process and use names
-// without a path from there on, so that it does not matter what somebody puts in its place. The
-// process has to be theirs alone.
+// Look and Save change the working directory to the file's directory and then use relative names,
+// so that replacing a parent directory has no effect. Nothing else in the process may depend on the
+// working directory.
 package userfile
 
 import (
@@ -19,16 +19,16 @@ import (
 	"time"
 )
 
-// Look says where a file that the user named lies, with links followed, and whether it is a
-// regular one, or nothing yet, which Save can write. Anything else is a pipe or a device, whose
-// path nobody but the user and root can change. The error says what to do.
+// Look resolves file and checks that it can be written. regular is true for a regular or missing
+// file, which Save can write. Otherwise it is a pipe or character device at a path that only
+// trusted users can change.
 func Look(file string) (path string, regular bool, err error) {
-	p, err := find(file, false)
+	p, err := resolve(file, false)
 	if err != nil {
 		return "", false, err
 	}
-	if p.found != nil && !p.found.Mode().IsRegular() {
-		return p.path, false, p.refuseKind()
+	if p.existing != nil && !p.existing.Mode().IsRegular() {
+		return p.path, false, p.checkSpecial()
 	}
 	f, err := p.open(0o600)
 	if err != nil {
@@ -41,157 +41,156 @@ func Look(file string) (path string, regular bool, err error) {
 	return p.path, true, err
 }
 
-// refuseKind refuses what a report must not be written into.
-func (p *place) refuseKind() error {
-	switch mode := p.found.Mode(); {
+// checkSpecial returns an error if a non-regular file is unsafe to write to.
+func (p *location) checkSpecial() error {
+	switch mode := p.existing.Mode(); {
 	case mode.IsDir():
 		return fmt.Errorf("%s is a directory; name a file", p.path)
 	case mode&fs.ModeDevice != 0 && mode&fs.ModeCharDevice == 0:
 		return fmt.Errorf("%s is a disk, which a report would overwrite; name a file", p.path)
-	case !p.settled:
+	case !p.secure:
 		return fmt.Errorf("%s is a pipe or a device that others can replace; name one where only you can write", p.path)
 	}
 	return nil
 }
 
-// Enter makes a directory that the user named the working directory.
+// Enter changes the working directory to dir, with the same symlink checks as Look.
 func Enter(dir string) error {
-	_, err := find(filepath.Join(dir, rand.Text()), false) // a file that is not there
+	_, err := resolve(filepath.Join(dir, rand.Text()), false) // any nonexistent name
 	return err
 }
 
-// Save writes a regular file whole or not at all: beside the old one, then a rename, so that a
-// full disk or a kill leaves the old one. Where nothing can stand beside it, it is written in
-// place. A new file gets this mode, less the umask; an old one keeps its own and,
-// where the user may give files away, its owner; where others can rename files it gets no more than
-// a new one. Missing directories are made. Save calls alive after each step, because a slow volume
-// may take long for one.
-func Save(file string, data []byte, mode fs.FileMode, alive func()) error {
-	p, err := find(file, true)
+// Save atomically writes a regular file through a temporary file and a rename. If that is
+// impossible, it overwrites the file in place. It creates missing directories. A new file gets
+// mode, less the umask. An existing file keeps its mode and, if permitted, its owner, but in a
+// shared directory its permissions are limited to mode. Save calls progress after each step, which
+// may be slow.
+func Save(file string, data []byte, mode fs.FileMode, progress func()) error {
+	p, err := resolve(file, true)
 	if err != nil {
 		return err
 	}
-	alive()
+	progress()
 	f, err := p.open(mode)
 	if err != nil {
 		return err
 	}
-	alive()
-	made := f.Name()
-	if made != p.name {
-		removeOld(f)
+	progress()
+	written := f.Name()
+	if written != p.name {
+		removeStale(f)
 	}
-	err = write(f, data, alive)
-	if made != p.name {
+	err = write(f, data, progress)
+	if written != p.name {
 		if err == nil {
-			err = os.Rename(made, p.name)
+			err = os.Rename(written, p.name)
 		}
-		if errors.Is(err, syscall.EBUSY) { // something is mounted on it, as on a file of a container's host
-			if f, err = p.openOld(); err == nil {
-				err = write(f, data, alive)
+		if errors.Is(err, syscall.EBUSY) { // the file is a bind mount, as is common in containers
+			if f, err = p.openExisting(); err == nil {
+				err = write(f, data, progress)
 			}
 		}
-		_ = os.Remove(made) // if it still has that name
+		_ = os.Remove(written) // unless it was renamed
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", p.path, reason(err))
+		return fmt.Errorf("write %s: %w", p.path, withoutPath(err))
 	}
 	return nil
 }
 
-func write(f *os.File, data []byte, alive func()) error {
+func write(f *os.File, data []byte, progress func()) error {
 	err := f.Truncate(0)
 	if err == nil {
 		_, err = f.Write(data)
 	}
-	alive()
+	progress()
 	if err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
 }
 
-// open opens what is to be written: a new file beside the old one or, in a directory that takes
-// none, the old one.
-func (p *place) open(mode fs.FileMode) (*os.File, error) {
-	if p.found != nil {
-		if !p.found.Mode().IsRegular() {
+// open creates a temporary file, or opens the existing file if the directory is not writable.
+func (p *location) open(mode fs.FileMode) (*os.File, error) {
+	if p.existing != nil {
+		if !p.existing.Mode().IsRegular() {
 			return nil, fmt.Errorf("%s is no file any more; name another one", p.path)
 		}
-		old := p.found.Mode().Perm()
-		if shared(p.dir) { // others may have given this name to a file that all can read
+		old := p.existing.Mode().Perm()
+		if writableByOthers(p.dir) { // another user may have renamed a world-readable file to this name
 			old &= mode
 		}
 		mode = old
 	}
 	f, err := os.OpenFile(strings.Replace(Temporary, "*", rand.Text(), 1), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
-	if p.found != nil && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)) { // as a container's termination log
-		f, err = p.openOld()
+	if p.existing != nil && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)) { // for example, a container's termination log
+		f, err = p.openExisting()
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%s cannot be written: %w", p.path, reason(err))
-	case p.found == nil || f.Name() == p.name:
+		return nil, fmt.Errorf("%s cannot be written: %w", p.path, withoutPath(err))
+	case p.existing == nil || f.Name() == p.name:
 		return f, nil
-	case shared(p.dir) && !owned(p.found) && !sameOwner(f, p.found):
+	case writableByOthers(p.dir) && !trustedFile(p.existing) && !sameOwner(f, p.existing):
 		err = fmt.Errorf("%s belongs to another user, and others can write to its directory, so it is not overwritten; remove it, or name another file", p.path)
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
-	case !replaceable(p.dir, p.found):
+	case !replaceable(p.dir, p.existing):
 		err = fmt.Errorf("%s belongs to another user, and only he and root can replace it in its directory; name another file", p.path)
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
-	keepOwner(f, p.found)
-	_ = f.Chmod(mode) // the umask may have taken some of it
+	copyOwner(f, p.existing)
+	_ = f.Chmod(mode) // undo the umask
 	return f, nil
 }
 
-// openOld opens the file that was found, and no other.
-func (p *place) openOld() (*os.File, error) {
-	if p.found == nil || shared(p.dir) && !owned(p.found) {
+// openExisting opens the existing file and verifies that it has not been replaced.
+func (p *location) openExisting() (*os.File, error) {
+	if p.existing == nil || writableByOthers(p.dir) && !trustedFile(p.existing) {
 		return nil, fs.ErrPermission
 	}
 	f, err := os.OpenFile(p.name, os.O_WRONLY, 0)
 	if err != nil {
 		return nil, err
 	}
-	if now, err := f.Stat(); err != nil || !os.SameFile(now, p.found) {
+	if now, err := f.Stat(); err != nil || !os.SameFile(now, p.existing) {
 		return nil, errors.Join(errReplaced, err, f.Close())
 	}
 	return f, nil
 }
 
-// reason is an error without the path, which may be that of a temporary file.
-func reason(err error) error {
-	if at := (*fs.PathError)(nil); errors.As(err, &at) {
-		return at.Err
+// withoutPath strips the path, which may be that of a temporary file, from err.
+func withoutPath(err error) error {
+	if pathErr := (*fs.PathError)(nil); errors.As(err, &pathErr) {
+		return pathErr.Err
 	}
 	return err
 }
 
 const (
-	// Temporary are the names of files that are being written; * is any text.
+	// Temporary is the glob pattern of the temporary files.
 	Temporary = ".storebench-*.tmp"
-	// oldAfter is the age of one whose process must have been killed. It is longer than any
-	// volume gets, and than clocks differ.
-	oldAfter = 10 * time.Minute
-	// manyNames bounds how much of a directory is searched for them.
-	manyNames = 10_000
+	// staleAge is the age at which a temporary file must have been abandoned. It exceeds any volume
+	// timeout and any plausible clock skew.
+	staleAge = 10 * time.Minute
+	// maxScanEntries limits the search for stale files.
+	maxScanEntries = 10_000
 )
 
-// removeOld removes what killed processes of f's owner left in the working directory, as far as it can.
-func removeOld(f *os.File) {
+// removeStale removes abandoned temporary files of f's owner from the working directory, ignoring
+// errors.
+func removeStale(f *os.File) {
 	dir, err := os.Open(".")
 	if err != nil {
 		return
 	}
 	defer dir.Close()
-	names, _ := dir.Readdirnames(manyNames)
+	names, _ := dir.Readdirnames(maxScanEntries)
 	for _, name := range names {
-		if ours, _ := filepath.Match(Temporary, name); !ours {
+		if match, _ := filepath.Match(Temporary, name); !match {
 			continue
 		}
 		info, err := os.Lstat(name)
-		if err == nil && info.Mode().IsRegular() && sameOwner(f, info) && time.Since(info.ModTime()) > oldAfter {
+		if err == nil && info.Mode().IsRegular() && sameOwner(f, info) && time.Since(info.ModTime()) > staleAge {
 			_ = os.Remove(name)
 		}
 	}

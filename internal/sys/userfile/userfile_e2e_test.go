@@ -20,7 +20,7 @@ import (
 	"storebench/internal/sys/userfile"
 )
 
-// TestMain makes the test binary a program that saves a file, for other users.
+// TestMain also lets the test binary save a file as another user.
 func TestMain(m *testing.M) {
 	if len(os.Args) != 3 || os.Args[1] != "save" {
 		os.Exit(m.Run())
@@ -37,7 +37,7 @@ const (
 	nobody = 65534 // a user who is neither root nor the caller
 )
 
-// save does what a run does: it looks before and saves after.
+// save calls Look and then Save, as a run does.
 func save(file string) error {
 	path, regular, err := userfile.Look(file)
 	if err != nil {
@@ -49,10 +49,10 @@ func save(file string) error {
 	return userfile.Save(path, []byte(report), 0o666, func() {})
 }
 
-// yard is a directory with a file that nobody may overwrite, which others can enter.
-func yard(t *testing.T) (dir, victim string) {
+// newSandbox returns a world-readable directory with a victim file that must not be overwritten.
+func newSandbox(t *testing.T) (dir, victim string) {
 	t.Helper()
-	t.Chdir(t.TempDir()) // and back from wherever a file is saved
+	t.Chdir(t.TempDir()) // restores the working directory
 	dir, err := os.MkdirTemp("", "userfile-")
 	if err != nil {
 		t.Fatal(err)
@@ -70,14 +70,14 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// mkdir makes a directory for an owner with just this mode.
+// mkdir creates a directory with the given owner and exact mode.
 func mkdir(t *testing.T, dir string, owner int, mode os.FileMode) string {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700), os.Chown(dir, owner, owner), os.Chmod(dir, mode))
 	return dir
 }
 
-// link makes a link of an owner.
+// link creates a symlink with the given owner.
 func link(t *testing.T, to, name string, owner int) {
 	t.Helper()
 	must(t, os.Symlink(to, name), os.Lchown(name, owner, owner))
@@ -92,28 +92,28 @@ func requireContent(t *testing.T, file, want string) {
 
 const sticky = os.ModeSticky | 0o777
 
-// TestOthersLeadNowhere: what others put in the place of a file is refused before the run, with
-// what to do, and nothing is left behind.
-func TestOthersLeadNowhere(t *testing.T) {
+// Files and symlinks that another user may have planted are rejected with advice, and nothing is
+// left behind.
+func TestRejectsPlantedFiles(t *testing.T) {
 	for name, plant := range map[string]func(t *testing.T, dir, victim string) (file string){
 		"link in a directory for all": func(t *testing.T, dir, victim string) string {
 			link(t, victim, filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json"), nobody)
 			return dir + "/all/run.json"
 		},
 		"link in a directory whose access list has them": func(t *testing.T, dir, victim string) string {
-			listed := mkdir(t, dir+"/listed", 0, 0o755)
-			err := unix.Setxattr(listed, "system.posix_acl_access", accessList(nobody), 0)
+			hasACL := mkdir(t, dir+"/listed", 0, 0o755)
+			err := unix.Setxattr(hasACL, "system.posix_acl_access", encodeACL(nobody), 0)
 			must(t, err)
-			link(t, victim, listed+"/run.json", nobody)
-			return listed + "/run.json"
+			link(t, victim, hasACL+"/run.json", nobody)
+			return hasACL + "/run.json"
 		},
 		"link in a directory of a group": func(t *testing.T, dir, victim string) string {
 			const users = 100
-			grouped := mkdir(t, dir+"/grouped", 0, 0o775)
-			must(t, os.Chown(grouped, 0, users), os.Chmod(grouped, 0o775))
-			t.Setenv("SUDO_GID", fmt.Sprint(users)) // the caller's own, with others in it
-			link(t, victim, grouped+"/run.json", nobody)
-			return grouped + "/run.json"
+			groupDir := mkdir(t, dir+"/grouped", 0, 0o775)
+			must(t, os.Chown(groupDir, 0, users), os.Chmod(groupDir, 0o775))
+			t.Setenv("SUDO_GID", fmt.Sprint(users)) // the caller's primary group is shared
+			link(t, victim, groupDir+"/run.json", nobody)
+			return groupDir + "/run.json"
 		},
 		"link in a directory of theirs": func(t *testing.T, dir, victim string) string {
 			link(t, victim, filepath.Join(mkdir(t, dir+"/theirs", nobody, 0o755), "run.json"), nobody)
@@ -144,7 +144,7 @@ func TestOthersLeadNowhere(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, victim := yard(t)
+			dir, victim := newSandbox(t)
 			file := plant(t, dir, victim)
 			before, err := os.ReadDir(filepath.Dir(file))
 			must(t, err)
@@ -159,23 +159,23 @@ func TestOthersLeadNowhere(t *testing.T) {
 	}
 }
 
-// accessList lets a user do everything in a directory (linux/posix_acl_xattr.h).
-func accessList(user uint32) []byte {
+// encodeACL returns an ACL that gives user full access (linux/posix_acl_xattr.h).
+func encodeACL(user uint32) []byte {
 	const none = 1<<32 - 1
 	list := binary.LittleEndian.AppendUint32(nil, 2)
 	for _, e := range []struct {
-		tag, may uint16
-		id       uint32
+		tag, perm uint16
+		id        uint32
 	}{{1, 7, none}, {2, 7, user}, {4, 5, none}, {0x10, 7, none}, {0x20, 5, none}} {
 		list = binary.LittleEndian.AppendUint16(list, e.tag)
-		list = binary.LittleEndian.AppendUint16(list, e.may)
+		list = binary.LittleEndian.AppendUint16(list, e.perm)
 		list = binary.LittleEndian.AppendUint32(list, e.id)
 	}
 	return list
 }
 
-// programIn puts this program where other users can start it.
-func programIn(t *testing.T, dir string) string {
+// copyProgram copies the test binary to where other users can run it.
+func copyProgram(t *testing.T, dir string) string {
 	t.Helper()
 	program := filepath.Join(dir, "program")
 	from, err := os.Open("/proc/self/exe")
@@ -188,10 +188,10 @@ func programIn(t *testing.T, dir string) string {
 	return program
 }
 
-// TestFileOfRoot: what a user cannot replace is refused before the run, and nothing is left behind.
-func TestFileOfRoot(t *testing.T) {
-	dir, _ := yard(t)
-	program := programIn(t, dir)
+// A file that the user cannot replace is rejected, and nothing is left behind.
+func TestRejectsUnreplaceableFile(t *testing.T) {
+	dir, _ := newSandbox(t)
+	program := copyProgram(t, dir)
 	all := mkdir(t, dir+"/all", 0, sticky)
 	must(t, os.WriteFile(all+"/run.json", []byte(secret), 0o644))
 	cmd := exec.Command(program, "save", all+"/run.json")
@@ -205,10 +205,9 @@ func TestFileOfRoot(t *testing.T) {
 	}
 }
 
-// TestOwnLinksAreFollowed: people keep their reports behind links.
 func TestOwnLinksAreFollowed(t *testing.T) {
-	dir, _ := yard(t)
-	program := programIn(t, dir)
+	dir, _ := newSandbox(t)
+	program := copyProgram(t, dir)
 	for _, user := range []int{0, nobody} {
 		for name, mode := range map[string]os.FileMode{"own": 0o755, "group": 0o775, "all": sticky} {
 			t.Run(fmt.Sprint(name, " of ", user), func(t *testing.T) {
@@ -216,12 +215,12 @@ func TestOwnLinksAreFollowed(t *testing.T) {
 				if mode == sticky {
 					owner = 0
 				}
-				place := mkdir(t, filepath.Join(dir, fmt.Sprint(name, user)), owner, mode)
-				real := mkdir(t, filepath.Join(place, "real"), user, 0o755)
-				link(t, "real", filepath.Join(place, "reports"), user)
+				location := mkdir(t, filepath.Join(dir, fmt.Sprint(name, user)), owner, mode)
+				real := mkdir(t, filepath.Join(location, "real"), user, 0o755)
+				link(t, "real", filepath.Join(location, "reports"), user)
 				link(t, filepath.Join(real, "run.json"), filepath.Join(real, "latest"), user)
 				cmd := exec.Command(program, "save", "reports/latest")
-				cmd.Dir = place
+				cmd.Dir = location
 				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(user), Gid: uint32(user)}}
 				if out, err := cmd.CombinedOutput(); err != nil {
 					t.Fatalf("%v: %s", err, out)
@@ -232,9 +231,9 @@ func TestOwnLinksAreFollowed(t *testing.T) {
 	}
 }
 
-// TestSudo: who calls the program by sudo has links and files of his own, which stay his.
+// The user who ran sudo is trusted and keeps ownership of replaced files.
 func TestSudo(t *testing.T) {
-	dir, _ := yard(t)
+	dir, _ := newSandbox(t)
 	home := mkdir(t, dir+"/home", nobody, 0o755)
 	file := home + "/run.json"
 	must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, nobody, nobody))
@@ -250,9 +249,8 @@ func TestSudo(t *testing.T) {
 	}
 }
 
-// TestSwaps: what is put in the place of a file or its directory after the look, or while it is
-// written, leads nowhere.
-func TestSwaps(t *testing.T) {
+// Replacing the file or its directory after Look or during Save does not redirect the write.
+func TestSymlinkRaces(t *testing.T) {
 	swapDir := func(t *testing.T, dir string) {
 		must(t, os.Rename(dir+"/theirs", dir+"/moved"))
 		link(t, dir, dir+"/theirs", nobody)
@@ -274,7 +272,7 @@ func TestSwaps(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			top, _ := yard(t)
+			top, _ := newSandbox(t)
 			dir := mkdir(t, top+"/home", nobody, 0o755)
 			must(t, os.WriteFile(dir+"/victim", []byte(secret), 0o600))
 			mkdir(t, dir+"/theirs", nobody, 0o755)
@@ -296,18 +294,17 @@ func TestSwaps(t *testing.T) {
 	}
 }
 
-// TestModes: a new file gets the mode that was asked for, one that is replaced keeps its own and
-// its owner.
+// A new file gets the requested mode. A replaced one keeps its mode and owner.
 func TestModes(t *testing.T) {
-	dir, victim := yard(t)
+	dir, victim := newSandbox(t)
 	defer syscall.Umask(syscall.Umask(0o022))
 	must(t, os.Chown(victim, nobody, nobody), os.Chmod(victim, 0o662))
 	for file, want := range map[string]struct {
-		asked, mode os.FileMode
-		owner       uint32
+		requested, mode os.FileMode
+		owner           uint32
 	}{"report": {0o666, 0o644, 0}, "bundle": {0o600, 0o600, 0}, "victim": {0o600, 0o662, nobody}} {
 		path := filepath.Join(dir, file)
-		must(t, userfile.Save(path, []byte(report), want.asked, func() {}))
+		must(t, userfile.Save(path, []byte(report), want.requested, func() {}))
 		requireContent(t, path, report)
 		info, err := os.Stat(path)
 		must(t, err)
@@ -317,10 +314,9 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestModeOfARenamedFile: what is for its owner alone stays so where somebody else can give the name
-// to a file that everybody can read.
-func TestModeOfARenamedFile(t *testing.T) {
-	dir, _ := yard(t)
+// A private file stays private if another user gave its name to a world-readable file.
+func TestModeInSharedDirectory(t *testing.T) {
+	dir, _ := newSandbox(t)
 	file := mkdir(t, dir+"/theirs", nobody, 0o755) + "/bundle"
 	must(t, os.WriteFile(file, nil, 0o600), os.Chmod(file, 0o644))
 	must(t, userfile.Save(file, []byte(report), 0o600, func() {}))
@@ -330,19 +326,18 @@ func TestModeOfARenamedFile(t *testing.T) {
 	}
 }
 
-// TestKilledSaves: what a killed process left is removed, and nothing else.
-func TestKilledSaves(t *testing.T) {
-	dir, _ := yard(t)
-	long := time.Now().Add(-time.Hour)
+func TestRemovesStaleFiles(t *testing.T) {
+	dir, _ := newSandbox(t)
+	old := time.Now().Add(-time.Hour)
 	for name, left := range map[string]struct {
 		owner int
 		at    time.Time
 		stays bool
 	}{
-		".storebench-4711.tmp":  {0, long, false},
+		".storebench-4711.tmp":  {0, old, false},
 		".storebench-young.tmp": {0, time.Now(), true},
-		".storebench-other.tmp": {nobody, long, true},
-		"storebench-run.tmp":    {0, long, true},
+		".storebench-other.tmp": {nobody, old, true},
+		"storebench-run.tmp":    {0, old, true},
 	} {
 		file := filepath.Join(dir, name)
 		must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, left.owner, -1), os.Chtimes(file, left.at, left.at))

@@ -16,11 +16,10 @@ import (
 
 var loopDevice = regexp.MustCompile(`^loop\d+$`)
 
-// maxLayers bounds how far down an overlay, loop device or device mapper is
-// followed; deeper stacks are not built on purpose.
+// maxLayers limits how many overlays, loop devices and device-mapper layers are followed.
 const maxLayers = 8
 
-// backingDevices is what a mount stands on.
+// backingDevices describes the storage beneath a mount.
 type backingDevices struct {
 	device      system.Device
 	below       []system.Layer
@@ -33,74 +32,73 @@ func unknownBacking(note string) backingDevices {
 	return backingDevices{persistence: system.Persistence{State: system.PersistenceUnknown, How: note}, notes: []string{note}}
 }
 
-// diskTypes are file systems that are known to flush the device at an fsync.
-// ZFS is not among them: its property sync=disabled shows nowhere in the mount.
-var diskTypes = []string{"ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "bcachefs"}
+// durableFileSystems are known to flush the device on fsync. ZFS is excluded, because sync=disabled
+// is not visible in the mount options.
+var durableFileSystems = []string{"ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "bcachefs"}
 
-// descent follows what is mounted down to the disks.
-type descent struct {
+// backingResolver follows a mount down to its disks.
+type backingResolver struct {
 	mountTable
 	kernel
 }
 
-// backing follows a mount down to its device.
-func (t descent) backing(m *mountinfo.Info, depth int) backingDevices {
+// backing returns the storage beneath m.
+func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 	if depth > maxLayers {
 		return unknownBacking("too many layers below the file system to follow")
 	}
 	if (system.Volume{FileSystem: m.FSType}).InMemory() {
 		return backingDevices{persistence: system.Persistence{State: system.NotPersistent, How: m.FSType + " lives in memory alone"}}
 	}
-	var g backingDevices
+	var b backingDevices
 	if m.FSType == "overlay" {
-		g = t.overlayBacking(m, depth)
+		b = r.overlayBacking(m, depth)
 	} else {
-		g = t.deviceBacking(m, depth)
+		b = r.deviceBacking(m, depth)
 	}
-	if option := noBarrier(m.FSType, listedOptions(m.Options, m.VFSOptions)); option != "" {
+	if option := noBarrier(m.FSType, filterOptions(m.Options, m.VFSOptions)); option != "" {
 		how := fmt.Sprintf("%s is mounted with %s: an fsync does not wait for the disk", m.FSType, option)
-		g.persistence = system.Persistence{State: system.NotPersistent, How: how}
+		b.persistence = system.Persistence{State: system.NotPersistent, How: how}
 	}
-	return g
+	return b
 }
 
-// overlayBacking goes on with the file system of the upper directory, where all
-// that is written ends up.
-func (t descent) overlayBacking(m *mountinfo.Info, depth int) backingDevices {
+// overlayBacking follows an overlay to its upper directory, which receives all writes.
+func (r backingResolver) overlayBacking(m *mountinfo.Info, depth int) backingDevices {
 	upper := upperDir(m.VFSOptions)
 	if upper == "" {
 		return unknownBacking("the overlay has no upper directory, so nothing can be written to it")
 	}
-	under, err := t.of(upper)
+	lower, err := r.of(upper)
 	if err != nil {
 		return unknownBacking("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
 	}
-	g := t.backing(under, depth+1)
-	layer := system.Layer{Via: "overlay upper directory", FileSystem: under.FSType, Number: numberOf(under)}
-	setDevice(&layer, g.device)
-	g.below = append([]system.Layer{layer}, g.below...)
-	g.persistence.How = "the overlay's upper directory: " + g.persistence.How
-	return g
+	b := r.backing(lower, depth+1)
+	layer := system.Layer{Via: "overlay upper directory", FileSystem: lower.FSType, Number: numberOf(lower)}
+	setDevice(&layer, b.device)
+	b.below = append([]system.Layer{layer}, b.below...)
+	b.persistence.How = "the overlay's upper directory: " + b.persistence.How
+	return b
 }
 
 // deviceBacking finds the block device of a mount.
-func (t descent) deviceBacking(m *mountinfo.Info, depth int) backingDevices {
+func (r backingResolver) deviceBacking(m *mountinfo.Info, depth int) backingDevices {
 	number, ok := blockNumber(m)
 	if !ok {
 		return unknownBacking(fmt.Sprintf("%s has no block device on this machine", m.FSType))
 	}
-	device := t.describe(number)
+	device := r.describe(number)
 	device.Source = localSource(m)
-	g := t.diskGround(device, depth)
-	if g.persistence.State == system.PersistenceAssumed && !slices.Contains(diskTypes, m.FSType) {
+	b := r.diskBacking(device, depth)
+	if b.persistence.State == system.PersistenceAssumed && !slices.Contains(durableFileSystems, m.FSType) {
 		how := fmt.Sprintf("whether %s waits for the disk at an fsync is not known here", m.FSType)
-		g.persistence = system.Persistence{State: system.PersistenceUnknown, How: how}
+		b.persistence = system.Persistence{State: system.PersistenceUnknown, How: how}
 	}
-	return g
+	return b
 }
 
-// blockNumber returns the device number below a mount. A file system with an
-// anonymous one (btrfs) names its device as the source.
+// blockNumber returns the device number of a mount. File systems with an anonymous device number
+// (btrfs) name the real device as their source.
 func blockNumber(m *mountinfo.Info) (deviceNumber, bool) {
 	if m.Major != 0 {
 		return deviceNumber{uint32(m.Major), uint32(m.Minor)}, true
@@ -115,8 +113,8 @@ func blockNumber(m *mountinfo.Info) (deviceNumber, bool) {
 	return deviceNumber{unix.Major(st.Rdev), unix.Minor(st.Rdev)}, true
 }
 
-// localSource is the mount's source when it is a device of this machine. Every
-// other one may name a host, a share or a user.
+// localSource returns the mount's source if it is a local device. Other sources may reveal a host,
+// share or user name.
 func localSource(m *mountinfo.Info) string {
 	if strings.HasPrefix(m.Source, "/dev/") {
 		return m.Source
@@ -124,78 +122,96 @@ func localSource(m *mountinfo.Info) string {
 	return ""
 }
 
-// diskGround judges a block device, and what it stands on in its turn.
-func (t descent) diskGround(device system.Device, depth int) backingDevices {
-	g := backingDevices{device: device}
+// diskBacking describes a block device and the storage beneath it.
+func (r backingResolver) diskBacking(device system.Device, depth int) backingDevices {
+	b := backingDevices{device: device}
 	if (system.Volume{Device: device}).InMemory() {
-		g.persistence = system.Persistence{State: system.NotPersistent, How: device.Disk + " is a disk in memory"}
-		return g
+		b.persistence = system.Persistence{State: system.NotPersistent, How: device.Disk + " is a disk in memory"}
+		return b
 	}
 	if device.Name == "" {
 		note := "the device below is not shown in /proc/diskstats or /sys"
-		g.persistence, g.notes = system.Persistence{State: system.PersistenceUnknown, How: note}, []string{note}
-		return g
+		b.persistence, b.notes = system.Persistence{State: system.PersistenceUnknown, How: note}, []string{note}
+		return b
 	}
 	how := fmt.Sprintf("nothing known turns flushing of %s off; only a power cut can show that it keeps what it acknowledged", device.Name)
-	g.persistence = system.Persistence{State: system.PersistenceAssumed, How: how}
+	b.persistence = system.Persistence{State: system.PersistenceAssumed, How: how}
 	if device.Kind == system.ThinPool {
-		g.pools = []pool{thinPool(t.sysName(device.Disk))}
+		b.pools = []pool{thinPool(r.sysDir(device.Disk))}
 	}
 	if loopDevice.MatchString(device.Disk) {
-		t.addLoopFile(&g, depth)
+		r.addLoopFile(&b, depth)
 	}
-	t.addSlaves(&g, depth)
-	return g
+	r.addSlaves(&b, depth)
+	return b
 }
 
-// addLoopFile goes on with the file system of a loop device's file.
-func (t descent) addLoopFile(g *backingDevices, depth int) {
-	line, err := os.ReadFile(filepath.Join(t.sysName(g.device.Disk), "loop/backing_file"))
+// addLoopFile follows a loop device to the file system of its backing file.
+func (r backingResolver) addLoopFile(b *backingDevices, depth int) {
+	line, err := os.ReadFile(filepath.Join(r.sysDir(b.device.Disk), "loop/backing_file"))
 	file := strings.TrimSuffix(string(line), "\n")
-	var under *mountinfo.Info
+	var lower *mountinfo.Info
 	if err == nil {
-		under, err = t.of(file)
+		lower, err = r.of(file)
 	}
 	if err != nil {
-		note := fmt.Sprintf("the file behind %s cannot be seen from here", g.device.Disk)
-		g.persistence = worse(g.persistence, system.Persistence{State: system.PersistenceUnknown, How: note})
-		g.notes = append(g.notes, note)
+		note := fmt.Sprintf("the file behind %s cannot be seen from here", b.device.Disk)
+		b.persistence = worse(b.persistence, system.Persistence{State: system.PersistenceUnknown, How: note})
+		b.notes = append(b.notes, note)
 		return
 	}
-	g.pools = append(g.pools, loopPool(file))
-	next := t.backing(under, depth+1)
-	g.addBelow(system.Layer{Via: "loop file of " + g.device.Disk, FileSystem: under.FSType, Number: numberOf(under)}, next)
+	b.pools = append(b.pools, loopPool(file))
+	next := r.backing(lower, depth+1)
+	b.addBelow(system.Layer{Via: "loop file of " + b.device.Disk, FileSystem: lower.FSType, Number: numberOf(lower)}, next)
 }
 
-// addSlaves goes on with the devices that a mapped device or a software RAID is
-// made of.
-func (t descent) addSlaves(g *backingDevices, depth int) {
-	slaves, err := os.ReadDir(filepath.Join(t.sysName(g.device.Disk), "slaves"))
+// addSlaves follows a device-mapper or software RAID device to its members.
+func (r backingResolver) addSlaves(b *backingDevices, depth int) {
+	slaves, err := os.ReadDir(filepath.Join(r.sysDir(b.device.Disk), "slaves"))
 	if err != nil || depth > maxLayers {
 		return
 	}
 	for _, entry := range slaves {
-		number, ok := t.numberOf(entry.Name())
+		number, ok := r.numberOf(entry.Name())
 		if !ok {
 			continue
 		}
-		next := t.diskGround(t.describe(number), depth+1)
-		g.addBelow(system.Layer{Via: "part of " + g.device.Disk}, next)
+		next := r.diskBacking(r.describe(number), depth+1)
+		b.addBelow(system.Layer{Via: "part of " + b.device.Disk}, next)
 	}
 }
 
-func (g *backingDevices) addBelow(layer system.Layer, next backingDevices) {
+func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	setDevice(&layer, next.device)
-	g.below = append(append(g.below, layer), next.below...)
-	g.notes = append(g.notes, next.notes...)
-	g.pools = append(g.pools, next.pools...)
+	b.below = append(append(b.below, layer), next.below...)
+	b.notes = append(b.notes, next.notes...)
+	b.pools = append(b.pools, next.pools...)
 	next.persistence.How = layer.Via + ": " + next.persistence.How
-	g.persistence = worse(g.persistence, next.persistence)
+	b.persistence = worse(b.persistence, next.persistence)
 }
 
-// setDevice leaves a device out of which nothing is known.
+// setDevice sets the layer's device unless d is unknown.
 func setDevice(l *system.Layer, d system.Device) {
 	if d != (system.Device{}) {
 		l.Device, l.Details = d.Name, &d
+	}
+}
+
+// worse returns the more severe of p and q.
+func worse(p, q system.Persistence) system.Persistence {
+	if severity(q) > severity(p) {
+		return q
+	}
+	return p
+}
+
+func severity(p system.Persistence) int {
+	switch p.State {
+	case system.NotPersistent:
+		return 2
+	case system.PersistenceAssumed, system.PersistenceTested:
+		return 0
+	default:
+		return 1
 	}
 }

@@ -12,9 +12,8 @@ import (
 	"storebench/results/system"
 )
 
-// plantDevice makes a device of a kernel: its directory below /sys/devices, and the links
-// by which it is found. Files are paths and texts, one after the other.
-func (k kernel) plantDevice(t *testing.T, number, dir string, files ...string) {
+// addDevice creates a device in the fake sysfs. files are pairs of path and content.
+func (k kernel) addDevice(t *testing.T, number, dir string, files ...string) {
 	t.Helper()
 	write := func(name, text string) {
 		path := filepath.Join(k.sys, "devices", dir, name)
@@ -40,19 +39,19 @@ func (k kernel) plantDevice(t *testing.T, number, dir string, files ...string) {
 	}
 }
 
-// TestChain goes from a logical volume through an encrypted RAID down to its disks.
-func TestChain(t *testing.T) {
+// TestDeviceStack follows a logical volume through dm-crypt and RAID to its disks.
+func TestDeviceStack(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
-	k.plantDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc", "slaves/dm-0/x", "")
-	k.plantDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/md0/x", "")
-	k.plantDevice(t, "9:0", "virtual/block/md0", "md/level", "raid1", "md/degraded", "1", "md/sync_action", "recover", "slaves/nvme0n1p2/x", "", "slaves/sda/x", "")
-	k.plantDevice(t, "259:0", "pci0000:00/nvme/nvme0/nvme0n1", "device/transport", "pcie", "device/model", "Amazon Elastic Block Store   ",
+	k.addDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc", "slaves/dm-0/x", "")
+	k.addDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/md0/x", "")
+	k.addDevice(t, "9:0", "virtual/block/md0", "md/level", "raid1", "md/degraded", "1", "md/sync_action", "recover", "slaves/nvme0n1p2/x", "", "slaves/sda/x", "")
+	k.addDevice(t, "259:0", "pci0000:00/nvme/nvme0/nvme0n1", "device/transport", "pcie", "device/model", "Amazon Elastic Block Store   ",
 		"queue/rotational", "0", "queue/fua", "1", "queue/write_cache", "write back", "queue/scheduler", "[none] mq-deadline", "queue/nr_requests", "127",
 		"queue/logical_block_size", "512", "queue/physical_block_size", "4096")
-	k.plantDevice(t, "259:2", "pci0000:00/nvme/nvme0/nvme0n1/nvme0n1p2", "partition", "2")
-	k.plantDevice(t, "8:0", "platform/host3/session1/target3:0:0/3:0:0:0/block/sda", "device/vendor", "IBM", "device/model", "2145", "queue/rotational", "1")
+	k.addDevice(t, "259:2", "pci0000:00/nvme/nvme0/nvme0n1/nvme0n1p2", "partition", "2")
+	k.addDevice(t, "8:0", "platform/host3/session1/target3:0:0/3:0:0:0/block/sda", "device/vendor", "IBM", "device/model", "2145", "queue/rotational", "1")
 
-	g := descent{nil, k}.diskGround(k.describe(deviceNumber{252, 1}), 0)
+	b := backingResolver{nil, k}.diskBacking(k.describe(deviceNumber{252, 1}), 0)
 	disk := system.Device{
 		Name: "nvme0n1p2", Disk: "nvme0n1", Number: "259:2", Kind: "NVMe", Model: "Amazon Elastic Block Store", Rotational: new(false), FUA: new(true),
 		WriteCache: "write back", Scheduler: "none", QueueDepth: 127, LogicalBlock: 512, PhysicalBlock: 4096,
@@ -64,20 +63,20 @@ func TestChain(t *testing.T) {
 		disk,
 		{Name: "sda", Disk: "sda", Number: "8:0", Kind: "iSCSI disk", Model: "IBM 2145", Rotational: new(true)},
 	}
-	got := []system.Device{g.device}
-	for _, l := range g.below {
+	got := []system.Device{b.device}
+	for _, l := range b.below {
 		got = append(got, *l.Details)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	names := system.Volume{Device: g.device, Below: g.below}.Devices()
+	names := system.Volume{Device: b.device, Below: b.below}.Devices()
 	if want := "dm-1 dm-0 md0 nvme0n1p2 nvme0n1 sda"; strings.Join(names, " ") != want {
 		t.Errorf("devices %v, want %s", names, want)
 	}
 }
 
-func TestKindOf(t *testing.T) {
+func TestDeviceKind(t *testing.T) {
 	k := kernel{sys: t.TempDir()}
 	for i, test := range []struct {
 		dir, kind string
@@ -94,20 +93,20 @@ func TestKindOf(t *testing.T) {
 		{"virtual/block/nbd1", "network block device", nil},
 		{"odd/block/xyz", "", nil},
 	} {
-		k.plantDevice(t, deviceNumber{99, uint32(i)}.String(), test.dir, test.files...)
-		if got := kindOf(filepath.Join(k.sys, "devices", test.dir)); got != test.kind {
+		k.addDevice(t, deviceNumber{99, uint32(i)}.String(), test.dir, test.files...)
+		if got := deviceKind(filepath.Join(k.sys, "devices", test.dir)); got != test.kind {
 			t.Errorf("%s: %q, want %q", test.dir, got, test.kind)
 		}
 	}
 }
 
-// TestThinPool: a volume has no more room than the pool from which it takes its blocks.
+// A volume's free space is limited by its thin pool.
 func TestThinPool(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
-	k.plantDevice(t, "252:3", "virtual/block/dm-3", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/dm-2/x", "")
-	k.plantDevice(t, "252:2", "virtual/block/dm-2", "dm/uuid", "LVM-abc", "slaves/dm-1/x", "")
-	k.plantDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc-tpool", "dm/name", "vg-pool-tpool", "slaves/dm-0/x", "")
-	k.plantDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "LVM-abc-tdata")
+	k.addDevice(t, "252:3", "virtual/block/dm-3", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/dm-2/x", "")
+	k.addDevice(t, "252:2", "virtual/block/dm-2", "dm/uuid", "LVM-abc", "slaves/dm-1/x", "")
+	k.addDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc-tpool", "dm/name", "vg-pool-tpool", "slaves/dm-0/x", "")
+	k.addDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "LVM-abc-tdata")
 	const nearlyFull = "0 409600 thin-pool 1 119/1024 3040/3200 - rw discard_passdown queue_if_no_space - 256"
 	for _, tt := range []struct {
 		name, disk, status string
@@ -120,11 +119,11 @@ func TestThinPool(t *testing.T) {
 		{"a pool that has failed", "dm-2", "0 409600 thin-pool Fail", 1 << 30, 1 << 30, "not known"},
 		{"no pool", "dm-0", nearlyFull, 1 << 30, 1 << 30, ""},
 	} {
-		plantDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
+		fakeDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
 		number, _ := k.numberOf(tt.disk)
-		g := descent{nil, k}.diskGround(k.describe(number), 0)
-		f := system.Volume{Below: g.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
-		addPools(&f, g.pools)
+		b := backingResolver{nil, k}.diskBacking(k.describe(number), 0)
+		f := system.Volume{Below: b.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
+		addPools(&f, b.pools)
 		notes := strings.Join(f.Notes, "")
 		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
@@ -132,32 +131,32 @@ func TestThinPool(t *testing.T) {
 	}
 }
 
-// plantDmsetup puts a shell script in the place of dmsetup.
-func plantDmsetup(t *testing.T, script string) {
+// fakeDmsetup replaces dmsetup with a shell script.
+func fakeDmsetup(t *testing.T, script string) {
 	t.Helper()
-	programs, control, wait := dmsetups, dmControl, poolWait
-	t.Cleanup(func() { dmsetups, dmControl, poolWait = programs, control, wait })
-	dmsetups, dmControl = []string{"/nowhere", filepath.Join(t.TempDir(), "dmsetup")}, os.DevNull
-	if err := os.WriteFile(dmsetups[1], []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+	programs, control, timeout := dmsetupPaths, dmControl, dmsetupTimeout
+	t.Cleanup(func() { dmsetupPaths, dmControl, dmsetupTimeout = programs, control, timeout })
+	dmsetupPaths, dmControl = []string{"/nowhere", filepath.Join(t.TempDir(), "dmsetup")}, os.DevNull
+	if err := os.WriteFile(dmsetupPaths[1], []byte("#!/bin/sh\n"+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestDmsetupIsNotRunInVain(t *testing.T) {
-	plantDmsetup(t, "echo run")
+func TestDmsetupWithoutControlDevice(t *testing.T) {
+	fakeDmsetup(t, "echo run")
 	dmControl = "/nowhere"
-	if status := statusOf("pool"); status != "" {
+	if status := dmStatus("pool"); status != "" {
 		t.Errorf("without its device: %q", status)
 	}
 }
 
-// One that a signal does not end is not waited for, and no other is started beside it.
-func TestDmsetupThatHangs(t *testing.T) {
+// A dmsetup that cannot be killed is abandoned, and no second one is started.
+func TestDmsetupHangs(t *testing.T) {
 	dir := t.TempDir()
-	plantDmsetup(t, "(echo >>"+dir+"/runs; while [ -e "+dir+"/runs ]; do /bin/sleep 0.05; done) & wait")
-	poolWait = 300 * time.Millisecond
+	fakeDmsetup(t, "(echo >>"+dir+"/runs; while [ -e "+dir+"/runs ]; do /bin/sleep 0.05; done) & wait")
+	dmsetupTimeout = 300 * time.Millisecond
 	for range 3 {
-		if status := statusOf("pool"); status != "" {
+		if status := dmStatus("pool"); status != "" {
 			t.Errorf("it tells %q", status)
 		}
 	}
@@ -168,8 +167,8 @@ func TestDmsetupThatHangs(t *testing.T) {
 
 func TestRAMDiskIsNotPersistent(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
-	k.plantDevice(t, "251:0", "virtual/block/zram0")
-	if got := (descent{nil, k}).diskGround(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != system.NotPersistent {
+	k.addDevice(t, "251:0", "virtual/block/zram0")
+	if got := (backingResolver{nil, k}).diskBacking(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != system.NotPersistent {
 		t.Errorf("got %+v, want %s", got, system.NotPersistent)
 	}
 }

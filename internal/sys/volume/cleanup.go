@@ -12,58 +12,55 @@ import (
 	"time"
 )
 
-// Asked is what a person has asked Clear to remove beyond what is removed without asking.
+// Asked lists what Clear may remove only at the user's explicit request.
 type Asked struct {
 	Others bool // directories of other users
-	Kept   bool // directories that are to outlive their run
+	Kept   bool // directories with Marker.Keep
 }
 
-// Clear removes a scratch directory that some run left behind. It takes the
-// exclusive lock first, so it waits for the last process of the run, until ctx
-// ends; then the error wraps ErrLocked. Where locks prove nothing, the error
-// wraps ErrLocked as well, unless the run's process is provably gone. One that the run
-// itself removes meanwhile is no error.
+// Clear removes a leftover scratch directory. It waits for the exclusive lock, and returns
+// ErrLocked if ctx ends first. If locks are unreliable, it returns ErrLocked unless the run's
+// process is known to have exited. It succeeds if the run removes the directory meanwhile.
 //
-// Nothing outside is touched: links are removed and not followed, and a file
-// system mounted inside stops it with ErrMountInside. The marker goes last, so
-// what an interrupted Clear leaves is found again.
-func Clear(ctx context.Context, path string, asked Asked) error {
+// Clear never follows symlinks, and returns ErrMountInside at a mount point. The marker is removed
+// last, so an interrupted Clear can be repeated.
+func Clear(ctx context.Context, path string, force Asked) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return fmt.Errorf("make %s absolute: %w", path, err)
 	}
-	d, err := openFolder(path)
+	d, err := openDirHandle(path)
 	if err != nil {
 		return fmt.Errorf("clear the scratch directory: %w", err)
 	}
-	err = clearLeftover(ctx, d, asked)
+	err = clearLeftover(ctx, d, force)
 	return errors.Join(err, d.Close())
 }
 
-func clearLeftover(ctx context.Context, d *folder, asked Asked) error {
-	// Before the lock: nobody else's directory is locked by us.
-	if _, err := d.leftMarker(); err != nil {
+func clearLeftover(ctx context.Context, d *dirHandle, force Asked) error {
+	// Check the marker first, to avoid locking an unrelated directory.
+	if _, err := d.leftoverMarker(); err != nil {
 		return err
 	}
 	err := waitLock(ctx, d.file, exclusive)
 	if err != nil && !errors.Is(err, errNoLocks) {
 		return fmt.Errorf("clear the scratch directory: %w", err)
 	}
-	if _, err := d.above.Lstat(d.name); errors.Is(err, fs.ErrNotExist) {
-		return nil // whoever held it has removed it
+	if _, err := d.parent.Lstat(d.name); errors.Is(err, fs.ErrNotExist) {
+		return nil // the lock holder removed it
 	}
-	m, err := d.leftMarker()
+	m, err := d.leftoverMarker()
 	if err != nil {
 		return err
 	}
-	state, err := d.state(m, ownerHere(d.above))
+	state, err := d.state(m, effectiveOwner(d.parent))
 	if err != nil {
 		return err
 	}
 	switch {
-	case state.Foreign && !asked.Others:
+	case state.Foreign && !force.Others:
 		return fmt.Errorf("%s: %w: it belongs to user %d", d.path(), ErrNotScratch, state.Owner)
-	case m.Keep && !asked.Kept:
+	case m.Keep && !force.Kept:
 		return fmt.Errorf("%s is to be kept: storebench clean removes it when it is named", d.path())
 	case state.Locked || state.Lockless && !state.Dead:
 		return fmt.Errorf("%s (%s): %w: this file system has no reliable locks, so it is unknown whether the run has ended; remove the directory by hand when you know that it has",
@@ -72,17 +69,16 @@ func clearLeftover(ctx context.Context, d *folder, asked Asked) error {
 	return d.remove(ctx)
 }
 
-// Remove removes the run's own scratch directory and gives up its lock. It
-// waits for the run's other processes, as Clear does, until ctx ends. Where
-// locks do not work it removes at once: the caller knows its run to be over.
-// After an error the shared lock may be lost; Release all the same.
+// Remove waits until the run's other processes release their locks or ctx ends, and then removes
+// and releases the scratch directory. Without working locks, it does not wait. After an error, the
+// shared lock may be lost, but the caller must still call Release.
 func (s *Scratch) Remove(ctx context.Context) error {
 	if s.dir == nil {
 		return fmt.Errorf("remove %s: its lock was given up", s.Path)
 	}
 	err := waitLock(ctx, s.dir.file, exclusive)
 	if err == nil || errors.Is(err, errNoLocks) {
-		// A lock that changes its kind is let go for a moment: look again.
+		// Upgrading a lock briefly releases it, so check the marker again.
 		_, err = s.dir.marker()
 	}
 	if err == nil {
@@ -94,20 +90,20 @@ func (s *Scratch) Remove(ctx context.Context) error {
 	return s.Release()
 }
 
-// remove deletes all, the marker and the directory. The caller holds the
-// exclusive lock and has seen the marker.
-func (d *folder) remove(ctx context.Context) error {
-	return untilEmpty(func() error { return d.removeOnce(ctx) })
+// remove deletes the contents, the marker and the directory. The caller must hold the exclusive
+// lock and have verified the marker.
+func (d *dirHandle) remove(ctx context.Context) error {
+	return retryNotEmpty(func() error { return d.removeOnce(ctx) })
 }
 
-// RemoveAll removes something in the scratch directory, with all that it holds.
+// RemoveAll recursively removes name from the scratch directory.
 func (s *Scratch) RemoveAll(name string) error {
-	return untilEmpty(func() error { return s.dir.root.RemoveAll(name) })
+	return retryNotEmpty(func() error { return s.dir.root.RemoveAll(name) })
 }
 
-// untilEmpty tries a removal again, for a second, while a directory is not empty. A FUSE server hears late that a
-// file was closed. Where it is removed before, libfuse keeps it under a hidden name until then.
-func untilEmpty(remove func() error) error {
+// retryNotEmpty retries remove for about a second while it fails with ENOTEMPTY. FUSE servers learn
+// of a close asynchronously, and until then libfuse keeps a removed file under a hidden name.
+func retryNotEmpty(remove func() error) error {
 	for pause := 4 * time.Millisecond; ; pause *= 2 {
 		if err := remove(); !errors.Is(err, syscall.ENOTEMPTY) || pause > time.Second {
 			return err
@@ -116,11 +112,11 @@ func untilEmpty(remove func() error) error {
 	}
 }
 
-func (d *folder) removeOnce(ctx context.Context) error {
-	if err := (sweep{top: d}).empty(ctx, d.root); err != nil {
+func (d *dirHandle) removeOnce(ctx context.Context) error {
+	if err := (remover{top: d}).empty(ctx, d.root); err != nil {
 		return err
 	}
-	// Who writes without a lock may have added something: then the marker stays.
+	// Keep the marker if a process without a lock has added files.
 	names, err := listNames(d.root)
 	if err != nil {
 		return err
@@ -131,48 +127,47 @@ func (d *folder) removeOnce(ctx context.Context) error {
 	return d.removeEmpty()
 }
 
-// removeEmpty removes the marker, if there is one, and the directory, which has nothing else.
-func (d *folder) removeEmpty() error {
+// removeEmpty removes the marker, if any, and the otherwise empty directory.
+func (d *dirHandle) removeEmpty() error {
 	if err := d.root.Remove(MarkerName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the marker: %w", err)
 	}
 	if err := d.findName(); err != nil {
 		return err
 	}
-	if err := d.above.Remove(d.name); err != nil { // fails on a directory that holds something
+	if err := d.parent.Remove(d.name); err != nil { // fails unless it is empty
 		return fmt.Errorf("remove the directory: %w", err)
 	}
 	return nil
 }
 
-// findName finds out what the directory is called now: somebody may have renamed it.
-func (d *folder) findName() error {
+// findName updates d.name in case the directory was renamed.
+func (d *dirHandle) findName() error {
 	own, err := d.file.Stat()
 	if err != nil {
 		return err
 	}
-	if info, err := d.above.Lstat(d.name); err == nil && os.SameFile(own, info) {
+	if info, err := d.parent.Lstat(d.name); err == nil && os.SameFile(own, info) {
 		return nil
 	}
-	names, err := listNames(d.above)
+	names, err := listNames(d.parent)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if mountPoint(filepath.Join(d.above.Name(), name)) {
+		if isMountPoint(filepath.Join(d.parent.Name(), name)) {
 			continue // it may hang
 		}
-		if info, err := d.above.Lstat(name); err == nil && os.SameFile(own, info) {
+		if info, err := d.parent.Lstat(name); err == nil && os.SameFile(own, info) {
 			d.name = name
 			return nil
 		}
 	}
-	return fmt.Errorf("%s is empty and no longer in %s: %w", d.path(), d.above.Name(), ErrReplaced)
+	return fmt.Errorf("%s is empty and no longer in %s: %w", d.path(), d.parent.Name(), ErrReplaced)
 }
 
-// listNames lists a directory in one go: not every file system lists reliably
-// what is removed from meanwhile. It opens the directory anew, because a
-// descriptor that was read to its end would list nothing.
+// listNames reads a whole directory at once, because some file systems skip entries during
+// concurrent removal. It reopens the directory to start from the beginning.
 func listNames(root *os.Root) ([]string, error) {
 	file, err := root.Open(".")
 	if err != nil {
@@ -185,29 +180,29 @@ func listNames(root *os.Root) ([]string, error) {
 	return names, errors.Join(err, file.Close())
 }
 
-// sweep empties a tree of directories from below.
-type sweep struct{ top *folder }
+// remover empties a directory tree depth first.
+type remover struct{ top *dirHandle }
 
-// empty removes what is in the directory, but for the marker at the top.
-func (w sweep) empty(ctx context.Context, root *os.Root) error {
+// empty removes the contents of root, except for the top-level marker.
+func (r remover) empty(ctx context.Context, root *os.Root) error {
 	names, err := listNames(root)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if root == w.top.root && name == MarkerName {
+		if root == r.top.root && name == MarkerName {
 			continue
 		}
-		if err := w.delete(ctx, root, name); err != nil {
+		if err := r.delete(ctx, root, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w sweep) delete(ctx context.Context, root *os.Root, name string) error {
+func (r remover) delete(ctx context.Context, root *os.Root, name string) error {
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("stopped while clearing %s: %w", w.top.path(), err)
+		return fmt.Errorf("stopped while clearing %s: %w", r.top.path(), err)
 	}
 	info, err := root.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -217,7 +212,7 @@ func (w sweep) delete(ctx context.Context, root *os.Root, name string) error {
 		return err
 	}
 	if info.IsDir() {
-		if err := w.descend(ctx, root, name); err != nil {
+		if err := r.descend(ctx, root, name); err != nil {
 			return err
 		}
 	}
@@ -227,9 +222,9 @@ func (w sweep) delete(ctx context.Context, root *os.Root, name string) error {
 	return nil
 }
 
-// descend empties a directory. Should somebody put a link in its place
-// meanwhile, the root keeps us inside the scratch directory.
-func (w sweep) descend(ctx context.Context, root *os.Root, name string) error {
+// descend empties a subdirectory. If it is replaced by a symlink meanwhile, os.Root prevents an
+// escape from the scratch directory.
+func (r remover) descend(ctx context.Context, root *os.Root, name string) error {
 	inner, err := root.OpenRoot(name)
 	if err != nil {
 		return err
@@ -240,23 +235,23 @@ func (w sweep) descend(ctx context.Context, root *os.Root, name string) error {
 		return err
 	}
 	defer file.Close()
-	same, err := sameMount(w.top.file, file)
+	same, err := sameMount(r.top.file, file)
 	if err != nil {
 		return fmt.Errorf("look whether %s is a mount point: %w", inner.Name(), err)
 	}
 	if !same {
 		return fmt.Errorf("%w: %s; unmount it and clear again", ErrMountInside, inner.Name())
 	}
-	if err := w.sameOwner(file); err != nil {
+	if err := r.sameOwner(file); err != nil {
 		return err
 	}
-	return w.empty(ctx, inner)
+	return r.empty(ctx, inner)
 }
 
-// sameOwner refuses a directory of somebody else. No run makes one, and who owns the directory
-// above can name that as a scratch directory, but must not have it emptied for him.
-func (w sweep) sameOwner(dir *os.File) error {
-	top, err := identityOf(w.top.file)
+// sameOwner rejects a subdirectory of another user. A run never creates one, and otherwise a user
+// could have root delete it by disguising its parent as a scratch directory.
+func (r remover) sameOwner(dir *os.File) error {
+	top, err := identityOf(r.top.file)
 	if err != nil {
 		return err
 	}

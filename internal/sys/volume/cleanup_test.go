@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestUntilEmpty(t *testing.T) {
+func TestRetryNotEmpty(t *testing.T) {
 	notEmpty := &fs.PathError{Op: "remove", Err: syscall.ENOTEMPTY}
 	for name, tt := range map[string]struct {
 		err   error
@@ -22,7 +22,7 @@ func TestUntilEmpty(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			err := untilEmpty(func() error {
+			err := retryNotEmpty(func() error {
 				if time.Since(start) < tt.lasts {
 					return tt.err
 				}

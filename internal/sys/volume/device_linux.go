@@ -16,14 +16,12 @@ type deviceNumber struct{ major, minor uint32 }
 
 func (n deviceNumber) String() string { return fmt.Sprintf("%d:%d", n.major, n.minor) }
 
-// kernel is where a kernel shows its devices.
+// kernel holds the mount points of procfs and sysfs.
 type kernel struct{ proc, sys string }
 
-// thisKernel is the one that runs here.
-var thisKernel = kernel{"/proc", "/sys"}
+var hostKernel = kernel{"/proc", "/sys"}
 
-// describe reads what the kernel tells of a block device. In a container parts
-// of it may be hidden; they stay empty.
+// describe returns the properties of a block device. Those hidden in a container are left empty.
 func (k kernel) describe(n deviceNumber) system.Device {
 	device := system.Device{Number: n.String(), Name: k.diskstatsName(n)}
 	dir, err := filepath.EvalSymlinks(filepath.Join(k.sys, "dev/block", n.String()))
@@ -34,12 +32,12 @@ func (k kernel) describe(n deviceNumber) system.Device {
 	if device.Name == "" {
 		device.Name = kernelName(dir)
 	}
-	// The directory of a partition lies in that of its disk.
+	// A partition's directory is inside its disk's.
 	if _, err := os.Stat(filepath.Join(dir, "partition")); err == nil {
 		dir = filepath.Dir(dir)
 	}
 	device.Disk = kernelName(dir)
-	device.Kind, device.Model = kindOf(dir), modelOf(dir)
+	device.Kind, device.Model = deviceKind(dir), deviceModel(dir)
 	addQueue(&device, filepath.Join(dir, "queue"))
 	device.MissingDisks = readNumber(filepath.Join(dir, "md/degraded"))
 	if action := linux.Text(filepath.Join(dir, "md/sync_action")); action != "idle" {
@@ -52,13 +50,13 @@ func addQueue(d *system.Device, dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))
 	d.WriteCache = linux.Text(filepath.Join(dir, "write_cache"))
-	d.Scheduler = chosen(linux.Text(filepath.Join(dir, "scheduler")))
+	d.Scheduler = selectedOption(linux.Text(filepath.Join(dir, "scheduler")))
 	d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
 	d.LogicalBlock = readNumber(filepath.Join(dir, "logical_block_size"))
 	d.PhysicalBlock = readNumber(filepath.Join(dir, "physical_block_size"))
 }
 
-// readFlag is nil where the file says neither 0 nor 1.
+// readFlag returns nil unless the file contains 0 or 1.
 func readFlag(path string) *bool {
 	switch linux.Text(path) {
 	case "1":
@@ -69,7 +67,7 @@ func readFlag(path string) *bool {
 	return nil
 }
 
-// readNumber is 0 where the file holds none.
+// readNumber returns 0 unless the file contains a number.
 func readNumber(path string) int64 {
 	n, err := strconv.ParseInt(linux.Text(path), 10, 64)
 	if err != nil {
@@ -78,8 +76,8 @@ func readNumber(path string) int64 {
 	return n
 }
 
-// chosen returns the word in brackets of a line such as "none [mq-deadline]".
-func chosen(line string) string {
+// selectedOption returns the bracketed word in a line such as "none [mq-deadline]".
+func selectedOption(line string) string {
 	_, rest, ok := strings.Cut(line, "[")
 	word, _, closed := strings.Cut(rest, "]")
 	if ok && closed {
@@ -88,14 +86,13 @@ func chosen(line string) string {
 	return line
 }
 
-// kernelName turns the name of a directory in /sys into the device's: a slash
-// in a name is shown as an exclamation mark there.
+// kernelName returns the device name for a sysfs directory, in which "!" stands for "/".
 func kernelName(dir string) string {
 	return strings.ReplaceAll(filepath.Base(dir), "!", "/")
 }
 
-// sysName is the directory in /sys of a whole disk.
-func (k kernel) sysName(disk string) string {
+// sysDir returns the sysfs directory of a whole disk.
+func (k kernel) sysDir(disk string) string {
 	return filepath.Join(k.sys, "block", strings.ReplaceAll(disk, "/", "!"))
 }
 
@@ -106,7 +103,7 @@ func (k kernel) numberOf(name string) (deviceNumber, bool) {
 	return n, err == nil
 }
 
-// diskstatsName looks a device up in /proc/diskstats, where its counters are.
+// diskstatsName returns the device's name in /proc/diskstats, or "".
 func (k kernel) diskstatsName(n deviceNumber) string {
 	for line := range strings.Lines(linux.Text(filepath.Join(k.proc, "diskstats"))) {
 		fields := strings.Fields(line)

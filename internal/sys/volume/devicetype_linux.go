@@ -11,19 +11,18 @@ import (
 	"storebench/results/system"
 )
 
-// mapped are kinds of device mapper by the beginning of their UUID, which whoever made
-// the device gave it.
-var mapped = map[string]string{"LVM": "LVM volume", "CRYPT": "dm-crypt", "mpath": "multipath"}
+// kindByUUID maps the prefix of a device-mapper UUID to a device kind.
+var kindByUUID = map[string]string{"LVM": "LVM volume", "CRYPT": "dm-crypt", "mpath": "multipath"}
 
-// named are kinds by the beginning of the device's name.
-var named = []struct{ prefix, kind string }{
+// kindByName maps the prefix of a device name to its kind.
+var kindByName = []struct{ prefix, kind string }{
 	{"loop", "loop device"}, {"zram", "disk in memory"}, {"ram", "disk in memory"}, {"nullb", "disk in memory"},
 	{"rbd", "Ceph RBD"}, {"nbd", "network block device"}, {"drbd", "DRBD"}, {"bcache", "bcache"}, {"zd", "ZFS volume"},
 	{"pmem", "persistent memory"}, {"mmcblk", "SD card or eMMC"}, {"xvd", "Xen disk"}, {"dasd", "DASD"},
 }
 
-// attached are kinds by the way through /sys/devices to the disk: the first that fits.
-var attached = []struct {
+// kindByPath maps a path in /sys/devices to a device kind. The first match wins.
+var kindByPath = []struct {
 	path *regexp.Regexp
 	kind string
 }{
@@ -38,15 +37,15 @@ var attached = []struct {
 	{regexp.MustCompile(`/host\d+/`), "SCSI disk"},
 }
 
-// kindOf says what a whole disk is, by its directory in /sys/devices.
-func kindOf(dir string) string {
+// deviceKind classifies a whole disk, given its directory in /sys/devices.
+func deviceKind(dir string) string {
 	name := filepath.Base(dir)
 	if uuid, err := os.ReadFile(filepath.Join(dir, "dm/uuid")); err == nil {
-		maker, _, _ := strings.Cut(string(uuid), "-")
+		prefix, _, _ := strings.Cut(string(uuid), "-")
 		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") {
 			return system.ThinPool
 		}
-		return cmp.Or(mapped[maker], "device mapper")
+		return cmp.Or(kindByUUID[prefix], "device mapper")
 	}
 	if level := linux.Text(filepath.Join(dir, "md/level")); level != "" {
 		return "software RAID (" + level + ")"
@@ -54,12 +53,12 @@ func kindOf(dir string) string {
 	if strings.HasPrefix(name, "nvme") {
 		return nvmeKind(dir)
 	}
-	for _, n := range named {
+	for _, n := range kindByName {
 		if strings.HasPrefix(name, n.prefix) {
 			return n.kind
 		}
 	}
-	for _, a := range attached {
+	for _, a := range kindByPath {
 		if a.path.MatchString(dir) {
 			return a.kind
 		}
@@ -67,10 +66,10 @@ func kindOf(dir string) string {
 	return ""
 }
 
-// nvmeKind names the network that lies between, if there is one. With several paths the
-// controllers lie below the device.
+// nvmeKind includes the network transport, if any. With multipath, the controllers are
+// subdirectories of the device.
 func nvmeKind(dir string) string {
-	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport")) // none after an error
+	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport"))
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {
 		if transport := linux.Text(file); transport != "" && transport != "pcie" {
 			return "NVMe over " + transport
@@ -79,8 +78,8 @@ func nvmeKind(dir string) string {
 	return "NVMe"
 }
 
-// modelOf is what a disk calls itself, after its vendor where that is a name.
-func modelOf(dir string) string {
+// deviceModel returns the disk's model, preceded by its vendor if that is meaningful.
+func deviceModel(dir string) string {
 	vendor := linux.Text(filepath.Join(dir, "device/vendor"))
 	if strings.HasPrefix(vendor, "0x") || vendor == "ATA" {
 		vendor = ""

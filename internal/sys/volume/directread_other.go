@@ -9,7 +9,7 @@ import (
 	"storebench/results/system"
 )
 
-// DirectRead is not known here.
+// DirectRead returns ErrNotSupported.
 func DirectRead(f system.Volume) (time.Duration, error) {
 	return 0, fmt.Errorf("read past the page cache: %w", ErrNotSupported)
 }

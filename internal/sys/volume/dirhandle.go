@@ -10,61 +10,59 @@ import (
 	"path/filepath"
 )
 
-// folder is an opened scratch directory. From then on nothing of it is reached by a path:
-// file carries its lock, root reaches what is in it and nothing outside, and above is the
-// directory that it lies in.
-type folder struct {
-	name  string
-	above *os.Root
-	file  *os.File
-	root  *os.Root
+// dirHandle is an open scratch directory, which is never accessed by path again. file carries the
+// lock, root confines access to the contents, and parent is the containing directory.
+type dirHandle struct {
+	name   string
+	parent *os.Root
+	file   *os.File
+	root   *os.Root
 }
 
-func (d *folder) path() string { return filepath.Join(d.above.Name(), d.name) }
+func (d *dirHandle) path() string { return filepath.Join(d.parent.Name(), d.name) }
 
-// openFolder opens a scratch directory by its path, and openIn by its name in an open
-// directory.
-func openFolder(path string) (*folder, error) {
-	above, err := os.OpenRoot(filepath.Dir(path))
+// openDirHandle opens a scratch directory by path.
+func openDirHandle(path string) (*dirHandle, error) {
+	parent, err := os.OpenRoot(filepath.Dir(path))
 	if err != nil {
 		return nil, err
 	}
-	defer above.Close()
-	return openIn(above, filepath.Base(path))
+	defer parent.Close()
+	return openIn(parent, filepath.Base(path))
 }
 
-// openIn refuses a link, and whatever is not named as a scratch directory or is a mount
-// point: it may hang. The error then wraps ErrNotScratch.
-func openIn(above *os.Root, name string) (*folder, error) {
-	path := filepath.Join(above.Name(), name)
-	if runOf(name) == "" {
+// openIn opens a scratch directory in parent. It rejects symlinks, and returns ErrNotScratch for
+// other names and for mount points, which may hang.
+func openIn(parent *os.Root, name string) (*dirHandle, error) {
+	path := filepath.Join(parent.Name(), name)
+	if runIDOf(name) == "" {
 		return nil, fmt.Errorf("%s: %w: those are named %s<run>", path, ErrNotScratch, scratchPrefix)
 	}
-	if mountPoint(path) {
+	if isMountPoint(path) {
 		return nil, fmt.Errorf("%s: %w: it is a mount point", path, ErrNotScratch)
 	}
-	before, err := above.Lstat(name)
+	before, err := parent.Lstat(name)
 	if err != nil {
 		return nil, err
 	}
 	if !before.IsDir() {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: errors.New("not a directory")}
 	}
-	d := &folder{name: name}
-	err = d.open(above, before)
+	d := &dirHandle{name: name}
+	err = d.open(parent, before)
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
 }
 
-// open opens the directory that was seen before, and no other one. A root of its own keeps
-// the directory above open.
-func (d *folder) open(above *os.Root, before fs.FileInfo) (err error) {
-	if d.above, err = above.OpenRoot("."); err != nil {
+// open opens the directory and verifies that it is the one described by before. It keeps its own
+// handle on parent.
+func (d *dirHandle) open(parent *os.Root, before fs.FileInfo) (err error) {
+	if d.parent, err = parent.OpenRoot("."); err != nil {
 		return err
 	}
-	if d.root, err = above.OpenRoot(d.name); err != nil {
+	if d.root, err = parent.OpenRoot(d.name); err != nil {
 		return err
 	}
 	if d.file, err = d.root.Open("."); err != nil {
@@ -84,19 +82,19 @@ func (d *folder) open(above *os.Root, before fs.FileInfo) (err error) {
 	return err
 }
 
-func (d *folder) sameMountAsAbove() (bool, error) {
-	above, err := d.above.Open(".")
+func (d *dirHandle) sameMountAsAbove() (bool, error) {
+	parent, err := d.parent.Open(".")
 	if err != nil {
 		return false, err
 	}
-	defer above.Close()
-	return sameMount(above, d.file)
+	defer parent.Close()
+	return sameMount(parent, d.file)
 }
 
-// Close also gives up the lock.
-func (d *folder) Close() (err error) {
-	if d.above != nil {
-		err = d.above.Close()
+// Close also releases the lock.
+func (d *dirHandle) Close() (err error) {
+	if d.parent != nil {
+		err = d.parent.Close()
 	}
 	if d.root != nil {
 		err = errors.Join(err, d.root.Close())
@@ -107,11 +105,11 @@ func (d *folder) Close() (err error) {
 	return err
 }
 
-// marker reads the marker. The error wraps ErrNotScratch when there is none, when it is not
-// ours, and when somebody may have copied, renamed or planted the directory: it is named
-// after another run, belongs to another user than its marker does, or others may write to it.
-func (d *folder) marker() (Marker, error) {
-	m, owner, err := markerIn(d.root)
+// marker reads the marker. It returns ErrNotScratch if the marker is missing or invalid, or if the
+// directory may have been copied, renamed or planted: its name or owner differs from the marker's,
+// or it has become world-writable.
+func (d *dirHandle) marker() (Marker, error) {
+	m, owner, err := readMarker(d.root)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Marker{}, fmt.Errorf("%s: %w", d.path(), ErrUnmarked)
 	}
@@ -122,7 +120,7 @@ func (d *folder) marker() (Marker, error) {
 	switch {
 	case err != nil:
 		return Marker{}, err
-	case m.RunID != runOf(d.name):
+	case m.RunID != runIDOf(d.name):
 		err = fmt.Errorf("its marker belongs to run %s", m.RunID)
 	case owner != ownerOf(info):
 		err = errors.New("its marker belongs to another user")
@@ -134,39 +132,40 @@ func (d *folder) marker() (Marker, error) {
 	return Marker{}, fmt.Errorf("%s: %w: %w", d.path(), ErrNotScratch, err)
 }
 
-// leftMarker is marker for a directory that a run left behind. Its process may have been killed
-// before it had written the marker, or after it had removed it: then there is nothing else.
-func (d *folder) leftMarker() (Marker, error) {
+// leftoverMarker is like marker, but also accepts an otherwise empty directory with a generated
+// name and a missing or empty marker. A process that is killed during creation or removal leaves
+// that.
+func (d *dirHandle) leftoverMarker() (Marker, error) {
 	m, err := d.marker()
-	if !errors.Is(err, ErrNotScratch) || !newRunIDs.MatchString(runOf(d.name)) {
+	if !errors.Is(err, ErrNotScratch) || !generatedRunID.MatchString(runIDOf(d.name)) {
 		return m, err
 	}
-	names, failed := listNames(d.root)
-	if failed != nil || len(names) > 1 || len(names) == 1 && names[0] != MarkerName {
+	names, readErr := listNames(d.root)
+	if readErr != nil || len(names) > 1 || len(names) == 1 && names[0] != MarkerName {
 		return m, err
 	}
-	if info, failed := d.root.Lstat(MarkerName); failed == nil && (!info.Mode().IsRegular() || info.Size() > 0) {
+	if info, readErr := d.root.Lstat(MarkerName); readErr == nil && (!info.Mode().IsRegular() || info.Size() > 0) {
 		return m, err
 	}
-	info, failed := d.file.Stat()
-	if failed != nil {
-		return m, failed
+	info, readErr := d.file.Stat()
+	if readErr != nil {
+		return m, readErr
 	}
-	return Marker{RunID: runOf(d.name), Started: info.ModTime().UTC()}, nil
+	return Marker{RunID: runIDOf(d.name), Started: info.ModTime().UTC()}, nil
 }
 
-// writableByOthers leaves out the group, to which Kubernetes gives volumes (fsGroup).
+// writableByOthers excludes the group, because Kubernetes makes volumes group-writable (fsGroup).
 const writableByOthers fs.FileMode = 0o002
 
-func markerIn(dir *os.Root) (m Marker, owner uint32, err error) {
+func readMarker(dir *os.Root) (m Marker, owner uint32, err error) {
 	info, err := dir.Lstat(MarkerName)
 	if err != nil {
 		return m, 0, err
 	}
-	if !info.Mode().IsRegular() || info.Size() > markerLimit {
+	if !info.Mode().IsRegular() || info.Size() > maxMarkerSize {
 		return m, 0, fmt.Errorf("%w: not a small regular file", ErrNotScratch)
 	}
-	// Without nonblock a pipe put there meanwhile would hold us for ever.
+	// Without nonblock, a FIFO swapped in after the Lstat would block forever.
 	f, err := dir.OpenFile(MarkerName, os.O_RDONLY|nonblock, 0)
 	if err != nil {
 		return m, 0, err
@@ -175,7 +174,7 @@ func markerIn(dir *os.Root) (m Marker, owner uint32, err error) {
 	if info, err = f.Stat(); err != nil {
 		return m, 0, err
 	}
-	data, err := io.ReadAll(io.LimitReader(f, markerLimit+1))
+	data, err := io.ReadAll(io.LimitReader(f, maxMarkerSize+1))
 	if err != nil {
 		return m, 0, err
 	}
@@ -183,9 +182,9 @@ func markerIn(dir *os.Root) (m Marker, owner uint32, err error) {
 	return m, ownerOf(info), err
 }
 
-// writeMarker writes the marker in one call, so that nobody reads half of it,
-// and syncs it, the directory and the directory above.
-func (d *folder) writeMarker(m Marker) error {
+// writeMarker writes the marker in a single call, so that it is never seen partially written, and
+// fsyncs it, the directory and the parent.
+func (d *dirHandle) writeMarker(m Marker) error {
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode the marker: %w", err)
@@ -201,15 +200,15 @@ func (d *folder) writeMarker(m Marker) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("write the marker: %w", err)
 	}
-	return errors.Join(syncDir(d.root), syncDir(d.above))
+	return errors.Join(syncDir(d.root), syncDir(d.parent))
 }
 
-// marked reports whether dir is a scratch directory of ours.
-func marked(dir string) bool {
+// isScratch reports whether dir is a valid scratch directory.
+func isScratch(dir string) bool {
 	if !NamedAsScratch(dir) {
 		return false
 	}
-	d, err := openFolder(dir)
+	d, err := openDirHandle(dir)
 	if err != nil {
 		return false
 	}

@@ -6,8 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncData makes a file's data durable, and of its metadata what reading them
-// back needs.
+// SyncData calls fdatasync.
 func SyncData(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))

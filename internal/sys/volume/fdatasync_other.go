@@ -4,7 +4,6 @@ package volume
 
 import "os"
 
-// SyncData makes a file durable. fdatasync is Linux only; what stands in for
-// it here (F_FULLFSYNC on macOS, FlushFileBuffers on Windows) syncs metadata
-// too.
+// SyncData stands in for fdatasync. It also syncs metadata (F_FULLFSYNC on macOS, FlushFileBuffers
+// on Windows).
 func SyncData(f *os.File) error { return f.Sync() }

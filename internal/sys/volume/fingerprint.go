@@ -5,17 +5,16 @@ import (
 	"strings"
 )
 
-// Fingerprint tells a volume from all others, under whatever name and on whatever machine it
-// is mounted. What cannot be seen is empty.
+// Fingerprint identifies a volume regardless of where it is mounted. Unknown fields are empty.
 type Fingerprint struct {
-	// UUID is that of the file system: a new one has another.
+	// UUID is the file system's UUID.
 	UUID string `json:"uuid,omitempty"`
-	// Serials are the serial numbers of the disks below it.
+	// Serials are the serial numbers of the underlying disks.
 	Serials []string `json:"serials,omitempty"`
 }
 
-// Same says whether both are known to be one file system on one disk. known is false where
-// one of them has no UUID.
+// Same reports whether both describe the same file system on the same disks. known is false if
+// either has no UUID.
 func (p Fingerprint) Same(other Fingerprint) (same, known bool) {
 	if p.UUID == "" || other.UUID == "" {
 		return false, false

@@ -14,40 +14,40 @@ import (
 	"storebench/internal/sys/linux"
 )
 
-// FingerprintOf finds out what tells the volume of dir from others. It writes nothing.
+// FingerprintOf returns the fingerprint of the volume that contains dir. It writes nothing.
 func FingerprintOf(dir string) (Fingerprint, error) {
-	facts, err := Inspect(dir)
+	info, err := Inspect(dir)
 	if err != nil {
 		return Fingerprint{}, err
 	}
-	uuid, err := askUUID(dir)
+	uuid, err := ioctlUUID(dir)
 	if err != nil {
-		uuid = udevUUID(facts.Device.Number)
+		uuid = udevUUID(info.Device.Number)
 	}
-	return Fingerprint{UUID: uuid, Serials: thisKernel.serials(facts.Devices())}, nil
+	return Fingerprint{UUID: uuid, Serials: hostKernel.serials(info.Devices())}, nil
 }
 
-// getUUID is FS_IOC_GETFSUUID of Linux 6.9 (include/uapi/linux/fs.h). It answers with a length
-// and so many bytes.
-const getUUID = 0x80111500
+// ioctlGetFSUUID is FS_IOC_GETFSUUID from Linux 6.9 (include/uapi/linux/fs.h). It returns a length
+// byte followed by the UUID.
+const ioctlGetFSUUID = 0x80111500
 
-// askUUID asks the file system itself. x/sys has no call for that; this one has room for the
-// answer, whose bytes it keeps in their order.
-func askUUID(dir string) (string, error) {
+// ioctlUUID queries the file system for its UUID. x/sys has no wrapper for this ioctl, so a Termios
+// serves as a large enough buffer.
+func ioctlUUID(dir string) (string, error) {
 	f, err := os.Open(dir)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
-	var answer *unix.Termios
+	var buf *unix.Termios
 	err = withFD(f, func(fd int) (err error) {
-		answer, err = unix.IoctlGetTermios(fd, getUUID)
+		buf, err = unix.IoctlGetTermios(fd, ioctlGetFSUUID)
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	bytes, err := binary.Append(nil, binary.NativeEndian, answer)
+	bytes, err := binary.Append(nil, binary.NativeEndian, buf)
 	if err != nil || bytes[0] != 16 {
 		return "", errors.Join(errors.New("the file system has no UUID"), err)
 	}
@@ -55,8 +55,7 @@ func askUUID(dir string) (string, error) {
 	return strings.Join([]string{u[:8], u[8:12], u[12:16], u[16:20], u[20:]}, "-"), nil
 }
 
-// udevUUID is what udev has found on a block device; empty where there is no udev, as in most
-// containers.
+// udevUUID returns the UUID in udev's database, or "" without udev, as in most containers.
 func udevUUID(number string) string {
 	for line := range strings.Lines(linux.Text("/run/udev/data/b" + number)) {
 		if uuid, ok := strings.CutPrefix(line, "E:ID_FS_UUID="); ok {
@@ -66,14 +65,14 @@ func udevUUID(number string) string {
 	return ""
 }
 
-// serialFiles are where disks show what tells them from others of their kind: virtio, NVMe, SCSI.
+// serialFiles are the sysfs files with the serial numbers of virtio, NVMe and SCSI disks.
 var serialFiles = []string{"serial", "device/serial", "wwid", "device/wwid"}
 
-// serials are those of the whole disks among devices, in order.
+// serials returns the sorted serial numbers of the whole disks among devices.
 func (k kernel) serials(devices []string) (all []string) {
 	for _, name := range devices {
 		for _, file := range serialFiles {
-			if serial := linux.Text(filepath.Join(k.sysName(name), file)); serial != "" {
+			if serial := linux.Text(filepath.Join(k.sysDir(name), file)); serial != "" {
 				all = append(all, serial)
 				break
 			}

@@ -2,5 +2,5 @@
 
 package volume
 
-// FingerprintOf knows nothing here.
+// FingerprintOf returns ErrNotSupported.
 func FingerprintOf(string) (Fingerprint, error) { return Fingerprint{}, ErrNotSupported }

@@ -6,36 +6,34 @@ import (
 	"os"
 )
 
-// Identity tells directories and file systems apart as the operating system does,
-// under whatever paths they are reached. The zero value is unknown, and the same
-// as nothing.
+// Identity identifies a directory independently of its path. The zero value means unknown and
+// matches nothing.
 type Identity struct {
 	Device uint64 `json:"device"` // of the file system
-	File   uint64 `json:"file"`   // of the directory within it
-	Owner  uint32 `json:"owner"`  // the user's number
+	File   uint64 `json:"file"`   // inode number
+	Owner  uint32 `json:"owner"`  // UID
 }
 
-// Same reports whether both are known to be one directory.
+// Same reports whether both are known to be the same directory.
 func (id Identity) Same(other Identity) bool { return id != Identity{} && id == other }
 
-// SameFileSystem reports whether both are known to lie on one file system. Of
-// parts of one that count as devices of their own (btrfs subvolumes) nothing is
-// known.
+// SameFileSystem reports whether both are known to be on the same file system. It returns false for
+// different btrfs subvolumes, which have their own device numbers.
 func (id Identity) SameFileSystem(other Identity) bool {
 	return id != Identity{} && id.Device == other.Device
 }
 
-// Place is a directory as one process tells another of it. A path alone may lead
-// somewhere else by then: whoever owns a directory above can rename what is in it.
+// Place refers to a directory across processes. The path alone is not enough, because the owner of
+// a parent directory can replace it.
 type Place struct {
 	Path string   `json:"path"`
 	ID   Identity `json:"id"` // the zero value is not compared
 }
 
-// ErrReplaced: somebody renamed a directory, or put something else in its place.
+// ErrReplaced means that a directory was renamed or replaced.
 var ErrReplaced = errors.New("renamed or replaced meanwhile")
 
-// Identify asks for the identity of a directory.
+// Identify returns the identity of a directory.
 func Identify(dir string) (Identity, error) {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -45,7 +43,7 @@ func Identify(dir string) (Identity, error) {
 	return id, errors.Join(err, f.Close())
 }
 
-// check returns ErrReplaced when an opened directory is not the one that was meant.
+// check returns ErrReplaced if f is not the directory that p refers to.
 func (p Place) check(f *os.File) error {
 	if p.ID == (Identity{}) {
 		return nil

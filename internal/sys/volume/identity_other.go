@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// identityOf: on this operating system nothing is known.
+// identityOf returns the unknown identity.
 func identityOf(*os.File) (Identity, error) { return Identity{}, nil }
 
 func ownerOf(fs.FileInfo) uint32 { return 0 }

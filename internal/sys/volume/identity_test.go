@@ -8,7 +8,7 @@ import (
 	"storebench/results/system"
 )
 
-func identified(t *testing.T, dir string) Identity {
+func mustIdentify(t *testing.T, dir string) Identity {
 	t.Helper()
 	id, err := Identify(dir)
 	if err != nil {
@@ -23,11 +23,11 @@ func TestIdentify(t *testing.T) {
 	if err := os.Mkdir(inside, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	one, other := identified(t, dir), identified(t, inside)
+	one, other := mustIdentify(t, dir), mustIdentify(t, inside)
 	if one == (Identity{}) {
 		t.Skip("nothing is known on this system")
 	}
-	if !one.Same(identified(t, dir+"/.")) || one.Same(other) {
+	if !one.Same(mustIdentify(t, dir+"/.")) || one.Same(other) {
 		t.Errorf("%+v and %+v: the directory must be itself alone", one, other)
 	}
 	if !one.SameFileSystem(other) {
@@ -38,7 +38,6 @@ func TestIdentify(t *testing.T) {
 	}
 }
 
-// TestUnknownIdentity: of two unknowns nobody can say that they are one.
 func TestUnknownIdentity(t *testing.T) {
 	var unknown Identity
 	if unknown.Same(unknown) || unknown.SameFileSystem(unknown) || unknown.SameFileSystem(Identity{File: 1}) {
@@ -48,9 +47,9 @@ func TestUnknownIdentity(t *testing.T) {
 
 func TestInMemory(t *testing.T) {
 	tests := []struct {
-		name  string
-		facts system.Volume
-		want  bool
+		name string
+		info system.Volume
+		want bool
 	}{
 		{"tmpfs", system.Volume{FileSystem: "tmpfs"}, true},
 		{"a disk", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "sda"}}, false},
@@ -59,7 +58,7 @@ func TestInMemory(t *testing.T) {
 		{"nothing is known", system.Volume{}, false},
 	}
 	for _, test := range tests {
-		if got := test.facts.InMemory(); got != test.want {
+		if got := test.info.InMemory(); got != test.want {
 			t.Errorf("%s: in memory %v", test.name, got)
 		}
 	}

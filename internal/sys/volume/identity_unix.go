@@ -21,7 +21,7 @@ func identityOf(f *os.File) (Identity, error) {
 	return Identity{Device: uint64(st.Dev), File: uint64(st.Ino), Owner: st.Uid}, nil
 }
 
-// ownerOf is the number of the user that a file belongs to.
+// ownerOf returns the UID of a file's owner.
 func ownerOf(info fs.FileInfo) uint32 {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		return st.Uid

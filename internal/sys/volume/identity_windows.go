@@ -16,5 +16,5 @@ func identityOf(f *os.File) (Identity, error) {
 	return Identity{Device: uint64(info.VolumeSerialNumber), File: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow)}, nil
 }
 
-// ownerOf: users have no numbers here, and who may write where is the directory's matter.
+// ownerOf returns 0, because Windows has no UIDs.
 func ownerOf(fs.FileInfo) uint32 { return 0 }

@@ -11,115 +11,115 @@ import (
 	"storebench/results/system"
 )
 
-// Inspect finds out what is known of the volume that dir lies on. It writes
-// nothing. What cannot be seen, for example from inside a container, is left
-// empty and told in Notes; an error means that dir itself cannot be read.
+// Inspect describes the volume that contains dir. It writes nothing. Details that are unavailable,
+// for example in a container, are left empty and explained in Notes. It fails only if dir is
+// inaccessible.
 func Inspect(dir string) (system.Volume, error) {
 	path, mounts, err := locate(dir)
 	if path == "" {
 		return system.Volume{}, err
 	}
-	facts := system.Volume{
+	info := system.Volume{
 		Path:        path,
 		Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the file system below could not be found out"},
 	}
-	if err := addSpace(&facts, path); err != nil {
+	if err := addSpace(&info, path); err != nil {
 		return system.Volume{}, err
 	}
 	if err != nil {
-		facts.Notes = append(facts.Notes, err.Error())
-		return facts, nil
+		info.Notes = append(info.Notes, err.Error())
+		return info, nil
 	}
-	addMount(&facts, mounts)
-	return facts, nil
+	addMount(&info, mounts)
+	return info, nil
 }
 
-// locate is the path of dir as mount tables have it, and the tables in which to look it up. With a
-// path, the error is that of the tables.
+// locate returns dir's canonical path and the mount tables in which to look it up. If only reading
+// the tables fails, it returns both the path and an error.
 func locate(dir string) (path string, mounts mountTable, err error) {
-	process, _ := seenBy(dir)
-	if process != self { // the link to its root directory reads as ours
+	process, _ := splitProcRoot(dir)
+	if process != self { // resolving /proc/PID/root would yield our own root
 		path = dir
 	} else if path, err = resolve(dir); err != nil {
 		return "", nil, err
 	}
-	mounts, err = readMounts(process, self) // what a loop device or an overlay stands on is in ours
+	mounts, err = readMounts(process, self) // backing files of loop devices and overlays are in our table
 	return path, mounts, err
 }
 
-// Glance tells what the mount table has of dir, by its name alone: it makes no system call
-// on the volume, so that a dead one cannot hold it back. A link in the name leads it astray.
+// Glance describes the volume of dir from the mount table alone. It does not access the volume, so
+// it cannot hang, but it does not resolve symlinks.
 func Glance(dir string) (system.Volume, error) {
 	path := filepath.Clean(dir)
 	if !filepath.IsAbs(path) {
-		here, err := os.Readlink("/proc/self/cwd") // os.Getwd asks the directory itself
+		cwd, err := os.Readlink("/proc/self/cwd") // os.Getwd would stat the directory
 		if err != nil {
 			return system.Volume{}, fmt.Errorf("make %s absolute: %w", dir, err)
 		}
-		path = filepath.Join(here, path)
+		path = filepath.Join(cwd, path)
 	}
-	process, inner := seenBy(path)
+	process, inner := splitProcRoot(path)
 	mounts, err := readMounts(process)
 	if err != nil {
 		return system.Volume{}, err
 	}
-	var on *mountinfo.Info
+	var mount *mountinfo.Info
 	for _, m := range mounts {
 		if below(inner, m.Mountpoint) {
-			on = longer(on, m)
+			mount = longer(mount, m)
 		}
 	}
-	if on == nil {
+	if mount == nil {
 		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}
-	f := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the volume was not asked"}}
-	setMount(&f, on)
-	if on.Major != 0 {
-		f.Device = thisKernel.describe(deviceNumber{uint32(on.Major), uint32(on.Minor)})
-		f.Device.Source = localSource(on)
+	v := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the volume was not asked"}}
+	setMount(&v, mount)
+	if mount.Major != 0 {
+		v.Device = hostKernel.describe(deviceNumber{uint32(mount.Major), uint32(mount.Minor)})
+		v.Device.Source = localSource(mount)
 	}
-	return f, nil
+	return v, nil
 }
 
-func setMount(f *system.Volume, m *mountinfo.Info) {
-	f.MountPoint = m.Mountpoint
-	f.FileSystem = m.FSType
-	f.Number = numberOf(m)
-	f.MountOptions = listedOptions(m.Options, m.VFSOptions)
+func setMount(v *system.Volume, m *mountinfo.Info) {
+	v.MountPoint = m.Mountpoint
+	v.FileSystem = m.FSType
+	v.Number = numberOf(m)
+	v.MountOptions = filterOptions(m.Options, m.VFSOptions)
 }
 
-// numberOf is a mount's file system as mount tables have it.
+// numberOf returns a mount's device number as "major:minor".
 func numberOf(m *mountinfo.Info) string {
 	return deviceNumber{uint32(m.Major), uint32(m.Minor)}.String()
 }
 
-func addSpace(f *system.Volume, path string) error {
+func addSpace(v *system.Volume, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return fmt.Errorf("ask %s for its free space: %w", path, err)
 	}
-	unit := fragment(&st)
-	f.SizeBytes = times(st.Blocks, unit)
-	f.FreeBytes = times(st.Bfree, unit)
-	f.AvailableBytes = times(st.Bavail, unit)
-	f.BlockSizeBytes = int64(st.Bsize)
-	f.Inodes = inodes(&st)
-	f.InodesFree = times(st.Ffree, 1)
-	f.ReadOnly = st.Flags&unix.ST_RDONLY != 0
+	unit := fragmentSize(&st)
+	v.SizeBytes = saturatingMul(st.Blocks, unit)
+	v.FreeBytes = saturatingMul(st.Bfree, unit)
+	v.AvailableBytes = saturatingMul(st.Bavail, unit)
+	v.BlockSizeBytes = int64(st.Bsize)
+	v.Inodes = inodes(&st)
+	v.InodesFree = saturatingMul(st.Ffree, 1)
+	v.ReadOnly = st.Flags&unix.ST_RDONLY != 0
 	return nil
 }
 
-func addMount(f *system.Volume, mounts mountTable) {
-	m, err := mounts.of(f.Path)
+func addMount(v *system.Volume, mounts mountTable) {
+	m, err := mounts.of(v.Path)
 	if err != nil {
-		f.Notes = append(f.Notes, err.Error())
+		v.Notes = append(v.Notes, err.Error())
 		return
 	}
-	setMount(f, m)
-	ground := descent{mounts, thisKernel}.backing(m, 0)
-	f.Device = ground.device
-	f.Below = ground.below
-	f.Persistence = ground.persistence
-	f.Notes = append(f.Notes, ground.notes...)
-	addPools(f, append(ground.pools, quotaPools(f.Path, f.Device)...))
+	setMount(v, m)
+	backing := backingResolver{mounts, hostKernel}.backing(m, 0)
+	v.Device = backing.device
+	v.Below = backing.below
+	v.Persistence = backing.persistence
+	v.Notes = append(v.Notes, backing.notes...)
+	addPools(v, append(backing.pools, quotaPools(v.Path, v.Device)...))
 }

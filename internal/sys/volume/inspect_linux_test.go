@@ -19,22 +19,22 @@ import (
 
 func inspect(t *testing.T, dir string) system.Volume {
 	t.Helper()
-	facts, err := Inspect(dir)
+	info, err := Inspect(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return facts
+	return info
 }
 
 func TestInspectFreeSpaceAgrees(t *testing.T) {
 	dir := t.TempDir()
-	facts := inspect(t, dir)
+	info := inspect(t, dir)
 	free, err := FreeSpace(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if free.Bytes <= 0 || free.Bytes > facts.SizeBytes || free.InodesKnown != (facts.Inodes > 0) {
-		t.Errorf("free %+v, facts %+v", free, facts)
+	if free.Bytes <= 0 || free.Bytes > info.SizeBytes || free.InodesKnown != (info.Inodes > 0) {
+		t.Errorf("free %+v, facts %+v", free, info)
 	}
 	if _, err := FreeSpace(filepath.Join(dir, "missing")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("missing: %v", err)
@@ -44,7 +44,7 @@ func TestInspectFreeSpaceAgrees(t *testing.T) {
 	}
 }
 
-func TestListedOptions(t *testing.T) {
+func TestFilterOptions(t *testing.T) {
 	tests := map[string]struct {
 		groups []string
 		want   []string
@@ -61,7 +61,7 @@ func TestListedOptions(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, listedOptions(test.groups...)); diff != "" {
+			if diff := cmp.Diff(test.want, filterOptions(test.groups...)); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
@@ -116,7 +116,7 @@ func TestUpperDir(t *testing.T) {
 	}
 }
 
-func TestSourcesOfOtherMachinesAreLeftOut(t *testing.T) {
+func TestRemoteSourcesAreOmitted(t *testing.T) {
 	for _, source := range []string{"nas.example.com:/export", "//bob:secret@nas/share", "sshfs#bob@host:", "tank/data"} {
 		if got := localSource(&mountinfo.Info{Source: source}); got != "" {
 			t.Errorf("%s shows as %q", source, got)
@@ -129,7 +129,7 @@ func TestCheckTarget(t *testing.T) {
 	requireCheckTarget(t, dir, "")
 	requireCheckTarget(t, "", "name one")
 	requireCheckTarget(t, filepath.Join(dir, "no"), "does not exist; create it")
-	requireCheckTarget(t, plant(t, dir, "file"), "not a directory")
+	requireCheckTarget(t, createFile(t, dir, "file"), "not a directory")
 	requireCheckTarget(t, "/proc", "create")
 }
 
@@ -146,7 +146,7 @@ func requireCheckTarget(t *testing.T, target, want string) {
 	}
 }
 
-func TestInodesThatAreNotTold(t *testing.T) {
+func TestUnknownInodeCount(t *testing.T) {
 	for _, tt := range []struct {
 		st   unix.Statfs_t
 		want int64
@@ -161,12 +161,12 @@ func TestInodesThatAreNotTold(t *testing.T) {
 	}
 }
 
-// doctor reaches a server's store through /proc. That is not the store's file system, and in a container
-// the rest of the path is not the same directory as here.
-func TestThroughAProcess(t *testing.T) {
+// doctor reaches a store through /proc/PID/root. The result must describe the store's file system,
+// not procfs.
+func TestProcRootPath(t *testing.T) {
 	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
-	for name, look := range map[string]func(string) (system.Volume, error){"Glance": Glance, "Inspect": Inspect} {
-		if f, err := look(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
+	for name, describe := range map[string]func(string) (system.Volume, error){"Glance": Glance, "Inspect": Inspect} {
+		if f, err := describe(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
 			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
 		}
 	}

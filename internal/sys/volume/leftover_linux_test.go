@@ -12,48 +12,46 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestLivingRunRefusesAnother(t *testing.T) {
+func TestActiveRunBlocksAnother(t *testing.T) {
 	dir := t.TempDir()
 	first := startChild(t, "create", dir)
-	_, err := CreateScratch(within(t), Place{Path: dir}, Marker{RunID: "second"})
+	_, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: "second"})
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "run child, process ") {
 		t.Errorf("beside a living run: %v", err)
 	}
-	if err := Clear(atOnce(), first.path, Asked{}); !errors.Is(err, ErrLocked) || !exists(first.path) {
+	if err := Clear(canceledContext(), first.path, Asked{}); !errors.Is(err, ErrLocked) || !exists(first.path) {
 		t.Errorf("clear of a living run: %v", err)
 	}
 	first.kill()
-	if found, err := Leftovers(within(t), dir); err != nil || len(found) != 1 || found[0].Path != first.path || !found[0].Removable() {
+	if found, err := Leftovers(testContext(t), dir); err != nil || len(found) != 1 || found[0].Path != first.path || !found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v; want %s", found, err, first.path)
 	}
 	createScratch(t, dir, "second")
-	if err := Clear(within(t), first.path, Asked{}); err != nil || exists(first.path) {
+	if err := Clear(testContext(t), first.path, Asked{}); err != nil || exists(first.path) {
 		t.Errorf("clear of a dead run: %v", err)
 	}
 }
 
 func TestWorkerHoldsTheScratchOfADeadRun(t *testing.T) {
 	dir := t.TempDir()
-	keeper := startChild(t, "create", dir)
-	worker := startChild(t, "join", keeper.path)
-	keeper.kill()
-	found, err := Leftovers(within(t), dir)
+	owner := startChild(t, "create", dir)
+	worker := startChild(t, "join", owner.path)
+	owner.kill()
+	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 1 || !found[0].Locked || found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v; want one that is locked", found, err)
 	}
-	if err := Clear(atOnce(), keeper.path, Asked{}); !errors.Is(err, ErrLocked) {
+	if err := Clear(canceledContext(), owner.path, Asked{}); !errors.Is(err, ErrLocked) {
 		t.Errorf("clear under a living worker: %v", err)
 	}
 	cleared := make(chan error, 1)
-	go func() { cleared <- Clear(within(t), keeper.path, Asked{}) }()
+	go func() { cleared <- Clear(testContext(t), owner.path, Asked{}) }()
 	worker.kill()
-	if err := <-cleared; err != nil || exists(keeper.path) {
+	if err := <-cleared; err != nil || exists(owner.path) {
 		t.Errorf("clear after the last process: %v", err)
 	}
 }
 
-// TestRemovable goes through what is known of a leftover: file systems without
-// locks are not at hand everywhere.
 func TestRemovable(t *testing.T) {
 	tests := map[string]struct {
 		left Leftover
@@ -75,11 +73,10 @@ func TestRemovable(t *testing.T) {
 	}
 }
 
-// withoutLocks opens a scratch directory by a descriptor that cannot be locked
-// (O_PATH: flock answers EBADF, as NFS does).
-func withoutLocks(t *testing.T, path string) *folder {
+// withoutLocks opens a scratch directory with O_PATH, so that flock fails with EBADF as on NFS.
+func withoutLocks(t *testing.T, path string) *dirHandle {
 	t.Helper()
-	d, err := openFolder(path)
+	d, err := openDirHandle(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,11 +120,11 @@ func TestWithoutLocks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			state, err := d.state(m, ownerHere(d.above))
+			state, err := d.state(m, effectiveOwner(d.parent))
 			if err != nil || !state.Lockless || state.Locked != test.locked {
 				t.Errorf("state %+v, %v; want lockless, locked: %t", state, err, test.locked)
 			}
-			err = clearLeftover(within(t), d, Asked{})
+			err = clearLeftover(testContext(t), d, Asked{})
 			if (err == nil) != test.cleared || err != nil && !errors.Is(err, ErrLocked) || exists(s.Path) == test.cleared {
 				t.Errorf("clear: %v, still there: %t", err, exists(s.Path))
 			}
@@ -135,7 +132,7 @@ func TestWithoutLocks(t *testing.T) {
 	}
 }
 
-func rewriteMarker(t *testing.T, d *folder, change func(*Marker)) {
+func rewriteMarker(t *testing.T, d *dirHandle, change func(*Marker)) {
 	t.Helper()
 	m, err := d.marker()
 	if err != nil {
@@ -147,14 +144,14 @@ func rewriteMarker(t *testing.T, d *folder, change func(*Marker)) {
 	}
 }
 
-func TestOwnScratchGoesWithoutLocks(t *testing.T) {
+func TestRemoveWithoutLocks(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
-	plant(t, s.Path, "a", "b")
+	createFile(t, s.Path, "a", "b")
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
 	s.dir = withoutLocks(t, s.Path)
-	if err := s.Remove(within(t)); err != nil || exists(s.Path) {
+	if err := s.Remove(testContext(t)); err != nil || exists(s.Path) {
 		t.Errorf("remove: %v", err)
 	}
 }
@@ -197,36 +194,34 @@ func FuzzParseMarker(f *testing.F) {
 	})
 }
 
-// TestInheritedLock: a process that inherits File keeps the directory from being
-// cleared after its maker's end.
+// A child that inherits File holds the lock after Release.
 func TestInheritedLock(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
-	heir := exec.CommandContext(t.Context(), "cat")
-	heir.ExtraFiles = []*os.File{s.File()}
-	stdin, err := heir.StdinPipe()
+	inheritor := exec.CommandContext(t.Context(), "cat")
+	inheritor.ExtraFiles = []*os.File{s.File()}
+	stdin, err := inheritor.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := heir.Start(); err != nil {
+	if err := inheritor.Start(); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Release(); err != nil || s.File() != nil {
 		t.Fatalf("release: %v, file %v", err, s.File())
 	}
-	if err := Clear(atOnce(), s.Path, Asked{}); !errors.Is(err, ErrLocked) || !exists(s.Path) {
+	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, ErrLocked) || !exists(s.Path) {
 		t.Errorf("clear beside an heir: %v", err)
 	}
 	_ = stdin.Close()
-	if err := heir.Wait(); err != nil {
+	if err := inheritor.Wait(); err != nil {
 		t.Error(err)
 	}
-	if err := Clear(within(t), s.Path, Asked{}); err != nil || exists(s.Path) {
+	if err := Clear(testContext(t), s.Path, Asked{}); err != nil || exists(s.Path) {
 		t.Errorf("clear after it: %v", err)
 	}
 }
 
-// TestKilledWithoutMarker: a process may be killed before it has written the marker of its scratch
-// directory, or after it has removed it.
+// A process may be killed before it writes the marker or after it removes it.
 func TestKilledWithoutMarker(t *testing.T) {
 	id := NewRunID("", time.Now())
 	tests := map[string]struct {
@@ -252,20 +247,19 @@ func TestKilledWithoutMarker(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			found, err := Leftovers(within(t), parent)
+			found, err := Leftovers(testContext(t), parent)
 			if err != nil || (len(found) == 1 && found[0].Removable()) != test.ours {
 				t.Errorf("found %+v, %v; want one that is removable: %t", found, err, test.ours)
 			}
-			if err := Clear(within(t), dir, Asked{}); (err == nil) != test.ours || exists(dir) == test.ours {
+			if err := Clear(testContext(t), dir, Asked{}); (err == nil) != test.ours || exists(dir) == test.ours {
 				t.Errorf("clear: %v, still there: %t", err, exists(dir))
 			}
 		})
 	}
 }
 
-// TestKilledTrial: a file of a look that was killed is removed by a later one, on file systems that
-// know none without a name. Nobody else's is.
-func TestKilledTrial(t *testing.T) {
+// Leftovers removes the test file of a killed CheckTarget, and nothing else.
+func TestStaleWriteTestFiles(t *testing.T) {
 	dir := t.TempDir()
 	files := map[string]struct {
 		text  string
@@ -273,16 +267,16 @@ func TestKilledTrial(t *testing.T) {
 		stays bool
 	}{"killed": {"", time.Hour, false}, "living": {"", 0, true}, "with-data": {"x", time.Hour, true}}
 	for name, f := range files {
-		file := filepath.Join(dir, trialPrefix+name)
+		file := filepath.Join(dir, writeTestPrefix+name)
 		if err := errors.Join(os.WriteFile(file, []byte(f.text), 0o600), os.Chtimes(file, time.Time{}, time.Now().Add(-f.age))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Leftovers(within(t), dir); err != nil {
+	if _, err := Leftovers(testContext(t), dir); err != nil {
 		t.Fatal(err)
 	}
 	for name, f := range files {
-		if exists(filepath.Join(dir, trialPrefix+name)) != f.stays {
+		if exists(filepath.Join(dir, writeTestPrefix+name)) != f.stays {
 			t.Errorf("%s: still there: %t", name, !f.stays)
 		}
 	}

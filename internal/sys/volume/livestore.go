@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// Bounds of the search for stores, so that a volume with millions of files does
-// not hold a run up. What they cut off is told in Guard.Blind.
+// Limits on the search for stores, which keep it fast on a volume with millions of files.
+// Guard.Blind reports what was skipped.
 const (
-	maxEntries = 4096  // taken of one directory
-	maxFolders = 20000 // looked into, all together
+	maxEntries = 4096  // per directory
+	maxDirs    = 20000 // in total
 	maxDepth   = 2     // below the mount point
 )
 
@@ -27,31 +27,29 @@ const (
 // No flag or environment variable of the shipped binary may set it.
 var StoreSearchRoot string
 
-// Guard is what was found of JetStream stores that a run would disturb.
+// Guard is the result of a search for JetStream stores that a run would disturb.
 type Guard struct {
 	Stores []LiveStore `json:"stores,omitempty"`
-	// Blind says where could not be looked; no store found there means nothing.
+	// Blind lists what could not be searched and may hide more stores.
 	Blind []string `json:"blind,omitempty"`
 }
 
-// LiveStore is a JetStream store on the volume. It goes into reports, so it names no account
-// and no stream.
+// LiveStore is a JetStream store on the volume. It appears in reports, so it omits account and
+// stream names.
 type LiveStore struct {
-	// Path is as the process that has files of it open sees it, or as we do.
+	// Path is as seen by process PID, or by this process if PID is 0.
 	Path string `json:"path"`
-	// Why says how it was found.
+	// Why describes how it was found.
 	Why string `json:"why"`
-	// PID is the process that has files of it open; 0 when found as a directory.
+	// PID is a process with open files in the store, or 0 if the directory search found it.
 	PID int `json:"pid,omitempty"`
 }
 
-// LiveStores looks for JetStream stores on the file system of dir: files of a
-// store that some process has open, and store directories with streams in dir,
-// its parents up to the mount point, and the directories down to two levels
-// below the mount point. It reads names alone, follows no link and leaves out
-// what lies in scratch directories of storebench. Past the deadline of ctx it looks
-// into dir and its parents alone. An error means that dir itself cannot be looked
-// at, or that ctx was cancelled; all else is told in Blind.
+// LiveStores searches the file system of dir for JetStream stores. It checks open files, dir and
+// its parents, and directories up to two levels below the mount point. It reads only names, follows
+// no symlinks and skips scratch directories. After ctx's deadline, it checks only dir and its
+// parents. It fails only if dir is inaccessible or ctx is canceled; other problems are listed in
+// Blind.
 func LiveStores(ctx context.Context, dir string) (Guard, error) {
 	path, err := resolve(dir)
 	if err != nil {
@@ -65,93 +63,92 @@ func LiveStores(ctx context.Context, dir string) (Guard, error) {
 		}
 	}
 	s.directories(path)
-	s.tellUnread()
+	s.reportUnreadable()
 	err = ctx.Err()
 	if errors.Is(err, context.DeadlineExceeded) {
-		s.blind("the search for stores ended after %v: processes or directories were left out", time.Since(begin).Round(100*time.Millisecond))
+		s.addGap("the search for stores ended after %v: processes or directories were left out", time.Since(begin).Round(100*time.Millisecond))
 		err = nil
 	}
 	slices.SortStableFunc(s.guard.Stores, func(a, b LiveStore) int { return cmp.Compare(a.Path, b.Path) })
 	return s.guard, err
 }
 
-// search is one search under way. It lives no longer than LiveStores, which is
-// why it may hold its context.
+// search is the state of one call of LiveStores.
 type search struct {
-	ctx     context.Context
-	guard   Guard
-	seen    map[string]bool // directories looked into
-	around  surroundings
-	cut     bool // told that maxFolders was reached
-	folders int
+	ctx       context.Context
+	guard     Guard
+	seen      map[string]bool // visited directories
+	scope     searchScope
+	truncated bool // maxDirs was reached
+	dirs      int
 
-	unreadable  int    // directories that could not be searched
-	firstUnread string // the first of them, and why
+	unreadable      int    // directories that could not be searched
+	firstUnreadable string // the first of them, with the error
 }
 
-func (s *search) blind(format string, args ...any) {
+func (s *search) addGap(format string, args ...any) {
 	s.guard.Blind = append(s.guard.Blind, fmt.Sprintf(format, args...))
 }
 
-func (s *search) found(store LiveStore) {
+func (s *search) add(store LiveStore) {
 	same := func(other LiveStore) bool { return other.Path == store.Path && other.PID == store.PID }
 	if !slices.ContainsFunc(s.guard.Stores, same) {
 		s.guard.Stores = append(s.guard.Stores, store)
 	}
 }
 
-// surroundings is where on the volume to look.
-type surroundings struct {
+// searchScope is the part of the file tree to search.
+type searchScope struct {
 	mount string // the mount point; empty when unknown
-	// foreign are the mount points of other file systems. They are known from
-	// the mount table and never touched: one of them may be hung.
+	// foreign marks the mount points of other file systems, which are never accessed because they
+	// may hang.
 	foreign map[string]bool
 }
 
-// directories looks around path, which is resolved.
+// directories searches the resolved path, its parents, and the top of the volume.
 func (s *search) directories(path string) {
-	around, err := surroundingsOf(path)
+	scope, err := searchScopeOf(path)
 	if err != nil {
-		s.blind("the mount point of %s is unknown: stores elsewhere on the volume were not looked for: %v", path, err)
+		s.addGap("the mount point of %s is unknown: stores elsewhere on the volume were not looked for: %v", path, err)
 	}
-	around.mount = cmp.Or(StoreSearchRoot, around.mount)
-	s.around = around
-	for at := path; ; at = filepath.Dir(at) {
-		s.visit(at)
-		if at == around.mount || at == filepath.Dir(at) {
+	scope.mount = cmp.Or(StoreSearchRoot, scope.mount)
+	s.scope = scope
+	for dir := path; ; dir = filepath.Dir(dir) {
+		s.visit(dir)
+		if dir == scope.mount || dir == filepath.Dir(dir) {
 			break
 		}
 	}
-	if around.mount != "" {
-		s.descend(around.mount, 0)
+	if scope.mount != "" {
+		s.descend(scope.mount, 0)
 	}
 }
 
-// descend looks into dir and the directories below it on the same file system.
+// descend searches dir and its subdirectories on the same file system.
 func (s *search) descend(dir string, depth int) {
 	s.visit(dir)
 	if depth == maxDepth {
 		return
 	}
 	for _, name := range s.subdirectories(dir) {
-		if s.ctx.Err() != nil || s.full() {
+		if s.ctx.Err() != nil || s.countDir() {
 			return
 		}
 		s.descend(filepath.Join(dir, name), depth+1)
 	}
 }
 
-// full counts a directory and reports whether there were too many.
-func (s *search) full() bool {
-	s.folders++
-	if s.folders > maxFolders && !s.cut {
-		s.cut = true
-		s.blind("only the first %d directories were searched for stores", maxFolders)
+// countDir counts a directory and reports whether the limit is exceeded.
+func (s *search) countDir() bool {
+	s.dirs++
+	if s.dirs > maxDirs && !s.truncated {
+		s.truncated = true
+		s.addGap("only the first %d directories were searched for stores", maxDirs)
 	}
-	return s.cut
+	return s.truncated
 }
 
-// visit looks whether dir is a store, or holds one.
+// visit checks whether dir is or contains a store.
 func (s *search) visit(dir string) {
 	if s.seen[dir] {
 		return
@@ -162,21 +159,20 @@ func (s *search) visit(dir string) {
 		candidates = append(candidates, dir)
 	}
 	for _, store := range candidates {
-		if s.around.foreign[store] {
+		if s.scope.foreign[store] {
 			continue
 		}
-		if s.holdsStream(store) && !ours(store, s.around.mount) {
-			s.found(LiveStore{Path: store, Why: "a directory with JetStream streams"})
+		if s.hasStream(store) && !inScratch(store, s.scope.mount) {
+			s.add(LiveStore{Path: store, Why: "a directory with JetStream streams"})
 		}
 	}
 }
 
-// holdsStream says whether a directory is a store with a stream: they are kept as
-// <account>/streams/<stream>/msgs.
-func (s *search) holdsStream(store string) bool {
+// hasStream reports whether store contains <account>/streams/<stream>/msgs.
+func (s *search) hasStream(store string) bool {
 	info, err := os.Lstat(store)
 	if errors.Is(err, fs.ErrPermission) {
-		s.unread(filepath.Dir(store), err)
+		s.recordUnreadable(filepath.Dir(store), err)
 	}
 	if err != nil || !info.IsDir() {
 		return false
@@ -197,78 +193,77 @@ func (s *search) holdsStream(store string) bool {
 	return false
 }
 
-// subdirectories lists the directories in dir that are on the same file system, at most
-// maxEntries of its entries looked at.
+// subdirectories returns the directories on the same file system among the first maxEntries entries
+// of dir.
 func (s *search) subdirectories(dir string) []string {
 	f, err := os.Open(dir)
 	if err != nil {
-		s.unread(dir, err)
+		s.recordUnreadable(dir, err)
 		return nil
 	}
 	defer f.Close()
 	entries, err := f.ReadDir(maxEntries)
 	if err != nil && !errors.Is(err, io.EOF) {
-		s.unread(dir, err)
+		s.recordUnreadable(dir, err)
 	}
 	if len(entries) == maxEntries {
-		s.unread(dir, fmt.Errorf("only the first %d entries were looked at", maxEntries))
+		s.recordUnreadable(dir, fmt.Errorf("only the first %d entries were looked at", maxEntries))
 	}
 	var names []string
 	for _, entry := range entries {
-		lostFound := entry.Name() == "lost+found" // fsck's, on each ext4 volume, and for root alone
-		if entry.IsDir() && !lostFound && !s.around.foreign[filepath.Join(dir, entry.Name())] {
+		lostFound := entry.Name() == "lost+found" // on every ext4 volume, and readable only by root
+		if entry.IsDir() && !lostFound && !s.scope.foreign[filepath.Join(dir, entry.Name())] {
 			names = append(names, entry.Name())
 		}
 	}
 	return names
 }
 
-// unread keeps in mind that a directory could not be searched. Many cannot on
-// a system's own disk; one line tells of all.
-func (s *search) unread(dir string, err error) {
+// recordUnreadable counts a directory that could not be searched. A system disk has many, so they
+// are reported together.
+func (s *search) recordUnreadable(dir string, err error) {
 	if s.unreadable == 0 {
 		if p, ok := errors.AsType[*fs.PathError](err); ok {
 			err = p.Err
 		}
-		s.firstUnread = fmt.Sprintf("%s: %v", nameless(dir), err)
+		s.firstUnreadable = fmt.Sprintf("%s: %v", trimStorePath(dir), err)
 	}
 	s.unreadable++
 }
 
-func (s *search) tellUnread() {
+func (s *search) reportUnreadable() {
 	if s.unreadable > 0 {
-		s.blind("%d directories could not be searched for stores to their end (the first: %s)", s.unreadable, s.firstUnread)
+		s.addGap("%d directories could not be searched for stores to their end (the first: %s)", s.unreadable, s.firstUnreadable)
 	}
 }
 
-// ours reports whether path lies in a scratch directory, up to the mount point.
-func ours(path, mount string) bool {
-	for at := path; ; at = filepath.Dir(at) {
-		if marked(at) {
+// inScratch reports whether path is in a scratch directory, checking parents up to mount.
+func inScratch(path, mount string) bool {
+	for dir := path; ; dir = filepath.Dir(dir) {
+		if isScratch(dir) {
 			return true
 		}
-		if at == mount || at == filepath.Dir(at) {
+		if dir == mount || dir == filepath.Dir(dir) {
 			return false
 		}
 	}
 }
 
-// storeOf returns the store of a file that nats-server keeps open or writes: a message block,
-// or a Raft group's term and vote or commit. It is empty for any other.
+// storeOf returns the store that contains path if it is a message block or index file, which
+// nats-server keeps open, and "" otherwise.
 func storeOf(path string) string {
-	store := nameless(path)
+	store := trimStorePath(path)
 	if kind := filepath.Ext(path); store == path || kind != ".blk" && kind != ".idx" {
 		return ""
 	}
 	return store
 }
 
-// nameless leaves out of a path what lies in a store, where directories are named after
-// accounts and streams.
-func nameless(path string) string {
+// trimStorePath removes the part of path inside a store, which reveals account and stream names.
+func trimStorePath(path string) string {
 	const name = "/jetstream"
-	if above, _, inside := strings.Cut(path, name+"/"); inside {
-		return above + name
+	if parent, _, inside := strings.Cut(path, name+"/"); inside {
+		return parent + name
 	}
 	return path
 }

@@ -22,21 +22,20 @@ import (
 
 func liveStores(t *testing.T, dir string) Guard {
 	t.Helper()
-	guard, err := LiveStores(within(t), dir)
+	guard, err := LiveStores(testContext(t), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return guard
 }
 
-// plantStore makes a store directory with one stream below dir.
-func plantStore(t *testing.T, dir string) {
+// createStore creates a store directory with one stream in dir.
+func createStore(t *testing.T, dir string) {
 	t.Helper()
-	plant(t, dir, "jetstream", "$G", "streams", "ORDERS", "msgs", "1.blk")
+	createFile(t, dir, "jetstream", "$G", "streams", "ORDERS", "msgs", "1.blk")
 }
 
-// TestLiveStoreDirectories needs a volume of its own: what else the machine
-// holds must not matter.
+// Each case has its own volume, so that other stores on the machine do not matter.
 func TestLiveStoreDirectories(t *testing.T) {
 	tests := map[string]struct {
 		store string // the directory that holds "jetstream", below the mount point
@@ -58,7 +57,7 @@ func TestLiveStoreDirectories(t *testing.T) {
 			if err := os.MkdirAll(dir, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			plantStore(t, filepath.Join(mount, test.store))
+			createStore(t, filepath.Join(mount, test.store))
 			var want []LiveStore
 			if test.want {
 				want = []LiveStore{{Path: filepath.Join(mount, test.store, "jetstream"), Why: "a directory with JetStream streams"}}
@@ -70,27 +69,27 @@ func TestLiveStoreDirectories(t *testing.T) {
 	}
 }
 
-func TestLiveStoreLeavesOut(t *testing.T) {
+func TestLiveStoresIgnores(t *testing.T) {
 	tests := map[string]func(t *testing.T, mount string){
 		"a directory without streams": func(t *testing.T, mount string) {
-			plant(t, mount, "jetstream", "$G", "notes")
-			plant(t, mount, "a", "jetstream", "$SYS", "streams", "empty", "file")
+			createFile(t, mount, "jetstream", "$G", "notes")
+			createFile(t, mount, "a", "jetstream", "$SYS", "streams", "empty", "file")
 		},
 		"what lies in our scratch": func(t *testing.T, mount string) {
-			plantStore(t, filepath.Join(createScratch(t, mount, "run").Path, "x"))
-			plantStore(t, filepath.Join(mount, "storebench-run"))
+			createStore(t, filepath.Join(createScratch(t, mount, "run").Path, "x"))
+			createStore(t, filepath.Join(mount, "storebench-run"))
 		},
 		"a link to a store": func(t *testing.T, mount string) {
 			outside := t.TempDir()
-			plantStore(t, outside)
+			createStore(t, outside)
 			if err := os.Symlink(filepath.Join(outside, "jetstream"), filepath.Join(mount, "jetstream")); err != nil {
 				t.Fatal(err)
 			}
 		},
 		"a store on a volume mounted there": func(t *testing.T, mount string) {
-			plantStore(t, mountTmpfs(t, filepath.Join(mount, "other")))
+			createStore(t, mountTmpfs(t, filepath.Join(mount, "other")))
 			mountTmpfs(t, filepath.Join(mount, "jetstream"))
-			plantStore(t, mount)
+			createStore(t, mount)
 		},
 	}
 	for name, prepare := range tests {
@@ -104,8 +103,7 @@ func TestLiveStoreLeavesOut(t *testing.T) {
 	}
 }
 
-// TestLiveStoreOpenFiles: a store is known by the files that a process has open, and told without
-// the names of accounts and streams.
+// A store is found through open files, and reported without account and stream names.
 func TestLiveStoreOpenFiles(t *testing.T) {
 	tests := map[string]struct {
 		file string // below the mount point, deeper than directories are searched
@@ -121,7 +119,7 @@ func TestLiveStoreOpenFiles(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			mount := mountExt4(t, "v", "loop")
-			path := plant(t, mount, test.file)
+			path := createFile(t, mount, test.file)
 			holder := startChild(t, "open", path)
 			pid := holder.cmd.Process.Pid
 			var want []LiveStore
@@ -138,25 +136,25 @@ func TestLiveStoreOpenFiles(t *testing.T) {
 	}
 }
 
-func TestLiveStoreOpenFileInScratchIsOurs(t *testing.T) {
+func TestLiveStoresIgnoresOpenScratchFile(t *testing.T) {
 	mount := mountExt4(t, "v", "loop")
 	s := createScratch(t, mount, "run")
-	startChild(t, "open", plant(t, s.Path, "round", "jetstream", "1.blk"))
+	startChild(t, "open", createFile(t, s.Path, "round", "jetstream", "1.blk"))
 	if got := liveStores(t, mount).Stores; len(got) != 0 {
 		t.Errorf("found %+v", got)
 	}
 }
 
 func TestLiveStoreBounds(t *testing.T) {
-	mount := mountAtMany(t)
+	mount := mountManyEntries(t)
 	guard := liveStores(t, mount)
 	if len(guard.Blind) == 0 {
 		t.Error("entries were left out and nobody was told")
 	}
 }
 
-// mountAtMany mounts a volume with more entries than are looked at.
-func mountAtMany(t *testing.T) string {
+// mountManyEntries mounts a volume with more than maxEntries directories.
+func mountManyEntries(t *testing.T) string {
 	t.Helper()
 	mount := mountTmpfs(t, t.TempDir())
 	for i := range maxEntries + 10 {
@@ -167,7 +165,7 @@ func mountAtMany(t *testing.T) string {
 	return mount
 }
 
-// TestLiveStoreOfRealServer takes the names from nats-server itself.
+// The expected file layout matches that of a real nats-server.
 func TestLiveStoreOfRealServer(t *testing.T) {
 	mount := mountExt4(t, "v", "loop")
 	dir := filepath.Join(mount, "a", "b", "c", "d")
@@ -182,7 +180,7 @@ func TestLiveStoreOfRealServer(t *testing.T) {
 		t.Fatal("the server is not ready")
 	}
 	addStream(t, ns)
-	// From the mount point the directory is too deep: the open block tells.
+	// The store is too deep for the directory search, so only the open block reveals it.
 	found := liveStores(t, mount).Stores
 	if !slices.ContainsFunc(found, func(s LiveStore) bool { return s.PID == os.Getpid() && s.Path == filepath.Join(dir, "jetstream") }) {
 		t.Errorf("no open store among %+v", found)
@@ -193,7 +191,7 @@ func TestLiveStoreOfRealServer(t *testing.T) {
 	}
 }
 
-// addStream makes a stream with a message in it, so that it has a block.
+// addStream creates a stream with one message, and thus one block.
 func addStream(t *testing.T, ns *server.Server) {
 	t.Helper()
 	nc, err := nats.Connect("", nats.InProcessServer(ns))
@@ -205,35 +203,35 @@ func addStream(t *testing.T, ns *server.Server) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(within(t), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
+	if _, err := js.CreateStream(testContext(t), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.Publish(within(t), "s", []byte("message")); err != nil {
+	if _, err := js.Publish(testContext(t), "s", []byte("message")); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestLiveStoresLate: a search that has no time left finds what is in the target and
-// above it, and tells that it ended early. One that nobody wants any more is an error.
-func TestLiveStoresLate(t *testing.T) {
+// After its deadline, the search still checks the target and its parents and reports the gap.
+// Cancellation is an error.
+func TestLiveStoresDeadline(t *testing.T) {
 	mount := mountExt4(t, "v", "loop")
 	dir := filepath.Join(mount, "a", "b")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	plantStore(t, filepath.Join(mount, "a"))
-	plantStore(t, filepath.Join(mount, "elsewhere"))
-	late, stop := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
+	createStore(t, filepath.Join(mount, "a"))
+	createStore(t, filepath.Join(mount, "elsewhere"))
+	expired, stop := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer stop()
-	guard, err := LiveStores(late, dir)
+	guard, err := LiveStores(expired, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(guard.Stores) != 1 || guard.Stores[0].Path != filepath.Join(mount, "a", "jetstream") {
 		t.Errorf("stores %+v, want the one in the parent", guard.Stores)
 	}
-	told := func(blind string) bool { return strings.Contains(blind, "the search for stores ended after") }
-	if !slices.ContainsFunc(guard.Blind, told) {
+	isTimeout := func(blind string) bool { return strings.Contains(blind, "the search for stores ended after") }
+	if !slices.ContainsFunc(guard.Blind, isTimeout) {
 		t.Errorf("nobody was told that the search ended early: %q", guard.Blind)
 	}
 	cancelled, cancel := context.WithCancel(t.Context())
@@ -244,7 +242,7 @@ func TestLiveStoresLate(t *testing.T) {
 }
 
 func TestLiveStoresMissing(t *testing.T) {
-	if _, err := LiveStores(within(t), filepath.Join(t.TempDir(), "no")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := LiveStores(testContext(t), filepath.Join(t.TempDir(), "no")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("error %v", err)
 	}
 }

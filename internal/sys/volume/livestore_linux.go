@@ -17,54 +17,54 @@ import (
 	"storebench/internal/sys/linux"
 )
 
-func surroundingsOf(path string) (surroundings, error) {
+func searchScopeOf(path string) (searchScope, error) {
 	mounts, err := readMounts(self)
 	if err != nil {
-		return surroundings{}, err
+		return searchScope{}, err
 	}
 	own, err := mounts.of(path)
 	if err != nil {
-		return surroundings{}, err
+		return searchScope{}, err
 	}
 	if !below(path, own.Mountpoint) {
-		return surroundings{}, fmt.Errorf("%s is not below its mount point %s", path, own.Mountpoint)
+		return searchScope{}, fmt.Errorf("%s is not below its mount point %s", path, own.Mountpoint)
 	}
-	around := surroundings{mount: own.Mountpoint, foreign: make(map[string]bool)}
+	scope := searchScope{mount: own.Mountpoint, foreign: make(map[string]bool)}
 	for _, m := range mounts {
-		// Of several on one mount point the last one counts.
-		around.foreign[m.Mountpoint] = m.Major != own.Major || m.Minor != own.Minor
+		// If mounts are stacked, the last one wins.
+		scope.foreign[m.Mountpoint] = m.Major != own.Major || m.Minor != own.Minor
 	}
-	return around, nil
+	return scope, nil
 }
 
-// openFiles looks at what processes have open.
+// openFiles finds stores through the open files of processes.
 func (s *search) openFiles(path string) error {
 	volume, err := newFileSystem(path)
 	if err != nil {
 		return err
 	}
 	hidden, err := eachOpenFile(s.ctx.Err, func(f openFile) {
-		if store := storeOf(f.path); store != "" && volume.holds(f) && !f.ours() {
-			s.found(LiveStore{Path: store, PID: f.pid, Why: fmt.Sprintf("process %d has it open", f.pid)})
+		if store := storeOf(f.path); store != "" && volume.contains(f) && !f.inScratch() {
+			s.add(LiveStore{Path: store, PID: f.pid, Why: fmt.Sprintf("process %d has it open", f.pid)})
 		}
 	})
-	if err != nil && s.ctx.Err() == nil { // of a search that ended early all is told at once
-		s.blind("open files of processes were not looked at: %v", err)
+	if err != nil && s.ctx.Err() == nil { // LiveStores reports a timeout
+		s.addGap("open files of processes were not looked at: %v", err)
 	}
 	if hidden > 0 {
-		s.blind("the open files of %d processes of other users could not be read; run as root to see them", hidden)
+		s.addGap("the open files of %d processes of other users could not be read; run as root to see them", hidden)
 	}
-	s.addBlindNamespace()
+	s.addNamespaceGap()
 	return nil
 }
 
-func (s *search) addBlindNamespace() {
+func (s *search) addNamespaceGap() {
 	if linux.Running.InContainer() {
-		s.blind("this is a container: processes outside of it cannot be seen, nor the stores that they have open")
+		s.addGap("this is a container: processes outside of it cannot be seen, nor the stores that they have open")
 		return
 	}
 	if _, err := os.Stat("/proc/1"); err != nil {
-		s.blind("/proc hides processes of other users (hidepid), and the stores that they have open")
+		s.addGap("/proc hides processes of other users (hidepid), and the stores that they have open")
 	}
 }
 
@@ -75,8 +75,8 @@ type openFile struct {
 	path string // as the process sees it
 }
 
-// eachOpenFile calls do for every file that a readable process has open, until
-// stop returns an error, and counts the processes that cannot be read.
+// eachOpenFile calls do for each open file of each process until stop returns an error. It returns
+// the number of processes that it lacks permission to read.
 func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) {
 	pids, err := linux.Running.Processes()
 	if err != nil {
@@ -98,30 +98,29 @@ func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) 
 	return hidden, nil
 }
 
-// ours reports whether the file lies in a scratch directory, seen with the eyes
-// of the process.
-func (f openFile) ours() bool {
+// inScratch reports whether the file is in a scratch directory, in the process's mount namespace.
+func (f openFile) inScratch() bool {
 	root := fmt.Sprintf("/proc/%d/root", f.pid)
-	for at := filepath.Dir(f.path); ; at = filepath.Dir(at) {
-		if marked(filepath.Join(root, at)) {
+	for dir := filepath.Dir(f.path); ; dir = filepath.Dir(dir) {
+		if isScratch(filepath.Join(root, dir)) {
 			return true
 		}
-		if at == filepath.Dir(at) {
+		if dir == filepath.Dir(dir) {
 			return false
 		}
 	}
 }
 
-// Others are the runs of the same user on this machine that write to the same file system now,
-// in whatever directories. Those of other users are left out: anybody could claim to need much.
+// Others returns the same user's other active runs on this machine and file system, in any
+// directory. It ignores other users, who could otherwise block a run by claiming a lot of space.
 func (s *Scratch) Others(ctx context.Context) ([]Marker, error) {
-	volume, err := newFileSystem(reach(s.dir.file, s.Path))
+	volume, err := newFileSystem(fdPath(s.dir.file, s.Path))
 	if err != nil {
 		return nil, err
 	}
 	runs := map[string]Marker{}
 	_, err = eachOpenFile(ctx.Err, func(f openFile) {
-		if !NamedAsScratch(f.path) || !volume.holds(f) || f.pathOnly() {
+		if !NamedAsScratch(f.path) || !volume.contains(f) || f.pathOnly() {
 			return
 		}
 		dir, err := os.OpenRoot(fmt.Sprintf("/proc/%d/fd/%s", f.pid, f.fd))
@@ -129,15 +128,15 @@ func (s *Scratch) Others(ctx context.Context) ([]Marker, error) {
 			return
 		}
 		defer dir.Close()
-		if m, owner, err := markerIn(dir); err == nil && owner == s.ID.Owner && m.RunID != s.Marker.RunID {
+		if m, owner, err := readMarker(dir); err == nil && owner == s.ID.Owner && m.RunID != s.Marker.RunID {
 			runs[m.RunID] = m
 		}
 	})
 	return slices.Collect(maps.Values(runs)), err
 }
 
-// fileSystem is the number that mount tables have for the file system of a directory. It is one
-// for all parts of a btrfs.
+// fileSystem is a device number from the mount table, which is the same for all subvolumes of a
+// btrfs.
 type fileSystem string
 
 func newFileSystem(path string) (fileSystem, error) {
@@ -152,11 +151,10 @@ func newFileSystem(path string) (fileSystem, error) {
 	return fileSystem(numberOf(m)), nil
 }
 
-// holds reports whether an open file lies on the file system. It asks nothing of the file's own,
-// which may hang.
-func (v fileSystem) holds(f openFile) bool { return string(v) == f.mountDevice() }
+// contains reports whether f is on the file system. It does not access f, which may hang.
+func (v fileSystem) contains(f openFile) bool { return string(v) == f.mountDevice() }
 
-// info returns what the kernel tells of the open file after that key, or "".
+// info returns the value of key in the file's fdinfo, or "".
 func (f openFile) info(key string) string {
 	for line := range strings.Lines(linux.Text(fmt.Sprintf("/proc/%d/fdinfo/%s", f.pid, f.fd))) {
 		if value, ok := strings.CutPrefix(line, key); ok {
@@ -166,7 +164,7 @@ func (f openFile) info(key string) string {
 	return ""
 }
 
-// pathOnly says whether the file is open as a place alone (O_PATH), which takes no permission to read it.
+// pathOnly reports whether the file is open with O_PATH, which needs no read permission.
 func (f openFile) pathOnly() bool {
 	flags, err := strconv.ParseUint(f.info("flags:"), 8, 64)
 	return err == nil && flags&unix.O_PATH != 0
@@ -176,7 +174,7 @@ func (f openFile) pathOnly() bool {
 // on, from the process's own mount table, or "".
 func (f openFile) mountDevice() string {
 	id := f.info("mnt_id:")
-	mounts, _ := readMounts(strconv.Itoa(f.pid)) // none where they cannot be read
+	mounts, _ := readMounts(strconv.Itoa(f.pid)) // empty on error
 	for _, m := range mounts {
 		if strconv.Itoa(m.ID) == id {
 			return numberOf(m)
@@ -185,9 +183,9 @@ func (f openFile) mountDevice() string {
 	return ""
 }
 
-// openBelow reports whether some process that can be looked at has a file in
-// dir open.
-func openBelow(dir string) bool {
+// hasOpenFiles reports whether another visible process has a file in dir open. It returns true if
+// processes cannot be listed.
+func hasOpenFiles(dir string) bool {
 	open := false
 	never := func() error { return nil }
 	self := os.Getpid()

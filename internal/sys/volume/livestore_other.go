@@ -8,19 +8,18 @@ import (
 	"runtime"
 )
 
-// surroundingsOf: mount points are looked up on Linux only; the search then
-// stays with the directory and its parents.
-func surroundingsOf(string) (surroundings, error) {
-	return surroundings{}, fmt.Errorf("look up mount points on %s: %w", runtime.GOOS, ErrNotSupported)
+// searchScopeOf fails, which limits the search to the directory and its parents.
+func searchScopeOf(string) (searchScope, error) {
+	return searchScope{}, fmt.Errorf("look up mount points on %s: %w", runtime.GOOS, ErrNotSupported)
 }
 
-// openFiles: only Linux shows what processes have open.
+// openFiles records that open files can only be searched on Linux.
 func (s *search) openFiles(string) error {
-	s.blind("on %s the open files of processes are not looked at", runtime.GOOS)
+	s.addGap("on %s the open files of processes are not looked at", runtime.GOOS)
 	return nil
 }
 
-func openBelow(string) bool { return false }
+func hasOpenFiles(string) bool { return false }
 
-// Others: only Linux shows which runs write to a volume.
+// Others returns nothing, because other runs can only be found on Linux.
 func (s *Scratch) Others(context.Context) ([]Marker, error) { return nil, nil }

@@ -8,11 +8,9 @@ import (
 	"time"
 )
 
-// lockRetry is how long to wait before asking again for a lock that somebody
-// else holds.
-const lockRetry = 20 * time.Millisecond
+const lockRetryInterval = 20 * time.Millisecond
 
-// errNoLocks: the file system knows no locks on directories.
+// errNoLocks means that the file system cannot lock directories.
 var errNoLocks = errors.New("the file system has no locks on directories")
 
 // lockMode is shared or exclusive.
@@ -23,9 +21,8 @@ const (
 	exclusive lockMode = true
 )
 
-// waitLock takes a lock on an open directory, asking again until ctx ends; then
-// the error wraps ErrLocked. It asks at least once. The lock goes with the last
-// descriptor of that opening.
+// waitLock locks an open directory, retrying until ctx ends, in which case it returns ErrLocked. It
+// tries at least once. The lock is released when f and all its duplicates are closed.
 func waitLock(ctx context.Context, f *os.File, mode lockMode) error {
 	for {
 		err := tryLock(f, mode)
@@ -35,7 +32,7 @@ func waitLock(ctx context.Context, f *os.File, mode lockMode) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w (waited until: %w)", err, ctx.Err())
-		case <-time.After(lockRetry):
+		case <-time.After(lockRetryInterval):
 		}
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"os"
 )
 
-// nonblock has no meaning here: an open waits for nobody.
+// nonblock is not needed here, because open does not block.
 const nonblock = 0
 
-// tryLock: this operating system has no locks on directories.
+// tryLock returns errNoLocks.
 func tryLock(f *os.File, _ lockMode) error {
 	return fmt.Errorf("lock %s: %w", f.Name(), errNoLocks)
 }
 
-// syncDir: directories cannot be synced on this operating system.
+// syncDir does nothing, because directories cannot be synced here.
 func syncDir(*os.Root) error { return nil }

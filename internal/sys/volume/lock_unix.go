@@ -12,15 +12,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nonblock keeps an open from waiting for the other end of a pipe.
+// nonblock prevents open from blocking on a FIFO.
 const nonblock = unix.O_NONBLOCK
 
-// lockless are the answers of file systems without locks on directories: NFS
-// emulates flock by a record lock, which wants a writable descriptor.
-var lockless = []error{unix.EOPNOTSUPP, unix.ENOTSUP, unix.EBADF, unix.ENOLCK, unix.ENOSYS, unix.EINVAL, unix.EISDIR}
+// noLockErrors are returned by file systems that cannot lock directories. NFS emulates flock with a
+// record lock, which needs a writable descriptor.
+var noLockErrors = []error{unix.EOPNOTSUPP, unix.ENOTSUP, unix.EBADF, unix.ENOLCK, unix.ENOSYS, unix.EINVAL, unix.EISDIR}
 
-// tryLock takes a lock without waiting: ErrLocked when somebody else has it,
-// errNoLocks when there is no such thing here.
+// tryLock takes a lock without blocking. It returns ErrLocked if the lock is held, and errNoLocks
+// if locking is unsupported.
 func tryLock(f *os.File, mode lockMode) error {
 	how := unix.LOCK_SH
 	if mode == exclusive {
@@ -32,7 +32,7 @@ func tryLock(f *os.File, mode lockMode) error {
 		return nil
 	case errors.Is(err, unix.EWOULDBLOCK):
 		return fmt.Errorf("%s: %w", filepath.Clean(f.Name()), ErrLocked)
-	case slices.ContainsFunc(lockless, func(none error) bool { return errors.Is(err, none) }):
+	case slices.ContainsFunc(noLockErrors, func(target error) bool { return errors.Is(err, target) }):
 		return fmt.Errorf("lock %s: %w: %w", filepath.Clean(f.Name()), errNoLocks, err)
 	default:
 		return fmt.Errorf("lock %s: %w", filepath.Clean(f.Name()), err)
@@ -55,15 +55,14 @@ func withFD(f *os.File, do func(fd int) error) error {
 	if err != nil {
 		return err
 	}
-	var done error
-	if err := conn.Control(func(fd uintptr) { done = do(int(fd)) }); err != nil {
+	var doErr error
+	if err := conn.Control(func(fd uintptr) { doErr = do(int(fd)) }); err != nil {
 		return err
 	}
-	return done
+	return doErr
 }
 
-// syncDir makes the entries of a directory durable. File systems that cannot
-// sync a directory are left alone: the marker then is as durable as they get.
+// syncDir fsyncs a directory. It succeeds if the file system does not support that.
 func syncDir(dir *os.Root) error {
 	f, err := dir.Open(".")
 	if err != nil {

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// childTask names, in the environment, what the test binary does when a test
-// starts it again as another process.
+// childTask is the environment variable that selects the task of a child process.
 const childTask = "STOREBENCH_VOLUME_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -23,7 +22,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// runChild holds something, says so on stdout, and waits for its end.
+// runChild opens or locks path, reports that on stdout, and waits until stdin closes.
 func runChild(task, path string) int {
 	err := os.ErrInvalid
 	switch task {
@@ -49,7 +48,7 @@ func runChild(task, path string) int {
 	return 0
 }
 
-// child is another process of the test binary that holds something.
+// child is a process that runs runChild.
 type child struct {
 	cmd  *exec.Cmd
 	path string
@@ -63,7 +62,7 @@ func startChild(t *testing.T, task, path string) *child {
 	}
 	cmd := exec.Command(exe, path)
 	cmd.Env = append(os.Environ(), childTask+"="+task)
-	if _, err := cmd.StdinPipe(); err != nil { // its end is the child's
+	if _, err := cmd.StdinPipe(); err != nil { // the child exits when it closes
 		t.Fatal(err)
 	}
 	out, err := cmd.StdoutPipe()
@@ -84,21 +83,21 @@ func startChild(t *testing.T, task, path string) *child {
 	return c
 }
 
-// kill ends the child at once, as kill -9 does, and waits until it is gone.
+// kill sends SIGKILL and waits for the child.
 func (c *child) kill() {
 	_ = c.cmd.Process.Kill()
 	_ = c.cmd.Wait()
 }
 
-// within bounds a test that would otherwise wait for ever.
-func within(t *testing.T) context.Context {
+// testContext returns a context that expires only on a hang.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// plant writes a file and the directories above it.
-func plant(t *testing.T, elements ...string) string {
+// createFile creates a file and its parent directories.
+func createFile(t *testing.T, elements ...string) string {
 	t.Helper()
 	path := filepath.Join(elements...)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -29,23 +29,23 @@ func TestInspectExt4OnLoop(t *testing.T) {
 	if err := os.Symlink(inner, link); err != nil {
 		t.Fatal(err)
 	}
-	facts := inspect(t, link)
-	if facts.Path != inner || facts.MountPoint != dir || facts.FileSystem != "ext4" || facts.ReadOnly {
-		t.Errorf("path %q on %q, %s, read-only %t", facts.Path, facts.MountPoint, facts.FileSystem, facts.ReadOnly)
+	info := inspect(t, link)
+	if info.Path != inner || info.MountPoint != dir || info.FileSystem != "ext4" || info.ReadOnly {
+		t.Errorf("path %q on %q, %s, read-only %t", info.Path, info.MountPoint, info.FileSystem, info.ReadOnly)
 	}
-	if diff := cmp.Diff([]string{"rw", "noatime", "commit=7"}, facts.MountOptions); diff != "" {
+	if diff := cmp.Diff([]string{"rw", "noatime", "commit=7"}, info.MountOptions); diff != "" {
 		t.Errorf("mount options (-want +got):\n%s", diff)
 	}
-	checkLoopDevice(t, facts)
-	if facts.SizeBytes <= 0 || facts.SizeBytes > 16<<20 || facts.AvailableBytes > facts.FreeBytes ||
-		facts.Inodes <= 0 || facts.InodesFree >= facts.Inodes || facts.BlockSizeBytes < 1024 {
-		t.Errorf("sizes: %+v", facts)
+	checkLoopDevice(t, info)
+	if info.SizeBytes <= 0 || info.SizeBytes > 16<<20 || info.AvailableBytes > info.FreeBytes ||
+		info.Inodes <= 0 || info.InodesFree >= info.Inodes || info.BlockSizeBytes < 1024 {
+		t.Errorf("sizes: %+v", info)
 	}
 }
 
-func checkLoopDevice(t *testing.T, facts system.Volume) {
+func checkLoopDevice(t *testing.T, info system.Volume) {
 	t.Helper()
-	d := facts.Device
+	d := info.Device
 	if !strings.HasPrefix(d.Name, "loop") || d.Disk != d.Name || d.Source != "/dev/"+d.Name {
 		t.Errorf("device %+v, want a loop device", d)
 	}
@@ -56,29 +56,29 @@ func checkLoopDevice(t *testing.T, facts system.Volume) {
 	if d.Rotational == nil || d.WriteCache == "" || d.Scheduler == "" || strings.Contains(d.Scheduler, "[") {
 		t.Errorf("queue of the device unknown: %+v", d)
 	}
-	if len(facts.Below) == 0 || facts.Below[0].Via != "loop file of "+d.Name {
-		t.Errorf("below: %+v, want the loop file", facts.Below)
+	if len(info.Below) == 0 || info.Below[0].Via != "loop file of "+d.Name {
+		t.Errorf("below: %+v, want the loop file", info.Below)
 	}
 }
 
-// A volume in a sparse file has no more room than the one that holds the file, whatever lies on top of it.
+// The free space of a sparse loop device is limited by the file system that holds its file.
 func TestSparseLoopFile(t *testing.T) {
-	ground := mountTmpfs(t, t.TempDir())
-	image := ext4Image(t, ground)
+	base := mountTmpfs(t, t.TempDir())
+	image := ext4Image(t, base)
 	dir := mountAt(t, t.TempDir(), "-o", "loop", image)
 	dirs := []string{dir, mountOverlay(t, dir, "")}
 	gauges := []func() (system.Free, error){Gauge(dirs[0]), Gauge(dirs[1])}
-	require := func(when, pool string, least, most int64) {
+	require := func(when, pool string, minBytes, maxBytes int64) {
 		t.Helper()
-		for i, room := range gauges {
-			free, err := room()
-			if facts := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < least || free.Bytes > most || facts.Pool != pool || facts.AvailableBytes > most {
-				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, facts.FileSystem, free, err, facts.AvailableBytes, facts.Room().Available())
+		for i, gauge := range gauges {
+			free, err := gauge()
+			if info := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < minBytes || free.Bytes > maxBytes || info.Pool != pool || info.AvailableBytes > maxBytes {
+				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.Room().Available())
 			}
 		}
 	}
 	require("with room for all holes", "", 8<<20, 16<<20)
-	neighbour := filepath.Join(ground, "neighbour")
+	neighbour := filepath.Join(base, "neighbour")
 	command(t, "fallocate", "-l", "57M", neighbour)
 	require("beside a neighbour that has grown", system.LoopPool, 1<<20, 7<<20)
 	command(t, "truncate", "-s", "45M", neighbour)
@@ -88,17 +88,17 @@ func TestSparseLoopFile(t *testing.T) {
 
 func TestPersistence(t *testing.T) {
 	tests := map[string]struct {
-		mount func(t *testing.T) string
-		not   bool
-		how   string
+		mount    func(t *testing.T) string
+		volatile bool
+		how      string
 	}{
-		"tmpfs": {mount: func(t *testing.T) string { return mountTmpfs(t, t.TempDir()) }, not: true, how: "memory"},
+		"tmpfs": {mount: func(t *testing.T) string { return mountTmpfs(t, t.TempDir()) }, volatile: true, how: "memory"},
 		"ramfs": {mount: func(t *testing.T) string {
 			return mountAt(t, t.TempDir(), "-t", "ramfs", "ramfs")
-		}, not: true, how: "memory"},
+		}, volatile: true, how: "memory"},
 		"ext4, barriers off": {mount: func(t *testing.T) string {
 			return mountExt4(t, "v", "loop,barrier=0")
-		}, not: true, how: "barrier"},
+		}, volatile: true, how: "barrier"},
 		"ext4, read-only": {mount: func(t *testing.T) string { return mountExt4(t, "v", "loop,ro") }},
 		"ext4 without a journal": {mount: func(t *testing.T) string {
 			return mountAt(t, t.TempDir(), "-o", "loop", ext4Image(t, t.TempDir(), "-O", "^has_journal"))
@@ -106,22 +106,22 @@ func TestPersistence(t *testing.T) {
 		"loop file on tmpfs": {mount: func(t *testing.T) string {
 			image := ext4Image(t, mountTmpfs(t, t.TempDir()))
 			return mountAt(t, t.TempDir(), "-o", "loop", image)
-		}, not: true, how: "loop file of loop"},
+		}, volatile: true, how: "loop file of loop"},
 		"overlay on ext4": {mount: func(t *testing.T) string {
 			return mountOverlay(t, mountExt4(t, "up per,dir", "loop"), "")
 		}},
 		"overlay, volatile": {mount: func(t *testing.T) string {
 			return mountOverlay(t, mountExt4(t, "v", "loop"), ",volatile")
-		}, not: true, how: "volatile"},
+		}, volatile: true, how: "volatile"},
 		"overlay on tmpfs": {mount: func(t *testing.T) string {
 			return mountOverlay(t, mountTmpfs(t, t.TempDir()), "")
-		}, not: true, how: "upper directory: tmpfs"},
+		}, volatile: true, how: "upper directory: tmpfs"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := inspect(t, test.mount(t)).Persistence
 			want := system.PersistenceAssumed
-			if test.not {
+			if test.volatile {
 				want = system.NotPersistent
 			}
 			if got.State != want || !strings.Contains(got.How, test.how) || got.How == "" {
@@ -132,8 +132,8 @@ func TestPersistence(t *testing.T) {
 }
 
 func TestOverlayShowsTheDeviceBelow(t *testing.T) {
-	ground := mountExt4(t, "v", "loop")
-	under, over := inspect(t, ground), inspect(t, mountOverlay(t, ground, ""))
+	base := mountExt4(t, "v", "loop")
+	under, over := inspect(t, base), inspect(t, mountOverlay(t, base, ""))
 	if over.FileSystem != "overlay" || over.Device.Name == "" || over.Device.Name != under.Device.Name {
 		t.Errorf("overlay: %s on %+v, want the device %s", over.FileSystem, over.Device, under.Device.Name)
 	}
@@ -152,26 +152,26 @@ func TestInspectBindMount(t *testing.T) {
 		t.Fatal(err)
 	}
 	bind := mountAt(t, t.TempDir(), "--bind", inner)
-	facts := inspect(t, bind)
-	if facts.MountPoint != bind || facts.Device.Name != inspect(t, dir).Device.Name {
-		t.Errorf("mount point %s on %+v", facts.MountPoint, facts.Device)
+	info := inspect(t, bind)
+	if info.MountPoint != bind || info.Device.Name != inspect(t, dir).Device.Name {
+		t.Errorf("mount point %s on %+v", info.MountPoint, info.Device)
 	}
 }
 
-// What is measured is the directory that the system opens by that name, or nothing.
-func TestNameLeadsElsewhere(t *testing.T) {
-	above := t.TempDir()
-	inner := filepath.Dir(plant(t, above, "inner", "file"))
+// A path resolves to the directory that the kernel would open, or fails.
+func TestResolve(t *testing.T) {
+	parent := t.TempDir()
+	inner := filepath.Dir(createFile(t, parent, "inner", "file"))
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(inner, link); err != nil {
 		t.Fatal(err)
 	}
-	if got := inspect(t, link+"/..").Path; got != above {
-		t.Errorf("above a link is %s, want %s", got, above)
+	if got := inspect(t, link+"/..").Path; got != parent {
+		t.Errorf("above a link is %s, want %s", got, parent)
 	}
 
 	t.Chdir(inner)
-	mountTmpfs(t, inner) // the working directory lies below it now
+	mountTmpfs(t, inner) // this hides the working directory
 	if _, err := Leftovers(t.Context(), "/proc/self/cwd"); !errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), "in a container") {
 		t.Errorf("a directory without a name: %v", err)
 	}
@@ -184,14 +184,13 @@ func TestCheckTargetOnMounts(t *testing.T) {
 	command(t, "chattr", "+i", dir)
 	requireCheckTarget(t, dir, "permissions")
 	full := mountAt(t, t.TempDir(), "-t", "tmpfs", "-o", "nr_inodes=2", "tmpfs")
-	plant(t, full, "last")
+	createFile(t, full, "last")
 	requireCheckTarget(t, full, "free space or inodes")
 }
 
-// TestFingerprint: a file system is known again under another path, and a new one on the same
-// disk is another.
+// A fingerprint is independent of the mount point and differs between file systems.
 func TestFingerprint(t *testing.T) {
-	made := func(uuid string) Fingerprint {
+	fingerprint := func(uuid string) Fingerprint {
 		t.Helper()
 		p, err := FingerprintOf(mountAt(t, t.TempDir(), "-o", "loop", ext4Image(t, t.TempDir(), "-U", uuid)))
 		if err != nil {
@@ -200,21 +199,21 @@ func TestFingerprint(t *testing.T) {
 		return p
 	}
 	const first, second = "6d2a7c1e-0f5b-4d3a-9c8e-1b2f3a4d5e6f", "00000000-0000-4000-8000-000000000001"
-	was := made(first)
-	if was.UUID == "" {
-		// Before Linux 6.9 and without udev there is no UUID, and no answer may be given.
-		if same, known := made(second).Same(was); same || known {
+	original := fingerprint(first)
+	if original.UUID == "" {
+		// Before Linux 6.9 and without udev, there is no UUID and the result is unknown.
+		if same, known := fingerprint(second).Same(original); same || known {
 			t.Errorf("without a UUID: same %v, known %v", same, known)
 		}
 		return
 	}
-	if was.UUID != first {
-		t.Errorf("UUID %q, want %q", was.UUID, first)
+	if original.UUID != first {
+		t.Errorf("UUID %q, want %q", original.UUID, first)
 	}
-	if same, known := made(first).Same(was); !same || !known {
+	if same, known := fingerprint(first).Same(original); !same || !known {
 		t.Errorf("the same file system: %v, %v", same, known)
 	}
-	if same, known := made(second).Same(was); same || !known {
+	if same, known := fingerprint(second).Same(original); same || !known {
 		t.Errorf("a new file system: %v, %v", same, known)
 	}
 }
@@ -227,27 +226,27 @@ func TestPageCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if in, of, err := Resident(f); in != 0 || of != 0 || err != nil {
-		t.Errorf("empty file: %d of %d pages, %v", in, of, err)
+	if cached, total, err := Resident(f); cached != 0 || total != 0 || err != nil {
+		t.Errorf("empty file: %d of %d pages, %v", cached, total, err)
 	}
-	// One byte less: the last page counts whole.
+	// A partial last page counts as a page.
 	if _, err := f.Write(make([]byte, pages*int64(os.Getpagesize())-1)); err != nil {
 		t.Fatal(err)
 	}
-	if in, of, err := Resident(f); in != pages || of != pages || err != nil {
-		t.Errorf("written: %d of %d pages, %v, want all of %d", in, of, err, pages)
+	if cached, total, err := Resident(f); cached != pages || total != pages || err != nil {
+		t.Errorf("written: %d of %d pages, %v, want all of %d", cached, total, err, pages)
 	}
 	if err := errors.Join(f.Sync(), ForgetCache(f)); err != nil {
 		t.Fatal(err)
 	}
-	if in, of, err := Resident(f); in != 0 || of != pages || err != nil {
-		t.Errorf("forgotten: %d of %d pages, %v, want none of %d", in, of, err, pages)
+	if cached, total, err := Resident(f); cached != 0 || total != pages || err != nil {
+		t.Errorf("forgotten: %d of %d pages, %v, want none of %d", cached, total, err, pages)
 	}
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		t.Fatal(err)
 	}
-	if in, _, err := Resident(f); in == 0 || err != nil {
-		t.Errorf("read: %d pages, %v", in, err)
+	if cached, _, err := Resident(f); cached == 0 || err != nil {
+		t.Errorf("read: %d pages, %v", cached, err)
 	}
 }
 
@@ -262,33 +261,33 @@ func TestClearRefusesMountInside(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := createScratch(t, t.TempDir(), "run")
 			inner := mount(t, filepath.Join(s.Path, "round", "mounted"))
-			precious := plant(t, inner, "precious")
+			userFile := createFile(t, inner, "precious")
 			if err := s.Release(); err != nil {
 				t.Fatal(err)
 			}
-			if err := Clear(within(t), s.Path, Asked{}); !errors.Is(err, ErrMountInside) {
+			if err := Clear(testContext(t), s.Path, Asked{}); !errors.Is(err, ErrMountInside) {
 				t.Errorf("clear: %v, want %v", err, ErrMountInside)
 			}
-			if !exists(precious) || !exists(filepath.Join(s.Path, MarkerName)) {
+			if !exists(userFile) || !exists(filepath.Join(s.Path, MarkerName)) {
 				t.Error("what is mounted, or the marker, is gone")
 			}
 		})
 	}
 }
 
-// mountOverlay mounts an overlay whose upper directory is below ground.
-func mountOverlay(t *testing.T, ground, options string) string {
+// mountOverlay mounts an overlay whose upper directory is in base.
+func mountOverlay(t *testing.T, base, options string) string {
 	t.Helper()
 	for _, name := range []string{"upper", "work"} {
-		if err := os.Mkdir(filepath.Join(ground, name), 0o755); err != nil {
+		if err := os.Mkdir(filepath.Join(base, name), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
 	escape := strings.NewReplacer(`\`, `\\`, ",", `\,`)
 	options = fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s%s", escape.Replace(t.TempDir()),
-		escape.Replace(filepath.Join(ground, "upper")), escape.Replace(filepath.Join(ground, "work")), options)
+		escape.Replace(filepath.Join(base, "upper")), escape.Replace(filepath.Join(base, "work")), options)
 	dir := t.TempDir()
-	// Not by the mount command: some versions of it cut options at commas.
+	// Some versions of the mount command split escaped options at commas.
 	if err := unix.Mount("overlay", dir, "overlay", 0, options); err != nil {
 		t.Fatalf("mount an overlay with %s: %v", options, err)
 	}
@@ -303,7 +302,7 @@ func command(t *testing.T, name string, args ...string) {
 	}
 }
 
-// mountAt mounts on dir, which is made, until the test ends.
+// mountAt creates dir and mounts on it until the test ends.
 func mountAt(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -323,7 +322,7 @@ func mountTmpfs(t *testing.T, dir string) string {
 	return mountAt(t, dir, "-t", "tmpfs", "-o", "size=64m", "tmpfs")
 }
 
-// ext4Image makes an image of 16 MiB in dir.
+// ext4Image creates a 16 MiB image in dir.
 func ext4Image(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	image := filepath.Join(dir, "image")
@@ -337,7 +336,7 @@ func ext4Image(t *testing.T, dir string, args ...string) string {
 	return image
 }
 
-// mountExt4 mounts a fresh image with the options on a directory of the name.
+// mountExt4 mounts a new image on a directory with the given name.
 func mountExt4(t *testing.T, name, options string) string {
 	t.Helper()
 	image := ext4Image(t, t.TempDir())

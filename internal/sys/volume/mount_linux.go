@@ -15,13 +15,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mountTable is the process's mounts at one moment, in the kernel's order: of
-// two on the same mount point the later one hides the earlier.
+// mountTable lists mounts in the kernel's order. A later mount hides an earlier one at the same
+// mount point.
 type mountTable []*mountinfo.Info
 
 var errNoMount = errors.New("no mount in this process's mount table fits")
 
-// readMounts reads the mount tables of processes, by their names in /proc.
+// readMounts concatenates the mount tables of processes, each given as a PID or self.
 func readMounts(processes ...string) (all mountTable, err error) {
 	for _, process := range slices.Compact(processes) {
 		text, err := os.ReadFile("/proc/" + process + "/mountinfo")
@@ -40,18 +40,19 @@ func readMounts(processes ...string) (all mountTable, err error) {
 // self is this process in /proc.
 const self = "self"
 
-// throughProcess is a path below the root directory of a process, as that of a server's store in a container.
-var throughProcess = regexp.MustCompile(`^/proc/(\d+)/root(/.*)`)
+// procRootPath matches a path through another process's root, such as a store in a container.
+var procRootPath = regexp.MustCompile(`^/proc/(\d+)/root(/.*)`)
 
-// seenBy is the process in whose mount table a path is, and the path as that one names it.
-func seenBy(path string) (process, inner string) {
-	if parts := throughProcess.FindStringSubmatch(path); parts != nil {
+// splitProcRoot returns the process whose mount table applies to path, and the path as that process
+// sees it.
+func splitProcRoot(path string) (process, inner string) {
+	if parts := procRootPath.FindStringSubmatch(path); parts != nil {
 		return parts[1], parts[2]
 	}
 	return self, path
 }
 
-// of returns the mount that path, absolute and without symbolic links, is on.
+// of returns the mount that contains path, which must be absolute and free of symlinks.
 func (t mountTable) of(path string) (*mountinfo.Info, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
@@ -60,15 +61,15 @@ func (t mountTable) of(path string) (*mountinfo.Info, error) {
 	if m := t.byID(path); m != nil {
 		return m, nil
 	}
-	_, inner := seenBy(path)
+	_, inner := splitProcRoot(path)
 	if m := t.longest(inner, unix.Major(st.Dev), unix.Minor(st.Dev)); m != nil {
 		return m, nil
 	}
 	return nil, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 }
 
-// byID asks the kernel for the mount's number (Linux 5.8). It is the only sure
-// way: a btrfs subvolume has a device number that the mount table never shows.
+// byID finds the mount by its ID (Linux 5.8). Only that is reliable, because the device number of a
+// btrfs subvolume is not in the mount table.
 func (t mountTable) byID(path string) *mountinfo.Info {
 	id, ok := mountID(unix.AT_FDCWD, path)
 	if !ok {
@@ -82,8 +83,7 @@ func (t mountTable) byID(path string) *mountinfo.Info {
 	return nil
 }
 
-// mountID returns the number of the mount that path, taken from dirfd, is on;
-// an empty path is dirfd itself.
+// mountID returns the mount ID of path relative to dirfd, or of dirfd if path is empty.
 func mountID(dirfd int, path string) (id uint64, ok bool) {
 	flags := unix.AT_STATX_SYNC_AS_STAT
 	if path == "" {
@@ -94,9 +94,8 @@ func mountID(dirfd int, path string) (id uint64, ok bool) {
 	return st.Mnt_id, err == nil && st.Mask&unix.STATX_MNT_ID != 0
 }
 
-// longest returns the innermost mount above path whose device is that of path.
-// When none has it (btrfs subvolumes on an old kernel), the innermost of a file
-// system that hands out device numbers of its own.
+// longest returns the innermost mount that contains path and has the given device number. Failing
+// that, it returns the innermost btrfs or overlay mount, which assign their own device numbers.
 func (t mountTable) longest(path string, major, minor uint32) *mountinfo.Info {
 	var exact, other *mountinfo.Info
 	for _, m := range t {
@@ -120,8 +119,7 @@ func longer(a, b *mountinfo.Info) *mountinfo.Info {
 	return b
 }
 
-// upperDir returns the directory that an overlay writes to, from the options of
-// its superblock, or "".
+// upperDir returns the upperdir in an overlay's superblock options, or "".
 func upperDir(options string) string {
 	for option := range strings.SplitSeq(options, ",") {
 		if path, ok := strings.CutPrefix(option, "upperdir="); ok {
@@ -131,28 +129,76 @@ func upperDir(options string) string {
 	return ""
 }
 
-// unescapeOverlay takes the backslashes away with which whoever mounted an
-// overlay protected commas and the like: the kernel shows them as they were
-// given.
-func unescapeOverlay(s string) string { return protected.ReplaceAllString(s, "$1") }
+// unescapeOverlay removes the backslashes that protect commas and colons in overlay options, which
+// the kernel shows verbatim.
+func unescapeOverlay(s string) string { return backslashEscape.ReplaceAllString(s, "$1") }
 
-// unescapeOctal undoes the kernel's \ooo for the characters that separate
-// fields and options; mountinfo does so for names but not for options.
+// unescapeOctal decodes the kernel's \ooo escapes. Package mountinfo does that for paths but not
+// for options.
 func unescapeOctal(s string) string {
-	return octal.ReplaceAllStringFunc(s, func(escaped string) string {
-		c, _ := strconv.ParseUint(escaped[1:], 8, 8) // as the pattern has it
+	return octalEscape.ReplaceAllStringFunc(s, func(escaped string) string {
+		c, _ := strconv.ParseUint(escaped[1:], 8, 8) // the pattern guarantees success
 		return string([]byte{byte(c)})
 	})
 }
 
 var (
-	protected = regexp.MustCompile(`(?s)\\(.)`)
-	octal     = regexp.MustCompile(`\\[0-3][0-7]{2}`)
+	backslashEscape = regexp.MustCompile(`(?s)\\(.)`)
+	octalEscape     = regexp.MustCompile(`\\[0-3][0-7]{2}`)
 )
 
-// mountPoint says whether something is mounted on path, which is absolute and without
-// symbolic links. It asks the kernel's table and never the mount itself, which may hang.
-func mountPoint(path string) bool {
+// isMountPoint reports whether path, absolute and free of symlinks, is a mount point. It reads only
+// the mount table, so it cannot hang.
+func isMountPoint(path string) bool {
 	found, err := mountinfo.GetMounts(mountinfo.SingleEntryFilter(path))
 	return err == nil && len(found) > 0
+}
+
+// networkFileSystems may be mounted by other machines that do not see our directory locks. FUSE is
+// included because it could be anything. The literal numbers are Lustre and GPFS.
+var networkFileSystems = []int64{
+	unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC,
+	unix.V9FS_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_FS_MAGIC, unix.AFS_SUPER_MAGIC,
+	unix.CODA_SUPER_MAGIC, unix.FUSE_SUPER_MAGIC, 0x0bd00bd0, 0x47504653,
+}
+
+// sharedVolume reports whether other machines may use the volume of f without seeing its locks.
+func sharedVolume(f *os.File) bool {
+	var st unix.Statfs_t
+	err := withFD(f, func(fd int) error { return unix.Fstatfs(fd, &st) })
+	return err != nil || slices.Contains(networkFileSystems, int64(st.Type)&0xffffffff)
+}
+
+// sameMount reports whether two open directories are on the same mount. From Linux 5.8, it
+// distinguishes bind mounts of the same file system.
+func sameMount(a, b *os.File) (bool, error) {
+	var first, second location
+	if err := withFD(a, first.read); err != nil {
+		return false, err
+	}
+	if err := withFD(b, second.read); err != nil {
+		return false, err
+	}
+	// Prefer mount IDs, because a btrfs subvolume has its own device number without being a mount.
+	if first.hasMountID && second.hasMountID {
+		return first.mount == second.mount, nil
+	}
+	return first.device == second.device, nil
+}
+
+// location identifies the mount of an open file.
+type location struct {
+	device     uint64
+	mount      uint64
+	hasMountID bool
+}
+
+func (p *location) read(fd int) error {
+	var st unix.Stat_t
+	if err := unix.Fstat(fd, &st); err != nil {
+		return err
+	}
+	p.device = uint64(st.Dev)
+	p.mount, p.hasMountID = mountID(fd, "")
+	return nil
 }

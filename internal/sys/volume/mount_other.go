@@ -4,5 +4,5 @@ package volume
 
 import "os"
 
-// sameMount: a mount shows as a link here, and links are never followed.
+// sameMount returns true. Mount points are links here, and links are never followed.
 func sameMount(_, _ *os.File) (bool, error) { return true, nil }

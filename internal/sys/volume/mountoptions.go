@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// plainOptions are the mount options without a value that say something about
-// speed or durability. All others are dropped: a mount's options hold user
-// names, passwords, addresses and paths.
+// plainOptions are the mount options without a value that affect performance or durability.
+// Unlisted options are dropped, because they may contain user names, passwords, addresses and
+// paths.
 var plainOptions = strings.Fields(`
 	rw ro sync async dirsync
 	noatime relatime nodiratime strictatime lazytime
@@ -21,7 +21,7 @@ var plainOptions = strings.Fields(`
 	hard soft direct_io writeback_cache
 `)
 
-// valuedOptions are those with a value.
+// valuedOptions are the corresponding options with a value.
 var valuedOptions = strings.Fields(`
 	data barrier commit discard stripe dax
 	logbufs logbsize sunit swidth allocsize
@@ -30,17 +30,16 @@ var valuedOptions = strings.Fields(`
 	max_batch_time min_batch_time journal_ioprio
 `)
 
-// safeValue is what the value of a listed option may look like: a word or a
-// number, never a path or an address with a user.
+// safeValue matches a word or number, but not a path or a user@host address.
 var safeValue = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,32}$`)
 
-// listedOptions keeps of comma-separated mount options those on the list, each
-// once, in the order given.
-func listedOptions(groups ...string) []string {
+// filterOptions returns the allowed options among comma-separated groups, in order and without
+// duplicates.
+func filterOptions(groups ...string) []string {
 	var kept []string
 	for _, group := range groups {
 		for option := range strings.SplitSeq(group, ",") {
-			if listed(option) && !slices.Contains(kept, option) {
+			if allowedOption(option) && !slices.Contains(kept, option) {
 				kept = append(kept, option)
 			}
 		}
@@ -52,7 +51,7 @@ func listedOptions(groups ...string) []string {
 	return kept
 }
 
-func listed(option string) bool {
+func allowedOption(option string) bool {
 	name, value, valued := strings.Cut(option, "=")
 	if !valued {
 		return slices.Contains(plainOptions, name)
@@ -60,10 +59,9 @@ func listed(option string) bool {
 	return slices.Contains(valuedOptions, name) && safeValue.MatchString(value)
 }
 
-// noBarrier names the option that lets the file system skip flushing the
-// device's cache at an fsync, or returns "".
-// Sources: the kernel's Documentation/filesystems for ext4, f2fs and overlayfs;
-// xfs(5) before Linux 4.19; btrfs(5).
+// noBarrier returns the option that disables the device cache flush on fsync, or "". Sources: the
+// kernel's Documentation/filesystems for ext4, f2fs and overlayfs; xfs(5) before Linux 4.19;
+// btrfs(5).
 func noBarrier(fsType string, options []string) string {
 	var off []string
 	switch fsType {

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nobody is another user's number.
+// nobody is the UID of another user.
 const nobody = 65534
 
-// TestWhatIsOurs: a directory counts only where it and its marker belong to one user, and
-// others cannot write to it. That user's is removed without being asked, another's is not.
-func TestWhatIsOurs(t *testing.T) {
-	give := func(names ...string) func(string) error {
+// A scratch directory must have the same owner as its marker and not be world-writable. Another
+// user's is removed only on request.
+func TestOwnership(t *testing.T) {
+	chown := func(names ...string) func(string) error {
 		return func(dir string) (err error) {
 			for _, name := range names {
 				err = errors.Join(err, os.Lchown(filepath.Join(dir, name), nobody, nobody))
@@ -29,14 +29,14 @@ func TestWhatIsOurs(t *testing.T) {
 		change  func(dir string) error
 		found   bool
 		foreign bool
-		cleared bool // without being asked
+		cleared bool // without an explicit request
 	}{
 		"ours":                           {func(string) error { return nil }, true, false, true},
 		"the group may write (fsGroup)":  {func(dir string) error { return os.Chmod(dir, 0o770|os.ModeSetgid) }, true, false, true},
 		"everybody may write":            {func(dir string) error { return os.Chmod(dir, 0o707) }, false, false, false},
-		"another user's":                 {give(".", MarkerName), true, true, false},
-		"our marker in another's":        {give("."), false, false, false},
-		"another's marker in our folder": {give(MarkerName), false, false, false},
+		"another user's":                 {chown(".", MarkerName), true, true, false},
+		"our marker in another's":        {chown("."), false, false, false},
+		"another's marker in our folder": {chown(MarkerName), false, false, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -44,18 +44,18 @@ func TestWhatIsOurs(t *testing.T) {
 			if err := test.change(dir); err != nil {
 				t.Fatal(err)
 			}
-			found, err := Leftovers(within(t), filepath.Dir(dir))
+			found, err := Leftovers(testContext(t), filepath.Dir(dir))
 			if err != nil || (len(found) == 1) != test.found {
 				t.Fatalf("found %+v, %v; want one: %t", found, err, test.found)
 			}
 			if test.found && (found[0].Foreign != test.foreign || found[0].Removable() != test.cleared) {
 				t.Errorf("found %+v; want foreign %t, removable %t", found[0], test.foreign, test.cleared)
 			}
-			if err := Clear(within(t), dir, Asked{}); (err == nil) != test.cleared || exists(dir) == test.cleared {
+			if err := Clear(testContext(t), dir, Asked{}); (err == nil) != test.cleared || exists(dir) == test.cleared {
 				t.Errorf("clear: %v, still there: %t", err, exists(dir))
 			}
 			if test.foreign {
-				if err := Clear(within(t), dir, Asked{Others: true}); err != nil || exists(dir) {
+				if err := Clear(testContext(t), dir, Asked{Others: true}); err != nil || exists(dir) {
 					t.Errorf("clear as asked: %v, still there: %t", err, exists(dir))
 				}
 			}
@@ -63,24 +63,22 @@ func TestWhatIsOurs(t *testing.T) {
 	}
 }
 
-// TestDirectoriesOfOthersInside: who owns a directory may rename it and give it a marker, and
-// may not delete what others keep in directories of their own there.
-func TestDirectoriesOfOthersInside(t *testing.T) {
+// Disguising a directory as a scratch directory must not get other users' subdirectories deleted.
+func TestClearRejectsForeignSubdirectory(t *testing.T) {
 	dir := abandonedScratch(t, Marker{RunID: "run"})
-	file := plant(t, dir, "deep", "backup", "file")
+	file := createFile(t, dir, "deep", "backup", "file")
 	for _, name := range []string{".", MarkerName, "deep"} {
 		if err := os.Lchown(filepath.Join(dir, name), nobody, nobody); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := Clear(within(t), dir, Asked{Others: true}); err == nil || !exists(file) {
+	if err := Clear(testContext(t), dir, Asked{Others: true}); err == nil || !exists(file) {
 		t.Errorf("clear: %v, the file is still there: %t", err, exists(file))
 	}
 }
 
-// TestNobodyKeepsARunOut: neither a lock that anybody can take on the directory, nor
-// directories with the name of a scratch directory.
-func TestNobodyKeepsARunOut(t *testing.T) {
+// Neither locking the target nor creating scratch directories lets another user block a run.
+func TestOtherUsersCannotBlockRun(t *testing.T) {
 	dir := t.TempDir()
 	for name, mode := range map[string]os.FileMode{"storebench-a": 0o700, "storebench-b": 0o755} {
 		path := filepath.Join(dir, name)
@@ -88,8 +86,8 @@ func TestNobodyKeepsARunOut(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	living := startChild(t, "create", dir)
-	if err := errors.Join(os.Lchown(living.path, nobody, nobody), os.Lchown(filepath.Join(living.path, MarkerName), nobody, nobody)); err != nil {
+	active := startChild(t, "create", dir)
+	if err := errors.Join(os.Lchown(active.path, nobody, nobody), os.Lchown(filepath.Join(active.path, MarkerName), nobody, nobody)); err != nil {
 		t.Fatal(err)
 	}
 	held, err := os.Open(dir)
@@ -101,11 +99,11 @@ func TestNobodyKeepsARunOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := createScratch(t, dir, "run")
-	found, err := Leftovers(within(t), dir)
+	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 2 || !found[0].Foreign && !found[1].Foreign {
 		t.Errorf("found %+v, %v; want the living one of another user, and ours", found, err)
 	}
-	if err := s.Remove(within(t)); err != nil {
+	if err := s.Remove(testContext(t)); err != nil {
 		t.Error(err)
 	}
 }

@@ -9,14 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mincoreWindow is how much of a file is mapped at a time; its vector of one
-// byte a page stays small.
+// mincoreWindow is the number of bytes mapped at a time, which keeps the result vector small.
 const mincoreWindow = 1 << 30
 
-// Resident counts the pages of a file that are in the page cache, and all its
-// pages, in units of os.Getpagesize. It reads nothing in. The kernel tells the
-// truth only to who owns the file or may write it (mincore(2)); to anybody else
-// every page looks resident.
+// Resident returns the number of cached and total pages of f, without reading it. Unless the caller
+// owns f or may write to it, mincore(2) reports every page as cached.
 func Resident(f *os.File) (resident, total int64, err error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -25,11 +22,11 @@ func Resident(f *os.File) (resident, total int64, err error) {
 	err = withFD(f, func(fd int) error {
 		for offset := int64(0); offset < info.Size(); offset += mincoreWindow {
 			length := min(info.Size()-offset, mincoreWindow)
-			in, of, err := residentWindow(fd, offset, int(length))
+			cached, pages, err := residentWindow(fd, offset, int(length))
 			if err != nil {
 				return err
 			}
-			resident, total = resident+in, total+of
+			resident, total = resident+cached, total+pages
 		}
 		return nil
 	})
@@ -46,8 +43,7 @@ func residentWindow(fd int, offset int64, length int) (resident, total int64, er
 	}
 	defer func() { _ = unix.Munmap(data) }()
 	pages := (length + os.Getpagesize() - 1) / os.Getpagesize()
-	// The vector is mapped too, not taken from Go's heap: its address is handed
-	// to the kernel as a number, which the garbage collector does not follow.
+	// The vector is mapped outside the Go heap, because its address is passed as an integer.
 	vector, err := unix.Mmap(-1, 0, pages, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return 0, 0, fmt.Errorf("map the vector: %w", err)
@@ -62,8 +58,7 @@ func residentWindow(fd int, offset int64, length int) (resident, total int64, er
 	return resident, int64(pages), nil
 }
 
-// mincore fills a mapped vector with one byte for each page of mapped data. The
-// sys package has no wrapper of it.
+// mincore stores one byte per page of data in vector. x/sys has no wrapper for it on Linux.
 func mincore(data, vector []byte) error {
 	_, _, errno := syscall.Syscall(unix.SYS_MINCORE,
 		reflect.ValueOf(data).Pointer(), uintptr(len(data)), reflect.ValueOf(vector).Pointer())
@@ -73,10 +68,8 @@ func mincore(data, vector []byte) error {
 	return nil
 }
 
-// ForgetCache asks the kernel to forget the pages of a file that was written out
-// before (by fsync, or one sync of the file system for many files), so that the next
-// read comes from the device. Pages that are not written out, mapped or in use stay,
-// and tmpfs keeps all: ask Resident afterwards.
+// ForgetCache evicts the pages of a synced file from the page cache. Dirty, mapped and busy pages
+// remain, as do all pages on tmpfs, so verify the result with Resident.
 func ForgetCache(f *os.File) error {
 	err := withFD(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	if err != nil {
@@ -85,14 +78,14 @@ func ForgetCache(f *os.File) error {
 	return nil
 }
 
-// inline is up to which size btrfs keeps the contents of a file among its metadata (mount option max_inline).
-const inline = 2048
+// maxInline is the size up to which btrfs stores a file in its metadata (mount option max_inline).
+const maxInline = 2048
 
-// InMetadata says whether a file's contents lie among the metadata of its file system: they stay in memory
-// when ForgetCache has forgotten the file's pages.
-func InMetadata(f *os.File) (is bool, err error) {
+// InMetadata reports whether f's contents are inlined in file system metadata, which ForgetCache
+// does not evict.
+func InMetadata(f *os.File) (inlined bool, err error) {
 	info, err := f.Stat()
-	if err != nil || info.Size() == 0 || info.Size() > inline {
+	if err != nil || info.Size() == 0 || info.Size() > maxInline {
 		return false, err
 	}
 	var fs unix.Statfs_t

@@ -17,5 +17,5 @@ func ForgetCache(f *os.File) error {
 	return fmt.Errorf("drop %s from the page cache: %w", f.Name(), ErrNotSupported)
 }
 
-// InMetadata is for Linux only.
+// InMetadata returns false.
 func InMetadata(*os.File) (bool, error) { return false, nil }

@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// resolve is the name of dir that is absolute and has no symbolic links. The error wraps ErrUnusable
-// where it has none, as a directory in a container that is reached through /proc.
+// resolve returns the absolute path of dir without symlinks. It returns ErrUnusable if there is
+// none, as for a container's directory accessed through /proc.
 func resolve(dir string) (string, error) {
-	meant, err := os.Stat(dir)
+	original, err := os.Stat(dir)
 	if err != nil {
 		return "", err
 	}
-	path, err := filepath.EvalSymlinks(dir) // first: ".." behind a link leads elsewhere than the names say
+	path, err := filepath.EvalSymlinks(dir) // before Abs, which would clean ".." after a symlink incorrectly
 	if err == nil {
 		path, err = filepath.Abs(path)
 	}
-	var found fs.FileInfo
+	var resolved fs.FileInfo
 	if err == nil {
-		found, err = os.Stat(path)
+		resolved, err = os.Stat(path)
 	}
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("follow %s: %w", dir, err)
-	case err != nil || !os.SameFile(meant, found):
+	case err != nil || !os.SameFile(original, resolved):
 		return "", fmt.Errorf("%w: %s is in a container, hidden by a mount, or removed: run storebench in the container, or name the volume as this machine has mounted it", ErrUnusable, dir)
 	}
 	return path, nil

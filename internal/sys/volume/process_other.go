@@ -4,16 +4,15 @@ package volume
 
 import "os"
 
-// BootID is empty: only Linux tells one start of a machine from another, so elsewhere no
-// process is ever provably dead.
+// BootID returns "". Without a boot ID, a run's process is never known to have exited.
 func BootID() string { return "" }
 
 func pidNamespace() string { return "" }
 
-func processLives(int) bool { return true }
+func processExists(int) bool { return true }
 
-// sharedVolume: not looked at here. Locks are taken for what they say.
+// sharedVolume returns false, so locks are always trusted.
 func sharedVolume(*os.File) bool { return false }
 
-// mountPoint: without a mount table only an opened directory shows it (sameMount).
-func mountPoint(string) bool { return false }
+// isMountPoint returns false. sameMount detects the mount once the directory is open.
+func isMountPoint(string) bool { return false }

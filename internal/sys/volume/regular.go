@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// ErrNotRegular is in the error of what is no regular file.
+// ErrNotRegular is returned by OpenRegular for anything but a regular file.
 var ErrNotRegular = errors.New("not a regular file")
 
 func requireRegular(f *os.File) error {

@@ -8,27 +8,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// madeUp are file systems whose files are on no disk.
-var madeUp = []int64{unix.PROC_SUPER_MAGIC, unix.SYSFS_MAGIC, unix.DEBUGFS_MAGIC, unix.TRACEFS_MAGIC}
+// pseudoFileSystems have files that the kernel generates.
+var pseudoFileSystems = []int64{unix.PROC_SUPER_MAGIC, unix.SYSFS_MAGIC, unix.DEBUGFS_MAGIC, unix.TRACEFS_MAGIC}
 
-// OpenRegular opens a regular file to read it. Whatever else has that name is left alone: to
-// open a pipe may wait for ever, and to open a device may set it off. So are the files that the
-// kernel makes up: some wait as a pipe does, and what is read of them others do not get.
+// OpenRegular opens a regular file for reading. It never opens anything else: a FIFO may block, and
+// opening a device may have side effects. It also rejects pseudo-files, some of which block or are
+// consumed by reading.
 func OpenRegular(name string) (*os.File, error) {
-	at, err := os.OpenFile(name, unix.O_PATH, 0) // which opens nothing yet
+	handle, err := os.OpenFile(name, unix.O_PATH, 0) // O_PATH has no side effects
 	if err != nil {
 		return nil, err
 	}
-	defer at.Close()
-	if err := requireRegular(at); err != nil {
+	defer handle.Close()
+	if err := requireRegular(handle); err != nil {
 		return nil, err
 	}
-	var on unix.Statfs_t
-	if err := withFD(at, func(fd int) error { return unix.Fstatfs(fd, &on) }); err != nil {
+	var st unix.Statfs_t
+	if err := withFD(handle, func(fd int) error { return unix.Fstatfs(fd, &st) }); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	if slices.Contains(madeUp, int64(on.Type)) {
+	if slices.Contains(pseudoFileSystems, int64(st.Type)) {
 		return nil, fmt.Errorf("%s: %w: the kernel makes it up", name, ErrNotRegular)
 	}
-	return os.Open(fmt.Sprintf("/proc/self/fd/%d", at.Fd()))
+	return os.Open(fmt.Sprintf("/proc/self/fd/%d", handle.Fd()))
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestOpenRegular: nothing is opened that may wait for ever or take something from others.
+// OpenRegular rejects files that may block or are consumed by reading.
 func TestOpenRegular(t *testing.T) {
 	dir := t.TempDir()
 	pipe := filepath.Join(dir, "pipe")
@@ -21,7 +21,7 @@ func TestOpenRegular(t *testing.T) {
 			_ = f.Close()
 		}
 	}
-	f, err := OpenRegular(plant(t, dir, "nats.log"))
+	f, err := OpenRegular(createFile(t, dir, "nats.log"))
 	if err != nil {
 		t.Fatal(err)
 	}

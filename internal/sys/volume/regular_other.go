@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// OpenRegular opens a regular file to read it, and neither waits for what else has that name
-// nor reads it.
+// OpenRegular opens a regular file for reading. It never blocks on or reads another kind of file.
 func OpenRegular(name string) (*os.File, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s: %w", name, ErrNotRegular)

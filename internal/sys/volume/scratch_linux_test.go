@@ -18,7 +18,7 @@ import (
 
 func createScratch(t *testing.T, dir, run string) *Scratch {
 	t.Helper()
-	s, err := CreateScratch(within(t), Place{Path: dir}, Marker{Version: "1.2.3", RunID: run, Started: time.Unix(1e9, 5)})
+	s, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{Version: "1.2.3", RunID: run, Started: time.Unix(1e9, 5)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,8 +26,8 @@ func createScratch(t *testing.T, dir, run string) *Scratch {
 	return s
 }
 
-// atOnce is a context that lets a lock be asked for once.
-func atOnce() context.Context {
+// canceledContext allows exactly one attempt to take a lock.
+func canceledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
@@ -55,7 +55,7 @@ func TestCreateScratch(t *testing.T) {
 	if diff := cmp.Diff(want, m); diff != "" || m.BootID == "" || m.PIDNamespace == "" {
 		t.Errorf("marker (-want +got):\n%s", diff)
 	}
-	if err := s.Remove(within(t)); err != nil || exists(s.Path) {
+	if err := s.Remove(testContext(t)); err != nil || exists(s.Path) {
 		t.Errorf("remove: %v, still there: %t", err, exists(s.Path))
 	}
 }
@@ -63,7 +63,7 @@ func TestCreateScratch(t *testing.T) {
 func TestCreateScratchRefusesRunID(t *testing.T) {
 	dir := t.TempDir()
 	for _, id := range []string{"", ".", "..", "a/b", "../x", "-x", "a b", strings.Repeat("x", 65)} {
-		if _, err := CreateScratch(within(t), Place{Path: dir}, Marker{RunID: id}); err == nil {
+		if _, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: id}); err == nil {
 			t.Errorf("run id %q was taken", id)
 		}
 	}
@@ -72,10 +72,10 @@ func TestCreateScratchRefusesRunID(t *testing.T) {
 	}
 }
 
-func TestCreateScratchKeepsWhatIsThere(t *testing.T) {
+func TestCreateScratchKeepsExistingDirectory(t *testing.T) {
 	dir := t.TempDir()
-	file := plant(t, dir, "storebench-run", "precious")
-	if _, err := CreateScratch(within(t), Place{Path: dir}, Marker{RunID: "run"}); !errors.Is(err, fs.ErrExist) {
+	file := createFile(t, dir, "storebench-run", "precious")
+	if _, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: "run"}); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("error %v, want that it exists", err)
 	}
 	if !exists(file) {
@@ -83,18 +83,18 @@ func TestCreateScratchKeepsWhatIsThere(t *testing.T) {
 	}
 }
 
-func TestTwoRunsAtOnce(t *testing.T) {
+func TestConcurrentCreateScratch(t *testing.T) {
 	dir := t.TempDir()
-	var made, refused int
+	var created, refused int
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, id := range []string{"a", "b", "c", "d"} {
 		wg.Go(func() {
-			s, err := CreateScratch(within(t), Place{Path: dir}, Marker{RunID: id})
+			s, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: id})
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
-				made++
+				created++
 				t.Cleanup(func() { _ = s.Release() })
 			} else if errors.Is(err, ErrLocked) {
 				refused++
@@ -104,31 +104,31 @@ func TestTwoRunsAtOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if made != 1 || refused != 3 {
-		t.Errorf("%d runs started and %d were refused, want 1 and 3", made, refused)
+	if created != 1 || refused != 3 {
+		t.Errorf("%d runs started and %d were refused, want 1 and 3", created, refused)
 	}
 }
 
 func TestJoin(t *testing.T) {
 	dir := t.TempDir()
 	s := createScratch(t, dir, "run")
-	joined, err := Join(within(t), s.Place)
+	joined, err := Join(testContext(t), s.Place)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(s.Marker, joined.Marker); diff != "" {
 		t.Errorf("marker (-created +joined):\n%s", diff)
 	}
-	if err := s.Remove(atOnce()); !errors.Is(err, ErrLocked) {
+	if err := s.Remove(canceledContext()); !errors.Is(err, ErrLocked) {
 		t.Errorf("remove beside another process: %v", err)
 	}
 	if err := errors.Join(joined.Release(), joined.Release()); err != nil {
 		t.Errorf("release: %v", err)
 	}
-	if err := s.Remove(within(t)); err != nil {
+	if err := s.Remove(testContext(t)); err != nil {
 		t.Errorf("remove: %v", err)
 	}
-	if _, err := Join(within(t), s.Place); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := Join(testContext(t), s.Place); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("join of a cleared directory: %v", err)
 	}
 }
@@ -145,17 +145,17 @@ func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 		}
 		return os.WriteFile(path, data, 0o600)
 	}
-	holding := func(text string) func(*testing.T, string) error {
+	markerWith := func(text string) func(*testing.T, string) error {
 		return func(_ *testing.T, dir string) error {
 			return os.WriteFile(filepath.Join(dir, MarkerName), []byte(text), 0o600)
 		}
 	}
 	tests := map[string]func(t *testing.T, dir string) error{
 		"no marker":     func(*testing.T, string) error { return nil },
-		"empty marker":  holding(""),
-		"not JSON":      holding("storebench"),
-		"another magic": holding(`{"magic":"x","run_id":"x"}`),
-		"huge marker":   holding(`{"magic":"` + markerMagic + `"` + strings.Repeat(" ", markerLimit) + `}`),
+		"empty marker":  markerWith(""),
+		"not JSON":      markerWith("storebench"),
+		"another magic": markerWith(`{"magic":"x","run_id":"x"}`),
+		"huge marker":   markerWith(`{"magic":"` + markerMagic + `"` + strings.Repeat(" ", maxMarkerSize) + `}`),
 		"marker a folder": func(_ *testing.T, dir string) error {
 			return os.Mkdir(filepath.Join(dir, MarkerName), 0o700)
 		},
@@ -174,17 +174,17 @@ func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			parent := t.TempDir()
 			dir := filepath.Join(parent, "storebench-run")
-			file := plant(t, dir, "precious")
+			file := createFile(t, dir, "precious")
 			if err := prepare(t, dir); err != nil {
 				t.Fatal(err)
 			}
-			if err := Clear(within(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) {
+			if err := Clear(testContext(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("clear: %v, want %v", err, ErrNotScratch)
 			}
-			if _, err := Join(within(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
+			if _, err := Join(testContext(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("join: %v, want %v", err, ErrNotScratch)
 			}
-			if found, err := Leftovers(within(t), parent); err != nil || len(found) != 0 {
+			if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
 				t.Errorf("leftovers %+v, %v", found, err)
 			}
 			if !exists(file) {
@@ -204,25 +204,25 @@ func TestLinkInPlaceOfAScratchIsRefused(t *testing.T) {
 	if err := os.Symlink(s.Path, link); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(within(t), link, Asked{}); err == nil || !exists(s.Path) {
+	if err := Clear(testContext(t), link, Asked{}); err == nil || !exists(s.Path) {
 		t.Errorf("clear followed a link: %v", err)
 	}
-	if _, err := Join(within(t), Place{Path: link}); err == nil {
+	if _, err := Join(testContext(t), Place{Path: link}); err == nil {
 		t.Error("join followed a link")
 	}
-	if found, err := Leftovers(within(t), parent); err != nil || len(found) != 0 {
+	if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
 		t.Errorf("leftovers %+v, %v", found, err)
 	}
 }
 
 func TestClearStaysInside(t *testing.T) {
 	outside := t.TempDir()
-	precious := plant(t, outside, "sub", "precious")
+	userFile := createFile(t, outside, "sub", "precious")
 	s := createScratch(t, t.TempDir(), "run")
-	plant(t, s.Path, "round", "deep", "1.blk")
-	plant(t, s.Path, "round", MarkerName) // only the one at the top is kept to the end
+	createFile(t, s.Path, "round", "deep", "1.blk")
+	createFile(t, s.Path, "round", MarkerName) // only the top-level marker is special
 	for link, target := range map[string]string{
-		"to-dir": outside, "to-file": precious, "round/to-dir": filepath.Join(outside, "sub"), "dangling": "/nowhere/at/all",
+		"to-dir": outside, "to-file": userFile, "round/to-dir": filepath.Join(outside, "sub"), "dangling": "/nowhere/at/all",
 	} {
 		if err := os.Symlink(target, filepath.Join(s.Path, link)); err != nil {
 			t.Fatal(err)
@@ -231,10 +231,10 @@ func TestClearStaysInside(t *testing.T) {
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(within(t), s.Path, Asked{}); err != nil || exists(s.Path) {
+	if err := Clear(testContext(t), s.Path, Asked{}); err != nil || exists(s.Path) {
 		t.Errorf("clear: %v", err)
 	}
-	if !exists(precious) {
+	if !exists(userFile) {
 		t.Error("a link was followed out")
 	}
 }
@@ -242,49 +242,48 @@ func TestClearStaysInside(t *testing.T) {
 func TestClearInterruptedIsFoundAgain(t *testing.T) {
 	dir := t.TempDir()
 	s := createScratch(t, dir, "run")
-	plant(t, s.Path, "a", "b")
+	createFile(t, s.Path, "a", "b")
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(atOnce(), s.Path, Asked{}); !errors.Is(err, context.Canceled) {
+	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("clear under an ended context: %v", err)
 	}
-	found, err := Leftovers(within(t), dir)
+	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 1 || !found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v", found, err)
 	}
-	if err := Clear(within(t), s.Path, Asked{}); err != nil {
+	if err := Clear(testContext(t), s.Path, Asked{}); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestOpenBelow(t *testing.T) {
+func TestHasOpenFiles(t *testing.T) {
 	dir := t.TempDir()
 	c := startChild(t, "open", filepath.Join(dir, "file"))
-	if !openBelow(dir) || openBelow(filepath.Join(dir, "fil")) {
+	if !hasOpenFiles(dir) || hasOpenFiles(filepath.Join(dir, "fil")) {
 		t.Error("an open file is below its directory and not below a name that it begins with")
 	}
 	c.kill()
-	if openBelow(dir) {
+	if hasOpenFiles(dir) {
 		t.Error("the process is gone")
 	}
 }
 
-// TestCreateSharedScratch: where runs may share a directory, a living one keeps nobody out.
+// An active run does not block CreateSharedScratch.
 func TestCreateSharedScratch(t *testing.T) {
 	dir := t.TempDir()
-	living := startChild(t, "create", dir)
-	s, err := CreateSharedScratch(within(t), Place{Path: dir}, Marker{RunID: "second"})
+	active := startChild(t, "create", dir)
+	s, err := CreateSharedScratch(testContext(t), Place{Path: dir}, Marker{RunID: "second"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Remove(within(t)); err != nil || exists(s.Path) || !exists(living.path) {
-		t.Errorf("remove: %v; there: %t, the living one's: %t", err, exists(s.Path), exists(living.path))
+	if err := s.Remove(testContext(t)); err != nil || exists(s.Path) || !exists(active.path) {
+		t.Errorf("remove: %v; there: %t, the living one's: %t", err, exists(s.Path), exists(active.path))
 	}
 }
 
-// TestNameAndMarker: a scratch directory is known by its name and its marker together, so one
-// that was copied or renamed is somebody's, and no other name is as much as looked at.
+// The name and the marker must match, so a copied or renamed scratch directory is left alone.
 func TestNameAndMarker(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
 	if err := s.Release(); err != nil {
@@ -297,20 +296,20 @@ func TestNameAndMarker(t *testing.T) {
 			if err := os.CopyFS(dir, os.DirFS(s.Path)); err != nil {
 				t.Fatal(err)
 			}
-			if found, err := Leftovers(within(t), parent); err != nil || len(found) != 0 {
+			if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
 				t.Errorf("leftovers %+v, %v", found, err)
 			}
-			if err := Clear(within(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) || !exists(dir) {
+			if err := Clear(testContext(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) || !exists(dir) {
 				t.Errorf("clear: %v, want %v", err, ErrNotScratch)
 			}
-			if _, err := Join(within(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
+			if _, err := Join(testContext(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("join: %v, want %v", err, ErrNotScratch)
 			}
 		})
 	}
 }
 
-// TestReopen: a directory that outlives its run is opened again once no process holds it.
+// Reopen succeeds only once no process holds the directory.
 func TestReopen(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
 	if _, err := Reopen(s.Path); !errors.Is(err, ErrLocked) {
@@ -319,17 +318,17 @@ func TestReopen(t *testing.T) {
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
-	again, err := Reopen(s.Path)
+	reopened, err := Reopen(s.Path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(s.Marker, again.Marker); diff != "" {
+	if diff := cmp.Diff(s.Marker, reopened.Marker); diff != "" {
 		t.Errorf("marker (-created +reopened):\n%s", diff)
 	}
-	if err := Clear(atOnce(), s.Path, Asked{}); !errors.Is(err, ErrLocked) {
+	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, ErrLocked) {
 		t.Errorf("clear meanwhile: %v, want %v", err, ErrLocked)
 	}
-	if err := errors.Join(again.Release(), os.Truncate(filepath.Join(s.Path, MarkerName), 0)); err != nil {
+	if err := errors.Join(reopened.Release(), os.Truncate(filepath.Join(s.Path, MarkerName), 0)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Reopen(s.Path); !errors.Is(err, ErrUnmarked) || !errors.Is(err, ErrNotScratch) {

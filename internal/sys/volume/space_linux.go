@@ -8,32 +8,32 @@ import (
 	"storebench/results/system"
 )
 
-// ownSpace is the room that the file system of dir tells.
-func ownSpace(dir string) (system.Free, error) {
+// fileSystemSpace returns the free space reported by the file system of dir.
+func fileSystemSpace(dir string) (system.Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return system.Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
 	}
 	return system.Free{
-		Bytes:       times(st.Bavail, fragment(&st)),
-		Size:        times(st.Blocks, fragment(&st)),
-		Inodes:      times(st.Ffree, 1),
+		Bytes:       saturatingMul(st.Bavail, fragmentSize(&st)),
+		Size:        saturatingMul(st.Blocks, fragmentSize(&st)),
+		Inodes:      saturatingMul(st.Ffree, 1),
 		InodesKnown: inodes(&st) > 0,
 	}, nil
 }
 
-// inodes is how many a file system has; 0 where it has no fixed number, or does not tell how many are free, as some
-// FUSE servers. Where one of them is really full, no file can be made, and that is told.
+// inodes returns the total number of inodes, or 0 if there is no limit. Some FUSE servers always
+// report no free inodes; if one really is full, CheckTarget detects that.
 func inodes(st *unix.Statfs_t) int64 {
 	if st.Ffree == 0 && st.Type == unix.FUSE_SUPER_MAGIC {
 		return 0
 	}
-	return times(st.Files, 1)
+	return saturatingMul(st.Files, 1)
 }
 
-// fragment is the unit in bytes that statfs counts in; old kernels and some
-// FUSE servers give only the block size.
-func fragment(st *unix.Statfs_t) uint64 {
+// fragmentSize returns the unit of statfs in bytes. Old kernels and some FUSE servers set only the
+// block size.
+func fragmentSize(st *unix.Statfs_t) uint64 {
 	if st.Frsize > 0 {
 		return uint64(st.Frsize)
 	}

@@ -9,8 +9,8 @@ import (
 	"storebench/results/system"
 )
 
-// ownSpace is not known on this operating system.
-func ownSpace(dir string) (system.Free, error) {
+// fileSystemSpace returns ErrNotSupported.
+func fileSystemSpace(dir string) (system.Free, error) {
 	return system.Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
 }
 

@@ -8,18 +8,18 @@ import (
 	"storebench/results/system"
 )
 
-// ownSpace is the room that the file system of dir tells. NTFS has no fixed
-// number of files, so Inodes is unknown.
-func ownSpace(dir string) (system.Free, error) {
+// fileSystemSpace returns the free space reported by the file system of dir. NTFS has no inode
+// limit.
+func fileSystemSpace(dir string) (system.Free, error) {
 	available, total, _, err := diskSpace(dir)
-	return system.Free{Bytes: times(available, 1), Size: times(total, 1)}, err
+	return system.Free{Bytes: saturatingMul(available, 1), Size: saturatingMul(total, 1)}, err
 }
 
 func addSpace(f *system.Volume, path string) error {
 	available, total, free, err := diskSpace(path)
-	f.AvailableBytes = times(available, 1)
-	f.SizeBytes = times(total, 1)
-	f.FreeBytes = times(free, 1)
+	f.AvailableBytes = saturatingMul(available, 1)
+	f.SizeBytes = saturatingMul(total, 1)
+	f.FreeBytes = saturatingMul(free, 1)
 	return err
 }
 

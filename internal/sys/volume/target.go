@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// CheckTarget reports why dir cannot be measured: missing, not a directory, not
-// writable, read-only, full. The error wraps ErrUnusable and says what to do. It
-// tries by creating a file, which is gone when CheckTarget returns.
+// CheckTarget returns ErrUnusable, with advice, if dir is missing, not a directory, not writable or
+// full. It creates and removes a test file.
 func CheckTarget(dir string) error {
 	if dir == "" {
 		return fmt.Errorf("%w: no directory named; name one on the volume to measure", ErrUnusable)
@@ -35,8 +34,8 @@ func CheckTarget(dir string) error {
 }
 
 func explainCreate(dir string, err error) error {
-	if at, ok := errors.AsType[*fs.PathError](err); ok {
-		err = at.Err // dir is named already
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err // the message already names dir
 	}
 	switch {
 	case err == nil:
@@ -52,41 +51,40 @@ func explainCreate(dir string, err error) error {
 	}
 }
 
-// ownerHere is the user to whom a file belongs that this process makes in a directory: a
-// network file system may give root's to somebody else. On a full volume it is the process's
-// own user.
-func ownerHere(dir *os.Root) uint32 {
+// effectiveOwner returns the owner of files that this process creates in dir, which differs from
+// the effective UID if NFS squashes root. If no file can be created, it returns the effective UID.
+func effectiveOwner(dir *os.Root) uint32 {
 	owner, err := tryCreate(dir)
 	if err != nil {
-		return uint32(max(0, os.Geteuid())) // Windows has none
+		return uint32(max(0, os.Geteuid())) // -1 on Windows
 	}
 	return owner
 }
 
-// trialPrefix begins the names of files by which it is tried whether any can be created.
-const trialPrefix = ".storebench-writable-"
+// writeTestPrefix starts the names of the files that createNamed creates.
+const writeTestPrefix = ".storebench-writable-"
 
-// removeTrial removes such a file if a killed process of this user left it: a living one takes no
-// minute.
-func removeTrial(dir *os.Root, name string, me uint32) {
+// removeStaleWriteTest removes a test file that a killed process of this user left more than a
+// minute ago.
+func removeStaleWriteTest(dir *os.Root, name string, uid uint32) {
 	info, err := dir.Lstat(name)
-	if err == nil && info.Mode().IsRegular() && info.Size() == 0 && ownerOf(info) == me && time.Since(info.ModTime()) > time.Minute {
-		_ = dir.Remove(name) // the next look tries again
+	if err == nil && info.Mode().IsRegular() && info.Size() == 0 && ownerOf(info) == uid && time.Since(info.ModTime()) > time.Minute {
+		_ = dir.Remove(name) // the next listing retries
 	}
 }
 
-// createNamed creates a file in dir and removes it again. It returns whose it was.
+// createNamed creates and removes a file in dir, and returns its owner.
 func createNamed(dir *os.Root) (owner uint32, err error) {
-	name := trialPrefix + fmt.Sprintf("%016x", rand.Uint64())
+	name := writeTestPrefix + fmt.Sprintf("%016x", rand.Uint64())
 	f, err := dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}
-	owner, err = ownerThenClose(f)
+	owner, err = ownerAndClose(f)
 	return owner, errors.Join(err, dir.Remove(name))
 }
 
-func ownerThenClose(f *os.File) (owner uint32, err error) {
+func ownerAndClose(f *os.File) (owner uint32, err error) {
 	info, err := f.Stat()
 	if err == nil {
 		owner = ownerOf(info)

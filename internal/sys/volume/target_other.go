@@ -6,5 +6,5 @@ import "os"
 
 func tryCreate(dir *os.Root) (owner uint32, err error) { return createNamed(dir) }
 
-// reach: here only the path leads to a directory.
-func reach(_ *os.File, path string) string { return path }
+// fdPath returns path, because there is no equivalent of /proc/self/fd.
+func fdPath(_ *os.File, path string) string { return path }

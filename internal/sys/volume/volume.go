@@ -1,56 +1,31 @@
-// Package volume is the target: the directory that an operator wants to
-// qualify and the file system that it lies on. It says what is known of the
-// volume (Inspect), whether it can be used (CheckTarget, FreeSpace), keeps all
-// that storebench writes inside one scratch directory with a marker and a lock
-// (CreateScratch, Join, Clear), looks for JetStream stores that a run would
-// disturb (LiveStores), and asks after the page cache (Resident, ForgetCache).
+// Package volume examines and safely uses the directory under test and its file system. It
+// describes the volume (Inspect), checks that it is usable (CheckTarget, FreeSpace), confines all
+// writes to a marked and locked scratch directory (CreateScratch, Join, Clear), finds JetStream
+// stores that a run would disturb (LiveStores), and controls the page cache (Resident,
+// ForgetCache).
 //
-// Every function that takes a path makes system calls on the volume, and on a hung volume
-// such a call never returns, whatever its context says. Call them from a
-// process that may be left behind.
+// Functions that take a path block indefinitely on a hung volume, regardless of their context. Call
+// them from a process that can be abandoned.
 package volume
 
 import (
 	"errors"
 	"fmt"
-
-	"storebench/results/system"
 )
 
-// Errors that a caller tells apart with errors.Is.
+// Errors to test for with errors.Is.
 var (
-	// ErrUnusable: the target cannot be measured as it is, and the user can
-	// change that (a missing directory, a read-only mount).
+	// ErrUnusable means that the user must fix the target, such as a missing directory or a
+	// read-only mount.
 	ErrUnusable = errors.New("target not usable")
-	// ErrLocked: another process holds the lock, or cannot be shown not to.
+	// ErrLocked means that another process holds the lock, or may hold it.
 	ErrLocked = errors.New("locked")
-	// ErrNotScratch: the directory does not have the name and the marker of one
-	// of storebench's, so nothing in it is touched.
+	// ErrNotScratch means that a directory lacks a scratch directory's name or marker.
 	ErrNotScratch = errors.New("not a scratch directory of storebench")
-	// ErrUnmarked: the same, since it has no marker, or none that can be read.
+	// ErrUnmarked is the case of ErrNotScratch in which the marker is missing or invalid.
 	ErrUnmarked = fmt.Errorf("%w: it has no marker", ErrNotScratch)
-	// ErrMountInside: another file system is mounted inside a scratch
-	// directory, so it is not cleared.
+	// ErrMountInside means that a scratch directory was not removed because it contains a mount.
 	ErrMountInside = errors.New("a file system is mounted inside")
-	// ErrNotSupported: this operating system cannot tell.
+	// ErrNotSupported means that the operation is unavailable on this system.
 	ErrNotSupported = errors.ErrUnsupported
 )
-
-// worse returns the more alarming of two.
-func worse(p, q system.Persistence) system.Persistence {
-	if severity(q) > severity(p) {
-		return q
-	}
-	return p
-}
-
-func severity(p system.Persistence) int {
-	switch p.State {
-	case system.NotPersistent:
-		return 2
-	case system.PersistenceAssumed, system.PersistenceTested:
-		return 0
-	default:
-		return 1
-	}
-}

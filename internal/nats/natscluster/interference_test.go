@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestHindered(t *testing.T) {
+func TestDetectInterference(t *testing.T) {
 	for name, test := range map[string]struct {
 		down, stopped time.Duration // in each second
 		want          error
@@ -22,22 +22,22 @@ func TestHindered(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
-			began := time.Now()
-			near, in := net.Pipe()
-			out, far := net.Pipe()
+			launched := time.Now()
+			client, in := net.Pipe()
+			out, server := net.Pipe()
 			go func() {
 				for err := error(nil); err == nil; {
 					if _, err = io.CopyN(io.Discard, in, 1); err == nil {
-						time.Sleep(test.down - time.Since(began)%time.Second)
+						time.Sleep(test.down - time.Since(launched)%time.Second)
 						_, err = out.Write([]byte{0})
 					}
 				}
 			}()
-			if err := hindered(ctx, near, far, func() bool { return time.Since(began)%time.Second < test.stopped }); err != test.want {
+			if err := detectInterference(ctx, client, server, func() bool { return time.Since(launched)%time.Second < test.stopped }); err != test.want {
 				t.Errorf("%s: %v, want %v", name, err, test.want)
 			}
-			_, _ = near.Close(), far.Close()
-			time.Sleep(time.Second) // for the byte on its way
+			_, _ = client.Close(), server.Close()
+			time.Sleep(time.Second) // let the byte in flight arrive
 		})
 	}
 }

@@ -1,0 +1,134 @@
+package natscluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// LeadMeta makes a server the leader of the meta group.
+func (c *Cluster) LeadMeta(ctx context.Context, node int) error {
+	other := c.otherNode(node)
+	nc, err := c.Connect(other, true)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return c.transferLeader(ctx, nc, "$JS.API.META.LEADER.STEPDOWN", node, func() (clusterInfo, error) {
+		info, err := c.nodes[other].meta(ctx)
+		if err != nil {
+			return clusterInfo{}, err
+		}
+		for _, n := range c.nodes { // only the leader reports replicas
+			if n.Name == info.Leader {
+				info, err = n.meta(ctx)
+			}
+		}
+		return info, err
+	})
+}
+
+// LeadStream makes a server the leader of a stream. nc is a client of Account.
+func (c *Cluster) LeadStream(ctx context.Context, nc *nats.Conn, stream string, node int) error {
+	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
+		return streamClusterInfo(ctx, nc, stream)
+	})
+}
+
+// StreamLeader returns the name of a stream's leader. nc is a client of Account. The request times
+// out if there is no leader.
+func (c *Cluster) StreamLeader(ctx context.Context, nc *nats.Conn, stream string) (string, error) {
+	m, err := streamClusterInfo(ctx, nc, stream)
+	return m.Leader, err
+}
+
+// otherNode returns a server other than node, whose volume may be slow.
+func (c *Cluster) otherNode(node int) int { return (node + 1) % Size }
+
+func streamClusterInfo(ctx context.Context, nc *nats.Conn, stream string) (clusterInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	reply, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO."+stream, nil)
+	if err != nil {
+		return clusterInfo{}, fmt.Errorf("ask for the leader of stream %s: %w", stream, err)
+	}
+	var info struct {
+		Cluster clusterInfo `json:"cluster"`
+	}
+	if err := json.Unmarshal(reply.Data, &info); err != nil {
+		return clusterInfo{}, fmt.Errorf("read the leader of stream %s: %w", stream, err)
+	}
+	return info.Cluster, nil
+}
+
+const (
+	// transferTimeout limits the wait for a server to become current, and for a new leader after a
+	// stepdown.
+	transferTimeout = 2 * time.Second
+	// stepDownTimeout limits a stepdown request, which is not answered if there is no leader.
+	stepDownTimeout = time.Second
+)
+
+// transferLeader repeats a stepdown request until node is the leader. One request may not suffice:
+// a leader skips a preferred server that it has not heard from recently, and servers before 2.11
+// ignore the preference.
+func (c *Cluster) transferLeader(ctx context.Context, nc *nats.Conn, subject string, node int, poll func() (clusterInfo, error)) error {
+	name := c.nodes[node].Name
+	preferred := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name)
+	leads := func(m clusterInfo) bool { return m.Leader == name }
+	for {
+		now, err := pollUntil(ctx, poll, func(m clusterInfo) bool { return leads(m) || m.Leader != "" && m.isCurrent(name) })
+		if err == nil && leads(now) {
+			return nil
+		}
+		if err == nil && now.Leader != "" {
+			err = stepDown(ctx, nc, subject, preferred)
+		}
+		before := now.Leader
+		now, waitErr := pollUntil(ctx, poll, func(m clusterInfo) bool { return m.Leader != "" && m.Leader != before })
+		if waitErr == nil && leads(now) {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return errors.Join(fmt.Errorf("%s does not become leader: %w", name, context.Cause(ctx)), err)
+		}
+	}
+}
+
+// pollUntil polls until done or transferTimeout, and returns the last result.
+func pollUntil(ctx context.Context, poll func() (clusterInfo, error), done func(clusterInfo) bool) (clusterInfo, error) {
+	timeout := time.After(transferTimeout)
+	for {
+		now, err := poll()
+		if err == nil && done(now) {
+			return now, nil
+		}
+		select {
+		case <-timeout:
+			return now, err
+		case <-ctx.Done():
+			return now, context.Cause(ctx)
+		case <-time.After(pollInterval):
+		}
+	}
+}
+
+func stepDown(ctx context.Context, nc *nats.Conn, subject string, preferred []byte) error {
+	for _, body := range [][]byte{preferred, nil} {
+		ctx, cancel := context.WithTimeout(ctx, stepDownTimeout)
+		reply, err := nc.RequestWithContext(ctx, subject, body)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("ask a leader to step down: %w", err)
+		}
+		if !strings.Contains(string(reply.Data), `"error"`) {
+			return nil
+		}
+	}
+	return nil // the caller polls for the outcome
+}

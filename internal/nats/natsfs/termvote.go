@@ -1,0 +1,49 @@
+package natsfs
+
+import (
+	"encoding/binary"
+	"fmt"
+)
+
+// WriteTermVote durably writes the result of TermVote to tav.idx in dir, as nats-server does in an
+// election in any sync mode. Holding the semaphore, it writes a temporary file with O_SYNC, renames
+// it, and fsyncs dir (except on Windows). Concurrent calls need different directories.
+func (s *Slots) WriteTermVote(dir string, termVote []byte) error {
+	if err := writeTermVote(s.sem, dir, termVote); err != nil {
+		return fmt.Errorf("write term and vote: %w", err)
+	}
+	return nil
+}
+
+// PeerIDLen is the length in bytes of a Raft peer ID, and therefore of a vote.
+const PeerIDLen = 8
+
+// TermVote returns the content of tav.idx, as encoded by nats-server's (*raft).writeTermVote: the
+// term as 8 little-endian bytes, followed by the vote, which may be empty.
+func TermVote(term uint64, vote string) []byte {
+	return append(binary.LittleEndian.AppendUint64(make([]byte, 0, 8+len(vote)), term), vote...)
+}
+
+// TermVoteFile is the file that WriteTermVote writes.
+const TermVoteFile = "tav.idx"
+
+// ParseTermVote is the inverse of TermVote. ok is false if data has an invalid length.
+func ParseTermVote(data []byte) (term uint64, vote string, ok bool) {
+	if len(data) != 8 && len(data) != 8+PeerIDLen {
+		return 0, "", false
+	}
+	return binary.LittleEndian.Uint64(data), string(data[8:]), true
+}
+
+// VoterTermVotes are the two writes of a voter in an election: the new term without a vote, and
+// then the vote (processVoteRequest in nats-server's raft.go).
+type VoterTermVotes struct {
+	NewTerm []byte
+	Vote    []byte
+}
+
+// Voter returns the two writes of a voter for candidate, a name of PeerIDLen
+// bytes, in term.
+func Voter(term uint64, candidate string) VoterTermVotes {
+	return VoterTermVotes{NewTerm: TermVote(term, ""), Vote: TermVote(term, candidate)}
+}
