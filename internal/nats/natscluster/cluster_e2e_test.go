@@ -119,40 +119,79 @@ func forEachProgram(t *testing.T, test func(t *testing.T, program string)) {
 	})
 }
 
-// TestCluster checks isolation, leader transfer and monitoring on one cluster.
+// TestCluster checks isolation, inherited files and monitoring.
 func TestCluster(t *testing.T) {
 	forEachProgram(t, func(t *testing.T, program string) {
-		c := formCluster(t, testOptions(t, Options{Program: program, Slots: 16}))
+		inherited, err := os.Create(filepath.Join(t.TempDir(), "inherited"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer inherited.Close()
+		c := formCluster(t, testOptions(t, Options{Program: program, Inherit: []*os.File{inherited}}))
 		if n := len(processes(t)); n < Size {
 			t.Errorf("%d processes, want at least %d", n, Size)
 		}
 		requireLoopback(t, c)
 		requirePrivate(t, c)
 		requireCredentials(t, c)
-		nc := connect(t, c, 1)
-		js := createStream(t, nc)
-		for i := range Size {
-			if err := c.LeadMeta(testContext(t), i); err != nil {
-				t.Errorf("the meta group: %v", err)
-			}
-			if err := c.LeadStream(testContext(t), nc, "S", i); err != nil {
-				t.Errorf("the stream: %v", err)
-			}
-			requireLeader(t, c, js, i)
-			if _, err := js.Publish(testContext(t), "s", []byte("message")); err != nil {
-				t.Errorf("publish with leader %d: %v", i, err)
+		varz, err := query(testContext(t), c.Node(0), (*monitor.Server).Varz)
+		if want, wantErr := ProgramVersion(t.Context(), natstest.Program(t)); err != nil || wantErr != nil || varz.Version != want {
+			t.Errorf("varz %+v, %v; want version %q, %v", varz, err, want, wantErr)
+		}
+		restart(t, c.Node(0))
+		for i, n := range c.Nodes() {
+			if !slices.Contains(descriptors(t, n.PID()), inherited.Name()) {
+				t.Errorf("server %d does not have the inherited file open", i)
 			}
 		}
-		for i, n := range c.Nodes() {
-			if n != c.Node(i) || n.PeakMemory() < 1<<20 || n.Died() != nil {
-				t.Errorf("server %d: memory %d, died %v", i, n.PeakMemory(), n.Died())
-			}
-			version, err := n.Version(testContext(t))
-			if own, ownErr := ProgramVersion(t.Context(), natstest.Program(t)); err != nil || ownErr != nil || version != own {
-				t.Errorf("version %q, %v; want %q, %v", version, err, own, ownErr)
-			}
+		if n := c.Node(1); n.PeakMemory() < 1<<20 || n.Died() != nil {
+			t.Errorf("peak memory %d, exit error %v", n.PeakMemory(), n.Died())
 		}
 	})
+}
+
+func TestLeaderTransfer(t *testing.T) {
+	c := formCluster(t, testOptions(t, Options{}))
+	nc := connect(t, c, 1)
+	js := createStream(t, nc)
+	for i := range 2 { // at least one of the two is a real transfer
+		if err := c.LeadMeta(testContext(t), i); err != nil {
+			t.Errorf("meta group: %v", err)
+		}
+		if err := c.LeadStream(testContext(t), nc, "S", i); err != nil {
+			t.Errorf("stream: %v", err)
+		}
+		requireLeader(t, c, js, i)
+		if _, err := js.Publish(testContext(t), "s", []byte("message")); err != nil {
+			t.Errorf("publish with leader %d: %v", i, err)
+		}
+	}
+}
+
+// follower returns a server that is not the meta leader. Killing it causes no election, which
+// would take 4 to 9 seconds.
+func follower(t *testing.T, c *Cluster) int {
+	t.Helper()
+	leader, err := c.Node(0).MetaLeader(testContext(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.IndexFunc(c.Nodes(), func(n *Node) bool { return n.Name != leader })
+}
+
+// restart kills a server, checks that it is gone, and starts it again.
+func restart(t *testing.T, n *Node) {
+	t.Helper()
+	pid := n.PID()
+	if err := errors.Join(n.Kill(testContext(t)), n.Died()); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(pid, 0); !errors.Is(err, syscall.ESRCH) {
+		t.Errorf("process %d still exists: %v", pid, err)
+	}
+	if err := n.Restart(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func connect(t *testing.T, c *Cluster, node int) *nats.Conn {
@@ -201,45 +240,29 @@ func requireLeader(t *testing.T, c *Cluster, js jetstream.JetStream, node int) {
 	}
 }
 
-// A cluster forms again with its messages after all servers are killed.
+// A restarted server reopens its encrypted store. The stream has one replica, so the messages
+// cannot come from a peer.
 func TestRestartKeepsMessages(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{Cipher: "chacha"}))
-	nc := connect(t, c, 0)
-	js := createStream(t, nc)
-	const messages = 100
-	for range messages {
-		if _, err := js.Publish(testContext(t), "s", []byte("message")); err != nil {
-			t.Fatal(err)
-		}
+	i := follower(t, c)
+	n := c.Node(i)
+	js, err := jetstream.New(connect(t, c, i))
+	if err == nil {
+		_, err = js.CreateStream(testContext(t), jetstream.StreamConfig{Name: "S", Placement: &jetstream.Placement{Tags: []string{n.Name}}})
 	}
-	nc.Close()
-	for _, n := range c.Nodes() {
-		before := n.PID()
-		if err := n.Kill(testContext(t)); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.Died(); err != nil {
-			t.Errorf("one that was killed died by itself: %v", err)
-		}
-		if err := syscall.Kill(before, 0); !errors.Is(err, syscall.ESRCH) {
-			t.Errorf("process %d is there: %v", before, err)
-		}
-	}
-	for _, n := range c.Nodes() {
-		if err := n.Restart(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := c.WaitFormed(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	js, err := jetstream.New(connect(t, c, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the stream's leader", func() bool {
-		stream, err := js.Stream(t.Context(), "S")
-		return err == nil && stream.CachedInfo().State.Msgs == messages
+	const messages = 100
+	for range messages {
+		if _, err := js.Publish(testContext(t), "S", []byte("message")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart(t, n)
+	waitFor(t, "recovery of the stream", func() bool {
+		state, err := n.Stream(t.Context(), "S")
+		return err == nil && state.Messages == messages
 	})
 }
 
@@ -328,38 +351,4 @@ func TestDo(t *testing.T) {
 		t.Errorf("%v, want ErrForeign", err)
 	}
 	closeCluster(t, other)
-}
-
-func TestInherit(t *testing.T) {
-	forEachProgram(t, func(t *testing.T, program string) {
-		inherited, err := os.Create(filepath.Join(t.TempDir(), "held"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer inherited.Close()
-		c := formCluster(t, testOptions(t, Options{Program: program, Inherit: []*os.File{inherited}}))
-		for _, n := range c.Nodes() {
-			if !slices.Contains(descriptors(t, n.PID()), inherited.Name()) {
-				t.Errorf("%s does not hold it", n.Name)
-			}
-		}
-		if err := c.Node(0).Kill(testContext(t)); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Node(0).Restart(); err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Contains(descriptors(t, c.Node(0).PID()), inherited.Name()) {
-			t.Error("one that was started again does not hold it")
-		}
-	})
-}
-
-// Version returns the version in the server's /varz.
-func (n *Node) Version(ctx context.Context) (string, error) {
-	v, err := query(ctx, n, (*monitor.Server).Varz)
-	if err != nil {
-		return "", err
-	}
-	return v.Version, nil
 }

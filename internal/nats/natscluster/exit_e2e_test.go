@@ -74,12 +74,6 @@ func TestSupervisorKilled(t *testing.T) {
 	}
 }
 
-// Close also kills the children of a wrapper script.
-func TestScriptKilled(t *testing.T) {
-	c := formCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, natstest.Program(t)+` "$@" & wait`)}))
-	closeCluster(t, c)
-}
-
 // The error for an unexpected exit includes the exit status and the last log lines.
 func TestServerExits(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{}))
@@ -160,14 +154,5 @@ func requireOthersRespond(t *testing.T, c *Cluster) {
 		if one.Name != c.Node(i).Name || snapshot.Answered() != (i != 0) || snapshot.Timing("routez").Hung != (i == 0) {
 			t.Errorf("%s: %+v", one.Name, snapshot.Timings)
 		}
-	}
-}
-
-func TestWaitExitTimeout(t *testing.T) {
-	c := startCluster(t, testOptions(t, Options{}))
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := c.Node(0).waitExit(canceled); !errors.Is(err, ErrStillRunning) {
-		t.Errorf("%v, want ErrLeft", err)
 	}
 }

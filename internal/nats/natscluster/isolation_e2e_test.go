@@ -5,10 +5,8 @@ package natscluster
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -19,110 +17,43 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/prometheus/procfs"
+
+	"storebench/internal/sys/linux"
 )
 
-// requireLoopback checks that the servers listen only on their loopback ports.
+// requireLoopback checks that the servers listen only on their loopback ports and do not use UDP.
 func requireLoopback(t *testing.T, c *Cluster) {
 	t.Helper()
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		t.Fatal(err)
-	}
-	listening := slices.Concat(tcpListeners(t, "/proc/net/tcp"), tcpListeners(t, "/proc/net/tcp6"))
+	host := binary.NativeEndian.Uint32(net.ParseIP(loopback).To4())
 	for _, n := range c.Nodes() {
-		own := sockets(t, n.PID())
-		var open []string
-		for _, l := range listening {
-			if own[l.inode] {
-				open = append(open, l.address)
-			}
-		}
 		var want []string
-		for p := n.ports.Load(); len(want) < 3; {
-			for _, port := range []int{p.client, p.monitor, p.route} {
-				want = append(want, net.JoinHostPort(loopback, strconv.Itoa(port)))
-			}
+		p := n.ports.Load()
+		for _, port := range []int{p.client, p.monitor, p.route} {
+			want = append(want, fmt.Sprintf("tcp %08X:%04X", host, port))
 		}
-		slices.Sort(open)
 		slices.Sort(want)
-		if !slices.Equal(open, want) {
-			t.Errorf("%s listens on %v, want %v", n.Name, open, want)
+		if got := listeners(t, n.PID()); !slices.Equal(got, want) {
+			t.Errorf("%s listens on %v, want %v", n.Name, got, want)
 		}
 	}
-	requireNoUDP(t, proc, c)
 }
 
-// tcpListener is a listening socket in /proc/net/tcp or tcp6.
-type tcpListener struct {
-	address string // as net.JoinHostPort writes it
-	inode   uint64
-}
-
-// tcpListeners parses such a file (proc_net(5)). Addresses are hexadecimal, in 32-bit words of
-// native byte order.
-func tcpListeners(t *testing.T, file string) (all []tcpListener) {
+// listeners returns the listening TCP sockets and all UDP sockets of a process, as sorted pairs
+// of protocol and hexadecimal address (proc_net(5)).
+func listeners(t *testing.T, pid int) (sockets []string) {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if ignoreMissing(err) != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 10 || fields[3] != "0A" {
-			continue // the heading, or not listening
-		}
-		host, port, _ := strings.Cut(fields[1], ":")
-		address, err := hex.DecodeString(host)
-		number, err2 := strconv.ParseUint(port, 16, 16)
-		inode, err3 := strconv.ParseUint(fields[9], 10, 64)
-		if err := errors.Join(err, err2, err3); err != nil {
-			t.Fatalf("%s: %q: %v", file, line, err)
-		}
-		for i := 0; i+4 <= len(address); i += 4 {
-			binary.BigEndian.PutUint32(address[i:], binary.NativeEndian.Uint32(address[i:]))
-		}
-		all = append(all, tcpListener{net.JoinHostPort(net.IP(address).String(), strconv.FormatUint(number, 10)), inode})
-	}
-	return all
-}
-
-func requireNoUDP(t *testing.T, proc procfs.FS, c *Cluster) {
-	t.Helper()
-	v4, err4 := proc.NetUDP()
-	v6, err6 := proc.NetUDP6()
-	if err := errors.Join(err4, ignoreMissing(err6)); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range c.Nodes() {
-		own := sockets(t, n.PID())
-		for _, line := range slices.Concat(v4, v6) {
-			if own[line.Inode] {
-				t.Errorf("%s has a datagram socket on %v", n.Name, line.LocalAddr)
+	const address, state, inode, listening = 1, 3, 9, "0A"
+	open := descriptors(t, pid)
+	for _, protocol := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		for line := range strings.Lines(linux.Text("/proc/net/" + protocol)) {
+			f := strings.Fields(line)
+			if slices.Contains(open, "socket:["+f[inode]+"]") && (f[state] == listening || strings.HasPrefix(protocol, "udp")) {
+				sockets = append(sockets, protocol+" "+f[address])
 			}
 		}
 	}
-}
-
-// ignoreMissing tolerates the missing tables of a system without IPv6.
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
-// sockets returns the inodes of a process's sockets.
-func sockets(t *testing.T, pid int) map[uint64]bool {
-	t.Helper()
-	all := map[uint64]bool{}
-	for _, name := range descriptors(t, pid) {
-		number, ok := strings.CutPrefix(name, "socket:[")
-		if inode, err := strconv.ParseUint(strings.TrimSuffix(number, "]"), 10, 64); ok && err == nil {
-			all[inode] = true
-		}
-	}
-	return all
+	slices.Sort(sockets)
+	return slices.Compact(sockets)
 }
 
 // descriptors returns the targets of a process's file descriptors.

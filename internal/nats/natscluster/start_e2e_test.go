@@ -109,16 +109,16 @@ func TestPortInUse(t *testing.T) {
 		}
 		connect(t, c, 0)
 	})
-	t.Run("for good", func(t *testing.T) {
+	t.Run("always", func(t *testing.T) {
 		c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, line)}))
 		_, err := c.WaitFormed(testContext(t))
 		if !errors.Is(err, errPortTaken) || c.launches != maxLaunches {
 			t.Errorf("%v after %d launches", err, c.launches)
 		}
 	})
-	t.Run("while it was away", func(t *testing.T) {
+	t.Run("during a restart", func(t *testing.T) {
 		c := formCluster(t, testOptions(t, Options{}))
-		n := c.Node(0)
+		n := c.Node(follower(t, c))
 		if err := n.Kill(testContext(t)); err != nil {
 			t.Fatal(err)
 		}

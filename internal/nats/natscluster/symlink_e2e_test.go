@@ -25,7 +25,8 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 			}
 		}
 		c := formCluster(t, opts)
-		nc := connect(t, c, 1)
+		restarted := follower(t, c)
+		nc := connect(t, c, c.otherNode(restarted))
 		js := createStream(t, nc)
 		victim := filepath.Join(t.TempDir(), "victim")
 		if err := os.WriteFile(victim, []byte("precious"), 0o600); err != nil {
@@ -44,12 +45,7 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 		}
 		store("S")
 		store("LATER")
-		if err := c.Node(0).Kill(testContext(t)); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Node(0).Restart(); err != nil {
-			t.Fatal(err)
-		}
+		restart(t, c.Node(restarted))
 		if _, err := c.WaitFormed(testContext(t)); err != nil {
 			t.Error(err)
 		}
@@ -62,7 +58,7 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 		}
 		for _, stream := range []string{"S", "LATER", "LAST"} {
 			waitFor(t, stream+" in the directory that the server was started in", func() bool {
-				blocks, err := os.ReadDir(filepath.Join(scratch+"-away", filepath.Base(opts.Stores[0]), "jetstream", Account, "streams", stream, "msgs"))
+				blocks, err := os.ReadDir(filepath.Join(scratch+"-away", filepath.Base(opts.Stores[restarted]), "jetstream", Account, "streams", stream, "msgs"))
 				return err == nil && len(blocks) > 0
 			})
 		}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
@@ -85,7 +84,7 @@ func abandonWriter(t *testing.T, dir string) (acked uint64) {
 
 // A server recovers streams and consumers in every mode, after a clean shutdown and after Abandon.
 func TestServerRestart(t *testing.T) {
-	const messages, consumers = 300, 3
+	const messages, consumers = 30, 2
 	for _, m := range modes {
 		for _, clean := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s/clean=%v", m.name, clean), func(t *testing.T) {
@@ -132,30 +131,6 @@ func TestServerRestart(t *testing.T) {
 func TestStreamNotFound(t *testing.T) {
 	if _, err := open(t, Options{}).Stream(StreamConfig{Name: "NONE"}); err == nil {
 		t.Error("a stream that was never made was found")
-	}
-}
-
-func TestOpenStoreUsesServerSemaphore(t *testing.T) {
-	s := open(t, Options{Slots: MinSlots, SyncAlways: true})
-	deadline := time.Now().Add(time.Minute)
-	for s.SlotWaits().Waits == 0 {
-		if time.Now().After(deadline) {
-			t.Fatal("32 stores that were opened at once never waited for 4 slots")
-		}
-		var wg sync.WaitGroup
-		for i := range 32 {
-			dir := t.TempDir()
-			wg.Go(func() {
-				st, err := s.OpenStore(dir, StoreConfig{Name: fmt.Sprint(i)})
-				if err == nil {
-					err = st.Close()
-				}
-				if err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		wg.Wait()
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
+	"unsafe"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -59,13 +61,49 @@ func TestWriteTermVote(t *testing.T) {
 	}
 }
 
-func TestSlotsWait(t *testing.T) {
-	s, err := NewSlots(MinSlots)
-	if err != nil {
-		t.Fatal(err)
+//go:linkname semaphoreAcquire github.com/nats-io/nats-server/v2/server.(*diskIOSemaphore).acquire
+func semaphoreAcquire(d unsafe.Pointer)
+
+//go:linkname semaphoreRelease github.com/nats-io/nats-server/v2/server.(*diskIOSemaphore).release
+func semaphoreRelease(d unsafe.Pointer)
+
+// Each operation blocks while the server's semaphore is exhausted, and the wait is counted.
+func TestServerSemaphore(t *testing.T) {
+	if got := open(t, Options{}).SlotWaits().Slots; got != DefaultSlots {
+		t.Errorf("default size %d, want %d", got, DefaultSlots)
 	}
-	contend(t, s)
-	if got := s.Waits(); got.Waits == 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait {
-		t.Errorf("after contended writes: %+v", got)
+	for name, write := range map[string]func(s *Server, dir string) error{
+		"term and vote": func(s *Server, dir string) error { return s.semaphore.WriteTermVote(dir, TermVote(1, "")) },
+		"standalone store": func(s *Server, dir string) error {
+			st, err := s.OpenStore(dir, StoreConfig{Name: "S"})
+			if err != nil {
+				return err
+			}
+			return st.Close()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, dir := open(t, Options{Slots: MinSlots}), t.TempDir()
+			if got := s.SlotWaits(); got != (SlotWaits{Slots: MinSlots}) {
+				t.Fatalf("before any write: %+v", got)
+			}
+			for range MinSlots {
+				semaphoreAcquire(s.semaphore.sem)
+			}
+			done := make(chan error, 1)
+			go func() { done <- write(s, dir) }()
+			for s.SlotWaits().Waiters == 0 && len(done) == 0 {
+				time.Sleep(time.Millisecond)
+			}
+			for range MinSlots {
+				semaphoreRelease(s.semaphore.sem)
+			}
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+			if got := s.SlotWaits(); got.Waits == 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
+				t.Errorf("after a blocked write: %+v", got)
+			}
+		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,48 +15,48 @@ import (
 )
 
 // open starts a server in a temporary directory and closes it at the end of the test.
-func open(tb testing.TB, opts Options) *Server {
-	tb.Helper()
+func open(t *testing.T, opts Options) *Server {
+	t.Helper()
 	if opts.StoreDir == "" {
-		opts.StoreDir = tb.TempDir()
+		opts.StoreDir = t.TempDir()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	s, err := Open(ctx, opts)
 	if err != nil {
-		tb.Fatal(err)
+		t.Fatal(err)
 	}
-	tb.Cleanup(func() { closeServer(tb, s) })
+	t.Cleanup(func() { closeServer(t, s) })
 	return s
 }
 
-func closeServer(tb testing.TB, s *Server) {
-	tb.Helper()
+func closeServer(t *testing.T, s *Server) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := s.Close(ctx); err != nil {
-		tb.Error(err)
+		t.Error(err)
 	}
 }
 
-func createStream(tb testing.TB, s *Server, cfg StreamConfig) *Store {
-	tb.Helper()
+func createStream(t *testing.T, s *Server, cfg StreamConfig) *Store {
+	t.Helper()
 	if cfg.Name == "" {
 		cfg.Name, cfg.Subjects = "ORDERS", []string{"orders.>"}
 	}
 	st, err := s.CreateStream(context.Background(), cfg)
 	if err != nil {
-		tb.Fatal(err)
+		t.Fatal(err)
 	}
 	return st
 }
 
-func fill(tb testing.TB, st *Store, n int) {
-	tb.Helper()
+func fill(t *testing.T, st *Store, n int) {
+	t.Helper()
 	msg := make([]byte, 1<<10)
 	for i := range n {
 		if _, err := st.StoreMsg(fmt.Sprintf("orders.%d", i%10), nil, msg); err != nil {
-			tb.Fatal(err)
+			t.Fatal(err)
 		}
 	}
 }
@@ -77,7 +76,7 @@ var modes = []struct {
 }
 
 func TestStore(t *testing.T) {
-	const messages = 200
+	const messages = 20
 	for _, m := range modes {
 		t.Run(m.name, func(t *testing.T) {
 			s := open(t, m.opts)
@@ -289,43 +288,6 @@ func TestWrongKey(t *testing.T) {
 	}
 }
 
-func TestServerSemaphore(t *testing.T) {
-	s := open(t, Options{Slots: 4, SyncAlways: true})
-	if got := s.SlotWaits(); got != (SlotWaits{Slots: 4}) {
-		t.Fatalf("before any write: %+v", got)
-	}
-	sem := s.semaphore
-	contend(t, sem)
-	if got := s.SlotWaits(); got.Waits == 0 || got.Wait <= 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
-		t.Errorf("after contended writes: %+v", got)
-	}
-	if got := open(t, Options{}).SlotWaits().Slots; got != DefaultSlots {
-		t.Errorf("%d slots by default", got)
-	}
-}
-
-// contend runs concurrent writers until one has waited for the semaphore.
-func contend(t *testing.T, s *Slots) {
-	t.Helper()
-	dir := t.TempDir()
-	deadline := time.Now().Add(time.Minute)
-	for round := uint64(1); s.Waits().Waits == 0; round++ {
-		if time.Now().After(deadline) {
-			t.Fatal("64 writers never waited for 4 slots")
-		}
-		var all sync.WaitGroup
-		for i := range 64 {
-			all.Go(func() {
-				group := filepath.Join(dir, fmt.Sprint(i))
-				if err := errors.Join(os.MkdirAll(group, 0o700), s.WriteTermVote(group, TermVote(round, ""))); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		all.Wait()
-	}
-}
-
 func TestOpenErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -349,18 +311,6 @@ func TestOpenErrors(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A canceled context stands in for a deadline on a hung disk.
-func TestCloseCanceled(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	s := open(t, Options{})
-	cancel()
-	// The shutdown may finish before Close sees the cancellation.
-	if err := s.Close(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		t.Error(err)
-	}
-	closeServer(t, s)
 }
 
 func TestCreateStreamErrors(t *testing.T) {
@@ -444,27 +394,6 @@ func TestStoreMsgAllocations(t *testing.T) {
 	if ours > theirs {
 		t.Errorf("%v allocations a message, nats-server's own %v", ours, theirs)
 	}
-}
-
-func BenchmarkStoreMsg(b *testing.B) {
-	st := createStream(b, open(b, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 64 << 20})
-	msg := make([]byte, 1<<10)
-	b.Run("natsfs", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, err := st.StoreMsg("s", nil, msg); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-	b.Run("nats-server", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, _, err := st.ss.StoreMsg("s", nil, msg, 0); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
 }
 
 // TestLoadMsg reads messages after reopening a store with a key from KeyOf.

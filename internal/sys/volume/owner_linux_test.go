@@ -1,9 +1,7 @@
 package volume
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,24 +42,14 @@ func TestOthersIgnoresPathHandles(t *testing.T) {
 	}
 }
 
-// Thousands of planted scratch directories must not stall Leftovers.
-func TestManyScratches(t *testing.T) {
+// Where locks work, Leftovers must not scan the open files of all processes for each directory, or
+// anybody could stall it by planting thousands. A scan would find the child's file and clear Dead.
+func TestLeftoversDoesNotScanProcesses(t *testing.T) {
 	dir := abandonedScratch(t, Marker{RunID: "run", PID: 1 << 30})
-	marker, err := os.ReadFile(filepath.Join(dir, MarkerName))
-	if err != nil {
-		t.Fatal(err)
-	}
-	const many = 1500
-	for i := range many {
-		name := fmt.Sprint("run", i)
-		file := createFile(t, filepath.Dir(dir), scratchPrefix+name, MarkerName)
-		if err := os.WriteFile(file, bytes.Replace(marker, []byte(`"run"`), []byte(`"`+name+`"`), 1), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	startChild(t, "open", filepath.Join(dir, "data"))
 	found, err := Leftovers(testContext(t), filepath.Dir(dir))
-	if err != nil || len(found) != many+1 { // quadratic work would take hours and time out
-		t.Errorf("%d found: %v", len(found), err)
+	if err != nil || len(found) != 1 || !found[0].Dead {
+		t.Errorf("found %+v, %v; want one dead run", found, err)
 	}
 }
 
