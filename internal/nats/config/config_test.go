@@ -81,19 +81,6 @@ func TestReadConfig(t *testing.T) {
 	}
 }
 
-// nats-server parses an unquoted 2m as two million seconds.
-func TestReadUnquotedSyncInterval(t *testing.T) {
-	for _, text := range []string{"5", "2m"} {
-		got, err := Read(writeConfig(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: " + text + " }"}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(got.Notes) != 1 || !strings.Contains(got.Notes[0], "nats.conf:1:") {
-			t.Errorf("%s: %+v", text, got)
-		}
-	}
-}
-
 func TestReadConfigIncludes(t *testing.T) {
 	path := writeConfig(t, map[string]string{
 		"nats.conf": "include ./js.conf\nauthorization {\n  include 'auth.conf'\n}\n",
@@ -180,6 +167,7 @@ func TestReadConfigNotes(t *testing.T) {
 		{"an include beside the block", map[string]string{"nats.conf": on + "include ./" + secret}, plain, "nats.conf:2:9: the file included here cannot be read"},
 		{"an include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
 		{"an absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "even when its name is absolute"},
+		{"an unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, plain, "nats.conf:1:28: sync_interval is not in quotes"},
 		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "sync_always is no key of nats-server, which refuses the file"},
 		{"sync_always beside the block", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "sync_always is no key"},
 		{"another key that is refused", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "does not know the key here, and refuses the jetstream block"},

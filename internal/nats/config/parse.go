@@ -151,25 +151,17 @@ func (f *fileParser) read(text string) (err error) {
 	}
 }
 
-// errConfigInvalid marks syntax errors.
-var errConfigInvalid = errors.New("not valid as a nats-server configuration")
-
 // invalid returns a syntax error, with a hint if the text looks like another format.
 func (f *fileParser) invalid(it natsfs.Token, text, reason string) error {
-	parts := []string{formatPosition(f.path, max(it.Line, 1), it.Pos), errConfigInvalid.Error()}
+	parts := []string{formatPosition(f.path, max(it.Line, 1), it.Pos), "not valid as a nats-server configuration"}
 	if reason != "" {
 		parts = append(parts, reason)
 	}
 	if hint := formatHint(text); hint != "" {
 		parts = append(parts, hint)
 	}
-	return invalidError(strings.Join(parts, ": "))
+	return errors.New(strings.Join(parts, ": "))
 }
-
-type invalidError string
-
-func (e invalidError) Error() string        { return string(e) }
-func (e invalidError) Is(target error) bool { return target == errConfigInvalid }
 
 // item handles one token.
 func (f *fileParser) item(it natsfs.Token) error {

@@ -9,30 +9,32 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// fieldSpec describes an unexported nats-server field that is accessed by offset.
-type fieldSpec struct {
-	owner string // struct type in package server
-	name  string
-	typ   string // as reflect prints it
-}
-
-// requiredFields lists those fields in the order of layout's.
-var requiredFields = []fieldSpec{
-	{"fileStore", "mu", "sync.RWMutex"},
-	{"fileStore", "werr", "error"},
-	{"fileStore", "lmb", "*server.msgBlock"},
-	{"msgBlock", "mu", "sync.RWMutex"},
-	{"msgBlock", "mfn", "string"},
-	{"FileStoreConfig", "srv", "*server.Server"},
-	{"fileStore", "dirty", "int"},
-}
-
-// layout holds the byte offsets of requiredFields.
+// layout holds the byte offsets of the unexported nats-server fields that this package accesses.
 type layout struct {
-	storeLock, storeErr, storeLast uintptr
-	blockLock, blockFile           uintptr
-	configServer                   uintptr
-	storeDirty                     uintptr
+	storeLock, storeErr, storeLast, storeDirty uintptr
+	blockLock, blockFile                       uintptr
+	configServer                               uintptr
+}
+
+// fieldSpec describes one of those fields.
+type fieldSpec struct {
+	owner  string // struct type in package server
+	name   string
+	typ    string // as reflect prints it
+	offset *uintptr
+}
+
+// fields describes the field behind each of l's offsets.
+func (l *layout) fields() []fieldSpec {
+	return []fieldSpec{
+		{"fileStore", "mu", "sync.RWMutex", &l.storeLock},
+		{"fileStore", "werr", "error", &l.storeErr},
+		{"fileStore", "lmb", "*server.msgBlock", &l.storeLast},
+		{"fileStore", "dirty", "int", &l.storeDirty},
+		{"msgBlock", "mu", "sync.RWMutex", &l.blockLock},
+		{"msgBlock", "mfn", "string", &l.blockFile},
+		{"FileStoreConfig", "srv", "*server.Server", &l.configServer},
+	}
 }
 
 // loadLayout computes the layout once. It does no I/O.
@@ -41,15 +43,15 @@ var loadLayout = sync.OnceValues(func() (layout, error) {
 	return findLayout(store)
 })
 
-// findLayout looks up requiredFields. It fails if one is missing or has a different type.
+// findLayout looks up the fields. It fails if one is missing or has a different type.
 func findLayout(store reflect.Type) (layout, error) {
 	config := reflect.TypeFor[server.FileStoreConfig]()
 	owners := map[string]reflect.Type{store.Name(): store, config.Name(): config}
 	if last, ok := store.FieldByName("lmb"); ok && last.Type.Kind() == reflect.Pointer {
 		owners[last.Type.Elem().Name()] = last.Type.Elem()
 	}
-	var offsets [7]uintptr
-	for i, spec := range requiredFields {
+	var l layout
+	for _, spec := range l.fields() {
 		owner := owners[spec.owner]
 		if owner == nil {
 			return layout{}, fmt.Errorf("nats-server %s has no %s behind its file store: storebench was made for %s", server.VERSION, spec.owner, TestedVersion)
@@ -58,13 +60,9 @@ func findLayout(store reflect.Type) (layout, error) {
 		if err != nil {
 			return layout{}, err
 		}
-		offsets[i] = offset
+		*spec.offset = offset
 	}
-	return layout{
-		storeLock: offsets[0], storeErr: offsets[1], storeLast: offsets[2],
-		blockLock: offsets[3], blockFile: offsets[4],
-		configServer: offsets[5], storeDirty: offsets[6],
-	}, nil
+	return l, nil
 }
 
 func fieldOffset(owner reflect.Type, spec fieldSpec) (uintptr, error) {

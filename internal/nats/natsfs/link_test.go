@@ -89,7 +89,7 @@ func (s source) decls(pkg string, each func(ast.Decl)) {
 // function finds "name", or "(*recv).name" for a method.
 func (s source) function(pkg, name string) (found *ast.FuncDecl) {
 	s.decls(pkg, func(d ast.Decl) {
-		if f, ok := d.(*ast.FuncDecl); ok && functionName(f) == name {
+		if f, ok := d.(*ast.FuncDecl); ok && strings.HasSuffix(name, f.Name.Name) && functionName(f) == name {
 			found = f
 		}
 	})
@@ -369,7 +369,7 @@ func underlying(e ast.Expr) string {
 // checkFields compares the fields accessed by name and the lexer's item types
 // with nats-server's source.
 func checkFields(nats source) error {
-	for _, w := range requiredFields {
+	for _, w := range new(layout).fields() {
 		want := w.name + " " + strings.Replace(w.typ, "*server.", "*", 1)
 		if !slices.Contains(fields(nats.typeExpr("server", w.owner)), want) {
 			return fmt.Errorf("nats-server's %s has no field %q", w.owner, want)

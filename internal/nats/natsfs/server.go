@@ -92,10 +92,7 @@ func (o Options) check() error {
 		// nats-server would silently use the temporary directory.
 		return errors.New("open nats-server: no store directory given")
 	}
-	if err := checkSemaphoreSize(o.Slots); err != nil {
-		return fmt.Errorf("open nats-server: %w", err)
-	}
-	if err := checkCipher(o.Cipher); err != nil {
+	if err := cmp.Or(checkSemaphoreSize(o.Slots), checkCipher(o.Cipher)); err != nil {
 		return fmt.Errorf("open nats-server: %w", err)
 	}
 	return nil

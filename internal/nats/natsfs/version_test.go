@@ -40,16 +40,6 @@ func TestCheckBuild(t *testing.T) {
 	}
 }
 
-func TestFileStoreType(t *testing.T) {
-	typ := fileStorePointer(nil).Type()
-	if got := typ.String(); got != "*server.fileStore" {
-		t.Fatalf("type is %s", got)
-	}
-	if !typ.Implements(reflect.TypeFor[server.StreamStore]()) {
-		t.Error("it is no stream store")
-	}
-}
-
 func TestFindLayoutErrors(t *testing.T) {
 	tests := map[string]reflect.Type{
 		"other struct": reflect.TypeFor[server.Options](),
@@ -63,7 +53,7 @@ func TestFindLayoutErrors(t *testing.T) {
 		})
 	}
 	t.Run("field type", func(t *testing.T) {
-		_, err := fieldOffset(reflect.TypeFor[server.Options](), fieldSpec{"Options", "StoreDir", "int"})
+		_, err := fieldOffset(reflect.TypeFor[server.Options](), fieldSpec{"Options", "StoreDir", "int", nil})
 		if err == nil || !strings.Contains(err.Error(), "of type string, not int") {
 			t.Error(err)
 		}

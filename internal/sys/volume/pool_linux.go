@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -51,17 +50,13 @@ func quotaPools(dir string, device system.Device) []pool {
 
 // qgroupPools returns the limits of the quota group with the given sysfs directory.
 func qgroupPools(group string) []pool {
-	readBytes := func(name string) int64 {
-		bytes, _ := strconv.ParseInt(linux.Text(filepath.Join(group, name)), 10, 64) // 0 without quotas
-		return bytes
-	}
 	limitOn := func(used string) pool {
 		return func() (system.Free, bool) {
-			limit := readBytes("max_" + used)
+			limit := readNumber(filepath.Join(group, "max_"+used)) // 0 without quotas
 			if limit <= 0 || limit == math.MaxInt64 {
 				return system.Free{Bytes: math.MaxInt64}, true
 			}
-			return system.Free{Bytes: max(0, limit-readBytes(used)), Size: limit, Pool: system.QuotaPool}, true
+			return system.Free{Bytes: max(0, limit-readNumber(filepath.Join(group, used))), Size: limit, Pool: system.QuotaPool}, true
 		}
 	}
 	return []pool{limitOn("referenced"), limitOn("exclusive")}
