@@ -2,7 +2,7 @@
 // It follows a symlink only if the user or root must have created it, and does not replace another
 // user's file in a shared directory.
 //
-// Look and Save change the working directory to the file's directory and then use relative names,
+// Check and Save change the working directory to the file's directory and then use relative names,
 // so that replacing a parent directory has no effect. Nothing else in the process may depend on the
 // working directory.
 package userfile
@@ -54,7 +54,7 @@ func (p *location) checkSpecial() error {
 	return nil
 }
 
-// Enter changes the working directory to dir, with the same symlink checks as Look.
+// Enter changes the working directory to dir, with the same symlink checks as Check.
 func Enter(dir string) error {
 	_, err := resolve(filepath.Join(dir, rand.Text()), false) // any nonexistent name
 	return err

@@ -37,7 +37,7 @@ const (
 	nobody = 65534 // a user who is neither root nor the caller
 )
 
-// save calls Look and then Save, as a run does.
+// save calls Check and then Save, as a run does.
 func save(file string) error {
 	path, regular, err := userfile.Look(file)
 	if err != nil {
@@ -249,7 +249,7 @@ func TestSudo(t *testing.T) {
 	}
 }
 
-// Replacing the file or its directory after Look or during Save does not redirect the write.
+// Replacing the file or its directory after Check or during Save does not redirect the write.
 func TestSymlinkRaces(t *testing.T) {
 	swapDir := func(t *testing.T, dir string) {
 		must(t, os.Rename(dir+"/theirs", dir+"/moved"))

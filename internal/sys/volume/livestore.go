@@ -15,7 +15,7 @@ import (
 )
 
 // Limits on the search for stores, which keep it fast on a volume with millions of files.
-// Guard.Blind reports what was skipped.
+// StoreSearch.Skipped reports what was skipped.
 const (
 	maxEntries = 4096  // per directory
 	maxDirs    = 20000 // in total
@@ -49,7 +49,7 @@ type LiveStore struct {
 // its parents, and directories up to two levels below the mount point. It reads only names, follows
 // no symlinks and skips scratch directories. After ctx's deadline, it checks only dir and its
 // parents. It fails only if dir is inaccessible or ctx is canceled; other problems are listed in
-// Blind.
+// Skipped.
 func LiveStores(ctx context.Context, dir string) (Guard, error) {
 	path, err := resolve(dir)
 	if err != nil {
