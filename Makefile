@@ -4,8 +4,12 @@
 GOLANGCI_LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
-# Packages with end-to-end tests, and packages that share memory between goroutines.
-E2E_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)))
+# End-to-end tests are selected by name, so that their packages' unit tests do not run again.
+E2E_FILES = $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)
+E2E_PACKAGES = $(sort $(dir $(E2E_FILES)))
+E2E_TESTS = $(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\)(.*/\1/p' $(E2E_FILES) | sort -u | paste -s -d '|' -)
+
+# Packages that share memory between goroutines.
 RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/worker ./internal/engine/...
 
 .PHONY: build test race e2e lint validate release
@@ -21,7 +25,7 @@ race:
 
 # Needs Linux and root. Packages run one at a time.
 e2e:
-	go test -tags e2e -p 1 -count 1 $(E2E_PACKAGES)
+	@go test -tags e2e -p 1 -count 1 -run '^($(E2E_TESTS))$$' $(E2E_PACKAGES)
 
 lint:
 	go mod tidy -diff
