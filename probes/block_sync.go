@@ -246,7 +246,7 @@ func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	}()
 	outcomes, runErr := r.streams.run(ctx, func(i int) load.Config { return r.config(env, i) })
 	around := sampler.Stop()
-	around.Semaphore = r.streams.slotWaits()
+	around.Semaphore = slotWaits(r.streams.server.SlotWaits())
 	all, err := merge(outcomes)
 	if err != nil {
 		return nil, err

@@ -122,13 +122,8 @@ func (p *Catchup) Info() Info {
 			{Name: "catchups", Unit: measure.Count, Help: "how often the others gave the server what it missed: 0 where it came with the Raft log alone; more than 1 where it fell behind again meanwhile"},
 			{Name: "errors", Unit: measure.Count, Kind: measure.Event, Help: "lines of the servers' logs that say that the catch-up stalled, was aborted or failed"},
 		},
-		Extra: 2*p.fillTime() + p.GiveUp + p.Settle + p.consumerTime() + 2*raftWait,
+		Extra: 2*p.fillTime() + p.GiveUp + p.Settle + consumeTimeout(p.Consumers) + 2*raftWait,
 	})
-}
-
-// consumerTime bounds how long the consumers may take to be made.
-func (p *Catchup) consumerTime() time.Duration {
-	return raftWait + time.Duration(p.Consumers)*500*time.Millisecond
 }
 
 // Run measures one round.

@@ -3,7 +3,6 @@ package probes
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -24,9 +23,6 @@ const (
 	// this share of what there was.
 	leastFree, leastShare = 256 << 20, 0.1
 )
-
-// errMemory is the error of a round that was ended for want of memory.
-var errMemory = errors.New("stopped before the machine ran out of memory")
 
 // serverNames are the servers by what they do in a catch-up.
 var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", survivor: "follower"}
@@ -108,14 +104,11 @@ func (w *serverWatch) guard() error {
 	for _, n := range w.cluster.Nodes() {
 		all += n.Memory().Resident
 	}
-	return fmt.Errorf("%w: %s is left, and the three servers have %s; ask for a smaller stream-size or fewer consumers",
-		errMemory, measure.Size(left).Human(), measure.Size(all).Human())
+	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers have %s; ask for a smaller stream-size or fewer consumers",
+		measure.Size(left).Human(), measure.Size(all).Human())
 }
 
-// follow has the servers looked at from now on, and profile has heap profiles taken, too.
-func (w *serverWatch) follow()  { w.looking.Store(true) }
-func (w *serverWatch) profile() { w.profiling.Store(true) }
-func (w *serverWatch) stop()    { w.cancel(); <-w.ended }
+func (w *serverWatch) stop() { w.cancel(); <-w.ended }
 
 // look notes what each server has now, and takes a profile of those that have changed.
 func (w *serverWatch) look(ctx context.Context) {

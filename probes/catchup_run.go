@@ -54,7 +54,9 @@ func (c *catchup) run(ctx context.Context) error {
 	if err := c.cutLog(ctx); err != nil {
 		return err
 	}
-	readers, err := c.consume(ctx)
+	readers, err := c.consume(ctx, consumerConfig{
+		count: c.Consumers, servers: []int{witness, survivor}, ackPolicy: ackPolicies[c.AckPolicy], push: c.Delivery == "push", pullBatch: c.PullBatch,
+	})
 	if err != nil {
 		return err
 	}
@@ -172,9 +174,9 @@ func (c *catchup) cutLog(ctx context.Context) error {
 
 // before measures publishing and consuming while the server is away.
 func (c *catchup) before(ctx context.Context, readers *readers) error {
-	c.watch.follow()
+	c.watch.looking.Store(true)
 	sampler, start := c.env.Measure(c.pids()...), time.Now().Add(c.env.Warmup)
-	from := readers.count()
+	from := readers.messages.Load()
 	out, err := load.Run(ctx, c.config(c.env.Warmup, c.env.Duration), c.put)
 	around := sampler.Stop()
 	if err != nil {
@@ -182,7 +184,7 @@ func (c *catchup) before(ctx context.Context, readers *readers) error {
 	}
 	c.found = append(c.found, timed("ack_before", start, out.Elapsed, around, out.Response))
 	if c.Consumers > 0 {
-		rate := float64(readers.count()-from) / time.Since(start.Add(-c.env.Warmup)).Seconds()
+		rate := float64(readers.messages.Load()-from) / time.Since(start.Add(-c.env.Warmup)).Seconds()
 		c.found = append(c.found, single("consumed_before", measure.PerSecond, start, out.Elapsed, around, rate))
 	}
 	return nil
@@ -194,7 +196,7 @@ func (c *catchup) config(warmup, duration time.Duration) load.Config {
 
 // put publishes a message and notes its acknowledgement.
 func (c *catchup) put(_ int, n int64) error {
-	answer, err := c.store(n)
+	answer, err := c.publish(n)
 	if err != nil {
 		return err
 	}
@@ -218,9 +220,9 @@ func (c *catchup) during(ctx context.Context, readers *readers, had uint64) erro
 		c.link.Slow(int64(c.Bandwidth), c.Delay)
 	}
 	sampler := c.env.Measure(c.pids()...)
-	from, read := readers.count(), c.cluster.Node(witness).ReadBytes(ctx)
+	from, read := readers.messages.Load(), c.cluster.Node(witness).ReadBytes(ctx)
 	c.began = time.Now()
-	c.watch.profile()
+	c.watch.profiling.Store(true)
 	if err := c.cluster.Node(target).Return(); err != nil {
 		return c.ended(ctx, err)
 	}
@@ -235,7 +237,7 @@ func (c *catchup) during(ctx context.Context, readers *readers, had uint64) erro
 	took, state, err := c.untilCurrent(ctx)
 	c.took = took
 	read = c.cluster.Node(witness).ReadBytes(ctx).Sub(read)
-	consumed := float64(readers.count()-from) / took.Seconds()
+	consumed := float64(readers.messages.Load()-from) / took.Seconds()
 	stop()
 	out := <-published
 	c.around = sampler.Stop()

@@ -12,7 +12,7 @@ import (
 func TestCatchupGuard(t *testing.T) {
 	t.Parallel()
 	p := variants(t, "catchup")["defaults"]
-	around := env(t, p, roundDir(t), time.Hour)
+	around := env(t, p, tempDir(t, ""), time.Hour)
 	around.FreeMemory = func() int64 { return 100 << 20 }
 	_, err := p.Run(t.Context(), around)
 	if err == nil || !strings.Contains(err.Error(), "before the machine ran out of memory: 100 MiB is left") {

@@ -3,9 +3,8 @@ package probes
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
 	"storebench/results/measure"
@@ -72,14 +71,11 @@ func apartAndTogether(ctx context.Context, env *Env, s *streams, duration time.D
 func together(ctx context.Context, env *Env, s *streams, duration time.Duration, parts []part) ([]measure.Measurement, error) {
 	sampler, before, start := env.Measure(), s.server.SlotWaits(), time.Now().Add(env.Warmup)
 	outcomes, errs := make([]load.Outcome, len(parts)), make([]error, len(parts))
-	var group errgroup.Group
+	var wg sync.WaitGroup
 	for i, p := range parts {
-		group.Go(func() error {
-			outcomes[i], errs[i] = p.run(ctx, env.Warmup, duration)
-			return nil
-		})
+		wg.Go(func() { outcomes[i], errs[i] = p.run(ctx, env.Warmup, duration) })
 	}
-	_ = group.Wait() // each part's error is in errs
+	wg.Wait()
 	around := sampler.Stop()
 	around.Semaphore = slotWaits(s.server.SlotWaits().Sub(before))
 	var measured []measure.Measurement

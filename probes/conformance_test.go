@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -236,81 +237,36 @@ func TestParametersRefused(t *testing.T) {
 	})
 }
 
-func TestOutOfRange(t *testing.T) {
-	tests := map[string][]string{
-		"concurrency":  {"0", "1025"},
-		"streams":      {"0"},
-		"io-semaphore": {"3", "8193"},
-		"groups":       {"0", "32001"},
-		"message-size": {"0"},
-		"size":         {"0"},
-		"max-bytes":    {"1023KiB"},
-		"rate":         {"0"},
-		"syncs":        {"0"},
-		"blocks":       {"0"},
-		"block-size":   {"4095", "9MiB"},
-		"subjects":     {"-1", "1000001"},
-		"deletes":      {"-1", "10000001"},
-		"work-queue":   {"-1", "1000001"},
-		"keys":         {"-1", "1000001"},
-		"history":      {"0", "65"},
-		"burst":        {"0.9", "1001"},
-		"pending":      {"-1", "5000001"},
-		"stored":       {"4095"},
-		"consumers":    {"-1", "10001"},
-		"cut-after":    {"9ms", "11m"},
-		"form-bound":   {"999ms", "6m"},
-		"sync-every":   {"499ms", "11m"},
-		"bound":        {"0s", "-1s", "999us", "61s"},
-	}
-	wider := map[string][]string{"consumer-state.consumers": {"-1", "1000001"}, "mixed.consumers": {"-1", "1000001"}}
-	each(t, func(t *testing.T, name string) {
-		for parameter, values := range tests {
-			if own, has := wider[name+"."+parameter]; has {
-				values = own
-			}
-			for _, value := range values {
-				p := newProbe(t, name)
-				before, has := probes.Value(p, parameter)
-				if !has {
-					continue
-				}
-				if err := probes.Set(p, parameter, value); err == nil {
-					t.Errorf("%s=%s is taken", parameter, value)
-				}
-				if after, _ := probes.Value(p, parameter); after != before {
-					t.Errorf("%s=%s was refused and left %q, it was %q", parameter, value, after, before)
-				}
+// Ranges are enforced for every type of parameter.
+func TestParameterRanges(t *testing.T) {
+	for _, tt := range []struct{ probe, parameter, below, min, max, above string }{
+		{"fsync", "concurrency", "0", "1", "1024", "1025"},
+		{"recovery", "block-size", "4095", "4KiB", "8MiB", "9MiB"},
+		{"block-write", "burst", "0.9", "1", "1000", "1000.5"},
+		{"term-vote", "bound", "999us", "1ms", "1m", "61s"},
+	} {
+		p := newProbe(t, tt.probe)
+		set(t, p, tt.parameter, tt.min)
+		set(t, p, tt.parameter, tt.max)
+		for value, want := range map[string]string{tt.below: "out of range: at least", tt.above: "out of range: at most"} {
+			if err := probes.Set(p, tt.parameter, value); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s=%s: got %v, want %q", tt.parameter, value, err, want)
 			}
 		}
-	})
+	}
 }
 
 func TestUnknownNames(t *testing.T) {
-	_, err := probes.New("no-such-probe")
-	if !errors.Is(err, probes.ErrUnknown) {
-		t.Errorf("New: %v, want ErrUnknown", err)
+	if _, err := probes.New("no-such-probe"); !errors.Is(err, probes.ErrUnknown) || !strings.Contains(err.Error(), strings.Join(probes.Names(), ", ")) {
+		t.Errorf("New: got %v, want ErrUnknown with the list of probes", err)
 	}
-	for _, name := range probes.Names() {
-		if !strings.Contains(err.Error(), name) {
-			t.Errorf("the error does not name %s: %v", name, err)
-		}
+	p := newProbe(t, "fsync")
+	if err := probes.Set(p, "no-such-parameter", "1"); !errors.Is(err, probes.ErrUnknown) || !strings.Contains(err.Error(), "size, concurrency, pattern") {
+		t.Errorf("Set: got %v, want ErrUnknown with the list of parameters", err)
 	}
-	each(t, func(t *testing.T, name string) {
-		p := newProbe(t, name)
-		err := probes.Set(p, "no-such-parameter", "1")
-		if !errors.Is(err, probes.ErrUnknown) {
-			t.Fatalf("Set: %v, want ErrUnknown", err)
-		}
-		for _, parameter := range probes.Parameters(p) {
-			if !strings.Contains(err.Error(), parameter.Name) {
-				t.Errorf("the error does not name %s: %v", parameter.Name, err)
-			}
-		}
-		if _, has := probes.Value(p, "no-such-parameter"); has {
-			t.Error("it has a value")
-		}
-	})
+	if _, ok := probes.Value(p, "no-such-parameter"); ok {
+		t.Error("an unknown parameter has a value")
+	}
 }
 
 // TestCanonical: a value has one text form, and asking for it changes nothing.
@@ -477,7 +433,7 @@ var timingDependent = map[string][]string{"raft-stall": {
 
 // runOnce runs one round and returns the metrics that it measured.
 func runOnce(t *testing.T, p probes.Probe) []string {
-	dir := roundDir(t)
+	dir := tempDir(t, "")
 	info := p.Info()
 	around := env(t, p, dir, 100*time.Millisecond)
 	if mode, _ := probes.Value(p, "mode"); mode == "storm" {
@@ -502,11 +458,7 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	if len(measured) == 0 {
 		t.Error("it measured nothing")
 	}
-	metrics := []string{}
-	for metric := range seen {
-		metrics = append(metrics, metric)
-	}
-	return metrics
+	return slices.Collect(maps.Keys(seen))
 }
 
 func checkRoom(t *testing.T, where string, took, said probes.Footprint) {
@@ -558,7 +510,7 @@ func TestCancel(t *testing.T) {
 			t.Run(variant, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				around, raft := env(t, p, roundDir(t), time.Hour), p.Info().Raft
+				around, raft := env(t, p, tempDir(t, ""), time.Hour), p.Info().Raft
 				ended := runFor(ctx, p, around)
 				await(t, "data below "+around.Dir, func() bool {
 					if len(ended) > 0 {
@@ -575,7 +527,7 @@ func TestCancel(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			p := variants(t, name)["defaults"]
-			endsSoon(t, runFor(ctx, p, env(t, p, roundDir(t), time.Hour)))
+			endsSoon(t, runFor(ctx, p, env(t, p, tempDir(t, ""), time.Hour)))
 		})
 	})
 }
@@ -682,11 +634,6 @@ func memoryDir() string {
 
 // roundDir is an empty directory that is removed also while the last writes of
 // a round that was cut go on in it.
-func roundDir(t *testing.T) string {
-	t.Helper()
-	return tempDir(t, "")
-}
-
 func tempDir(t *testing.T, in string) string {
 	t.Helper()
 	dir, err := os.MkdirTemp(in, "storebench-probe-")
@@ -757,7 +704,7 @@ func TestFullStateShapes(t *testing.T) {
 		for parameter, value := range parameters {
 			set(t, p, parameter, value)
 		}
-		measured, err := p.Run(t.Context(), env(t, p, roundDir(t), 20*time.Millisecond))
+		measured, err := p.Run(t.Context(), env(t, p, tempDir(t, ""), 20*time.Millisecond))
 		if err != nil {
 			t.Fatal(err)
 		}

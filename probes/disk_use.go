@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -137,7 +136,9 @@ type use struct {
 // use publishes for a time, while so many consumers read. All is synced before and after, so that what the
 // kernel would write later counts, and what was written before does not.
 func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int) (use, error) {
-	read, err := g.consume(ctx, consumers)
+	read, err := g.consume(ctx, consumerConfig{
+		count: consumers, servers: []int{witness}, ackPolicy: jetstream.AckExplicitPolicy, deliverPolicy: jetstream.DeliverNewPolicy, pullBatch: 100,
+	})
 	if err != nil {
 		return use{}, err
 	}
@@ -151,7 +152,7 @@ func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int)
 	u.took = max(lasts, time.Since(u.start))
 	messages := float64(out.Done)
 	if consumers > 0 { // the last message of each may be on its way
-		messages = min(messages, (float64(read.count())/float64(consumers)+1)*float64(g.params.Streams))
+		messages = min(messages, (float64(read.messages.Load())/float64(consumers)+1)*float64(g.params.Streams))
 	}
 	u.done = min(1, messages/(g.params.Rate*u.took.Seconds()))
 	if g.params.Sync != "always" && !g.params.alone {
@@ -265,42 +266,4 @@ func (u use) demands(alone use, more float64, others use) (all []measure.Measure
 		all = append(all, m)
 	}
 	return all
-}
-
-// consume makes consumers, spread over the streams, and reads from them.
-func (g *raftGroup) consume(ctx context.Context, consumers int) (*readers, error) {
-	reading, cancel := context.WithCancel(ctx)
-	r := &readers{policy: jetstream.AckExplicitPolicy, cancel: cancel}
-	all := make([]jetstream.Consumer, consumers)
-	var making errgroup.Group
-	making.SetLimit(maxMaking)
-	for i := range all {
-		making.Go(func() error {
-			nc, err := g.cluster.Connect(witness, false)
-			if err != nil {
-				return err
-			}
-			context.AfterFunc(reading, nc.Close)
-			js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(raftWait))
-			if err != nil {
-				return err
-			}
-			return inTime(ctx, func(ctx context.Context) error {
-				return untilLed(ctx, func() (err error) {
-					all[i], err = js.CreateOrUpdateConsumer(ctx, g.names[i%len(g.names)], jetstream.ConsumerConfig{
-						Durable: consumerName(i), AckPolicy: r.policy, DeliverPolicy: jetstream.DeliverNewPolicy,
-					})
-					return err
-				})
-			})
-		})
-	}
-	if err := making.Wait(); err != nil {
-		r.stop()
-		return nil, fmt.Errorf("create %d consumers: %w", consumers, err)
-	}
-	for _, consumer := range all {
-		r.ended.Go(func() { r.pull(reading, consumer, 100) })
-	}
-	return r, nil
 }

@@ -276,11 +276,9 @@ func (m *meetings) during(stream int, ended <-chan struct{}) {
 			m.calls, m.err = append(m.calls, c), errors.Join(m.err, err)
 			delete(m.under, stream)
 		})
-		pause := time.NewTimer(statePause)
 		select {
-		case <-pause.C:
+		case <-time.After(statePause):
 		case <-ended:
-			pause.Stop()
 			m.note(func() { m.worst = append(m.worst, worst) })
 			return
 		}

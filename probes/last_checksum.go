@@ -53,8 +53,8 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 	if err != nil {
 		return nil, err
 	}
-	w := newWaves(s.stores, filepath.Join(env.Dir, "stores"), env)
-	w.counters = s.server.SlotWaits
+	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
+	w := &waves{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SlotWaits, cold: recorder(), warm: recorder(), disk: recorder()}
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
 		err = w.pair(ctx, false)
@@ -123,11 +123,6 @@ type waves struct {
 	drains           time.Duration
 	cache            *measure.Cache
 	cold, warm, disk *measure.Recorder
-}
-
-func newWaves(stores []*natsfs.Store, dir string, env *Env) *waves {
-	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
-	return &waves{stores: stores, dir: dir, cold: recorder(), warm: recorder(), disk: recorder()}
 }
 
 // pair is a wave with the page cache empty and one right after it.
@@ -208,9 +203,6 @@ func (w *waves) read(ctx context.Context) ([]time.Duration, error) {
 // measured makes the measurements of a round. The drain is absent when no wave
 // ended.
 func (w *waves) measured(around measure.Context) []measure.Measurement {
-	if w.start.IsZero() {
-		return nil // it ended in the warm-up
-	}
 	elapsed := time.Since(w.start)
 	warmed := around
 	warmed.Semaphore = nil

@@ -49,14 +49,9 @@ func TestLoopOf(t *testing.T) {
 		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
 		{"recovery", nil, measure.Once},
 	} {
-		p, err := New(tt.probe)
+		p, err := With(tt.probe, tt.set)
 		if err != nil {
 			t.Fatal(err)
-		}
-		for name, value := range tt.set {
-			if err := Set(p, name, value); err != nil {
-				t.Fatal(err)
-			}
 		}
 		if got := LoopOf(p); got != tt.want {
 			t.Errorf("%s %v: %q, want %q", tt.probe, tt.set, got, tt.want)

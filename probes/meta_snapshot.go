@@ -100,10 +100,6 @@ func (p *MetaSnapshot) consumersWait() time.Duration {
 // makeConsumers makes durable consumers, whose state has as many replicas as
 // their streams.
 func (g *raftGroup) makeConsumers(ctx context.Context, n int, wait time.Duration) error {
-	js, err := jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait))
-	if err != nil {
-		return err
-	}
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	group, bounded := errgroup.WithContext(bounded)
@@ -112,7 +108,7 @@ func (g *raftGroup) makeConsumers(ctx context.Context, n int, wait time.Duration
 		group.Go(func() error {
 			name := consumerName(i)
 			err := untilLed(bounded, func() error {
-				_, err := js.CreateConsumer(bounded, g.names[i%len(g.names)], jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
+				_, err := g.js.CreateConsumer(bounded, g.names[i%len(g.names)], jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
 				return err
 			})
 			if err != nil {
@@ -124,6 +120,7 @@ func (g *raftGroup) makeConsumers(ctx context.Context, n int, wait time.Duration
 	if err := group.Wait(); err != nil {
 		return err
 	}
+	var err error
 	g.settled, err = g.terms(ctx) // their groups are new
 	return err
 }
@@ -153,14 +150,10 @@ func withoutLeader(err error) bool {
 // has lost the lead, that counts as one that did not finish, and no further one is
 // tried.
 func (g *raftGroup) snapshots(ctx context.Context, suffix string, duration time.Duration) ([]measure.Measurement, error) {
-	js, err := jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait))
-	if err != nil {
-		return nil, err
-	}
 	taken := &snapshots{group: g, whole: measure.NewRecorder(1, duration), generate: measure.NewRecorder(1, duration), install: measure.NewRecorder(1, duration)}
-	taken.changer = changer{js: js, config: g.streamConfig(0)}
+	taken.changer = changer{js: g.js, config: g.streamConfig(0)}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()
-	var lost error
+	var lost, err error
 	var began time.Time
 	for err == nil && lost == nil && time.Since(start) < duration && ctx.Err() == nil {
 		began = time.Now()

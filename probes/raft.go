@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -81,7 +82,8 @@ type raftGroup struct {
 	env      *Env
 	opts     natscluster.Options
 	cluster  *natscluster.Cluster
-	nc       *nats.Conn // to a witness
+	nc       *nats.Conn          // to a witness
+	js       jetstream.JetStream // on the initial nc
 	payload  []byte
 	names    []string
 	subjects []string

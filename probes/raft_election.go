@@ -84,7 +84,7 @@ func (g *raftGroup) leaveWitness() error {
 // of a leader are what a round brings about and say nothing.
 func (g *raftGroup) publishUntil(ctx context.Context, most time.Duration) error {
 	_, err := load.Run(ctx, load.Config{Workers: g.params.Concurrency, Pacer: g.openLoop(), Duration: most, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
-		_ = g.publish(n)
+		_, _ = g.publish(n)
 		return nil
 	})
 	if ctx.Err() != nil {
@@ -113,7 +113,7 @@ func (e *elections) afterCalm(ctx context.Context, undisturbed time.Duration) er
 	return e.stepDown(ctx)
 }
 
-// timed records how long something took, or that it was given up.
+// timed records one operation, censored unless done.
 func (e *elections) timed(metric string, took time.Duration, done bool) {
 	e.found = append(e.found, once(metric, e.start, took, measure.Context{}, done))
 }

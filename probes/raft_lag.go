@@ -203,12 +203,7 @@ func (g *raftGroup) lag(ctx context.Context) (lagSample, error) {
 }
 
 // less is a-b, at least 0: the two are not read at one instant.
-func less(a, b uint64) float64 {
-	if a < b {
-		return 0
-	}
-	return float64(a - b)
-}
+func less(a, b uint64) float64 { return float64(a - min(a, b)) }
 
 // measurements are the samples of a round as its values.
 func (w *lagWatch) measurements(start time.Time, o load.Outcome, around measure.Context) []measure.Measurement {

@@ -18,31 +18,19 @@ import (
 // schedDelayHelp is what the _sched_delay metric of a probe's publishes tells.
 const schedDelayHelp = "how late this machine woke an idle publisher; not caused by the volume, and no part of other metrics (open loop)"
 
-// refused is a publish that the server answered with an error.
-type refused struct{ text string }
-
-func (e refused) Error() string { return "the publish was refused: " + e.text }
-
-// publish sends a message to a stream and waits for its acknowledgement, which
-// comes when a majority has it.
-func (g *raftGroup) publish(n int64) error {
-	_, err := g.store(n)
-	return err
-}
-
-// store is publish with the acknowledgement.
-func (g *raftGroup) store(n int64) (answer []byte, err error) {
+// publish sends message n and returns the acknowledgement, which arrives once a quorum has it.
+func (g *raftGroup) publish(n int64) (answer []byte, err error) {
 	stream := n % int64(len(g.subjects))
 	g.waiting[stream].Add(1)
 	defer g.waiting[stream].Add(-1)
 	reply, err := g.nc.Request(g.subjects[stream], g.payload, publishWait)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return nil, refused{"no leader"}
+		return nil, errors.New("the publish was refused: no leader")
 	case err != nil:
 		return nil, fmt.Errorf("publish: %w", err)
 	case !acknowledged(reply.Data):
-		return nil, refused{errorText(reply.Data)}
+		return nil, errors.New("the publish was refused: " + errorText(reply.Data))
 	}
 	return reply.Data, nil
 }
@@ -73,7 +61,8 @@ func (g *raftGroup) load(ctx context.Context, pacer load.Pacer, warmup, duration
 		if closed {
 			n = int64(worker) // a publisher keeps to one stream, as those of block-write do
 		}
-		return g.publish(n)
+		_, err := g.publish(n)
+		return err
 	})
 }
 

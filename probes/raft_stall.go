@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -71,12 +72,8 @@ const (
 func (p *RaftStall) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	change := func(o *natscluster.Options) { o.SyncInterval, o.Report = p.SyncEvery, reportFrom }
 	return p.withRaft(ctx, env, p.leader(), change, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		changing, err := g.smallStream()
-		if err != nil {
-			return nil, err
-		}
 		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
-		s := g.maintain(ctx, changing, start, env.Duration)
+		s := g.maintain(ctx, start, env.Duration)
 		out, err := g.load(ctx, g.openLoop(), env.Warmup, env.Duration, s.observe)
 		s.stop()
 		around := sampler.Stop()
@@ -123,9 +120,11 @@ type maintenance struct {
 // maintain begins with it; stop ends it. In the second half of the round nothing is
 // asked for: what meets a slow moment of the volume then is the periodic sync,
 // which else comes behind a snapshot.
-func (g *raftGroup) maintain(ctx context.Context, changing *changer, start time.Time, duration time.Duration) *maintenance {
+func (g *raftGroup) maintain(ctx context.Context, start time.Time, duration time.Duration) *maintenance {
 	ctx, cancel := context.WithDeadline(ctx, start.Add(duration))
-	s := &maintenance{group: g, changer: changing, start: start, cancel: cancel, ended: make(chan struct{}), acks: make([][]window, g.params.Concurrency)}
+	s := &maintenance{group: g, start: start, cancel: cancel, ended: make(chan struct{}), acks: make([][]window, g.params.Concurrency)}
+	// An in-memory R1 stream: updating it writes nothing to the streams under load.
+	s.changer = &changer{js: g.js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}
 	go func() {
 		defer close(s.ended)
 		var both sync.WaitGroup

@@ -37,15 +37,14 @@ func (g *raftGroup) moveLeaders(ctx context.Context) (measure.Measurement, error
 	if g.nc, err = g.cluster.Connect(witness, false); err != nil {
 		return measure.Measurement{}, err
 	}
-	js, err := jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait))
-	if err != nil {
+	if g.js, err = jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait)); err != nil {
 		return measure.Measurement{}, err
 	}
 	for i := range g.params.Streams {
 		g.names, g.subjects = append(g.names, streamName(i)), append(g.subjects, streamSubject(i))
 	}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()
-	err = inTime(ctx, func(ctx context.Context) error { return g.makeStreams(ctx, js) })
+	err = inTime(ctx, g.makeStreams)
 	if err == nil {
 		sampler, start = g.env.Measure(g.pids()...), time.Now()
 		err = inTime(ctx, g.lead)
@@ -63,11 +62,20 @@ func (g *raftGroup) moveLeaders(ctx context.Context) (measure.Measurement, error
 
 // makeStreams makes the streams while a witness leads the meta group, so that they are
 // not the first thing that a slow volume is asked for.
-func (g *raftGroup) makeStreams(ctx context.Context, js jetstream.JetStream) error {
+func (g *raftGroup) makeStreams(ctx context.Context) error {
 	if err := g.cluster.LeadMeta(ctx, witness); err != nil {
 		return err
 	}
-	return g.eachStream(func(i int) error { return g.makeStream(ctx, js, i) })
+	return g.eachStream(func(i int) error {
+		err := untilLed(ctx, func() error {
+			_, err := g.js.CreateOrUpdateStream(ctx, g.streamConfig(i))
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("create a stream with %d replicas: %w", natscluster.Size, err)
+		}
+		return nil
+	})
 }
 
 // lead moves all leaders to where they have to be.
@@ -88,17 +96,6 @@ func (g *raftGroup) eachStream(do func(i int) error) error {
 		all.Go(func() error { return do(i) })
 	}
 	return all.Wait()
-}
-
-func (g *raftGroup) makeStream(ctx context.Context, js jetstream.JetStream, i int) error {
-	err := untilLed(ctx, func() error {
-		_, err := js.CreateOrUpdateStream(ctx, g.streamConfig(i))
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("create a stream with %d replicas: %w", natscluster.Size, err)
-	}
-	return nil
 }
 
 // untilLed asks the meta group for something, and again where that has no leader at the
@@ -209,11 +206,4 @@ func (c *changer) change(ctx context.Context) error {
 		return fmt.Errorf("change a stream, so that the meta group has something to take: %w", err)
 	}
 	return nil
-}
-
-// smallStream is a stream in the memory of one server: to change it writes nothing to
-// the streams under load.
-func (g *raftGroup) smallStream() (*changer, error) {
-	js, err := jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait))
-	return &changer{js: js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}, err
 }

@@ -87,19 +87,24 @@ func (n *node) makeStreams(ctx context.Context) error {
 // groupsMadeAtOnce lets groups share the flushes that they wait for while they are made.
 const groupsMadeAtOnce = 32
 
-// eachGroup does something with the server's Raft groups, some at once. When ctx ends first,
-// what was begun goes on unseen.
-func (n *node) eachGroup(ctx context.Context, atOnce int, do func(name string) error) error {
+// eachGroup calls fn for each Raft group of the server, at most limit at a time.
+func (n *node) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
+	return forEach(ctx, n.probe.groups(), limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
+}
+
+// forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
+// waiting for the calls in progress, which may be blocked on the disk.
+func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 	var group errgroup.Group
-	group.SetLimit(atOnce)
+	group.SetLimit(limit)
 	done := make(chan error, 1)
 	go func() {
-		for i := range n.probe.groups() {
+		for i := range n {
 			group.Go(func() error {
 				if ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
-				return do(fmt.Sprintf("C-R3F-%05d", i))
+				return fn(i)
 			})
 		}
 		done <- group.Wait()
@@ -298,28 +303,17 @@ const serverTasks = 64
 func (n *node) openStores(ctx context.Context) error {
 	p, server := n.probe, n.server // which is forgotten once it is closed
 	stores := make([]*natsfs.Store, p.Streams)
-	var group errgroup.Group
-	group.SetLimit(min(serverTasks, p.Slots))
-	opened := make(chan error, 1)
-	go func() {
-		for i := range stores {
-			group.Go(func() (err error) {
-				stores[i], err = server.OpenStore(filepath.Join(n.files(), streamName(i)), natsfs.StoreConfig{
-					Name: streamName(i), Subjects: []string{streamSubject(i)}, BlockSize: uint64(p.BlockSize), AsyncFlush: true,
-					Cipher: natsfs.Cipher(p.Cipher), Compression: natsfs.Compression(p.Compression), Key: n.key,
-				})
-				return err
-			})
-		}
-		opened <- group.Wait()
-	}()
-	select {
-	case err := <-opened:
-		n.stores = stores
+	err := forEach(ctx, len(stores), min(serverTasks, p.Slots), func(i int) (err error) {
+		stores[i], err = server.OpenStore(filepath.Join(n.files(), streamName(i)), natsfs.StoreConfig{
+			Name: streamName(i), Subjects: []string{streamSubject(i)}, BlockSize: uint64(p.BlockSize), AsyncFlush: true,
+			Cipher: natsfs.Cipher(p.Cipher), Compression: natsfs.Compression(p.Compression), Key: n.key,
+		})
 		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	})
+	if err == nil || ctx.Err() == nil { // otherwise goroutines may still write to stores
+		n.stores = stores
 	}
+	return err
 }
 
 // stop stops what was recovered, or leaves its files as a kill does.

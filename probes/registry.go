@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -63,8 +64,8 @@ type Parameter struct {
 // Parameters lists the parameters of p in the order of its fields.
 func Parameters(p Probe) []Parameter {
 	var all []Parameter
-	for f := range fields(reflect.ValueOf(p).Elem()) {
-		all = append(all, f.parameter())
+	for _, f := range fields(p) {
+		all = append(all, Parameter{Name: f.name(), Value: f.text(), Help: f.tag.Get("help"), Choices: f.choices()})
 	}
 	return all
 }
@@ -121,7 +122,7 @@ type field struct {
 // fieldOf is the field of a parameter. The error names the parameters that there are.
 func fieldOf(p Probe, name string) (field, error) {
 	var known []string
-	for f := range fields(reflect.ValueOf(p).Elem()) {
+	for _, f := range fields(p) {
 		if f.name() == name {
 			return f, nil
 		}
@@ -130,27 +131,16 @@ func fieldOf(p Probe, name string) (field, error) {
 	return field{}, fmt.Errorf("%w parameter %q of probe %s (it has: %s)", ErrUnknown, name, p.Info().Name, strings.Join(known, ", "))
 }
 
-// fields ranges over the parameters of a probe; those of an embedded struct
-// stand where it stands.
-func fields(v reflect.Value) func(yield func(field) bool) {
-	return func(yield func(field) bool) { walk(v, yield) }
-}
-
-func walk(v reflect.Value, yield func(field) bool) bool {
-	for i := range v.NumField() {
-		sf := v.Type().Field(i)
-		switch {
-		case sf.Anonymous:
-			if !walk(v.Field(i), yield) {
-				return false
-			}
-		case sf.Tag.Get("param") != "":
-			if !yield(field{v.Field(i), sf.Tag}) {
-				return false
-			}
+// fields returns the parameters of p in declaration order, including those of embedded structs.
+func fields(p Probe) []field {
+	v := reflect.ValueOf(p).Elem()
+	var all []field
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if f.Tag.Get("param") != "" {
+			all = append(all, field{v.FieldByIndex(f.Index), f.Tag})
 		}
 	}
-	return true
+	return all
 }
 
 func (f field) name() string { return f.tag.Get("param") }
@@ -160,10 +150,6 @@ func (f field) choices() []string {
 		return strings.Split(c, ",")
 	}
 	return nil
-}
-
-func (f field) parameter() Parameter {
-	return Parameter{Name: f.name(), Value: f.text(), Help: f.tag.Get("help"), Choices: f.choices()}
 }
 
 func (f field) text() string {
@@ -184,98 +170,59 @@ func (f field) set(value string) error {
 	return nil
 }
 
-// parse knows the kinds that parameters have; a new kind is added here.
-func (f field) parse(value string) error {
-	if u, ok := f.value.Addr().Interface().(encoding.TextUnmarshaler); ok {
-		if err := u.UnmarshalText([]byte(value)); err != nil {
+// parse stores value in the field and validates it. New parameter types are added here.
+func (f field) parse(value string) (err error) {
+	switch dst := f.value.Addr().Interface().(type) {
+	case encoding.TextUnmarshaler:
+		if err := dst.UnmarshalText([]byte(value)); err != nil || !f.value.CanInt() || value == off {
 			return err
 		}
-		if f.value.CanInt() && value != off {
-			return f.inRange(float64(f.value.Int()))
-		}
-		return nil
-	}
-	switch f.value.Interface().(type) {
-	case time.Duration:
-		d, err := time.ParseDuration(value)
-		if err != nil || d < 0 {
+		return checkRange(f.tag, float64(f.value.Int()), parseFloat, formatFloat)
+	case *time.Duration:
+		if *dst, err = time.ParseDuration(value); err != nil || *dst < 0 {
 			return fmt.Errorf("%q is no duration such as 500ms or 4s", value)
 		}
-		if err := f.inRange(float64(d)); err != nil {
-			return err
-		}
-		f.value.SetInt(int64(d))
-	case int:
-		n, err := strconv.Atoi(value)
-		if err != nil {
+		return checkRange(f.tag, *dst, time.ParseDuration, time.Duration.String)
+	case *int:
+		if *dst, err = strconv.Atoi(value); err != nil {
 			return fmt.Errorf("%q is not a whole number", value)
 		}
-		if err := f.inRange(float64(n)); err != nil {
-			return err
-		}
-		f.value.SetInt(int64(n))
-	case float64:
-		x, err := strconv.ParseFloat(value, 64)
-		if err != nil || math.IsNaN(x) || math.IsInf(x, 0) {
+		return checkRange(f.tag, *dst, strconv.Atoi, strconv.Itoa)
+	case *float64:
+		if *dst, err = parseFloat(value); err != nil || math.IsNaN(*dst) || math.IsInf(*dst, 0) {
 			return fmt.Errorf("%q is not a number", value)
 		}
-		if err := f.inRange(x); err != nil {
-			return err
-		}
-		f.value.SetFloat(x)
-	case string:
+		return checkRange(f.tag, *dst, parseFloat, formatFloat)
+	case *string:
 		if c := f.choices(); c != nil && !slices.Contains(c, value) {
 			return fmt.Errorf("%q is none of: %s", value, strings.Join(c, ", "))
 		}
-		f.value.SetString(value)
-	default:
-		return fmt.Errorf("a parameter of type %s cannot be set", f.value.Type())
+		*dst = value
+		return nil
 	}
-	return nil
+	return fmt.Errorf("a parameter of type %s cannot be set", f.value.Type())
 }
 
-func (f field) inRange(x float64) error {
-	for _, edge := range []struct {
-		tag, word string
-		beyond    func(x, edge float64) bool
-	}{
-		{"min", "least", func(x, edge float64) bool { return x < edge }},
-		{"max", "most", func(x, edge float64) bool { return x > edge }},
-	} {
-		text := f.tag.Get(edge.tag)
+// checkRange checks x against the field's min and max tags.
+func checkRange[T cmp.Ordered](tag reflect.StructTag, x T, parse func(string) (T, error), format func(T) string) error {
+	for key, word := range map[string]string{"min": "least", "max": "most"} {
+		text := tag.Get(key)
 		if text == "" {
 			continue
 		}
-		bound, err := f.number(text)
+		limit, err := parse(text)
 		if err != nil {
-			return fmt.Errorf("tag %s: %w", edge.tag, err)
+			return fmt.Errorf("tag %s: %w", key, err)
 		}
-		if edge.beyond(x, bound) {
-			return fmt.Errorf("%s is out of range: at %s %s", f.write(x), edge.word, text)
+		if key == "min" && x < limit || key == "max" && x > limit {
+			return fmt.Errorf("%s is out of range: at %s %s", format(x), word, text)
 		}
 	}
 	return nil
 }
 
-// number reads an edge of the field's range: a duration's is one ("4s"), those
-// of all other kinds are plain numbers.
-func (f field) number(text string) (float64, error) {
-	if f.isDuration() {
-		d, err := time.ParseDuration(text)
-		return float64(d), err
-	}
-	return strconv.ParseFloat(text, 64)
-}
-
-// write is the reverse of number.
-func (f field) write(x float64) string {
-	if f.isDuration() {
-		return time.Duration(x).String()
-	}
-	return strconv.FormatFloat(x, 'f', -1, 64)
-}
-
-func (f field) isDuration() bool { return f.value.Type() == reflect.TypeFor[time.Duration]() }
+func parseFloat(s string) (float64, error) { return strconv.ParseFloat(s, 64) }
+func formatFloat(x float64) string         { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 // functionProbes maps nats-server functions, system calls and metric IDs, in lower case,
 // to the probe that exercises them.

@@ -246,9 +246,6 @@ func (s *streams) store(stream int) error {
 	return err
 }
 
-// slotWaits is the server's counters as a round's context carries them.
-func (s *streams) slotWaits() *measure.SemaphoreWaits { return slotWaits(s.server.SlotWaits()) }
-
 // waitsAfter returns a function that reports the I/O semaphore waits since the end of a
 // warm-up that begins now.
 func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWaits {

@@ -69,17 +69,13 @@ func (p *TermVote) Info() Info {
 
 // Run measures one round.
 func (p *TermVote) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	slots, err := natsfs.NewSlots(p.Slots)
-	if err != nil {
-		return nil, err
-	}
 	switch p.Mode {
 	case "storm":
-		return p.storm(ctx, env, slots)
+		return p.storm(ctx, env)
 	case "capacity":
 		return p.capacity(ctx, env)
 	}
-	return p.write(ctx, env, slots)
+	return p.write(ctx, env)
 }
 
 // peer is the name of the peer voted for: 8 bytes, as nats-server's are.
@@ -99,7 +95,11 @@ func (p *TermVote) votes() [][]byte {
 }
 
 // write is one writer on one group, election after election.
-func (p *TermVote) write(ctx context.Context, env *Env, slots *natsfs.Slots) ([]measure.Measurement, error) {
+func (p *TermVote) write(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	slots, err := natsfs.NewSlots(p.Slots)
+	if err != nil {
+		return nil, err
+	}
 	dirs, err := prepareGroups(ctx, env.Dir, 1)
 	if err != nil {
 		return nil, err
@@ -134,21 +134,17 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 }
 
 // storm is one election of all groups at once.
-func (p *TermVote) storm(ctx context.Context, env *Env, slots *natsfs.Slots) ([]measure.Measurement, error) {
-	dirs, err := prepareGroups(ctx, env.Dir, p.Groups)
+func (p *TermVote) storm(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	s, err := p.measureStorm(ctx, env, env.Dir, p.Groups)
 	if err != nil {
 		return nil, err
 	}
-	sampler, start := env.Measure(), time.Now()
-	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
-	around := sampler.Stop()
-	around.Semaphore = slotWaits(slots.Waits())
 	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
-	measured := []measure.Measurement{timed("election", start, s.elapsed, around, s.distribution())}
+	measured := []measure.Measurement{timed("election", s.start, s.elapsed, s.around, s.distribution())}
 	measured[0].Rounds[0].Progress = s.progress
-	inBound := single("groups_elected", measure.Count, start, s.elapsed, around, float64(s.finished))
+	inBound := single("groups_elected", measure.Count, s.start, s.elapsed, s.around, float64(s.finished))
 	if s.drained() {
-		measured = append(measured, single("drain", measure.Seconds, start, s.elapsed, around, s.elapsed.Seconds()))
+		measured = append(measured, single("drain", measure.Seconds, s.start, s.elapsed, s.around, s.elapsed.Seconds()))
 		*inBound.Rounds[0].Value *= float64(p.Bound) / float64(s.elapsed)
 		inBound.Warnings = []string{"groups_elected is an estimate, since the storm ended early; check --set term-vote.mode=capacity measures it"}
 	}
@@ -168,28 +164,37 @@ func (p *TermVote) capacity(ctx context.Context, env *Env) ([]measure.Measuremen
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return nil, err
 		}
-		dirs, err := prepareGroups(ctx, dir, groups)
+		s, err := p.measureStorm(ctx, env, dir, groups)
 		if err != nil {
 			return nil, err
 		}
-		slots, err := natsfs.NewSlots(p.Slots)
-		if err != nil {
-			return nil, err
-		}
-		sampler, start := env.Measure(), time.Now()
-		s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
-		around := sampler.Stop()
-		around.Semaphore = slotWaits(slots.Waits())
 		if groups < maxGroups && s.ending(ctx) == nil {
 			continue
 		}
-		m := single("groups_elected", measure.Count, start, s.elapsed, around, float64(s.finished))
+		m := single("groups_elected", measure.Count, s.start, s.elapsed, s.around, float64(s.finished))
 		m.Labels = map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
 		if s.finished == maxGroups {
 			m.Warnings = []string{fmt.Sprintf("groups_elected may be higher: a storm of %d groups, the largest that is tried, ended in time", maxGroups)}
 		}
 		return []measure.Measurement{m}, s.ending(ctx)
 	}
+}
+
+// measureStorm creates the groups under dir and runs one storm.
+func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, groups int) (stormResult, error) {
+	slots, err := natsfs.NewSlots(p.Slots)
+	if err != nil {
+		return stormResult{}, err
+	}
+	dirs, err := prepareGroups(ctx, dir, groups)
+	if err != nil {
+		return stormResult{}, err
+	}
+	sampler, start := env.Measure(), time.Now()
+	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
+	s.start, s.around = start, sampler.Stop()
+	s.around.Semaphore = slotWaits(slots.Waits())
+	return s, nil
 }
 
 // stormResult is what came of one storm. The latencies of groups that were not
@@ -201,7 +206,9 @@ type stormResult struct {
 	finished  int
 	failed    int64
 	first     error
+	start     time.Time
 	elapsed   time.Duration
+	around    measure.Context
 	progress  float64 // share of its writes that a storm that was cut had done
 }
 
@@ -238,8 +245,7 @@ func (s stormResult) distribution() *measure.Distribution {
 func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][]byte, bound time.Duration) stormResult {
 	latencies := make([]atomic.Int64, len(dirs))
 	var written, failed atomic.Int64
-	var first error
-	var once sync.Once
+	var first atomic.Pointer[error]
 	var all sync.WaitGroup
 	begin := make(chan struct{})
 	var start time.Time
@@ -248,7 +254,7 @@ func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][
 			<-begin
 			for _, vote := range votes {
 				if err := slots.WriteTermVote(dir, vote); err != nil {
-					once.Do(func() { first = err })
+					first.CompareAndSwap(nil, &err)
 					failed.Add(1)
 					return
 				}
@@ -261,11 +267,9 @@ func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][
 	go func() { all.Wait(); close(done) }()
 	start = time.Now()
 	close(begin)
-	cut := time.NewTimer(bound)
-	defer cut.Stop()
 	select {
 	case <-done:
-	case <-cut.C:
+	case <-time.After(bound):
 	case <-ctx.Done():
 	}
 	s := stormResult{groups: len(dirs), elapsed: time.Since(start), failed: failed.Load()}
@@ -279,8 +283,7 @@ func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][
 		s.progress = float64(written.Load()) / float64(len(dirs)*len(votes))
 	}
 	if s.failed > 0 {
-		once.Do(func() {}) // first is set once this returns
-		s.first = first
+		s.first = *first.Load()
 	}
 	return s
 }

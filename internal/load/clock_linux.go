@@ -49,7 +49,9 @@ func (c *preciseClock) SleepUntil(ctx context.Context, t time.Duration) {
 				sleep(ctx, wait)
 			}
 		default:
-			spinUntil(c, t)
+			for c.Now() < t { // too short to sleep
+				runtime.Gosched()
+			}
 		}
 	}
 }
@@ -63,12 +65,4 @@ func (c *preciseClock) nanosleep(t time.Duration) bool {
 	at := unix.NsecToTimespec(c.origin + int64(t))
 	err := unix.ClockNanosleep(unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, &at, nil)
 	return err == nil || errors.Is(err, unix.EINTR)
-}
-
-// spinUntil gives the CPU to other goroutines until t. It is for waits
-// that are too short to sleep.
-func spinUntil(c Clock, t time.Duration) {
-	for c.Now() < t {
-		runtime.Gosched()
-	}
 }

@@ -19,15 +19,10 @@ type Pacer interface {
 }
 
 // Closed is closed loop: an operation is due as soon as a worker is free.
-type Closed struct {
-	// Limit is how many operations there are, warm-up included; 0 is no limit.
-	Limit int64
-}
+type Closed struct{}
 
 // Due returns 0: always due.
-func (c Closed) Due(n int64) (time.Duration, bool) {
-	return 0, c.Limit <= 0 || n < c.Limit
-}
+func (Closed) Due(int64) (time.Duration, bool) { return 0, true }
 
 // Open is open loop at an even rate.
 type Open struct {

@@ -15,7 +15,6 @@ func TestPacersAreDue(t *testing.T) {
 		never bool
 	}{
 		{"closed", Closed{}, 1 << 40, 0, false},
-		{"closed, at its limit", Closed{Limit: 5}, 5, 0, true},
 		{"open", Open{Rate: 1000}, 1500, 1500 * time.Millisecond, false},
 		{"a burst begins", Bursts{Rate: 100, Times: 10}, 0, 0, false},
 		{"in a burst", Bursts{Rate: 100, Times: 10}, 500, 500 * time.Millisecond, false},

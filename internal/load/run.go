@@ -169,9 +169,9 @@ func (r *run) outcome(now time.Duration) Outcome {
 	}
 	out.Missed = r.missed(out.Done + out.Failed + out.Unfinished - early)
 	out.Elapsed = max(lastEnd, r.until(now, served)) - r.warmup
-	out.count(out.Response, out.Missed)
+	out.Response.Failed, out.Response.Missed = out.Failed, out.Missed
 	if out.Service != nil {
-		out.count(out.Service, 0) // what was not begun has no service
+		out.Service.Failed = out.Failed // what was not begun has no service
 	}
 	return out
 }
@@ -184,10 +184,6 @@ func (out *Outcome) giveUp(at, response, service time.Duration) {
 	if out.Service != nil {
 		out.Service.Censor(at.Seconds(), service.Seconds(), 1)
 	}
-}
-
-func (out *Outcome) count(d *measure.Distribution, missed int64) {
-	d.Failed, d.Missed = out.Failed, missed
 }
 
 // missed returns how many operations were due while measuring, until ctx ended,

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"sync/atomic"
 	"testing"
@@ -53,10 +54,10 @@ func TestFiguresWaitForOtherLoads(t *testing.T) {
 	for other, want := range map[time.Duration]time.Duration{119*ms + ms/2: 120 * ms, time.Second: 200 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			go func() {
-				_, _ = Run(t.Context(), Config{Workers: 1, Pacer: Closed{Limit: 1}, Duration: time.Hour, Clock: NewTimerClock()}, takes(other))
+				_, _ = Run(t.Context(), Config{Workers: 1, Duration: ms, Clock: NewTimerClock()}, takes(other))
 			}()
 			begin := time.Now()
-			out := run1(t, t.Context(), Config{Workers: 1, Pacer: Closed{Limit: 1}, Duration: 50 * ms, Grace: 50 * ms}, takes(time.Hour))
+			out := run1(t, t.Context(), Config{Workers: 1, Duration: 50 * ms, Grace: 50 * ms}, takes(time.Hour))
 			if took := time.Since(begin); took != want {
 				t.Errorf("returned after %v, want %v", took, want)
 			}
@@ -66,15 +67,6 @@ func TestFiguresWaitForOtherLoads(t *testing.T) {
 			time.Sleep(time.Hour)
 		})
 	}
-}
-
-func TestClosedLoopEndsAtItsLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		out := run1(t, t.Context(), Config{Workers: 3, Pacer: Closed{Limit: 10}, Duration: time.Hour}, takes(10*ms))
-		if out.Done != 10 || out.Elapsed != 40*ms {
-			t.Errorf("done %d in %v, want 10 in 40ms", out.Done, out.Elapsed)
-		}
-	})
 }
 
 func TestOpenLoopLosesNoOperation(t *testing.T) {
@@ -108,7 +100,7 @@ func TestManyWorkersShareShards(t *testing.T) {
 		t.Errorf("%d shards, want %d", len(shards), 3*maxShards)
 	}
 	const n = 50_000
-	out, err := Run(t.Context(), Config{Workers: 1024, Pacer: Closed{Limit: n}, Duration: time.Minute}, func(int, int64) error { return nil })
+	out, err := Run(t.Context(), Config{Workers: 1024, Pacer: limited{Open{Rate: 1e9}, n}, Duration: time.Minute}, func(int, int64) error { return nil })
 	if err != nil || out.Response.Count() != n {
 		t.Errorf("%d of %d are recorded, error %v", out.Response.Count(), n, err)
 	}
@@ -239,7 +231,7 @@ func TestClosedLoopMeasuresWhatTheWarmupEndsIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var from, end time.Duration
 		cfg := Config{
-			Workers: 1, Pacer: Closed{Limit: 10}, Duration: 10 * time.Second, Warmup: 100 * ms,
+			Workers: 1, Duration: 2100 * ms, Warmup: 100 * ms,
 			Observe: func(_ int, f, e time.Duration) {
 				if e-f > time.Second {
 					from, end = f, e
@@ -432,35 +424,35 @@ func TestAbandonedWorkersDoNotRace(t *testing.T) {
 	}
 }
 
-func TestHotPathDoesNotAllocate(t *testing.T) {
-	perRun := func(operations int64) float64 {
-		return testing.AllocsPerRun(1, func() {
-			_, err := Run(t.Context(), Config{Workers: 1, Pacer: Closed{Limit: operations}, Duration: time.Hour},
-				func(int, int64) error { return nil })
-			if err != nil {
-				t.Fatal(err)
-			}
-		})
+var loops = map[string]Pacer{"closed": Closed{}, "open": Open{Rate: 1e9}}
+
+// runEmpty runs count empty operations, and then stops the worker by failing.
+func runEmpty(tb testing.TB, pacer Pacer, count int) {
+	out, err := Run(tb.Context(), Config{Workers: 1, Pacer: pacer, Duration: time.Hour}, func(_ int, n int64) error {
+		if n >= int64(count) {
+			return io.EOF
+		}
+		return nil
+	})
+	if err != nil || out.Done != int64(count) {
+		tb.Fatalf("%d of %d operations are done: %v", out.Done, count, err)
 	}
-	if few, many := perRun(10), perRun(100_010); many-few > 1000 {
-		t.Errorf("%v allocations for 10 operations and %v for 100,010", few, many)
+}
+
+func TestHotPathDoesNotAllocate(t *testing.T) {
+	for name, pacer := range loops {
+		allocs := func(count int) float64 { return testing.AllocsPerRun(1, func() { runEmpty(t, pacer, count) }) }
+		if few, many := allocs(10), allocs(100_010); many-few > 1000 {
+			t.Errorf("%s loop: %v allocations for 10 operations and %v for 100,010", name, few, many)
+		}
 	}
 }
 
 func BenchmarkHarnessCost(b *testing.B) {
-	cases := map[string]Pacer{"closed": Closed{Limit: int64(b.N)}, "open": Open{Rate: 1e9}}
-	for name := range cases {
+	for name, pacer := range loops {
 		b.Run(name, func(b *testing.B) {
-			var pacer Pacer = Closed{Limit: int64(b.N)}
-			if name == "open" {
-				pacer = limited{Open{Rate: 1e9}, int64(b.N)}
-			}
 			b.ReportAllocs()
-			_, err := Run(b.Context(), Config{Workers: 1, Pacer: pacer, Duration: time.Hour},
-				func(int, int64) error { return nil })
-			if err != nil {
-				b.Fatal(err)
-			}
+			runEmpty(b, pacer, b.N)
 		})
 	}
 }

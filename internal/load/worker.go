@@ -22,7 +22,6 @@ type run struct {
 	end     time.Duration // of measuring
 	tooLate time.Duration // from when on nothing is begun any more
 	closed  bool
-	endless bool        // closed, and without a limit
 	stopped atomic.Bool // begin nothing any more
 
 	cfg     Config
@@ -83,9 +82,7 @@ func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	if cfg.Grace > 0 {
 		r.tooLate = r.end + cfg.Grace
 	}
-	var pacer Closed
-	pacer, r.closed = cfg.Pacer.(Closed)
-	r.endless = r.closed && pacer.Limit <= 0
+	_, r.closed = cfg.Pacer.(Closed)
 	r.cutAt.Store(math.MaxInt64)
 	r.running.Store(int64(cfg.Workers))
 	shards := min(cfg.Workers, maxShards)
@@ -141,7 +138,7 @@ func (w *worker) work(ctx context.Context) {
 // take returns the number of the worker's next operation. Where none is due at
 // a time of its own and none is the last, the workers need not share a counter.
 func (w *worker) take() int64 {
-	if !w.endless {
+	if !w.closed {
 		return w.next.Add(1) - 1
 	}
 	w.turn++
@@ -159,13 +156,10 @@ func (w *worker) leave() {
 // when that was, and false when nothing is to be begun any more.
 func (w *worker) begin(ctx context.Context, n int64, now time.Duration) (time.Duration, bool) {
 	due := now
-	if !w.endless {
-		at, ok := w.cfg.Pacer.Due(n)
-		if !ok {
+	if !w.closed {
+		var ok bool
+		if due, ok = w.cfg.Pacer.Due(n); !ok {
 			return 0, false
-		}
-		if !w.closed {
-			due = at
 		}
 	}
 	switch {

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -30,71 +31,78 @@ const (
 	maxConnections, maxMaking = 64, 8
 )
 
-// consume makes the consumers, which the two servers that are there lead, and begins to
-// read.
-func (c *catchup) consume(ctx context.Context) (*readers, error) {
-	reading, cancel := context.WithCancel(ctx)
-	r := &readers{policy: ackPolicies[c.AckPolicy], cancel: cancel}
-	for i := range min(c.Consumers, maxConnections) {
-		nc, err := c.cluster.Connect([]int{witness, survivor}[i%2], false)
-		if err != nil {
-			r.stop()
-			return nil, err
-		}
-		r.connections = append(r.connections, nc)
-	}
-	read := make([]func(context.Context), c.Consumers)
-	bounded, done := context.WithTimeoutCause(ctx, c.consumerTime(), fmt.Errorf("%d consumers were not made within %v: ask for fewer", c.Consumers, c.consumerTime()))
-	defer done()
-	var making errgroup.Group
-	making.SetLimit(maxMaking)
-	for i := range read {
-		making.Go(func() (err error) {
-			read[i], err = c.makeConsumer(bounded, r, i)
-			return err
-		})
-	}
-	if err := making.Wait(); err != nil {
-		r.stop()
-		return nil, err
-	}
-	for _, read := range read {
-		r.ended.Go(func() { read(reading) })
-	}
-	return r, nil
+// consumerConfig describes the consumers that consume creates.
+type consumerConfig struct {
+	count         int
+	servers       []int // the clients connect to these in turn
+	ackPolicy     jetstream.AckPolicy
+	deliverPolicy jetstream.DeliverPolicy
+	push          bool
+	pullBatch     int
 }
 
 var ackPolicies = map[string]jetstream.AckPolicy{
 	"explicit": jetstream.AckExplicitPolicy, "all": jetstream.AckAllPolicy, "none": jetstream.AckNonePolicy,
 }
 
-// makeConsumer makes a consumer and returns what reads from it until its context ends.
-func (c *catchup) makeConsumer(ctx context.Context, r *readers, i int) (read func(context.Context), err error) {
+// consumeTimeout is the time allowed to create n consumers.
+func consumeTimeout(n int) time.Duration { return raftWait + time.Duration(n)*500*time.Millisecond }
+
+// consume creates consumers, spread over the streams, and starts reading from them.
+func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*readers, error) {
+	readCtx, cancel := context.WithCancel(ctx)
+	r := &readers{policy: cfg.ackPolicy, cancel: cancel}
+	for i := range min(cfg.count, maxConnections) {
+		nc, err := g.cluster.Connect(cfg.servers[i%len(cfg.servers)], false)
+		if err != nil {
+			r.stop()
+			return nil, err
+		}
+		r.connections = append(r.connections, nc)
+	}
+	timeout := consumeTimeout(cfg.count)
+	ctx, done := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%d consumers were not made within %v: ask for fewer", cfg.count, timeout))
+	defer done()
+	loops := make([]func(context.Context), cfg.count)
+	var group errgroup.Group
+	group.SetLimit(maxMaking)
+	for i := range loops {
+		group.Go(func() (err error) {
+			loops[i], err = r.createConsumer(ctx, cfg, g.names[i%len(g.names)], i)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		r.stop()
+		return nil, fmt.Errorf("create a consumer: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	for _, loop := range loops {
+		r.ended.Go(func() { loop(readCtx) })
+	}
+	return r, nil
+}
+
+// createConsumer creates consumer i and returns its read loop.
+func (r *readers) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
 	js, err := jetstream.New(r.connections[i%len(r.connections)], jetstream.WithDefaultTimeout(raftWait))
 	if err != nil {
 		return nil, err
 	}
-	config := jetstream.ConsumerConfig{Durable: consumerName(i), AckPolicy: r.policy}
-	if c.Delivery == "push" {
+	config := jetstream.ConsumerConfig{Durable: consumerName(i), AckPolicy: cfg.ackPolicy, DeliverPolicy: cfg.deliverPolicy}
+	if cfg.push {
 		config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = nats.NewInbox(), true, 5*time.Second
 	}
 	err = untilLed(ctx, func() error {
-		if c.Delivery == "push" {
-			consumer, err := js.CreateOrUpdatePushConsumer(ctx, c.names[0], config)
-			read = func(ctx context.Context) { r.listen(ctx, consumer) }
+		if cfg.push {
+			consumer, err := js.CreateOrUpdatePushConsumer(ctx, stream, config)
+			loop = func(ctx context.Context) { r.listen(ctx, consumer) }
 			return err
 		}
-		consumer, err := js.CreateOrUpdateConsumer(ctx, c.names[0], config)
-		read = func(ctx context.Context) { r.pull(ctx, consumer, c.PullBatch) }
+		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
+		loop = func(ctx context.Context) { r.pull(ctx, consumer, cfg.pullBatch) }
 		return err
 	})
-	if err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
-		return nil, fmt.Errorf("create a consumer: %w", err)
-	}
-	return read, nil
+	return loop, err
 }
 
 // pull asks for so many messages at a time until ctx ends. While the consumer has no
@@ -135,9 +143,6 @@ func (r *readers) take(m jetstream.Msg, number int) {
 	}
 	r.messages.Add(1)
 }
-
-// count is how many messages came so far.
-func (r *readers) count() int64 { return r.messages.Load() }
 
 // stop ends the readers. It may be called again.
 func (r *readers) stop() {
