@@ -12,49 +12,49 @@ import (
 	"storebench/results/measure"
 )
 
-// Touch is a whole probe. In a file of its own it would register itself:
+// Rewrite is a complete probe. In a file of its own, it would register itself with:
 //
-//	var _ = register(func() Probe { return &Touch{Concurrency: 1} })
-type Touch struct {
-	Concurrency int `param:"concurrency" min:"1" max:"64" help:"writers, each with files of its own"`
+//	var _ = register(func() Probe { return &Rewrite{Concurrency: 1} })
+type Rewrite struct {
+	Concurrency int `param:"concurrency" min:"1" max:"64" help:"writers, each with a file of its own"`
 }
 
-// Info describes the probe.
-func (p *Touch) Info() Info {
+// Info implements Probe.
+func (p *Rewrite) Info() Info {
 	return Info{
-		Name: "touch", Topic: "device", Summary: "make empty files",
-		Why:       "A new block of a stream is a new file.",
-		Metrics:   []Metric{{Name: "create", Unit: measure.Seconds, Help: "one new empty file"}},
-		Footprint: Footprint{Files: 1 << 16},
+		Name: "rewrite", Topic: "device", Summary: "rewrite small files",
+		Why:       "nats-server rewrites a stream's metadata file when its configuration changes.",
+		Metrics:   []Metric{{Name: "write", Unit: measure.Seconds, Help: "opening, writing and closing a file"}},
+		Footprint: Footprint{Bytes: 4096 * int64(p.Concurrency), Files: int64(p.Concurrency)},
 		Extra:     grace,
 	}
 }
 
-// Run makes files until the round is over.
-func (p *Touch) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	start, sampler := time.Now(), measure.StartContext(env.Devices)
+// Run implements Probe.
+func (p *Rewrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	data := []byte("hello")
+	sampler, start := env.Measure(), time.Now()
 	out, err := load.Run(ctx, load.Config{Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
-		func(worker int, n int64) error {
-			name := filepath.Join(env.Dir, strconv.Itoa(worker)+"-"+strconv.FormatInt(n, 10))
-			return os.WriteFile(name, nil, 0o600)
+		func(worker int, _ int64) error {
+			return os.WriteFile(filepath.Join(env.Dir, strconv.Itoa(worker)), data, 0o600)
 		})
-	created := timed("create", start.Add(env.Warmup), out.Elapsed, sampler.Stop(), out.Response)
-	return []measure.Measurement{created}, cutOr(err, ending(out))
+	writes := timed("write", start.Add(env.Warmup), out.Elapsed, sampler.Stop(), out.Response)
+	return []measure.Measurement{writes}, cutOr(err, ending(out))
 }
 
-// A probe is run with an empty directory on the volume and tells what it measured.
+// A probe runs in an empty directory on the volume and returns its measurements.
 func Example() {
-	dir, err := os.MkdirTemp("", "touch")
+	dir, err := os.MkdirTemp("", "rewrite")
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	defer os.RemoveAll(dir)
-	p := &Touch{Concurrency: 2}
+	p := &Rewrite{Concurrency: 2}
 	measured, err := p.Run(context.Background(), &Env{Dir: dir, Duration: 20 * time.Millisecond})
 	fmt.Println(measured[0].Metric, measured[0].Rounds[0].Distribution.Count() > 0, err)
 	fmt.Println(DescribeLoad(p))
 	// Output:
-	// create true <nil>
+	// write true <nil>
 	// 2 writers
 }
