@@ -14,39 +14,41 @@ import (
 	"storebench/results/measure"
 )
 
-// Canary makes one small durable write at a time. Beside the rounds of other probes it watches the
-// volume between what they measure: while they prepare and clean up, and while they leave it idle.
+// Canary makes one small durable write at a time. Run alongside another probe, it detects stalls
+// that the probe does not measure: during setup, cleanup and idle periods.
 type Canary struct {
 	Size  measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
 	Every time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
 }
 
-// CanaryBytes is the size of a canary's write: etcd's recipe, as fsync.
+// CanaryBytes is the size of a canary write, the same as in the fsync probe.
 const CanaryBytes = 2300
 
 var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Every: 20 * time.Millisecond} })
 
 const (
-	// restShare times as long as the quickest write of this lap and the last the canary rests, so that it takes a fifth of a
-	// volume that stays slow. Resting after each slow write would hide short spells. longestRest is short of the stalls that matter.
-	restShare   = 4
-	longestRest = time.Second
-	// idle is how long the device has had nothing to do before the canary asks while a step measures,
-	// and silent how long it has completed nothing of what it has: the flush of a step's own large writes is no stall.
-	idle   = 200 * time.Millisecond
-	silent = time.Second
-	// enough is how long a stall is looked at once a step was cut: over the 2 s at which nats-server
-	// warns. Whether the volume ever answers, the end of the process shows.
-	enough = 3 * time.Second
-	// lap is how long the canary looks before it begins another round, so that what else happened
-	// is known of the seconds in which the volume was slow.
-	lap = time.Second
-	// fewAhead operations and littleAhead bytes are what a step may have under way to be Info.Watchable. A volume that keeps
-	// the 10 MB/s of the built-in profiles takes under 2 s for these bytes.
-	fewAhead, littleAhead = 16, 16 << 20
+	// After a write, the canary pauses for pauseFactor times the minimum latency of the last two
+	// rounds, so it occupies a fifth of a uniformly slow volume. Pausing after every slow write
+	// would hide short slow periods. maxCanaryPause is shorter than any stall that matters.
+	pauseFactor    = 4
+	maxCanaryPause = time.Second
+	// While a step measures, the canary writes only after the device has been idle for
+	// idleThreshold, or has had requests in flight without a completion for stallThreshold. The
+	// latter is longer because the fsync of a step's own large writes is not a stall.
+	idleThreshold  = 200 * time.Millisecond
+	stallThreshold = time.Second
+	// abortedStallTimeout limits the wait for a stalled write after a step was aborted. It exceeds
+	// the 2 s at which nats-server warns. The exit of the worker shows whether the volume recovers.
+	abortedStallTimeout = 3 * time.Second
+	// canaryRoundDuration is short so that a slow period can be matched with the system statistics
+	// of the same second.
+	canaryRoundDuration = time.Second
+	// A step sets Info.NeedsCanary only if it has at most this many operations and bytes in flight.
+	// At the 10 MB/s that the built-in profiles require, these bytes take under 2 s.
+	maxCanaryQueueOps, maxCanaryQueueBytes = 16, 16 << 20
 )
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *Canary) Info() Info {
 	return Info{
 		Name:    "canary",
@@ -60,16 +62,16 @@ func (p *Canary) Info() Info {
 	}
 }
 
-// Run has nothing beside the canary.
+// Run implements Probe. It runs the canary alone.
 func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	var rounds []measure.Round
-	w := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
-	_ = wait(ctx, env.Warmup+env.Duration) // an early end is returned below
-	err := w.End(false)
+	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
+	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
+	err := h.End(false)
 	return CanaryMeasurements(rounds...), errors.Join(context.Cause(ctx), err)
 }
 
-// CanaryMeasurements is what a canary has measured in some rounds.
+// CanaryMeasurements wraps canary rounds in a measurement. It returns nil if there are none.
 func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 	if len(rounds) == 0 {
 		return nil
@@ -77,265 +79,266 @@ func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 	return []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: rounds}}
 }
 
-// CanaryTarget is a volume as a canary sees it. That of a test may exist in virtual time alone.
+// CanaryTarget is the canary's interface to a volume, which may be simulated.
 type CanaryTarget struct {
-	Write     func() (waited time.Duration, err error) // a small durable write, and how long its thread had no CPU
-	Completed func() (requests uint64, more bool)      // measure.Completions of its device
+	Write     func() (cpuWait time.Duration, err error) // makes a small durable write; cpuWait is run-queue time
+	Completed func() (requests uint64, more bool)       // see measure.Completions
 	Sample    func() (stop func() measure.Context)
 }
 
-// CanaryHandle is a canary at work.
+// CanaryHandle controls a running canary.
 type CanaryHandle struct {
-	probe     Canary
-	volume    CanaryTarget
-	measuring atomic.Pointer[Info] // of the step that measures; nil while none does
-	writing   chan struct{}        // holds one for each write
-	stop      chan struct{}
-	ended     chan struct{}
-	cut       atomic.Bool   // writes of a step are still in flight
-	answers   atomic.Uint64 // calls of Answered
+	probe   Canary
+	target  CanaryTarget
+	step    atomic.Pointer[Info] // the step that is measuring, or nil
+	writing chan struct{}        // a lock, held during a write
+	stop    chan struct{}
+	done    chan struct{}
+	aborted atomic.Bool   // the step ended with writes in flight
+	stepOps atomic.Uint64 // number of calls to Answered
 
-	tell func(measure.Round)
-	own  uint64 // requests of its device that a write needs: the fewest that one took; 0 before the first
-	seen sight  // the latest
-	last sight  // of an answer
-	err  error  // that ended it
+	report       func(measure.Round)
+	ownRequests  uint64 // the fewest device requests that one write took; 0 before the first
+	latest       deviceSample
+	lastProgress deviceSample // when the volume last responded
+	err          error        // the write error that stopped the canary
 
-	quickest time.Duration // of its writes in the last lap
-	next     time.Duration // how long it rests before the next one
+	minLatency time.Duration // in the last round
+	nextPause  time.Duration
 }
 
-// Watch begins to write to a file, whose volume has these devices. It goes on until End or an error, and
-// tells each of its rounds at once: a sick volume shows here long before a step is through.
-func (p *Canary) Watch(file string, devices []string, tell func(measure.Round)) *CanaryHandle {
-	return p.WatchVolume(realVolume(devices, func() error {
+// Watch starts writing to file, on a volume backed by devices, until End is called or a write
+// fails. It reports each round as soon as it ends, so a sick volume shows before the step finishes.
+func (p *Canary) Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle {
+	return p.WatchVolume(newCanaryTarget(devices, func() error {
 		_, _, err := WriteDurably(file, int64(p.Size))
 		return err
-	}), tell)
+	}), report)
 }
 
-// Await runs what must be done on a volume before a canary can write there, and returns its error. A stall that began
-// while no canary was at work is waited out in it, so it is told as a round where the volume stood still for a
-// second or more. A shorter time says nothing: it is not that of one write.
-func (p *Canary) Await(prepare func() error, devices []string, tell func(measure.Round)) error {
-	w := &CanaryHandle{probe: *p, volume: realVolume(devices, prepare)}
-	start, sampled := time.Now(), w.volume.Sample()
-	took, _, err := w.write(start)
-	if took >= silent {
-		recorder, looked := measure.NewRecorder(1, lap), time.Since(start)
-		recorder.Shard(0).RecordSpan(looked, took, p.Every)
-		tell(measure.Round{Start: start, Elapsed: looked.Seconds(), Context: sampled(), Distribution: recorder.Distribution()})
+// Await runs prepare, the setup that must precede Watch, and returns its error. A stall that began
+// while no canary was running blocks prepare, so it is reported as a round if it lasts for
+// stallThreshold. Shorter times are ignored, because prepare is more than one write.
+func (p *Canary) Await(prepare func() error, devices []string, report func(measure.Round)) error {
+	h := &CanaryHandle{probe: *p, target: newCanaryTarget(devices, prepare)}
+	start, stopSampler := time.Now(), h.target.Sample()
+	latency, _, err := h.timeWrite(start)
+	if latency >= stallThreshold {
+		recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Since(start)
+		recorder.Shard(0).RecordSpan(observed, latency, p.Every)
+		report(measure.Round{Start: start, Elapsed: observed.Seconds(), Context: stopSampler(), Distribution: recorder.Distribution()})
 	}
 	return err
 }
 
-// realVolume is one with these devices, to which write is done.
-func realVolume(devices []string, write func() error) CanaryTarget {
+func newCanaryTarget(devices []string, write func() error) CanaryTarget {
 	completed := func() (uint64, bool) { return 0, false }
 	if len(devices) > 0 {
 		completed = measure.Completions(devices[0])
 	}
 	return CanaryTarget{
 		Write: func() (time.Duration, error) {
-			runtime.LockOSThread() // whose figures are read
+			runtime.LockOSThread() // CPU wait is read per thread
 			defer runtime.UnlockOSThread()
-			before := measure.ThreadCPUWait()
+			prevMin := measure.ThreadCPUWait()
 			err := write()
-			return measure.ThreadCPUWait() - before, err
+			return measure.ThreadCPUWait() - prevMin, err
 		},
 		Completed: completed,
 		Sample:    func() func() measure.Context { return measure.StartContext(devices).Stop },
 	}
 }
 
-// WatchVolume is Watch with any volume.
-func (p *Canary) WatchVolume(v CanaryTarget, tell func(measure.Round)) *CanaryHandle {
-	w := &CanaryHandle{
-		probe: *p, volume: v, tell: tell, quickest: longestRest / restShare, next: p.Every,
-		writing: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}),
+// WatchVolume is like Watch, but writes to v.
+func (p *Canary) WatchVolume(v CanaryTarget, report func(measure.Round)) *CanaryHandle {
+	h := &CanaryHandle{
+		probe: *p, target: v, report: report, minLatency: maxCanaryPause / pauseFactor, nextPause: p.Every,
+		writing: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	go w.watch()
-	return w
+	go h.run()
+	return h
 }
 
-// End has the canary write once more, tells its last round, and returns the error of a write that
-// failed. Where a step was cut, its writes are still in flight: then the last write is only waited for
-// while the volume stands still, and not for long. Nothing watches where w is nil.
-func (w *CanaryHandle) End(cut bool) error {
-	if w == nil {
+// End makes a final write, reports the last round, and returns the error of a failed write. If the
+// step was aborted, its writes are still in flight, so End waits for the final write only while the
+// device is stalled, and at most for abortedStallTimeout. h may be nil.
+func (h *CanaryHandle) End(aborted bool) error {
+	if h == nil {
 		return nil
 	}
-	w.cut.Store(cut)
-	close(w.stop)
-	<-w.ended
-	return w.err
+	h.aborted.Store(aborted)
+	close(h.stop)
+	<-h.done
+	return h.err
 }
 
-// Pause keeps the canary from a volume that is busy, until resume: a step measures. A write that
-// is under way ends before. Where no device is seen, a volume counts as busy unless the step is Info.Watchable.
-func (w *CanaryHandle) Pause(step Info) (resume func()) {
-	w.measuring.Store(&step)
-	w.writing <- struct{}{}
-	<-w.writing
-	return func() { w.measuring.Store(nil) }
+// Pause waits for the current write, and then keeps the canary off a busy volume until resume is
+// called. Without device statistics, the volume counts as busy unless step.NeedsCanary is set.
+func (h *CanaryHandle) Pause(step Info) (resume func()) {
+	h.step.Store(&step)
+	h.writing <- struct{}{}
+	<-h.writing
+	return func() { h.step.Store(nil) }
 }
 
-// Answered tells that an operation of a step that flushes has ended, which keeps the canary away as a request of the device
-// does. So a step that times its flushes can be Info.Watchable. It is safe for concurrent use, and w may be nil.
-func (w *CanaryHandle) Answered() {
-	if w != nil {
-		w.answers.Add(1)
+// Answered notes that an operation of the step has completed, which holds off the canary as a
+// device completion does. This lets a step that times its own fsyncs set Info.NeedsCanary. It is
+// safe for concurrent use, and h may be nil.
+func (h *CanaryHandle) Answered() {
+	if h != nil {
+		h.stepOps.Add(1)
 	}
 }
 
-func (w *CanaryHandle) watch() {
-	defer close(w.ended)
-	w.last = w.sight()
-	for on := true; on && w.err == nil; {
-		on, w.err = w.round()
+func (h *CanaryHandle) run() {
+	defer close(h.done)
+	h.lastProgress = h.sample()
+	for running := true; running && h.err == nil; {
+		running, h.err = h.runRound()
 	}
 }
 
-// sight is a look at the volume's device, and how many requests it had completed by then; 0 where that is
-// not seen. asked says that others were under way, and since when that was so with none completed.
-type sight struct {
-	at, since time.Time
-	requests  uint64
-	answers   uint64
-	asked     bool
+// deviceSample is a reading of the device's counters. requests counts completions, and is 0 without
+// device statistics. stalledSince is when requests began to be in flight without any completing.
+type deviceSample struct {
+	at, stalledSince time.Time
+	requests         uint64
+	stepOps          uint64
+	inFlight         bool
 }
 
-func (w *CanaryHandle) sight() sight {
-	s := sight{at: time.Now(), answers: w.answers.Load()}
-	s.since = s.at
-	s.requests, s.asked = w.volume.Completed()
-	if s.asked && w.seen.asked && s.requests == w.seen.requests {
-		s.since = w.seen.since
+func (h *CanaryHandle) sample() deviceSample {
+	s := deviceSample{at: time.Now(), stepOps: h.stepOps.Load()}
+	s.stalledSince = s.at
+	s.requests, s.inFlight = h.target.Completed()
+	if s.inFlight && h.latest.inFlight && s.requests == h.latest.requests {
+		s.stalledSince = h.latest.stalledSince
 	}
-	w.seen = s
+	h.latest = s
 	return s
 }
 
-// round looks for a lap, and for as long as its last write takes. It says whether to go on.
-func (w *CanaryHandle) round() (on bool, err error) {
-	recorder, looked := measure.NewRecorder(1, lap), time.Duration(0)
-	start, sampled, until := w.last.at, w.volume.Sample(), time.Now().Add(lap)
-	before := w.quickest
-	w.quickest = longestRest / restShare
-	for on = true; on && time.Now().Before(until); {
-		on = w.rest()
+// runRound writes for canaryRoundDuration and reports whether the canary should continue.
+func (h *CanaryHandle) runRound() (running bool, err error) {
+	recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Duration(0)
+	start, stopSampler, until := h.lastProgress.at, h.target.Sample(), time.Now().Add(canaryRoundDuration)
+	prevMin := h.minLatency
+	h.minLatency = maxCanaryPause / pauseFactor
+	for running = true; running && time.Now().Before(until); {
+		running = h.sleep()
 		began := time.Now()
-		took, wrote, err := w.turn()
+		latency, wrote, err := h.maybeWrite()
 		if err != nil {
 			return false, err
 		}
-		if w.next = w.probe.Every; wrote || took > 0 { // one that does not count has used the volume all the same
-			lasted := time.Since(began)
-			w.quickest = min(w.quickest, lasted)
-			w.next = max(w.probe.Every-lasted, restShare*min(before, w.quickest))
+		if h.nextPause = h.probe.Every; wrote || latency > 0 { // a write that is not recorded still loads the volume
+			elapsed := time.Since(began)
+			h.minLatency = min(h.minLatency, elapsed)
+			h.nextPause = max(h.probe.Every-elapsed, pauseFactor*min(prevMin, h.minLatency))
 		}
 		if !wrote {
 			continue
 		}
-		now := w.sight()
-		recorder.Shard(0).RecordSpan(now.at.Sub(start), took, w.probe.Every)
-		looked += now.at.Sub(w.last.at)
-		w.last = now
+		now := h.sample()
+		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, h.probe.Every)
+		observed += now.at.Sub(h.lastProgress.at)
+		h.lastProgress = now
 	}
-	if looked > 0 {
-		w.tell(measure.Round{Start: start, Elapsed: looked.Seconds(), Context: sampled(), Distribution: recorder.Distribution()})
+	if observed > 0 {
+		h.report(measure.Round{Start: start, Elapsed: observed.Seconds(), Context: stopSampler(), Distribution: recorder.Distribution()})
 	}
-	return on, nil
+	return running, nil
 }
 
-// rest waits, and says whether the canary is to go on.
-func (w *CanaryHandle) rest() bool {
+// sleep pauses until the next write and reports whether the canary should continue.
+func (h *CanaryHandle) sleep() bool {
 	select {
-	case <-w.stop:
+	case <-h.stop:
 		return false
-	case <-time.After(w.next):
+	case <-time.After(h.nextPause):
 		return true
 	}
 }
 
-// turn writes once, unless a step measures and the volume answers it. The time in which it does is
-// left out of what the canary has seen.
-func (w *CanaryHandle) turn() (took time.Duration, wrote bool, err error) {
-	w.writing <- struct{}{}
-	defer func() { <-w.writing }()
-	now := w.sight()
-	step, unseen := w.measuring.Load(), now.requests == 0
+// maybeWrite makes one write, unless a step is measuring and the volume is responding to it. That
+// time is excluded from the canary's observed time.
+func (h *CanaryHandle) maybeWrite() (latency time.Duration, wrote bool, err error) {
+	h.writing <- struct{}{}
+	defer func() { <-h.writing }()
+	now := h.sample()
+	step, noDevice := h.step.Load(), now.requests == 0
 	if step != nil {
-		wait := idle
-		if now.requests != w.last.requests || unseen && (!step.NeedsCanary || now.answers != w.last.answers) {
-			w.last = now
-		} else if now.asked && !step.Small {
-			wait = silent
+		threshold := idleThreshold
+		if now.requests != h.lastProgress.requests || noDevice && (!step.NeedsCanary || now.stepOps != h.lastProgress.stepOps) {
+			h.lastProgress = now
+		} else if now.inFlight && !step.SmallSyncs {
+			threshold = stallThreshold
 		}
-		if now.at.Sub(w.last.at) < wait {
+		if now.at.Sub(h.lastProgress.at) < threshold {
 			return 0, false, nil
 		}
 	}
-	took, wrote, err = w.write(now.since)
-	if step != nil && unseen && took < silent { // it may have waited behind the step
-		w.last = w.sight()
-		return took, false, err
+	latency, wrote, err = h.timeWrite(now.stalledSince)
+	if step != nil && noDevice && latency < stallThreshold { // it may have queued behind the step
+		h.lastProgress = h.sample()
+		return latency, false, err
 	}
-	return took, wrote, err
+	return latency, wrote, err
 }
 
-// write returns how long a durable write took. Where the device completes more meanwhile than the write itself
-// needs, it is the longest time in it in which nothing was completed: behind what others write a flush waits on any
-// volume. If the volume stands still from the beginning, it has done so since then. The time in which the
-// writer had no CPU is left out. Where a step was cut, and the device was not seen to stand still, nobody knows how
-// long the write would have taken: it does not count as one.
-func (w *CanaryHandle) write(since time.Time) (took time.Duration, known bool, err error) {
-	type end struct {
-		at     time.Time
-		waited time.Duration
-		err    error
+// timeWrite makes a durable write and returns its latency, excluding CPU wait.
+//
+// If the device completes other requests meanwhile, the latency is the longest interval without a
+// completion, because an fsync queues behind other writes on any volume. If the device is stalled
+// from the start, the interval begins at since. If the step was aborted and no stall was observed,
+// the latency is unknown.
+func (h *CanaryHandle) timeWrite(since time.Time) (latency time.Duration, known bool, err error) {
+	type result struct {
+		at      time.Time
+		cpuWait time.Duration
+		err     error
 	}
-	begun, ended := w.sight(), make(chan end, 1)
-	last := begun
+	initial, done := h.sample(), make(chan result, 1)
+	last := initial
 	go func() {
-		waited, err := w.volume.Write()
-		ended <- end{time.Now(), waited, err}
+		cpuWait, err := h.target.Write()
+		done <- result{time.Now(), cpuWait, err}
 	}()
 	for first := true; ; first = false {
 		select {
-		case e := <-ended:
-			completed := w.sight().requests
-			if needed := completed - begun.requests; w.own == 0 || needed < w.own {
-				w.own = needed
+		case e := <-done:
+			completed := h.sample().requests
+			if needed := completed - initial.requests; h.ownRequests == 0 || needed < h.ownRequests {
+				h.ownRequests = needed
 			}
-			rest := e.at.Sub(last.at)
-			if since := completed - last.requests; since > w.own { // nobody saw when: each has its share
-				rest /= time.Duration(since - w.own + 1)
+			tail := e.at.Sub(last.at)
+			if since := completed - last.requests; since > h.ownRequests { // completion times are unknown: assume even spacing
+				tail /= time.Duration(since - h.ownRequests + 1)
 			}
-			return max(0, max(took, rest)-e.waited), true, e.err
-		case <-time.After(w.probe.Every):
+			return max(0, max(latency, tail)-e.cpuWait), true, e.err
+		case <-time.After(h.probe.Every):
 		}
-		now := w.sight()
+		now := h.sample()
 		switch {
-		case now.requests > 0 && now.requests == last.requests: // it stands still
+		case now.requests > 0 && now.requests == last.requests: // stalled
 			if first {
 				last.at = since
 			}
-			if took = max(took, now.at.Sub(last.at)); w.cut.Load() && took >= enough {
-				return took, true, nil
+			if latency = max(latency, now.at.Sub(last.at)); h.aborted.Load() && latency >= abortedStallTimeout {
+				return latency, true, nil
 			}
-		case w.cut.Load():
-			return took, took > 0, nil
-		case now.requests-begun.requests > w.own:
+		case h.aborted.Load():
+			return latency, latency > 0, nil
+		case now.requests-initial.requests > h.ownRequests:
 			last = now
 		}
 	}
 }
 
-// WriteDurably writes so many bytes to the beginning of a file and flushes them, and returns how
-// long that took, with the time to open the file, and of that the flush. From the second time on
-// the bytes lie where they did, so that no journal has to be written, for which others might wait.
-func WriteDurably(name string, size int64) (whole, flush time.Duration, err error) {
+// WriteDurably writes size bytes at the start of a file and syncs them. It returns the total
+// latency, including open, and that of the fsync alone. Later calls overwrite in place, so they
+// cause no journal commit that could delay other writers.
+func WriteDurably(name string, size int64) (total, fsync time.Duration, err error) {
 	begin := time.Now()
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -344,9 +347,9 @@ func WriteDurably(name string, size int64) (whole, flush time.Duration, err erro
 	_, err = f.Write(make([]byte, size))
 	written := time.Now()
 	err = errors.Join(err, volume.SyncData(f))
-	whole, flush = time.Since(begin), time.Since(written)
+	total, fsync = time.Since(begin), time.Since(written)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return 0, 0, fmt.Errorf("canary: %w", err)
 	}
-	return whole, flush, nil
+	return total, fsync, nil
 }

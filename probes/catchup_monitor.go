@@ -14,73 +14,69 @@ import (
 )
 
 const (
-	// watchInterval is how often the servers are looked at.
-	watchInterval = 250 * time.Millisecond
-	// A heap profile is taken whenever the memory of a server has changed by this factor and
-	// by so many bytes since the last one, so that one is near the peak and there are few.
-	profileChange, profileStep = 1.1, 8 << 20
-	// leastFree and leastShare say how much memory must be left: so many bytes, and
-	// this share of what there was.
-	leastFree, leastShare = 256 << 20, 0.1
+	monitorInterval = 250 * time.Millisecond
+	// A heap profile is taken whenever a server's memory has changed by both this ratio and this
+	// many bytes. That yields few profiles, with one near the peak.
+	profileRatio, profileStep = 1.1, 8 << 20
+	// The round stops if free memory falls below this size or this fraction of its initial value.
+	minFreeBytes, minFreeFraction = 256 << 20, 0.1
 )
 
-// serverNames are the servers by what they do in a catch-up.
+// serverNames are the roles of the servers in a catch-up.
 var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", survivor: "follower"}
 
-// serverWatch follows the memory of the servers and what waits to be sent to the one that
-// catches up, and ends the round where the machine has too little memory left.
-type serverWatch struct {
+// memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
+// the machine runs low on memory.
+type memoryMonitor struct {
 	cluster *natscluster.Cluster
 	free    func() int64
-	least   int64
+	minFree int64
 	cancel  context.CancelFunc
-	ended   chan struct{}
+	done    chan struct{}
 
-	looking, profiling atomic.Bool
-	servers            [natscluster.Size]watched // for the goroutine alone until it has ended
+	sampling, profiling atomic.Bool
+	servers             [natscluster.Size]memoryHistory // owned by the goroutine until done is closed
 }
 
-// watched is what was seen of a server.
-type watched struct {
-	looks     []glance
-	profiles  []profiled
-	unprofile error // why there is none, or not one more
+type memoryHistory struct {
+	samples    []memorySample
+	profiles   []heapSample
+	profileErr error // why the last failed profile failed
 }
 
-// glance is a server at one moment, in bytes.
-type glance struct {
+type memorySample struct {
 	at      time.Time
 	memory  natscluster.Memory
-	pending int64 // what waits to be sent to the server that catches up; of the leader alone
+	pending int64 // bytes queued for the server that catches up; leader only
 }
 
-// profiled is a heap profile, and the memory that the server had then.
-type profiled struct {
+// heapSample is a heap profile with the server's memory at that time.
+type heapSample struct {
 	at      time.Time
 	memory  natscluster.Memory
 	profile *heap.Profile
-	stats   *heap.Stats // nil where they are not known
+	stats   *heap.Stats // nil if unavailable
 }
 
-// watchServers guards the machine's memory from now on. free tells how much is left; it may
-// be nil.
-func watchServers(ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc) *serverWatch {
+// startMemoryMonitor calls stop if free, which may be nil, reports too little memory. Sampling and
+// profiling are off until their flags are set.
+func startMemoryMonitor(ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &serverWatch{cluster: cluster, free: free, cancel: cancel, ended: make(chan struct{})}
+	w := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
 	if free != nil {
-		w.least = max(leastFree, int64(leastShare*float64(free())))
+		w.minFree = max(minFreeBytes, int64(minFreeFraction*float64(free())))
 	}
 	go func() {
-		defer close(w.ended)
-		tick := time.NewTicker(watchInterval)
+		defer close(w.done)
+		tick := time.NewTicker(monitorInterval)
 		defer tick.Stop()
 		for ctx.Err() == nil {
-			if err := w.guard(); err != nil {
+			if err := w.checkFreeMemory(); err != nil {
 				stop(err)
 				return
 			}
-			if w.looking.Load() {
-				w.look(ctx)
+			if w.sampling.Load() {
+				w.sample(ctx)
 			}
 			select {
 			case <-ctx.Done():
@@ -91,13 +87,12 @@ func watchServers(ctx context.Context, cluster *natscluster.Cluster, free func()
 	return w
 }
 
-// guard is an error where too little memory is left.
-func (w *serverWatch) guard() error {
+func (w *memoryMonitor) checkFreeMemory() error {
 	if w.free == nil {
 		return nil
 	}
-	left := w.free()
-	if left == 0 || left >= w.least { // 0: nobody can tell
+	free := w.free()
+	if free == 0 || free >= w.minFree { // 0 means unknown
 		return nil
 	}
 	all := int64(0)
@@ -105,61 +100,59 @@ func (w *serverWatch) guard() error {
 		all += n.Memory().Resident
 	}
 	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers have %s; ask for a smaller stream-size or fewer consumers",
-		measure.Size(left).Human(), measure.Size(all).Human())
+		measure.Size(free).Human(), measure.Size(all).Human())
 }
 
-func (w *serverWatch) stop() { w.cancel(); <-w.ended }
+func (w *memoryMonitor) stop() { w.cancel(); <-w.done }
 
-// look notes what each server has now, and takes a profile of those that have changed.
-func (w *serverWatch) look(ctx context.Context) {
+// sample records the memory of each server, and profiles those whose memory has changed.
+func (w *memoryMonitor) sample(ctx context.Context) {
 	var all sync.WaitGroup
 	for i, n := range w.cluster.Nodes() {
 		all.Go(func() {
-			s, now := &w.servers[i], glance{at: time.Now(), memory: n.Memory()}
+			s, now := &w.servers[i], memorySample{at: time.Now(), memory: n.Memory()}
 			if i == witness {
-				now.pending = w.pending(ctx)
+				now.pending = w.routePending(ctx)
 			}
-			s.looks = append(s.looks, now)
-			if w.profiling.Load() && s.changed(now.memory.Resident) {
-				s.take(ctx, n, now)
+			s.samples = append(s.samples, now)
+			if w.profiling.Load() && s.needsProfile(now.memory.Resident) {
+				s.takeProfile(ctx, n, now)
 			}
 		})
 	}
 	all.Wait()
 }
 
-// pending is what waits on the leader for the server that catches up; 0 where it does not
-// tell in time.
-func (w *serverWatch) pending(ctx context.Context) int64 {
-	ctx, cancel := context.WithTimeout(ctx, 2*watchInterval)
+// routePending returns the bytes that the leader has queued for the server that catches up, or 0 if
+// it does not answer in time.
+func (w *memoryMonitor) routePending(ctx context.Context) int64 {
+	ctx, cancel := context.WithTimeout(ctx, 2*monitorInterval)
 	defer cancel()
 	bytes, _ := w.cluster.Node(witness).Pending(ctx, w.cluster.Node(target))
 	return bytes
 }
 
-// changed says whether the server's memory has, since the last profile.
-func (s *watched) changed(now int64) bool {
+func (s *memoryHistory) needsProfile(now int64) bool {
 	last := int64(0)
 	if len(s.profiles) > 0 {
 		last = s.profiles[len(s.profiles)-1].memory.Resident
 	}
-	less, more := min(last, now), max(last, now)
-	return now > 0 && more >= less+profileStep && float64(more) >= profileChange*float64(less)
+	lo, hi := min(last, now), max(last, now)
+	return now > 0 && hi >= lo+profileStep && float64(hi) >= profileRatio*float64(lo)
 }
 
-// take takes a heap profile.
-func (s *watched) take(ctx context.Context, n *natscluster.Node, now glance) {
-	packed, err := n.HeapProfile(ctx, false)
+func (s *memoryHistory) takeProfile(ctx context.Context, n *natscluster.Node, now memorySample) {
+	data, err := n.HeapProfile(ctx, false)
 	if err != nil {
-		s.unprofile = err
+		s.profileErr = err
 		return
 	}
-	profile, err := heap.Read(bytes.NewReader(packed))
+	profile, err := heap.Read(bytes.NewReader(data))
 	if err != nil {
-		s.unprofile = err
+		s.profileErr = err
 		return
 	}
-	p := profiled{at: now.at, memory: now.memory, profile: profile}
+	p := heapSample{at: now.at, memory: now.memory, profile: profile}
 	if text, err := n.HeapProfile(ctx, true); err == nil {
 		if stats, found := heap.ReadStats(bytes.NewReader(text)); found {
 			p.stats = &stats

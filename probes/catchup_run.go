@@ -16,79 +16,79 @@ import (
 	"storebench/results/measure"
 )
 
-// catchup is one round of it.
-type catchup struct {
+// catchupRound is a running round of Catchup.
+type catchupRound struct {
 	*Catchup
 	*raftGroup
-	link   *natscluster.Link // nil where the servers reach each other themselves
-	watch  *serverWatch
-	stored atomic.Uint64 // the last message that was acknowledged, by its number in the stream
-	began  time.Time     // when the server came back; zero before
-	took   time.Duration // from then until it was current, or given up
-	around measure.Context
-	behind bool // the catch-up was given up
-	found  []measure.Measurement
+	link      *natscluster.Link // nil if the routes are not throttled
+	monitor   *memoryMonitor
+	lastAcked atomic.Uint64 // highest acknowledged stream sequence
+	start     time.Time     // when the server was restarted; zero until then
+	elapsed   time.Duration // from start until it was current or timed out
+	stats     measure.Context
+	timedOut  bool
+	results   []measure.Measurement
 }
 
-// logMessages is how many bytes the server misses with cause wal. A leader cuts its log
-// from 8 MB on (compactSizeMin in nats-server's jetstream_cluster.go).
-const logMessages = 2 << 20
+// walMissedBytes is how much the server misses with cause=wal. It is well below the 8 MB at which a
+// leader compacts its log (compactSizeMin in nats-server's jetstream_cluster.go).
+const walMissedBytes = 2 << 20
 
-// run fills the stream, takes the server away in between, and has it catch up while
-// messages are published and consumed.
-func (c *catchup) run(ctx context.Context) error {
+// run fills the stream, killing the server on the volume partway, and then lets it catch up under
+// load.
+func (c *catchupRound) run(ctx context.Context) error {
 	missed := int64(c.StreamSize) / 2
 	if c.Cause == "wal" {
-		missed = min(missed, logMessages)
+		missed = min(missed, walMissedBytes)
 	}
 	if err := c.fill(ctx, int64(c.StreamSize)-missed); err != nil {
 		return err
 	}
-	had, err := c.leave(ctx)
+	kept, err := c.killTarget(ctx)
 	if err != nil {
 		return err
 	}
 	if err := c.fill(ctx, missed); err != nil {
 		return err
 	}
-	if err := c.cutLog(ctx); err != nil {
+	if err := c.compactLogs(ctx); err != nil {
 		return err
 	}
-	readers, err := c.consume(ctx, consumerConfig{
+	clients, err := c.consume(ctx, consumerConfig{
 		count: c.Consumers, servers: []int{witness, survivor}, ackPolicy: ackPolicies[c.AckPolicy], push: c.Delivery == "push", pullBatch: c.PullBatch,
 	})
 	if err != nil {
 		return err
 	}
-	defer readers.stop()
-	if err := c.before(ctx, readers); err != nil {
+	defer clients.stop()
+	if err := c.measureBefore(ctx, clients); err != nil {
 		return err
 	}
-	if err := c.during(ctx, readers, had); err != nil {
+	if err := c.measureCatchup(ctx, clients, kept); err != nil {
 		return err
 	}
-	readers.stop()
-	if err := c.compare(ctx); err != nil {
+	clients.stop()
+	if err := c.recordMissing(ctx); err != nil {
 		return err
 	}
-	return c.settle(ctx)
+	return c.measureSettled(ctx)
 }
 
-// fill publishes so many bytes as fast as they are stored.
-func (c *catchup) fill(ctx context.Context, bytes int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTime(), fmt.Errorf("the stream was not filled within %v: ask for a smaller stream-size", c.fillTime()))
+// fill publishes the given number of bytes as fast as possible.
+func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTimeout(), fmt.Errorf("the stream was not filled within %v: ask for a smaller stream-size", c.fillTimeout()))
 	defer cancel()
-	const waiting = 4096
-	js, err := jetstream.New(c.nc, jetstream.WithPublishAsyncMaxPending(waiting))
+	const maxPending = 4096
+	js, err := jetstream.New(c.nc, jetstream.WithPublishAsyncMaxPending(maxPending))
 	if err != nil {
 		return err
 	}
-	acks := make(chan jetstream.PubAckFuture, waiting)
+	acks := make(chan jetstream.PubAckFuture, maxPending)
 	failed := make(chan error, 1)
-	go func() { failed <- c.acknowledged(ctx, acks) }()
-	for range max(1, bytes/c.record()) {
+	go func() { failed <- c.awaitAcks(ctx, acks) }()
+	for range max(1, bytes/c.recordSize()) {
 		var ack jetstream.PubAckFuture
-		if ack, err = js.PublishAsync(c.subjects[0], c.payload, jetstream.WithStallWait(c.fillTime())); err != nil {
+		if ack, err = js.PublishAsync(c.subjects[0], c.payload, jetstream.WithStallWait(c.fillTimeout())); err != nil {
 			break
 		}
 		select {
@@ -106,15 +106,15 @@ func (c *catchup) fill(ctx context.Context, bytes int64) error {
 	return nil
 }
 
-// acknowledged waits for acknowledgements. After the first that fails it only takes them.
-func (c *catchup) acknowledged(ctx context.Context, acks <-chan jetstream.PubAckFuture) (err error) {
+// awaitAcks waits for each acknowledgement. After an error it only drains the channel.
+func (c *catchupRound) awaitAcks(ctx context.Context, acks <-chan jetstream.PubAckFuture) (err error) {
 	for ack := range acks {
 		if err != nil {
 			continue
 		}
 		select {
 		case ok := <-ack.Ok():
-			c.note(ok.Sequence)
+			c.recordAck(ok.Sequence)
 		case err = <-ack.Err():
 		case <-ctx.Done():
 			err = context.Cause(ctx)
@@ -123,26 +123,25 @@ func (c *catchup) acknowledged(ctx context.Context, acks <-chan jetstream.PubAck
 	return err
 }
 
-// note remembers the last message that was acknowledged.
-func (c *catchup) note(sequence uint64) {
+func (c *catchupRound) recordAck(sequence uint64) {
 	for {
-		last := c.stored.Load()
-		if sequence <= last || c.stored.CompareAndSwap(last, sequence) {
+		last := c.lastAcked.Load()
+		if sequence <= last || c.lastAcked.CompareAndSwap(last, sequence) {
 			return
 		}
 	}
 }
 
-// leave kills the server on the volume and returns how much of the stream it has left.
-func (c *catchup) leave(ctx context.Context) (had uint64, err error) {
+// killTarget kills the server on the volume and returns the bytes of the stream that it keeps.
+func (c *catchupRound) killTarget(ctx context.Context) (kept uint64, err error) {
 	if c.Cause == "wal" {
-		c.lacking(ctx, c.cluster.Node(target)) // it misses what comes from now on, and no more
+		c.awaitAcked(ctx, c.cluster.Node(target)) // so that it misses only later messages
 	}
 	state, err := c.cluster.Node(target).Stream(ctx, c.names[0])
 	if err != nil {
 		return 0, err
 	}
-	c.peak = c.peaks()
+	c.savedPeaks = c.peakMemory()
 	if err := c.cluster.Node(target).Kill(ctx); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrAborted, err)
 	}
@@ -155,16 +154,15 @@ func (c *catchup) leave(ctx context.Context) (had uint64, err error) {
 	return 0, nil
 }
 
-// cutLog has the other servers take a snapshot of the stream's group, so that their Raft
-// logs do not hold what the server missed. A program of its own does so by itself, each
-// 8 MB.
-func (c *catchup) cutLog(ctx context.Context) error {
+// compactLogs makes the other servers snapshot the stream, so that their Raft logs no longer hold
+// the missed messages. An external nats-server cannot be asked to, but does so every 8 MB.
+func (c *catchupRound) compactLogs(ctx context.Context) error {
 	if c.Cause == "wal" {
 		return nil
 	}
 	for _, node := range []int{witness, survivor} {
-		var answer natsfs.NodeAnswer
-		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Do: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &answer)
+		var reply natsfs.NodeAnswer
+		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Do: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &reply)
 		if err != nil && !errors.Is(err, natscluster.ErrForeign) {
 			return err
 		}
@@ -172,46 +170,46 @@ func (c *catchup) cutLog(ctx context.Context) error {
 	return nil
 }
 
-// before measures publishing and consuming while the server is away.
-func (c *catchup) before(ctx context.Context, readers *readers) error {
-	c.watch.looking.Store(true)
+// measureBefore measures publishing and consuming while the server is down.
+func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClients) error {
+	c.monitor.sampling.Store(true)
 	sampler, start := c.env.Measure(c.pids()...), time.Now().Add(c.env.Warmup)
-	from := readers.messages.Load()
-	out, err := load.Run(ctx, c.config(c.env.Warmup, c.env.Duration), c.put)
-	around := sampler.Stop()
+	consumedBefore := clients.messages.Load()
+	out, err := load.Run(ctx, c.loadConfig(c.env.Warmup, c.env.Duration), c.publishOne)
+	stats := sampler.Stop()
 	if err != nil {
 		return err
 	}
-	c.found = append(c.found, timed("ack_before", start, out.Elapsed, around, out.Response))
+	c.results = append(c.results, latencyMetric("ack_before", start, out.Elapsed, stats, out.Response))
 	if c.Consumers > 0 {
-		rate := float64(readers.messages.Load()-from) / time.Since(start.Add(-c.env.Warmup)).Seconds()
-		c.found = append(c.found, single("consumed_before", measure.PerSecond, start, out.Elapsed, around, rate))
+		rate := float64(clients.messages.Load()-consumedBefore) / time.Since(start.Add(-c.env.Warmup)).Seconds()
+		c.results = append(c.results, valueMetric("consumed_before", measure.PerSecond, start, out.Elapsed, stats, rate))
 	}
 	return nil
 }
 
-func (c *catchup) config(warmup, duration time.Duration) load.Config {
+func (c *catchupRound) loadConfig(warmup, duration time.Duration) load.Config {
 	return load.Config{Workers: c.params.Concurrency, Pacer: c.openLoop(), Warmup: warmup, Duration: duration, Grace: grace, Clock: load.NewTimerClock()}
 }
 
-// put publishes a message and notes its acknowledgement.
-func (c *catchup) put(_ int, n int64) error {
-	answer, err := c.publish(n)
+// publishOne publishes a message and records its sequence.
+func (c *catchupRound) publishOne(_ int, n int64) error {
+	reply, err := c.publish(n)
 	if err != nil {
 		return err
 	}
 	var ack struct {
 		Sequence uint64 `json:"seq"`
 	}
-	if err := json.Unmarshal(answer, &ack); err != nil {
+	if err := json.Unmarshal(reply, &ack); err != nil {
 		return fmt.Errorf("read the acknowledgement of a publish: %w", err)
 	}
-	c.note(ack.Sequence)
+	c.recordAck(ack.Sequence)
 	return nil
 }
 
-// during has the server come back and measures until it is current, or is given up.
-func (c *catchup) during(ctx context.Context, readers *readers, had uint64) error {
+// measureCatchup restarts the server and measures until it is current or times out.
+func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClients, kept uint64) error {
 	leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
 	if err != nil {
 		return err
@@ -220,52 +218,51 @@ func (c *catchup) during(ctx context.Context, readers *readers, had uint64) erro
 		c.link.Slow(int64(c.Bandwidth), c.Delay)
 	}
 	sampler := c.env.Measure(c.pids()...)
-	from, read := readers.messages.Load(), c.cluster.Node(witness).ReadBytes(ctx)
-	c.began = time.Now()
-	c.watch.profiling.Store(true)
+	consumedBefore, read := clients.messages.Load(), c.cluster.Node(witness).ReadBytes(ctx)
+	c.start = time.Now()
+	c.monitor.profiling.Store(true)
 	if err := c.cluster.Node(target).Return(); err != nil {
-		return c.ended(ctx, err)
+		return c.explainExit(ctx, err)
 	}
 	sampler.Join(c.pids()[target])
-	loaded, stop := context.WithCancel(ctx)
+	loadCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	published := make(chan load.Outcome, 1)
 	go func() {
-		out, _ := load.Run(loaded, c.config(0, c.GiveUp+raftWait), c.put) // it is ended below
+		out, _ := load.Run(loadCtx, c.loadConfig(0, c.Timeout+requestTimeout), c.publishOne) // always canceled, by stop
 		published <- out
 	}()
-	took, state, err := c.untilCurrent(ctx)
-	c.took = took
+	elapsed, state, err := c.awaitCurrent(ctx)
+	c.elapsed = elapsed
 	read = c.cluster.Node(witness).ReadBytes(ctx).Sub(read)
-	consumed := float64(readers.messages.Load()-from) / took.Seconds()
+	consumed := float64(clients.messages.Load()-consumedBefore) / elapsed.Seconds()
 	stop()
 	out := <-published
-	c.around = sampler.Stop()
-	caught := state.Bytes - min(had, state.Bytes)
-	c.tell(leader.Bytes-min(had, leader.Bytes), caught, err == nil)
-	c.tellReads(read, caught)
-	c.found = append(c.found, timed("ack", c.began, out.Elapsed, c.around, out.Response), timed("ack_sched_delay", c.began, out.Elapsed, c.around, out.Late))
-	c.found = append(c.found, c.losses(ctx, c.began, took, c.around)...)
+	c.stats = sampler.Stop()
+	received := state.Bytes - min(kept, state.Bytes)
+	c.recordResult(leader.Bytes-min(kept, leader.Bytes), received, err == nil)
+	c.recordReads(read, received)
+	c.results = append(c.results, latencyMetric("ack", c.start, out.Elapsed, c.stats, out.Response), latencyMetric("ack_sched_delay", c.start, out.Elapsed, c.stats, out.Late))
+	c.results = append(c.results, c.leaderLosses(ctx, c.start, elapsed, c.stats)...)
 	if c.Consumers > 0 {
-		c.found = append(c.found, single("consumed", measure.PerSecond, c.began, took, c.around, consumed))
+		c.results = append(c.results, valueMetric("consumed", measure.PerSecond, c.start, elapsed, c.stats, consumed))
 	}
-	if errors.Is(err, errGivenUp) {
-		c.behind = true
-		return nil // that is the result
+	if errors.Is(err, errCatchupTimeout) {
+		c.timedOut = true
+		return nil // a timeout is a result, not an error
 	}
 	return err
 }
 
-// errGivenUp is the cause of a catch-up that took too long.
-var errGivenUp = errors.New("the catch-up was given up")
+var errCatchupTimeout = errors.New("the catch-up was given up")
 
-// lookInterval is how often the server that catches up is asked how far it is.
-const lookInterval = 50 * time.Millisecond
+// pollInterval is the time between requests for a server's stream state.
+const pollInterval = 50 * time.Millisecond
 
-// untilCurrent waits until the server has what the leader had a moment before, and returns
-// what it holds in the end.
-func (c *catchup) untilCurrent(ctx context.Context) (took time.Duration, state natscluster.StreamState, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.GiveUp, errGivenUp)
+// awaitCurrent waits until the server holds what the leader held just before, and returns its last
+// known state.
+func (c *catchupRound) awaitCurrent(ctx context.Context) (elapsed time.Duration, state natscluster.StreamState, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, errCatchupTimeout)
 	defer cancel()
 	for {
 		leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
@@ -275,54 +272,53 @@ func (c *catchup) untilCurrent(ctx context.Context) (took time.Duration, state n
 				state = now
 			}
 		}
-		if err == nil && leader.Last > 0 && state.Last >= leader.Last && lacks(state, leader.Last) == 0 {
-			return time.Since(c.began), state, nil
+		if err == nil && leader.Last > 0 && state.Last >= leader.Last && missingMessages(state, leader.Last) == 0 {
+			return time.Since(c.start), state, nil
 		}
-		if died := c.died(ctx); died != nil {
-			return time.Since(c.began), state, died
+		if died := c.checkAlive(ctx); died != nil {
+			return time.Since(c.start), state, died
 		}
-		if err := wait(ctx, lookInterval); err != nil {
-			return time.Since(c.began), state, err
+		if err := sleep(ctx, pollInterval); err != nil {
+			return time.Since(c.start), state, err
 		}
 	}
 }
 
-// lacks is how many of the messages 1 to last a server does not hold. None is ever
-// deleted.
-func lacks(s natscluster.StreamState, last uint64) uint64 {
+// missingMessages counts the sequences from 1 to last that s lacks. The probe deletes none.
+func missingMessages(s natscluster.StreamState, last uint64) uint64 {
 	if s.Messages == 0 {
 		return last
 	}
-	gone := s.Last - s.First + 1 - s.Messages // between its first and its last
-	return s.First - 1 + gone + last - min(last, s.Last)
+	gaps := s.Last - s.First + 1 - s.Messages
+	return s.First - 1 + gaps + last - min(last, s.Last)
 }
 
-// compare counts what each server lacks of the acknowledged messages. One whose catch-up
-// was given up is not asked.
-func (c *catchup) compare(ctx context.Context) error {
-	most := uint64(0)
+// recordMissing records the most acknowledged messages that any server lacks. It skips a server
+// whose catch-up timed out.
+func (c *catchupRound) recordMissing(ctx context.Context) error {
+	worst := uint64(0)
 	for i, n := range c.cluster.Nodes() {
-		if i != target || !c.behind {
-			most = max(most, c.lacking(ctx, n))
+		if i != target || !c.timedOut {
+			worst = max(worst, c.awaitAcked(ctx, n))
 		}
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.found = append(c.found, single("missing", measure.Count, c.began, time.Since(c.began), c.around, float64(most)))
+	c.results = append(c.results, valueMetric("missing", measure.Count, c.start, time.Since(c.start), c.stats, float64(worst)))
 	return nil
 }
 
-// lacking is how many of the acknowledged messages a server does not hold. Those on their
-// way to it get some time.
-func (c *catchup) lacking(ctx context.Context, n *natscluster.Node) uint64 {
-	last := c.stored.Load()
+// awaitAcked waits up to requestTimeout for n to hold every acknowledged message, and returns how
+// many it still lacks.
+func (c *catchupRound) awaitAcked(ctx context.Context, n *natscluster.Node) uint64 {
+	last := c.lastAcked.Load()
 	missing := last
-	for end := time.Now().Add(raftWait); ; {
+	for end := time.Now().Add(requestTimeout); ; {
 		if state, err := n.Stream(ctx, c.names[0]); err == nil {
-			missing = lacks(state, last)
+			missing = missingMessages(state, last)
 		}
-		if missing == 0 || time.Now().After(end) || wait(ctx, lookInterval) != nil {
+		if missing == 0 || time.Now().After(end) || sleep(ctx, pollInterval) != nil {
 			return missing
 		}
 	}

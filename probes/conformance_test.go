@@ -27,17 +27,15 @@ var (
 	units = []measure.Unit{measure.Seconds, measure.Bytes, measure.BytesPerSecond, measure.PerSecond, measure.Count}
 )
 
-// small makes rounds that are quick on any disk, and small enough that the
-// ration of bytes is used up and begins again.
-var small = map[string]string{
+// smallParams make rounds fast on any disk, and small enough to reach max-bytes.
+var smallParams = map[string]string{
 	"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
 	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle": "50ms",
 	"form-bound": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
 }
 
-// each runs a test for every registered probe.
-func each(t *testing.T, test func(t *testing.T, name string)) {
+func forEachProbe(t *testing.T, test func(t *testing.T, name string)) {
 	names := probes.Names()
 	if len(names) == 0 {
 		t.Fatal("no probe is registered")
@@ -63,40 +61,40 @@ func set(t *testing.T, p probes.Probe, name, value string) {
 	}
 }
 
-// kinds are values that make another kind of round of a probe, and are no choice.
-var kinds = map[string]string{"work-queue": "20", "keys": "20", "burst": "10", "replicas": "1"}
+// variantValues select another code path of a probe, although the parameter is not an enumeration.
+var variantValues = map[string]string{"work-queue": "20", "keys": "20", "burst": "10", "replicas": "1"}
 
-// needed are what a choice needs to be another kind of round.
-var needed = map[string]map[string]string{"flushes": {"sync": "always"}}
+// variantRequires lists the settings without which a parameter has no effect.
+var variantRequires = map[string]map[string]string{"flushes": {"sync": "always"}}
 
-// variants are a probe's kinds of rounds, made small: its defaults, each value of
-// each parameter that has a choice, and the other kinds.
+// variants returns small instances of a probe: its defaults, each choice of each parameter, and the
+// variantValues.
 func variants(t *testing.T, name string) map[string]probes.Probe {
 	t.Helper()
 	tiny := func() probes.Probe {
 		p := newProbe(t, name)
-		for parameter, value := range small {
-			if _, has := probes.Value(p, parameter); has {
+		for parameter, value := range smallParams {
+			if _, ok := probes.Value(p, parameter); ok {
 				set(t, p, parameter, value)
 			}
 		}
 		return p
 	}
 	all := map[string]probes.Probe{"defaults": tiny()}
-	if p, is := tiny().(*probes.BlockWrite); is { // no single parameter makes it count its entries
-		p.Mode, p.Sync, p.Flushes = "closed", "always", "shared"
+	if p, ok := tiny().(*probes.BlockWrite); ok { // the entries metric needs three parameters
+		p.Mode, p.Sync, p.Fsyncs = "closed", "always", "shared"
 		all["shared without pause"] = p
 	}
 	for _, parameter := range probes.Parameters(all["defaults"]) {
 		choices := parameter.Choices
-		if kind, has := kinds[parameter.Name]; has {
+		if kind, ok := variantValues[parameter.Name]; ok {
 			choices = []string{kind}
 		}
 		for _, choice := range choices {
 			if choice != parameter.Value {
 				p := tiny()
 				set(t, p, parameter.Name, choice)
-				for other, value := range needed[parameter.Name] {
+				for other, value := range variantRequires[parameter.Name] {
 					set(t, p, other, value)
 				}
 				if p.Info().InvalidReason == "" {
@@ -109,22 +107,22 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 }
 
 func TestInfo(t *testing.T) {
-	each(t, func(t *testing.T, name string) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		info := newProbe(t, name).Info()
 		if info.Name != name || !kebab.MatchString(name) {
 			t.Errorf("name %q, registered as %q: want kebab-case and the same", info.Name, name)
 		}
 		if info.Topic == "" {
-			t.Error("it has no topic")
+			t.Error("no topic")
 		}
 		if info.Summary == "" || strings.Contains(info.Summary, "\n") {
 			t.Errorf("summary %q: want one line", info.Summary)
 		}
 		if info.Why == "" {
-			t.Error("it does not say what breaks in NATS")
+			t.Error("Why is empty")
 		}
 		if len(info.Metrics) == 0 {
-			t.Error("it measures nothing")
+			t.Error("no metrics")
 		}
 		seen := map[string]bool{}
 		for _, m := range info.Metrics {
@@ -134,8 +132,8 @@ func TestInfo(t *testing.T) {
 			if m.Help == "" || !slices.Contains(units, m.Unit) {
 				t.Errorf("metric %s: help %q, unit %q", m.Name, m.Help, m.Unit)
 			}
-			if text, has := probes.Value(newProbe(t, name), m.Until); m.Until != "" && (!has || !isDuration(text)) {
-				t.Errorf("metric %s is given up after the parameter %q, which is no duration of the probe", m.Name, m.Until)
+			if text, ok := probes.Value(newProbe(t, name), m.Until); m.Until != "" && (!ok || !isDuration(text)) {
+				t.Errorf("metric %s has the timeout parameter %q, which is not a duration of the probe", m.Name, m.Until)
 			}
 			if late := strings.HasSuffix(m.Name, "_sched_delay"); late != (m.Kind == measure.Harness) {
 				t.Errorf("metric %s has the kind %q", m.Name, m.Kind)
@@ -148,7 +146,7 @@ func TestInfo(t *testing.T) {
 	})
 }
 
-// schemaKinds are the kinds of measurement that the published schema of a run allows.
+// schemaKinds returns the measurement kinds that the result file's schema allows.
 func schemaKinds(t *testing.T) []measure.Kind {
 	var schema struct {
 		Defs struct {
@@ -169,25 +167,24 @@ func isDuration(text string) bool {
 	return err == nil
 }
 
-// TestNeed: whatever its parameters, a probe says what room it takes, on the volume
-// and for each server of its group beside it.
-func TestNeed(t *testing.T) {
-	each(t, func(t *testing.T, name string) {
+// Every variant declares its footprint on the volume and on the other servers.
+func TestFootprint(t *testing.T) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		for variant, p := range variants(t, name) {
 			info := p.Info()
-			if need := info.Footprint; need.Bytes <= 0 || need.Files <= 0 {
-				t.Errorf("%s: need %+v, want bytes and files above zero", variant, need)
+			if fp := info.Footprint; fp.Bytes <= 0 || fp.Files <= 0 {
+				t.Errorf("%s: footprint %+v, want bytes and files", variant, fp)
 			}
-			beside := p.Info().Raft && variant != "place=all"
-			if peers := info.Peers; (peers.Bytes > 0) != beside || (peers.Files > 0) != beside {
-				t.Errorf("%s: need %+v of a server elsewhere than on the volume, want some: %v", variant, peers, beside)
+			peers := p.Info().Raft && variant != "place=all"
+			if fp := info.Peers; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
+				t.Errorf("%s: peer footprint %+v, want one: %v", variant, fp, peers)
 			}
 		}
 	})
 }
 
 func TestParameters(t *testing.T) {
-	each(t, func(t *testing.T, name string) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		p := newProbe(t, name)
 		seen := map[string]bool{}
 		for _, parameter := range probes.Parameters(p) {
@@ -200,8 +197,8 @@ func TestParameters(t *testing.T) {
 			}
 			for _, value := range append([]string{parameter.Value}, parameter.Choices...) {
 				set(t, p, parameter.Name, value)
-				if got, has := probes.Value(p, parameter.Name); !has || got != value {
-					t.Errorf("%s set to %q reads %q (%v)", parameter.Name, value, got, has)
+				if got, ok := probes.Value(p, parameter.Name); !ok || got != value {
+					t.Errorf("%s set to %q reads %q (%v)", parameter.Name, value, got, ok)
 				}
 			}
 		}
@@ -211,14 +208,14 @@ func TestParameters(t *testing.T) {
 	})
 }
 
-func TestParametersRefused(t *testing.T) {
-	each(t, func(t *testing.T, name string) {
+func TestInvalidParameters(t *testing.T) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		for _, parameter := range probes.Parameters(newProbe(t, name)) {
 			for _, value := range []string{"", "-1", "no such value", "1e400", "NaN"} {
 				p := newProbe(t, name)
 				err := probes.Set(p, parameter.Name, value)
 				if err == nil {
-					t.Errorf("%s=%q is taken", parameter.Name, value)
+					t.Errorf("%s=%q was accepted", parameter.Name, value)
 					continue
 				}
 				if !strings.Contains(err.Error(), parameter.Name) {
@@ -269,7 +266,6 @@ func TestUnknownNames(t *testing.T) {
 	}
 }
 
-// TestCanonical: a value has one text form, and asking for it changes nothing.
 func TestCanonical(t *testing.T) {
 	p := newProbe(t, "fsync")
 	before, _ := probes.Value(p, "size")
@@ -277,31 +273,28 @@ func TestCanonical(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 	if _, err := probes.Canonical(p, "size", "much"); err == nil {
-		t.Error("a value that is no size has a text form")
+		t.Error("an invalid size was accepted")
 	}
 	if after, _ := probes.Value(p, "size"); after != before {
 		t.Errorf("size was %s and is %s", before, after)
 	}
 }
 
-// TestGently: what is said to make a probe gentle does.
-func TestGently(t *testing.T) {
-	each(t, func(t *testing.T, name string) {
+func TestRateLimitParams(t *testing.T) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		for variant, p := range variants(t, name) {
-			gently := p.Info().RateLimitParams
-			for parameter, value := range gently {
+			params := p.Info().RateLimitParams
+			for parameter, value := range params {
 				set(t, p, parameter, value)
 			}
-			if len(gently) > 0 && !p.Info().RateLimited {
-				t.Errorf("%s: not gentle with %v", variant, gently)
+			if len(params) > 0 && !p.Info().RateLimited {
+				t.Errorf("%s: not rate limited with %v", variant, params)
 			}
 		}
 	})
 }
 
-// TestGentleIsCapped: a load that no rate caps, or none that a volume has, does
-// not run beside live data.
-func TestGentleIsCapped(t *testing.T) {
+func TestRateLimited(t *testing.T) {
 	tests := []struct {
 		probe, parameter, value string
 		want                    bool
@@ -324,12 +317,11 @@ func TestGentleIsCapped(t *testing.T) {
 		}
 		set(t, p, tt.parameter, tt.value)
 		if got := p.Info().RateLimited; got != tt.want {
-			t.Errorf("%s with %s=%s: gentle %v, want %v", tt.probe, tt.parameter, tt.value, got, tt.want)
+			t.Errorf("%s with %s=%s: RateLimited is %v, want %v", tt.probe, tt.parameter, tt.value, got, tt.want)
 		}
 	}
 }
 
-// TestAdjust: parameters that give way to others read as they are taken.
 func TestAdjust(t *testing.T) {
 	tests := []struct {
 		probe           string
@@ -370,16 +362,15 @@ func TestAdjust(t *testing.T) {
 	}
 }
 
-// TestErrorHasItsCause: what stops a server's start keeps the operating
-// system's error number, by which the engine tells whose fault it is.
-func TestErrorHasItsCause(t *testing.T) {
+// A failure to start a server keeps its errno, which the engine uses to assign the cause.
+func TestErrorWrapsErrno(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "gone")
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"block-write", "block-sync", "full-state", "recovery", "last-checksum", "mixed", "consumer-state", "raft-propose", "meta-snapshot"} {
 		p := newProbe(t, name)
-		_, err := p.Run(t.Context(), env(t, p, dir, time.Second))
+		_, err := p.Run(t.Context(), newEnv(t, p, dir, time.Second))
 		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
 			t.Errorf("%s in a file: %v; want ENOTDIR", name, err)
 		}
@@ -390,7 +381,7 @@ func TestErrorHasItsCause(t *testing.T) {
 // each once, and stays within its declared space; together the variants return every metric.
 func TestRun(t *testing.T) {
 	t.Parallel()
-	each(t, func(t *testing.T, name string) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		t.Parallel()
 		measured := map[string]bool{}
 		for variant, p := range variants(t, name) {
@@ -435,17 +426,17 @@ var timingDependent = map[string][]string{"raft-stall": {
 func runOnce(t *testing.T, p probes.Probe) []string {
 	dir := tempDir(t, "")
 	info := p.Info()
-	around := env(t, p, dir, 100*time.Millisecond)
+	e := newEnv(t, p, dir, 100*time.Millisecond)
 	if mode, _ := probes.Value(p, "mode"); mode == "storm" {
 		set(t, p, "bound", "1m") // only a storm that finishes reports its drain time
 	}
-	used, beside := watchRoom(t, dir), watchRoom(t, around.Raft.Memory)
-	measured, err := p.Run(t.Context(), around)
+	used, peers := trackUsage(t, dir), trackUsage(t, e.Raft.Memory)
+	measured, err := p.Run(t.Context(), e)
 	if err != nil && !errors.Is(err, probes.ErrAborted) {
 		t.Fatalf("run: %v", err)
 	}
-	checkRoom(t, "on the volume", used(), info.Footprint)
-	checkRoom(t, "beside it", beside(), probes.Footprint{Bytes: 2 * info.Peers.Bytes, Files: 2 * info.Peers.Files})
+	checkFootprint(t, "on the volume", used(), info.Footprint)
+	checkFootprint(t, "in memory", peers(), probes.Footprint{Bytes: 2 * info.Peers.Bytes, Files: 2 * info.Peers.Files})
 	seen, series := map[string]bool{}, map[string]bool{}
 	for _, m := range measured {
 		one := fmt.Sprint(m.Metric, m.Labels)
@@ -461,10 +452,10 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	return slices.Collect(maps.Keys(seen))
 }
 
-func checkRoom(t *testing.T, where string, took, said probes.Footprint) {
+func checkFootprint(t *testing.T, where string, used, declared probes.Footprint) {
 	t.Helper()
-	if took.Bytes > said.Bytes || took.Files > said.Files {
-		t.Errorf("it took %+v %s and said %+v", took, where, said)
+	if used.Bytes > declared.Bytes || used.Files > declared.Files {
+		t.Errorf("used %+v %s, declared %+v", used, where, declared)
 	}
 }
 
@@ -483,7 +474,7 @@ func checkMeasurement(t *testing.T, info probes.Info, m measure.Measurement) {
 	}
 	round := m.Rounds[0]
 	if (round.Distribution == nil) == (round.Value == nil) {
-		t.Errorf("%s: the round has both kinds of figures or none, want one", m.Metric)
+		t.Errorf("%s: want either a distribution or a value", m.Metric)
 	}
 	if round.Start.IsZero() || round.Elapsed <= 0 {
 		t.Errorf("%s: start %v, elapsed %v s", m.Metric, round.Start, round.Elapsed)
@@ -499,7 +490,7 @@ const timeout = 2 * time.Minute
 // TestCancel checks that cancellation ends an hour-long round with an error.
 func TestCancel(t *testing.T) {
 	t.Parallel()
-	each(t, func(t *testing.T, name string) {
+	forEachProbe(t, func(t *testing.T, name string) {
 		t.Parallel()
 		for variant, p := range variants(t, name) {
 			// Only a mode has a loop of its own. A storm ends by its timeout.
@@ -510,42 +501,41 @@ func TestCancel(t *testing.T) {
 			t.Run(variant, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				around, raft := env(t, p, tempDir(t, ""), time.Hour), p.Info().Raft
-				ended := runFor(ctx, p, around)
-				await(t, "data below "+around.Dir, func() bool {
-					if len(ended) > 0 {
-						t.Fatalf("the round ended before it was canceled: %v", <-ended)
+				e, raft := newEnv(t, p, tempDir(t, ""), time.Hour), p.Info().Raft
+				done := runAsync(ctx, p, e)
+				await(t, "data below "+e.Dir, func() bool {
+					if len(done) > 0 {
+						t.Fatalf("the round ended before it was canceled: %v", <-done)
 					}
 					// The server on the volume may be killed before it has written anything.
-					return hasData(around.Dir, raft) || raft && hasData(around.Raft.Memory, true)
+					return hasData(e.Dir, raft) || raft && hasData(e.Raft.Memory, true)
 				})
 				cancel()
-				endsSoon(t, ended)
+				requireCanceled(t, done)
 			})
 		}
 		t.Run("before the start", func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			p := variants(t, name)["defaults"]
-			endsSoon(t, runFor(ctx, p, env(t, p, tempDir(t, ""), time.Hour)))
+			requireCanceled(t, runAsync(ctx, p, newEnv(t, p, tempDir(t, ""), time.Hour)))
 		})
 	})
 }
 
-// runFor runs a round beside the test; its error comes on the channel.
-func runFor(ctx context.Context, p probes.Probe, around *probes.Env) <-chan error {
-	ended := make(chan error, 1)
+func runAsync(ctx context.Context, p probes.Probe, e *probes.Env) <-chan error {
+	done := make(chan error, 1)
 	go func() {
-		_, err := p.Run(ctx, around)
-		ended <- err
+		_, err := p.Run(ctx, e)
+		done <- err
 	}()
-	return ended
+	return done
 }
 
-func endsSoon(t *testing.T, ended <-chan error) {
+func requireCanceled(t *testing.T, done <-chan error) {
 	t.Helper()
 	select {
-	case err := <-ended:
+	case err := <-done:
 		if err == nil {
 			t.Error("a round whose context ended returned no error")
 		}
@@ -554,13 +544,12 @@ func endsSoon(t *testing.T, ended <-chan error) {
 	}
 }
 
-// await waits until something holds.
-func await(t *testing.T, what string, holds func() bool) {
+func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	tick, late := time.NewTicker(10*time.Millisecond), time.NewTimer(timeout)
 	defer tick.Stop()
 	defer late.Stop()
-	for !holds() {
+	for !condition() {
 		select {
 		case <-tick.C:
 		case <-late.C:
@@ -569,9 +558,8 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// hasData says whether a file below dir has data, so that what is ended is a round
-// under way and not the start of its server. A group of servers has some before it
-// is formed.
+// hasData reports whether a file under dir is non-empty, which shows that the round has started. A
+// cluster writes files before it forms, so only roundFiles count for one.
 func hasData(dir string, group bool) bool {
 	found := false
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -587,14 +575,12 @@ func hasData(dir string, group bool) bool {
 	return found
 }
 
-// roundFiles are files of a group's servers that come when the round is under way:
-// of messages, or of the last consumer where there are consumers first.
+// roundFiles matches the message blocks and the last consumer of a cluster's streams.
 var roundFiles = regexp.MustCompile(`/streams/STOREBENCH-\d+/(msgs/\d+\.blk|obs/consumer-2/.*)$`)
 
-// env is what a round of p gets: a directory by its name from the working directory, as in
-// the engine's workers. The servers of a Raft group that do not stand on the volume get one in
-// memory, where there is one, through an open descriptor.
-func env(t *testing.T, p probes.Probe, dir string, duration time.Duration) *probes.Env {
+// newEnv returns an Env like that of a worker: a relative Dir and, for a cluster, a memory
+// directory named through a file descriptor.
+func newEnv(t *testing.T, p probes.Probe, dir string, duration time.Duration) *probes.Env {
 	t.Helper()
 	work, err := os.Getwd()
 	if err == nil {
@@ -603,15 +589,15 @@ func env(t *testing.T, p probes.Probe, dir string, duration time.Duration) *prob
 	if err != nil {
 		t.Fatal(err)
 	}
-	around := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
+	e := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
 	if p.Info().Raft {
-		around.Raft.Memory = throughDescriptor(t, tempDir(t, memoryDir()))
+		e.Raft.Memory = procFDPath(t, tempDir(t, memoryDir()))
 	}
-	return around
+	return e
 }
 
-// throughDescriptor names a directory by an open one that it lies in, where the system can.
-func throughDescriptor(t *testing.T, dir string) string {
+// procFDPath returns a path to dir through /proc/self/fd, or dir if that is unavailable.
+func procFDPath(t *testing.T, dir string) string {
 	t.Helper()
 	parent, err := os.Open(filepath.Dir(dir))
 	if err != nil {
@@ -632,8 +618,7 @@ func memoryDir() string {
 	return ""
 }
 
-// roundDir is an empty directory that is removed also while the last writes of
-// a round that was cut go on in it.
+// tempDir is like t.TempDir, but its cleanup tolerates the last writes of an aborted round.
 func tempDir(t *testing.T, in string) string {
 	t.Helper()
 	dir, err := os.MkdirTemp(in, "storebench-probe-")
@@ -652,14 +637,13 @@ func tempDir(t *testing.T, in string) string {
 	return dir
 }
 
-// watchRoom looks again and again at what lies in dir. The function returned
-// ends that and says how much it was at most.
-func watchRoom(t *testing.T, dir string) func() probes.Footprint {
+// trackUsage polls the usage of dir. The returned function stops it and returns the peak.
+func trackUsage(t *testing.T, dir string) func() probes.Footprint {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	found := make(chan probes.Footprint, 1)
 	go func() {
-		var most probes.Footprint
+		var peak probes.Footprint
 		tick := time.NewTicker(10 * time.Millisecond)
 		defer tick.Stop()
 		for last := false; !last; {
@@ -668,20 +652,19 @@ func watchRoom(t *testing.T, dir string) func() probes.Footprint {
 				last = true
 			case <-tick.C:
 			}
-			now := room(dir)
-			most.Bytes, most.Files = max(most.Bytes, now.Bytes), max(most.Files, now.Files)
+			now := diskUsage(dir)
+			peak.Bytes, peak.Files = max(peak.Bytes, now.Bytes), max(peak.Files, now.Files)
 		}
-		found <- most
+		found <- peak
 	}()
 	return func() probes.Footprint { stop(); return <-found }
 }
 
-// block is the unit in which file systems give out room.
+// block is the allocation unit of a file system.
 const block = 4096
 
-// room counts what lies below dir, in whole blocks. What vanishes meanwhile is
-// not counted.
-func room(dir string) probes.Footprint {
+// diskUsage returns the space used under dir, in whole blocks.
+func diskUsage(dir string) probes.Footprint {
 	var n probes.Footprint
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || path == dir {
@@ -696,15 +679,15 @@ func room(dir string) probes.Footprint {
 	return n
 }
 
-// TestFullStateShapes: the state grows with blocks, subjects and interior deletes;
-// without them it is as small as in the outage, where it had 71 to 73 bytes.
-func TestFullStateShapes(t *testing.T) {
+// The state grows with blocks, subjects and interior deletes. Without them it is about as small as
+// in the outage, where it had 71 to 73 bytes.
+func TestFullStateSize(t *testing.T) {
 	size := func(parameters map[string]string) float64 {
 		p := newProbe(t, "full-state")
 		for parameter, value := range parameters {
 			set(t, p, parameter, value)
 		}
-		measured, err := p.Run(t.Context(), env(t, p, tempDir(t, ""), 20*time.Millisecond))
+		measured, err := p.Run(t.Context(), newEnv(t, p, tempDir(t, ""), 20*time.Millisecond))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -716,20 +699,20 @@ func TestFullStateShapes(t *testing.T) {
 		t.Fatal("the size of the state was not measured")
 		return 0
 	}
-	// What the round itself stores must not fill another block.
+	// The round's own messages must not fill another block.
 	shape := func(blocks, subjects, deletes string) map[string]string {
 		return map[string]string{"mode": "alone", "streams": "1", "message-size": "16B", "block-size": "512KiB", "blocks": blocks, "subjects": subjects, "deletes": deletes}
 	}
-	least := size(shape("1", "0", "0"))
-	if least < 50 || least > 80 {
-		t.Errorf("one block, no subject: %v bytes", least)
+	minimal := size(shape("1", "0", "0"))
+	if minimal < 50 || minimal > 80 {
+		t.Errorf("one block, no subject: %v bytes", minimal)
 	}
-	if one := size(shape("1", "1", "0")); one <= least || one > 100 {
-		t.Errorf("one block, one subject: %v bytes, without it %v", one, least)
+	if one := size(shape("1", "1", "0")); one <= minimal || one > 100 {
+		t.Errorf("one block, one subject: %v bytes, without it %v", one, minimal)
 	}
 	for what, s := range map[string]map[string]string{"blocks": shape("20", "0", "0"), "subjects": shape("1", "20", "0"), "deletes": shape("1", "0", "20")} {
-		if got := size(s); got < least+20 {
-			t.Errorf("20 %s: %v bytes, without them %v", what, got, least)
+		if got := size(s); got < minimal+20 {
+			t.Errorf("20 %s: %v bytes, without them %v", what, got, minimal)
 		}
 	}
 }

@@ -13,17 +13,16 @@ import (
 	"storebench/results/measure"
 )
 
-// DirSync renames files and syncs their directory, without any NATS code: the
-// last half of how nats-server writes a term and vote, a snapshot or a key
-// (writeAtomically in filestore.go). Compared with the sync of a file, it shows
-// whether the volume makes names as durable as contents.
+// DirSync renames files and syncs their directory, without any NATS code. This is the second half
+// of how nats-server writes a vote, a snapshot or a key (writeAtomically in filestore.go). Compared
+// with Fsync, it shows whether the volume makes names as durable as contents.
 type DirSync struct {
 	Concurrency int `param:"concurrency" min:"1" max:"1024" help:"writers, each with a directory of its own"`
 }
 
 var _ = register(func() Probe { return &DirSync{Concurrency: 1} })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *DirSync) Info() Info {
 	info := Info{
 		Name:      "dir-sync",
@@ -34,8 +33,8 @@ func (p *DirSync) Info() Info {
 		Footprint: Footprint{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
 		Extra:     grace,
 
-		Small:       true,
-		NeedsCanary: p.Concurrency <= fewAhead,
+		SmallSyncs:  true,
+		NeedsCanary: p.Concurrency <= maxCanaryQueueOps,
 	}
 	if p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.DirSync
@@ -43,22 +42,21 @@ func (p *DirSync) Info() Info {
 	return info
 }
 
-// renamer is one writer's directory, with one file that goes by two names in
-// turn. Nobody else touches it during a round.
+// renamer is one writer's directory, with a file that alternates between two names.
 type renamer struct {
 	dir      *os.File
 	from, to string
 }
 
-// tavBytes is the size of a term and vote as nats-server writes it: the term in 8
-// bytes and the name of the peer in 8 (writeTermVote in raft.go).
+// tavBytes is the size of nats-server's term and vote file: 8 bytes of term and 8 of peer ID
+// (writeTermVote in raft.go).
 const tavBytes = 16
 
-// syncsDirs says whether this operating system can sync a directory. nats-server
-// does not ask Windows to (canFsyncDirectories).
+// syncsDirs is false on Windows, where nats-server does not sync directories either
+// (canFsyncDirectories).
 const syncsDirs = runtime.GOOS != "windows"
 
-// Run measures one round.
+// Run implements Probe.
 func (p *DirSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
 	renamers := make([]*renamer, p.Concurrency)
 	for i := range renamers {
@@ -70,18 +68,18 @@ func (p *DirSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 	}, func(worker int, _ int64) error { return renamers[worker].rename() })
-	around := sampler.Stop()
-	ended := ending(out)
-	if !errors.Is(ended, ErrAborted) {
+	stats := sampler.Stop()
+	outErr := outcomeError(out)
+	if !errors.Is(outErr, ErrAborted) {
 		for _, r := range renamers {
 			err = errors.Join(err, r.dir.Close())
 		}
 	}
-	renames := timed("rename", start.Add(env.Warmup), out.Elapsed, around, out.Response)
+	renames := latencyMetric("rename", start.Add(env.Warmup), out.Elapsed, stats, out.Response)
 	if !syncsDirs {
 		renames.Warnings = []string{"the rename alone: this operating system cannot sync a directory"}
 	}
-	return []measure.Measurement{renames}, cutOr(runErr, ended, err)
+	return []measure.Measurement{renames}, joinErrors(runErr, outErr, err)
 }
 
 func newRenamer(path string) (*renamer, error) {

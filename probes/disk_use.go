@@ -17,7 +17,7 @@ import (
 	"storebench/results/measure"
 )
 
-// DiskUse lets a real group do the workload, and counts what the volume's device does for it.
+// DiskUse runs the workload on a real cluster and counts the I/O of the device under its leader.
 type DiskUse struct {
 	Replicas  int `param:"replicas" min:"1" max:"5" help:"of each stream and consumer: 1 or, for all others, 3"`
 	Consumers int `param:"consumers" min:"0" max:"10000" help:"consumers, spread over the streams; each reads and acknowledges every message"`
@@ -28,33 +28,34 @@ var _ = register(func() Probe {
 	return &DiskUse{Replicas: natscluster.Size, Consumers: 4, raftParams: defaultRaft()}
 })
 
-// keptFor is for how long a stream keeps what comes: a message that is discarded before the kernel writes it
-// out would cost nothing.
-const keptFor = time.Minute
+// minRetention is how long streams must keep messages. A message that is discarded before writeback
+// would cause no I/O.
+const minRetention = time.Minute
 
-// quietFor is how long a device is watched that has nothing to do for the group, and mostOthers what share of its
-// requests may be for others without a word.
+// The device is first observed idle for idleDuration. A warning is added if its IOPS then exceed
+// maxBackgroundFraction of those under load.
 const (
-	quietFor   = time.Second
-	mostOthers = 0.1
+	idleDuration          = time.Second
+	maxBackgroundFraction = 0.1
 )
 
-// All consumers read, as far as two CPUs can serve them: mostReading of them, with mostDelivered messages a second
-// together, and leastReading in any case. What the others cost is scaled from these.
-const leastReading, mostReading, mostDelivered = 4, 64, 6000
+// Two CPUs can serve maxActiveConsumers with maxDeliveryRate msg/s in total. At least
+// minActiveConsumers read, and the cost of the others is extrapolated.
+const minActiveConsumers, maxActiveConsumers, maxDeliveryRate = 4, 64, 6000
 
-// upkeepEvery is after how long a stream has its upkeep again, on average: a sync after 2 minutes, the others after up to half a minute or
-// a minute more. mostAsked streams show what it costs.
-const upkeepEvery, mostAsked = 135 * time.Second, 4
+// maintenanceInterval is the mean interval of a stream's periodic work: a sync every 2 minutes, and
+// a state file and a snapshot up to 30 or 60 s later. Its cost is measured on maxSampledStreams.
+const maintenanceInterval, maxSampledStreams = 135 * time.Second, 4
 
-// keptUp is the share of its messages from which on a group has done the workload.
-const keptUp = 0.9
+// minCompleted is the fraction of the messages that must complete for the cluster to have kept up.
+const minCompleted = 0.9
 
-// atLimit is the share of the time from which on a busy device sets the pace in the default sync mode: consumers then
-// write their states less often. A real group asked 97 writes a second of a disk of 100 IOPS, and 428 of a healthy one.
-const atLimit = 0.9
+// Above saturatedUtilization, the device sets the pace in the default sync mode, and consumers
+// write their state less often. A real cluster issued 97 write IOPS to a 100 IOPS disk, and 428 to
+// a healthy one.
+const saturatedUtilization = 0.9
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *DiskUse) Info() Info {
 	return p.info(Info{
 		Name:    "disk-use",
@@ -65,202 +66,204 @@ func (p *DiskUse) Info() Info {
 			{Name: "demand", Unit: measure.PerSecond, Kind: measure.Demand, Help: "reads, writes and flushes of the device a second, and bytes that it writes in the long run; for all consumers that were asked for"},
 			{Name: "files", Unit: measure.Count, Kind: measure.Demand, Help: "files and directories of the server, for all streams and consumers"},
 		},
-		Footprint: Footprint{Bytes: int64(p.reading()) << 20, Files: int64(p.reading()) * 20},
-		Extra:     2*grace + 2*raftWait + quietFor,
+		Footprint: Footprint{Bytes: int64(p.activeConsumers()) << 20, Files: int64(p.activeConsumers()) * 20},
+		Extra:     2*grace + 2*requestTimeout + idleDuration,
 	})
 }
 
-// adjust takes as many replicas as there are servers, and streams that are large enough.
+// adjust limits Replicas to 1 or 3, and grows the streams to hold minRetention of messages.
 func (p *DiskUse) adjust() {
 	p.raftParams.adjust()
 	if p.Replicas > 1 {
 		p.Replicas = natscluster.Size
 	}
-	p.MaxBytes = max(p.MaxBytes, measure.Size(p.Rate/float64(p.Streams)*keptFor.Seconds()*float64(p.MessageSize+recordOverhead)))
+	p.MaxBytes = max(p.MaxBytes, measure.Size(p.Rate/float64(p.Streams)*minRetention.Seconds()*float64(p.MessageSize+recordOverhead)))
 }
 
-// reading is how many of the consumers read.
-func (p *DiskUse) reading() int {
-	return min(p.Consumers, mostReading, max(leastReading, int(mostDelivered*float64(p.Streams)/p.Rate)))
+func (p *DiskUse) activeConsumers() int {
+	return min(p.Consumers, maxActiveConsumers, max(minActiveConsumers, int(maxDeliveryRate*float64(p.Streams)/p.Rate)))
 }
 
-// Run measures one round. Where not all consumers read, the time of the warm-up shows what the messages cost without any.
+// Run implements Probe. If only some consumers are active, the warm-up measures the cost of the
+// messages without consumers, as the baseline for extrapolation.
 func (p *DiskUse) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	group := p.raftParams
-	group.alone = p.Replicas == 1
+	group.r1 = p.Replicas == 1
 	return group.withRaft(ctx, env, target, nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		others, err := g.idle(ctx)
+		background, err := g.measureIdle(ctx)
 		if err != nil {
 			return nil, err
 		}
-		// A longer time would meet write-outs and syncs, which are added here by calculation.
-		lasts, alone, reading, more := min(env.Duration, writeOutAfter*time.Second), use{}, p.reading(), 0.0
-		if reading < p.Consumers {
-			more = float64(p.Consumers)/float64(reading) - 1
-			if alone, err = g.use(ctx, min(env.Warmup, lasts), 0); err != nil {
+		// A longer round would include writeback and periodic syncs, which are calculated instead.
+		duration, baseline, active, extra := min(env.Duration, dirtyExpire*time.Second), deviceUsage{}, p.activeConsumers(), 0.0
+		if active < p.Consumers {
+			extra = float64(p.Consumers)/float64(active) - 1
+			if baseline, err = g.measureUsage(ctx, min(env.Warmup, duration), 0); err != nil {
 				return nil, err
 			}
-			alone.sparedWrites = alone.writtenOut * max(0, 1-alone.took.Seconds()/lasts.Seconds()) // its write-out stands for as long
+			baseline.transientWrites = baseline.writebackWrites * max(0, 1-baseline.elapsed.Seconds()/duration.Seconds()) // spread its final writeback over duration
 		}
-		together, err := g.use(ctx, lasts, reading)
+		usage, err := g.measureUsage(ctx, duration, active)
 		if err != nil {
 			return nil, err
 		}
-		if together.unasked = env.Raft.Program != ""; together.second() != nil && !together.unasked {
-			if together.upkeep, err = g.upkeep(ctx); err != nil {
+		if usage.noMaintenance = env.Raft.Program != ""; usage.rates() != nil && !usage.noMaintenance {
+			if usage.maintenance, err = g.measureMaintenance(ctx); err != nil {
 				return nil, err
 			}
 		}
 		return slices.Concat(
-			together.demands(alone, more, others),
-			g.files(together, float64(1+p.Streams+p.Consumers)/float64(1+p.Streams+reading)), g.losses(ctx, together.start, together.took, together.around),
+			usage.demands(baseline, extra, background),
+			g.countFiles(usage, float64(1+p.Streams+p.Consumers)/float64(1+p.Streams+active)), g.leaderLosses(ctx, usage.start, usage.elapsed, usage.stats),
 		), nil
 	})
 }
 
-// use is what the device did while messages came for a time, and until all of them were on it.
-type use struct {
-	start  time.Time
-	took   time.Duration
-	around measure.Context
-	done   float64 // share of the workload's messages of that time that were stored and read
-	full   bool    // the device was at its limit, so that what it did is not what was asked
-	// spared are the bytes of Raft logs that it wrote, and in the long run does not (logWritten); sparedWrites their requests.
-	spared, sparedWrites float64
-	writtenOut           float64 // requests with which the kernel wrote at the end what was dirty
-	// upkeep is what is to be added for each second (raftGroup.upkeep); unasked says that the server could not be asked for it.
-	upkeep  map[string]float64
-	unasked bool
+// deviceUsage is the I/O of the device during a load and the writeback after it.
+type deviceUsage struct {
+	start     time.Time
+	elapsed   time.Duration
+	stats     measure.Context
+	completed float64 // fraction of the scheduled messages that were stored and consumed
+	saturated bool    // the device was at its limit, so its I/O understates the demand
+	// transientBytes and transientWrites are Raft log I/O that would not reach the disk in steady
+	// state (see logBytesPerMessage).
+	transientBytes, transientWrites float64
+	writebackWrites                 float64 // write requests of the final writeback
+	// maintenance holds the rates from measureMaintenance. noMaintenance is set if the server
+	// cannot be asked to run it.
+	maintenance   map[string]float64
+	noMaintenance bool
 }
 
-// use publishes for a time, while so many consumers read. All is synced before and after, so that what the
-// kernel would write later counts, and what was written before does not.
-func (g *raftGroup) use(ctx context.Context, lasts time.Duration, consumers int) (use, error) {
-	read, err := g.consume(ctx, consumerConfig{
+// measureUsage publishes for duration while the given number of consumers read. It syncs the file
+// system before and after, so that earlier writes are excluded and delayed ones included.
+func (g *raftGroup) measureUsage(ctx context.Context, duration time.Duration, consumers int) (deviceUsage, error) {
+	clients, err := g.consume(ctx, consumerConfig{
 		count: consumers, servers: []int{witness}, ackPolicy: jetstream.AckExplicitPolicy, deliverPolicy: jetstream.DeliverNewPolicy, pullBatch: 100,
 	})
 	if err != nil {
-		return use{}, err
+		return deviceUsage{}, err
 	}
-	defer read.stop()
+	defer clients.stop()
 	if err := Settle(g.env.Dir); err != nil {
-		return use{}, err
+		return deviceUsage{}, err
 	}
 	logs := g.logBlocks()
-	sampler, u := g.env.Measure(g.pids()...), use{start: time.Now()}
-	out, err := g.load(ctx, g.openLoop(), 0, lasts, nil)
-	u.took = max(lasts, time.Since(u.start))
+	sampler, u := g.env.Measure(g.pids()...), deviceUsage{start: time.Now()}
+	out, err := g.runLoad(ctx, g.openLoop(), 0, duration, nil)
+	u.elapsed = max(duration, time.Since(u.start))
 	messages := float64(out.Done)
-	if consumers > 0 { // the last message of each may be on its way
-		messages = min(messages, (float64(read.messages.Load())/float64(consumers)+1)*float64(g.params.Streams))
+	if consumers > 0 { // each consumer's last message may be in flight
+		messages = min(messages, (float64(clients.messages.Load())/float64(consumers)+1)*float64(g.params.Streams))
 	}
-	u.done = min(1, messages/(g.params.Rate*u.took.Seconds()))
-	if g.params.Sync != "always" && !g.params.alone {
-		u.spared = g.logBlocks().since(logs) - float64(out.Done)*g.params.logWritten()
+	u.completed = min(1, messages/(g.params.Rate*u.elapsed.Seconds()))
+	if g.params.Sync != "always" && !g.params.r1 {
+		u.transientBytes = g.logBlocks().growth(logs) - float64(out.Done)*g.params.logBytesPerMessage()
 	}
-	if err == nil && g.params.Sync == "always" && u.done < keptUp { // messages that queue up share flushes, so this cannot be scaled
-		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.done)
+	if err == nil && g.params.Sync == "always" && u.completed < minCompleted { // queued messages share fsyncs, so the result cannot be scaled
+		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.completed)
 	}
-	writeOut := measure.StartContext(g.env.Devices) // the canary is kept away already, and stays so
+	writeOut := measure.StartContext(g.env.Devices) // not Env.Measure, whose Stop would resume the canary
 	err = errors.Join(err, Settle(g.env.Dir))
 	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
-		u.writtenOut = float64(d.Writes)
-		u.sparedWrites = u.writtenOut * max(-1, min(1, u.spared/float64(d.WrittenBytes)))
+		u.writebackWrites = float64(d.Writes)
+		u.transientWrites = u.writebackWrites * max(-1, min(1, u.transientBytes/float64(d.WrittenBytes)))
 	}
-	u.around = sampler.Stop()
-	u.full = g.params.Sync != "always" && u.around.Device != nil && u.around.Device.Busy > atLimit
+	u.stats = sampler.Stop()
+	u.saturated = g.params.Sync != "always" && u.stats.Device != nil && u.stats.Device.Busy > saturatedUtilization
 	return u, err
 }
 
-// upkeep is what the device does a second for what a server does for each stream every two minutes, and so not while a round
-// publishes: a state file, a sync, a snapshot. A few streams are asked for it.
-func (g *raftGroup) upkeep(ctx context.Context) (map[string]float64, error) {
-	commands, asked := []string{natsfs.CommandFullState, natsfs.CommandSync}, g.names[:min(len(g.names), mostAsked)]
-	if !g.params.alone {
+// measureMaintenance returns the average I/O rates of the periodic state file, sync and snapshot of
+// all streams, which a round is too short to include. It triggers them on a few streams.
+func (g *raftGroup) measureMaintenance(ctx context.Context) (map[string]float64, error) {
+	commands, sampled := []string{natsfs.CommandFullState, natsfs.CommandSync}, g.names[:min(len(g.names), maxSampledStreams)]
+	if !g.params.r1 {
 		commands = append(commands, natsfs.CommandStreamSnapshot)
 	}
 	sampler := g.env.Measure()
-	err := inTime(ctx, func(ctx context.Context) error {
-		for i, name := range asked {
-			if _, err := g.nc.RequestWithContext(ctx, g.subjects[i], g.payload); err != nil { // so that there is something to do
+	err := withRequestTimeout(ctx, func(ctx context.Context) error {
+		for i, name := range sampled {
+			if _, err := g.nc.RequestWithContext(ctx, g.subjects[i], g.payload); err != nil { // dirty the stream
 				return err
 			}
-			for _, do := range commands {
-				var answer natsfs.NodeAnswer
-				if err := g.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Do: do, Account: natscluster.Account, Stream: name}, &answer); err != nil {
+			for _, command := range commands {
+				var reply natsfs.NodeAnswer
+				if err := g.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Do: command, Account: natscluster.Account, Stream: name}, &reply); err != nil {
 					return err
 				}
-				if answer.Error != "" {
-					return fmt.Errorf("%s of %s: %s", do, name, answer.Error)
+				if reply.Error != "" {
+					return fmt.Errorf("%s of %s: %s", command, name, reply.Error)
 				}
 			}
 		}
 		return nil
 	})
-	return use{around: sampler.Stop(), took: upkeepEvery, done: float64(len(asked)) / float64(len(g.names))}.second(), err
+	return deviceUsage{stats: sampler.Stop(), elapsed: maintenanceInterval, completed: float64(len(sampled)) / float64(len(g.names))}.rates(), err
 }
 
-// idle watches the device while the group has nothing to do: what it does then is for others.
-func (g *raftGroup) idle(ctx context.Context) (use, error) {
+// measureIdle measures the I/O that other processes cause while the cluster is idle.
+func (g *raftGroup) measureIdle(ctx context.Context) (deviceUsage, error) {
 	if err := Settle(g.env.Dir); err != nil {
-		return use{}, err
+		return deviceUsage{}, err
 	}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()
-	_ = wait(ctx, quietFor) // an early end is returned below
-	return use{start: start, took: time.Since(start), around: sampler.Stop()}, ctx.Err()
+	_ = sleep(ctx, idleDuration) // cancellation is reported below
+	return deviceUsage{start: start, elapsed: time.Since(start), stats: sampler.Stop()}, ctx.Err()
 }
 
-// requests are those of the device a second.
-func (u use) requests() float64 {
-	if u.around.Device == nil {
+func (u deviceUsage) iops() float64 {
+	if u.stats.Device == nil {
 		return 0
 	}
-	return float64(u.around.Device.Reads+u.around.Device.Writes) / u.took.Seconds()
+	return float64(u.stats.Device.Reads+u.stats.Device.Writes) / u.elapsed.Seconds()
 }
 
-// files are those and the directories of the server on the volume, so many times: they grow with the streams
-// and consumers.
-func (g *raftGroup) files(u use, times float64) []measure.Measurement {
+// countFiles counts the files and directories of the server on the volume, scaled to all consumers.
+func (g *raftGroup) countFiles(u deviceUsage, scale float64) []measure.Measurement {
 	count := 0.0
-	_ = filepath.WalkDir(g.opts.Stores[target], func(string, fs.DirEntry, error) error { // some go meanwhile
+	_ = filepath.WalkDir(g.opts.Stores[target], func(string, fs.DirEntry, error) error { // files may vanish during the walk
 		count++
 		return nil
 	})
-	m := single("files", measure.Count, u.start, u.took, u.around, times*count)
+	m := valueMetric("files", measure.Count, u.start, u.elapsed, u.stats, scale*count)
 	m.Labels = map[string]string{measure.DemandLabel: measure.Files}
 	return []measure.Measurement{m}
 }
 
-// second is what the device does for a second of the workload, by measure.DemandLabel; nil where that is not known.
-func (u use) second() map[string]float64 {
-	d, seconds := u.around.Device, u.done*u.took.Seconds()
-	if d == nil || d.Hidden || u.full || seconds == 0 {
+// rates returns the I/O per second of workload, keyed by measure.DemandLabel value, or nil if it is
+// unknown.
+func (u deviceUsage) rates() map[string]float64 {
+	d, seconds := u.stats.Device, u.completed*u.elapsed.Seconds()
+	if d == nil || d.Hidden || u.saturated || seconds == 0 {
 		return nil
 	}
 	return map[string]float64{
-		measure.Reads: float64(d.Reads) / seconds, measure.Writes: (float64(d.Writes) - u.sparedWrites) / seconds,
-		measure.Flushes: float64(d.Flushes) / seconds, measure.WrittenBytes: max(0, float64(d.WrittenBytes)-u.spared) / seconds,
+		measure.Reads: float64(d.Reads) / seconds, measure.Writes: (float64(d.Writes) - u.transientWrites) / seconds,
+		measure.Flushes: float64(d.Flushes) / seconds, measure.WrittenBytes: max(0, float64(d.WrittenBytes)-u.transientBytes) / seconds,
 	}
 }
 
-// demands are what the device did a second, and as many times again what it did more than alone. There are
-// none where it is not seen, or at its limit. What it did for others cannot be told apart.
-func (u use) demands(alone use, more float64, others use) (all []measure.Measurement) {
+// demands returns the I/O rates of the workload, adding extra times the consumers' cost, which is
+// the difference from baseline. It returns nil if the device is not visible or saturated.
+// Background I/O cannot be separated and only causes a warning.
+func (u deviceUsage) demands(baseline deviceUsage, extra float64, background deviceUsage) (all []measure.Measurement) {
 	var warnings []string
-	if others.requests() > mostOthers*u.requests() {
+	if background.iops() > maxBackgroundFraction*u.iops() {
 		warnings = append(warnings, "others use this disk as well, and what it did for them is counted: this workload asks for less; name a directory on a disk that nobody else uses")
 	}
-	if u.done < keptUp {
-		warnings = append(warnings, fmt.Sprintf("the servers got through only %.0f %% of the messages, and what the disk did is scaled to all of them: count again on a faster disk, or with more CPUs", 100*u.done))
+	if u.completed < minCompleted {
+		warnings = append(warnings, fmt.Sprintf("the servers got through only %.0f %% of the messages, and what the disk did is scaled to all of them: count again on a faster disk, or with more CPUs", 100*u.completed))
 	}
-	if u.unasked {
+	if u.noMaintenance {
 		warnings = append(warnings, "the sync, state file and snapshot that each stream has every two minutes are not counted, about 20 writes together: only the linked-in nats-server can be asked for them")
 	}
-	with, without := u.second(), alone.second()
-	for _, of := range slices.Sorted(maps.Keys(with)) {
-		m := single("demand", measure.PerSecond, u.start, u.took, u.around, with[of]+more*max(0, with[of]-without[of])+u.upkeep[of])
-		m.Labels, m.Warnings = map[string]string{measure.DemandLabel: of}, warnings
-		if of == measure.WrittenBytes {
+	with, without := u.rates(), baseline.rates()
+	for _, label := range slices.Sorted(maps.Keys(with)) {
+		m := valueMetric("demand", measure.PerSecond, u.start, u.elapsed, u.stats, with[label]+extra*max(0, with[label]-without[label])+u.maintenance[label])
+		m.Labels, m.Warnings = map[string]string{measure.DemandLabel: label}, warnings
+		if label == measure.WrittenBytes {
 			m.Unit = measure.BytesPerSecond
 		}
 		all = append(all, m)

@@ -9,23 +9,22 @@ import (
 	"storebench/results/measure"
 )
 
-// TestDiskUseOfOthers: what a disk does for others is counted, and told.
-func TestDiskUseOfOthers(t *testing.T) {
-	did := func(writes uint64) use {
-		return use{took: time.Second, done: 1, around: measure.Context{Device: &measure.Device{Writes: writes}}}
+func TestDiskUseWarnsOfBackgroundIO(t *testing.T) {
+	usage := func(writes uint64) deviceUsage {
+		return deviceUsage{elapsed: time.Second, completed: 1, stats: measure.Context{Device: &measure.Device{Writes: writes}}}
 	}
-	for others, told := range map[uint64]int{0: 0, 5: 0, 30: 1} {
-		for _, m := range did(100).demands(did(100), 0, did(others)) {
-			if len(m.Warnings) != told {
-				t.Errorf("%d writes for others: %q, want %d warnings", others, m.Warnings, told)
+	for background, want := range map[uint64]int{0: 0, 5: 0, 30: 1} {
+		for _, m := range usage(100).demands(usage(100), 0, usage(background)) {
+			if len(m.Warnings) != want {
+				t.Errorf("%d background writes: %q, want %d warnings", background, m.Warnings, want)
 			}
 		}
 	}
 }
 
-// TestLogWritten: what of a Raft log reaches the disk, in MB a second, as it did below real servers (docs/accuracy.md). Those
-// figures are what was left of the device's count without the stream's blocks, so they hold to a tenth of a MB.
-func TestLogWritten(t *testing.T) {
+// The expected values are Raft log MB/s measured on real servers (docs/accuracy.md). They are the
+// device's total minus the stream's blocks, and accurate to 0.1 MB/s.
+func TestLogBytesPerMessage(t *testing.T) {
 	for _, test := range []struct {
 		name          string
 		rate          float64
@@ -39,38 +38,38 @@ func TestLogWritten(t *testing.T) {
 	} {
 		p := defaultRaft()
 		p.Rate, p.MessageSize, p.Streams = test.rate, measure.Size(test.size), test.streams
-		if got := p.logWritten() * p.Rate / 1e6; math.Abs(got-test.want) > .1 {
+		if got := p.logBytesPerMessage() * p.Rate / 1e6; math.Abs(got-test.want) > .1 {
 			t.Errorf("%s: %.2f, want %v", test.name, got, test.want)
 		}
 	}
 }
 
-// TestDiskUseScales: consumers that did not read, and messages that the servers did not get through, ask for their share.
+// Demand is extrapolated to inactive consumers and to messages that did not complete.
 func TestDiskUseScales(t *testing.T) {
-	did := func(writes uint64, done float64) use {
-		return use{took: time.Second, done: done, around: measure.Context{Device: &measure.Device{Writes: writes}}}
+	usage := func(writes uint64, done float64) deviceUsage {
+		return deviceUsage{elapsed: time.Second, completed: done, stats: measure.Context{Device: &measure.Device{Writes: writes}}}
 	}
 	for _, test := range []struct {
-		name       string
-		with       use
-		more, want float64
-		warnings   int
+		name        string
+		with        deviceUsage
+		extra, want float64
+		warnings    int
 	}{
-		{"all read", did(100, 1), 0, 100, 0},
-		{"a third reads", did(100, 1), 2, 260, 0},
-		{"half of the messages", did(100, .5), 0, 200, 1},
+		{"all read", usage(100, 1), 0, 100, 0},
+		{"a third reads", usage(100, 1), 2, 260, 0},
+		{"half of the messages", usage(100, .5), 0, 200, 1},
 	} {
-		all := test.with.demands(did(20, 1), test.more, use{})
+		all := test.with.demands(usage(20, 1), test.extra, deviceUsage{})
 		m := all[slices.IndexFunc(all, func(m measure.Measurement) bool { return m.Labels[measure.DemandLabel] == measure.Writes })]
 		if got := *m.Rounds[0].Value; got != test.want || len(m.Warnings) != test.warnings {
-			t.Errorf("%s: %v writes a second, want %v; %q", test.name, got, test.want, m.Warnings)
+			t.Errorf("%s: %v write IOPS, want %v; %q", test.name, got, test.want, m.Warnings)
 		}
 	}
-	full := did(100, 1)
-	if full.full = true; full.demands(use{}, 0, use{}) != nil {
-		t.Error("what a disk does at its limit is told as what was asked")
+	full := usage(100, 1)
+	if full.saturated = true; full.demands(deviceUsage{}, 0, deviceUsage{}) != nil {
+		t.Error("a saturated device reports a demand")
 	}
-	if all := did(100, 0).demands(use{}, 0, use{}); all != nil {
-		t.Errorf("no message was stored, and it tells %+v", all)
+	if all := usage(100, 0).demands(deviceUsage{}, 0, deviceUsage{}); all != nil {
+		t.Errorf("got %+v without any stored message", all)
 	}
 }

@@ -38,8 +38,8 @@ func (p *Rewrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, err
 		func(worker int, _ int64) error {
 			return os.WriteFile(filepath.Join(env.Dir, strconv.Itoa(worker)), data, 0o600)
 		})
-	writes := timed("write", start.Add(env.Warmup), out.Elapsed, sampler.Stop(), out.Response)
-	return []measure.Measurement{writes}, cutOr(err, ending(out))
+	writes := latencyMetric("write", start.Add(env.Warmup), out.Elapsed, sampler.Stop(), out.Response)
+	return []measure.Measurement{writes}, joinErrors(err, outcomeError(out))
 }
 
 // A probe runs in an empty directory on the volume and returns its measurements.

@@ -13,11 +13,10 @@ import (
 	"storebench/results/measure"
 )
 
-// Fsync appends and syncs plain files: the floor below everything that
-// nats-server does. Its append pattern is the recipe for etcd's write-ahead log
-// (fio with 2,300-byte writes and fdatasync; Olivi and Spreitzer, "Using fio to
-// tell whether your storage is fast enough for etcd", which etcd's documentation
-// points to).
+// Fsync appends to plain files and syncs them, which gives a lower bound for any durable operation
+// of nats-server. The append pattern is the benchmark for etcd's write-ahead log: fio with
+// 2,300-byte writes and fdatasync (Olivi and Spreitzer, "Using fio to tell whether your storage is
+// fast enough for etcd").
 type Fsync struct {
 	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"bytes of one write"`
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"writers, each with a file of its own"`
@@ -30,16 +29,16 @@ var _ = register(func() Probe {
 	return &Fsync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20}
 })
 
-// smallWrite is how many bytes any volume takes as one operation.
-const smallWrite = 16 << 10
+// maxSmallWrite is the largest write that every volume counts as one operation.
+const maxSmallWrite = 16 << 10
 
-// syncEvery is after how many bytes the pattern sequential syncs, so that a slow
-// disk is measured by its own writes and not by the page cache.
-const syncEvery = 4 << 20
+// sequentialSyncBytes is the amount written between syncs in the sequential pattern, so that it
+// measures the disk rather than the page cache.
+const sequentialSyncBytes = 4 << 20
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *Fsync) Info() Info {
-	small := p.Pattern == "append" && p.Size <= smallWrite
+	small := p.Pattern == "append" && p.Size <= maxSmallWrite
 	info := Info{
 		Name:    "fsync",
 		Topic:   "device",
@@ -54,8 +53,8 @@ func (p *Fsync) Info() Info {
 		Extra:       grace,
 		RateLimited: p.Pattern == "append" && p.Rate > 0,
 
-		Small:       small || p.Concurrency == 1 && p.Size <= syncEvery,
-		NeedsCanary: small && p.Concurrency <= fewAhead || p.Concurrency == 1 && p.Size <= littleAhead,
+		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
+		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes,
 	}
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync
@@ -66,43 +65,43 @@ func (p *Fsync) Info() Info {
 	return info
 }
 
-// fsyncWriter is the state of one writer; nobody else touches it during a round.
+// fsyncWriter is the private state of one writer.
 type fsyncWriter struct {
-	file   *os.File
-	offset int64
-	dirty  int64
-	synced time.Duration // how long the last sync took, 0 if the write had none
-	shard  *measure.Shard
+	file        *os.File
+	offset      int64
+	dirty       int64
+	syncLatency time.Duration // of the last write; 0 if it was not synced
+	shard       *measure.Shard
 
-	written        int64         // since measuring began
-	flushed        int64         // of these, by the last sync
-	middle         time.Duration // when the last sync of the first half ended
-	flushedByThere int64
+	written   int64         // bytes since the warm-up
+	synced    int64         // bytes of written that are synced
+	midTime   time.Duration // end of the last sync in the first half of the round
+	midSynced int64
 }
 
-// observe notes a write that ended, of so many bytes, in a round with that middle.
-func (w *fsyncWriter) observe(end time.Duration, size int, middle time.Duration) {
+// observe records a completed write of size bytes.
+func (w *fsyncWriter) observe(end time.Duration, size int, midpoint time.Duration) {
 	w.written += int64(size)
-	if w.synced == 0 {
+	if w.syncLatency == 0 {
 		return
 	}
-	w.shard.Record(end, w.synced)
-	if w.flushed = w.written; end <= middle {
-		w.middle, w.flushedByThere = end, w.written
+	w.shard.Record(end, w.syncLatency)
+	if w.synced = w.written; end <= midpoint {
+		w.midTime, w.midSynced = end, w.written
 	}
 }
 
-// lasting is how many bytes were synced a second from the middle of a round on.
-func (w *fsyncWriter) lasting(elapsed time.Duration) float64 {
-	if elapsed <= w.middle { // it was cut before
-		return float64(w.flushed) / elapsed.Seconds()
+// sustainedRate returns the bytes/s synced in the second half of the round.
+func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
+	if elapsed <= w.midTime { // the round ended early
+		return float64(w.synced) / elapsed.Seconds()
 	}
-	return float64(w.flushed-w.flushedByThere) / (elapsed - w.middle).Seconds()
+	return float64(w.synced-w.midSynced) / (elapsed - w.midTime).Seconds()
 }
 
-// Run measures one round.
+// Run implements Probe.
 func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
-	data := payload(env.Rand, int(p.Size))
+	data := newPayload(env.Rand, int(p.Size))
 	syncs := measure.NewRecorder(p.Concurrency, env.Duration)
 	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {
@@ -120,33 +119,33 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 		defer env.Canary.Answered()
 		return p.write(writers[worker], data)
 	})
-	around := sampler.Stop()
+	stats := sampler.Stop()
 	start = start.Add(env.Warmup)
-	ended := ending(out)
-	if !errors.Is(ended, ErrAborted) {
+	outErr := outcomeError(out)
+	if !errors.Is(outErr, ErrAborted) {
 		for _, w := range writers {
 			err = errors.Join(err, w.file.Close())
 		}
 	}
-	return p.measured(start, out, around, syncs.Distribution(), writers), cutOr(runErr, ended, err)
+	return p.measurements(start, out, stats, syncs.Distribution(), writers), joinErrors(runErr, outErr, err)
 }
 
-// measured makes the measurements of a round. What failed or did not finish
-// counts for the sync as well: nobody can tell which half of it was slow.
-func (p *Fsync) measured(start time.Time, out load.Outcome, around measure.Context, syncs *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
+// measurements counts failed and unfinished operations against the sync too, because it is unknown
+// whether the write or the sync was slow.
+func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Context, syncs *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
 	syncs.AddLost(out.Response)
 	if out.Unfinished > 0 {
 		syncs.Stalls = out.Response.Stalls
 	}
-	all := []measure.Measurement{timed("fdatasync", start, out.Elapsed, around, syncs)}
+	all := []measure.Measurement{latencyMetric("fdatasync", start, out.Elapsed, stats, syncs)}
 	if p.Pattern == "append" {
-		return append(all, timed("append", start, out.Elapsed, around, out.Response))
+		return append(all, latencyMetric("append", start, out.Elapsed, stats, out.Response))
 	}
-	lasting := 0.0
+	rate := 0.0
 	for _, w := range writers {
-		lasting += w.lasting(out.Elapsed)
+		rate += w.sustainedRate(out.Elapsed)
 	}
-	return append(all, single("throughput", measure.BytesPerSecond, start, out.Elapsed, around, lasting))
+	return append(all, valueMetric("throughput", measure.BytesPerSecond, start, out.Elapsed, stats, rate))
 }
 
 func (p *Fsync) pacer() load.Pacer {
@@ -156,8 +155,8 @@ func (p *Fsync) pacer() load.Pacer {
 	return load.Closed{}
 }
 
-// write is one operation. At the end of its ration a writer's file begins
-// again at length 0, so that every write goes on being an append.
+// write performs one operation. It truncates the file at MaxBytes, so that every write is an
+// append.
 func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	if w.offset+int64(len(data)) > int64(p.MaxBytes) && w.offset > 0 {
 		if err := w.file.Truncate(0); err != nil {
@@ -170,12 +169,12 @@ func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	}
 	w.offset += int64(len(data))
 	w.dirty += int64(len(data))
-	w.synced = 0
-	if p.Pattern == "sequential" && w.dirty < syncEvery {
+	w.syncLatency = 0
+	if p.Pattern == "sequential" && w.dirty < sequentialSyncBytes {
 		return nil
 	}
 	begin := time.Now()
 	err := volume.SyncData(w.file)
-	w.synced, w.dirty = time.Since(begin), 0
+	w.syncLatency, w.dirty = time.Since(begin), 0
 	return err
 }

@@ -14,9 +14,8 @@ import (
 	"storebench/results/measure"
 )
 
-// FullState writes the state of streams to their index.db, as nats-server does
-// every 2 to 2.5 minutes: alone, or while the periodic sync and writers hold the
-// locks that it needs.
+// FullState writes the streams' index.db files, as nats-server does every 2 to 2.5 minutes. It runs
+// either alone or while the periodic sync and writers hold the locks that it needs.
 type FullState struct {
 	Mode      string       `param:"mode" choices:"sync,alone" help:"sync: during a periodic sync, with writers; alone: with nothing else"`
 	Blocks    int          `param:"blocks" min:"1" max:"100000" help:"blocks of a stream at least; each has some dozen bytes in the state"`
@@ -36,7 +35,7 @@ var _ = register(func() Probe {
 	}
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *FullState) Info() Info {
 	return Info{
 		Name:    "full-state",
@@ -52,73 +51,70 @@ func (p *FullState) Info() Info {
 			{Name: "slot_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
 			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file of a stream"},
 		},
-		InvalidReason: p.unfit(),
-		Footprint:     p.room(),
-		Extra:         syncGrace + closeWait + p.keptTime() + preparation(int64(p.Streams)*p.content()) + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+		InvalidReason: p.invalidReason(),
+		Footprint:     p.footprint(),
+		Extra:         syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*p.prefillBytes()) + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
-		Small:       p.Mode == "alone" && p.Streams <= fewAhead && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
-		NeedsCanary: p.Sync != "always" && p.Streams <= fewAhead && int64(p.Syncs)*int64(p.Dirty) <= littleAhead,
+		SmallSyncs:  p.Mode == "alone" && p.Streams <= maxCanaryQueueOps && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
+		NeedsCanary: p.Sync != "always" && p.Streams <= maxCanaryQueueOps && int64(p.Syncs)*int64(p.Dirty) <= maxCanaryQueueBytes,
 	}
 }
 
-// smallStateEntries is a number of subjects and deletes whose state takes a few MiB at most.
+// smallStateEntries subjects and deletes take at most a few MiB of state.
 const smallStateEntries = 100_000
 
-// mostWritten is up to how many interior deletes nats-server writes a state while it
-// runs (highCardinalityThreshold in filestore.go). A larger one is written when it
-// stops.
-const mostWritten = 1_000_000
+// maxOnlineDeletes is the most interior deletes with which a running nats-server writes a state
+// file (highCardinalityThreshold in filestore.go). Larger states are written only at shutdown.
+const maxOnlineDeletes = 1_000_000
 
-func (p *FullState) unfit() string {
+func (p *FullState) invalidReason() string {
 	if p.Keys > 0 {
 		return "its streams are no KV buckets: for the state of one set subjects and deletes"
 	}
-	if p.Mode == "sync" && p.Deletes > mostWritten {
-		return fmt.Sprintf("with over %d interior deletes nats-server writes a stream's state only when it stops, so no call meets a sync: set mode=alone", mostWritten)
+	if p.Mode == "sync" && p.Deletes > maxOnlineDeletes {
+		return fmt.Sprintf("with over %d interior deletes nats-server writes a stream's state only when it stops, so no call meets a sync: set mode=alone", maxOnlineDeletes)
 	}
 	return ""
 }
 
-// adjust makes streams as large as what they are to hold, and drops what cannot
-// be dirty.
+// adjust clears Dirty if every message is synced, and grows the streams to hold the prefill.
 func (p *FullState) adjust() {
 	p.streamParams.adjust()
-	p.Dirty = p.periodicSync().dirty()
-	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.content()))
+	p.Dirty = p.periodicSync().dirtyBytes()
+	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.prefillBytes()))
 }
 
-// periodicSync is the sync that the calls are to meet.
+// periodicSync returns the probe that runs the concurrent syncs.
 func (p *FullState) periodicSync() *BlockSync {
-	return &BlockSync{Rate: p.Rate, filled: p.Dirty, Syncs: p.Syncs, streamParams: p.streamParams}
+	return &BlockSync{Rate: p.Rate, extraDirty: p.Dirty, Syncs: p.Syncs, streamParams: p.streamParams}
 }
 
-// recordOverhead is more than a record has besides its payload: 30 bytes and the
+// recordOverhead is an upper bound on a record's size without its payload: 30 bytes plus the
 // subject.
 const recordOverhead = 64
 
-// messages is how many a stream holds at least, for its subjects and deletes.
-func (p *FullState) messages() int { return max(1, p.Subjects, 2*p.Deletes+1) }
+// minMessages returns the messages that a stream needs for its subjects and deletes.
+func (p *FullState) minMessages() int { return max(1, p.Subjects, 2*p.Deletes+1) }
 
-// content is how many bytes a stream holds at most before the round begins.
-func (p *FullState) content() int64 {
+// prefillBytes returns an upper bound on the size of a stream before the round.
+func (p *FullState) prefillBytes() int64 {
 	record := int64(p.MessageSize) + recordOverhead
 	blocks := int64(p.Blocks) * max(int64(p.BlockSize), record)
-	return max(blocks, int64(p.messages())*record) + int64(p.Deletes)*recordOverhead + int64(p.Dirty) + p.keptBytes()
+	return max(blocks, int64(p.minMessages())*record) + int64(p.Deletes)*recordOverhead + int64(p.Dirty) + p.retainedBytes()
 }
 
-// room is what a round takes on the volume: small blocks are many files, each
-// perhaps with one for its key.
-func (p *FullState) room() Footprint {
+// footprint allows for many small blocks, each with a key file.
+func (p *FullState) footprint() Footprint {
 	q := *p
 	q.adjust()
-	n := q.need()
+	n := q.streamsFootprint()
 	blocks := int64(q.Streams) * (int64(q.MaxBytes)/int64(q.BlockSize) + int64(q.Blocks))
 	n.Files += 2 * blocks
-	n.Bytes += 2*4096*blocks + int64(q.Streams)*int64(q.messages())*recordOverhead
+	n.Bytes += 2*4096*blocks + int64(q.Streams)*int64(q.minMessages())*recordOverhead
 	return n
 }
 
-// Run measures one round.
+// Run implements Probe.
 func (p *FullState) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	q := *p
 	q.adjust()
@@ -126,23 +122,23 @@ func (p *FullState) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	if err != nil {
 		return nil, err
 	}
-	err = q.build(ctx, s)
+	err = q.prefill(ctx, s)
 	if err == nil {
 		err = reopen(s, p.Sync == "always")
 	}
 	if err != nil {
-		return nil, cutOr(err, s.close(ctx))
+		return nil, joinErrors(err, s.close(ctx))
 	}
-	run := q.meetSyncs
+	run := q.runDuringSyncs
 	if q.Mode == "alone" {
-		run = q.alone
+		run = q.runAlone
 	}
 	measured, err := run(ctx, env, s)
-	return s.warn(measured), cutOr(err, s.close(ctx))
+	return s.attachWarnings(measured), joinErrors(err, s.close(ctx))
 }
 
-// open makes the streams' stores with blocks of the size that is asked; a server
-// would choose by itself. Until they are opened again, they are filled as fast as can be.
+// open creates standalone stores, because a server would choose its own block size. They flush
+// asynchronously until reopen, to speed up the prefill.
 func (p *FullState) open(ctx context.Context, env *Env) (*streams, error) {
 	key := natsfs.NewKey()
 	s, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
@@ -159,12 +155,12 @@ func (p *FullState) open(ctx context.Context, env *Env) (*streams, error) {
 		return nil, err
 	}
 	for i := range s.subjects {
-		s.subjects[i] = p.subject(i, 0) // what is written later has one of the fill's
+		s.subjects[i] = p.subject(i, 0) // later writes add no subject
 	}
 	return s, nil
 }
 
-// subject is that of the n-th message of a stream.
+// subject returns the subject of a stream's nth message.
 func (p *FullState) subject(stream, n int) string {
 	if p.Subjects == 0 {
 		return ""
@@ -172,11 +168,11 @@ func (p *FullState) subject(stream, n int) string {
 	return fmt.Sprintf("%s.%d", streamSubject(stream), n%p.Subjects)
 }
 
-// build gives each stream its blocks, subjects and interior deletes.
-func (p *FullState) build(ctx context.Context, s *streams) error {
+// prefill creates each stream's blocks, subjects and interior deletes.
+func (p *FullState) prefill(ctx context.Context, s *streams) error {
 	for i, store := range s.stores {
 		stored := 0
-		for ; stored < p.messages() || store.State().Blocks < p.Blocks; stored++ {
+		for ; stored < p.minMessages() || store.State().Blocks < p.Blocks; stored++ {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
@@ -184,15 +180,15 @@ func (p *FullState) build(ctx context.Context, s *streams) error {
 				return fmt.Errorf("fill stream %d: %w", i, err)
 			}
 		}
-		if err := deleteWithin(ctx, store, stored, p.Deletes); err != nil {
+		if err := deleteInterior(ctx, store, stored, p.Deletes); err != nil {
 			return err
 		}
 	}
-	return s.fillKept(ctx, p.streamParams)
+	return s.fillRetained(ctx, p.streamParams)
 }
 
-// reopen opens the stores again once they are written out, so that the round's
-// syncs have no blocks of the preparation to sync.
+// reopen closes, syncs and reopens the stores, so that the round's syncs do not include the
+// prefill.
 func reopen(s *streams, syncAlways bool) error {
 	for _, store := range s.stores {
 		if err := store.Close(); err != nil {
@@ -205,30 +201,30 @@ func reopen(s *streams, syncAlways bool) error {
 	for i, store := range s.stores {
 		cfg := store.Config()
 		cfg.AsyncFlush, cfg.SyncAlways = false, syncAlways
-		again, err := s.server.OpenStore(store.Dir(), cfg)
+		reopened, err := s.server.OpenStore(store.Dir(), cfg)
 		if err != nil {
-			s.stores = s.stores[:i] // the others are closed
+			s.stores = s.stores[:i] // the rest are closed
 			return err
 		}
-		s.stores[i] = again
+		s.stores[i] = reopened
 	}
 	return nil
 }
 
-// meetSyncs is a round of periodic syncs with calls beside them.
-func (p *FullState) meetSyncs(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
+// runDuringSyncs writes state files during periodic syncs.
+func (p *FullState) runDuringSyncs(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
 	periodic := p.periodicSync()
 	if err := periodic.fill(s, min(p.Syncs, len(s.stores))); err != nil {
 		return nil, err
 	}
 	round := periodic.newRound(s, env)
-	met := &meetings{streams: s, clock: round.clock, origin: round.clock.Now() + env.Warmup, under: map[int]time.Duration{}}
-	round.during = met.during
+	writer := &stateWriter{streams: s, clock: round.clock, origin: round.clock.Now() + env.Warmup, inFlight: map[int]time.Duration{}}
+	round.duringSync = writer.writeDuringSync
 	synced, err := round.run(ctx, env)
 	if len(synced) == 0 {
 		return nil, err
 	}
-	measured := met.measured(synced[0].Rounds[0])
+	measured := writer.measurements(synced[0].Rounds[0])
 	for _, m := range synced {
 		if m.Metric == "sync" {
 			measured = append(measured, m)
@@ -237,64 +233,63 @@ func (p *FullState) meetSyncs(ctx context.Context, env *Env, s *streams) ([]meas
 	if !errors.Is(err, ErrAborted) {
 		measured = append(measured, stateSize(s, synced[0].Rounds[0]))
 	}
-	return measured, cutOr(err, met.failure())
+	return measured, joinErrors(err, writer.firstError())
 }
 
-// statePause is how long after a call that met a sync the next one begins, so
-// that the calls by themselves do not keep the store's lock.
+// statePause separates the state writes, so that they do not monopolize the store's lock.
 const statePause = 5 * time.Millisecond
 
-// stateCall is one call: when it ended, by the round's time, how long it took,
-// and how long a reader that came with it waited for the store's lock.
-type stateCall struct{ at, took, lock time.Duration }
+// stateCall is one call of WriteFullState. end is relative to the end of the warm-up, and lockWait
+// is how long a reader that arrived with the call waited for the store's lock.
+type stateCall struct{ end, latency, lockWait time.Duration }
 
-// meetings are the calls of a round that met its syncs.
-type meetings struct {
+// stateWriter calls WriteFullState during each sync and records the calls.
+type stateWriter struct {
 	streams *streams
 	clock   load.Clock
 	origin  time.Duration
 
-	mu    sync.Mutex
-	begun int64
-	calls []stateCall
-	worst []stateCall           // the longest of each sync
-	under map[int]time.Duration // when the call of a stream that is under way began
-	err   error
+	mu           sync.Mutex
+	syncsStarted int64
+	calls        []stateCall
+	worst        []stateCall           // the slowest call of each sync
+	inFlight     map[int]time.Duration // start of the running call, by stream
+	err          error
 }
 
-// during calls again and again until the sync has ended.
-func (m *meetings) during(stream int, ended <-chan struct{}) {
-	m.note(func() { m.begun++ })
+// writeDuringSync writes the state repeatedly until done is closed.
+func (m *stateWriter) writeDuringSync(stream int, done <-chan struct{}) {
+	m.locked(func() { m.syncsStarted++ })
 	var worst stateCall
 	for {
-		m.note(func() { m.under[stream] = m.clock.Now() })
-		c, err := m.call(m.streams.stores[stream])
-		if c.took >= worst.took {
+		m.locked(func() { m.inFlight[stream] = m.clock.Now() })
+		c, err := m.writeState(m.streams.stores[stream])
+		if c.latency >= worst.latency {
 			worst = c
 		}
-		m.note(func() {
+		m.locked(func() {
 			m.calls, m.err = append(m.calls, c), errors.Join(m.err, err)
-			delete(m.under, stream)
+			delete(m.inFlight, stream)
 		})
 		select {
 		case <-time.After(statePause):
-		case <-ended:
-			m.note(func() { m.worst = append(m.worst, worst) })
+		case <-done:
+			m.locked(func() { m.worst = append(m.worst, worst) })
 			return
 		}
 	}
 }
 
-func (m *meetings) note(what func()) {
+func (m *stateWriter) locked(fn func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	what()
+	fn()
 }
 
-// call writes the state once. The reader that comes with it takes the lock that
-// the call takes first; what it does not see are the locks of the blocks, the
-// making of the state, the file's write, and the store's lock at the end.
-func (m *meetings) call(store *natsfs.Store) (stateCall, error) {
+// writeState writes the state once. A concurrent reader times the wait for the store's lock, which
+// the call takes first. That excludes block locks, encoding, the file write and the final store
+// lock.
+func (m *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
 	locked := make(chan time.Duration, 1)
 	begin := m.clock.Now()
 	go func() {
@@ -303,79 +298,77 @@ func (m *meetings) call(store *natsfs.Store) (stateCall, error) {
 	}()
 	err := store.WriteFullState()
 	end := m.clock.Now()
-	return stateCall{at: end - m.origin, took: end - begin, lock: min(<-locked, end-begin)}, err
+	return stateCall{end: end - m.origin, latency: end - begin, lockWait: min(<-locked, end-begin)}, err
 }
 
-func (m *meetings) failure() error {
+func (m *stateWriter) firstError() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.err
 }
 
-// measured makes the measurements of a round like the given one. A call may be
-// still under way.
-func (m *meetings) measured(r measure.Round) []measure.Measurement {
+// measurements takes its start, duration and context from r. A call may still be running.
+func (m *stateWriter) measurements(r measure.Round) []measure.Measurement {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	elapsed := time.Duration(r.Elapsed * float64(time.Second))
 	during, call, lock := measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed)
 	for _, c := range m.calls {
-		call.Shard(0).Record(c.at, c.took)
+		call.Shard(0).Record(c.end, c.latency)
 	}
 	for _, c := range m.worst {
-		during.Shard(0).Record(c.at, c.took)
-		lock.Shard(0).Record(c.at, c.lock)
+		during.Shard(0).Record(c.end, c.latency)
+		lock.Shard(0).Record(c.end, c.lockWait)
 	}
-	longest, every := during.Distribution(), call.Distribution()
+	perSync, all := during.Distribution(), call.Distribution()
 	now := m.clock.Now()
-	for _, began := range m.under {
-		longest.Censor((now - m.origin).Seconds(), (now - began).Seconds(), 1)
-		every.Censor((now - m.origin).Seconds(), (now - began).Seconds(), 1)
+	for _, start := range m.inFlight {
+		perSync.Censor((now - m.origin).Seconds(), (now - start).Seconds(), 1)
+		all.Censor((now - m.origin).Seconds(), (now - start).Seconds(), 1)
 	}
-	longest.Unfinished = m.begun - int64(len(m.worst)) // of those between two calls no time is known
-	every.Unfinished = longest.Unfinished
+	perSync.Unfinished = m.syncsStarted - int64(len(m.worst)) // includes syncs that were aborted between two calls
+	all.Unfinished = perSync.Unfinished
 	return []measure.Measurement{
-		timed("during", r.Start, elapsed, r.Context, longest), timed("call", r.Start, elapsed, r.Context, every),
-		timed("lock_wait", r.Start, elapsed, r.Context, lock.Distribution()),
+		latencyMetric("during", r.Start, elapsed, r.Context, perSync), latencyMetric("call", r.Start, elapsed, r.Context, all),
+		latencyMetric("lock_wait", r.Start, elapsed, r.Context, lock.Distribution()),
 	}
 }
 
-// alone is a round of calls that meet nothing: one caller a stream, each of
-// which marks the state dirty first, because a clean state is not written.
-func (p *FullState) alone(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
+// runAlone writes states back to back, with one caller per stream. Each marks the state dirty
+// first, because a clean state is not written.
+func (p *FullState) runAlone(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
 	calls := measure.NewRecorder(len(s.stores), env.Duration)
-	took := make([]time.Duration, len(s.stores))
+	latencies := make([]time.Duration, len(s.stores))
 	sampler, waits, start := env.Measure(), s.waitsAfter(env.Warmup), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: len(s.stores), Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
-		Observe: func(stream int, _, end time.Duration) { calls.Shard(stream).Record(end, took[stream]) },
+		Observe: func(stream int, _, end time.Duration) { calls.Shard(stream).Record(end, latencies[stream]) },
 	}, func(stream int, _ int64) error {
 		s.stores[stream].MarkDirty()
 		write := s.stores[stream].WriteFullState
-		if p.Deletes > mostWritten {
+		if p.Deletes > maxOnlineDeletes {
 			write = s.stores[stream].ForceWriteFullState
 		}
 		begin := time.Now()
 		err := write()
-		took[stream] = time.Since(begin)
+		latencies[stream] = time.Since(begin)
 		return err
 	})
-	around := sampler.Stop()
-	around.Semaphore = waits()
+	stats := sampler.Stop()
+	stats.Semaphore = waits()
 	start = start.Add(env.Warmup)
 	d := calls.Distribution()
 	d.AddLost(out.Response)
-	measured := []measure.Measurement{timed("alone", start, out.Elapsed, around, d)}
-	ended := ending(out)
-	if n := d.Count(); n > 0 && !errors.Is(ended, ErrAborted) {
-		measured = append(measured, single("slot_wait", measure.Seconds, start, out.Elapsed, around, around.Semaphore.Seconds/float64(n)),
+	measured := []measure.Measurement{latencyMetric("alone", start, out.Elapsed, stats, d)}
+	done := outcomeError(out)
+	if n := d.Count(); n > 0 && !errors.Is(done, ErrAborted) {
+		measured = append(measured, valueMetric("slot_wait", measure.Seconds, start, out.Elapsed, stats, stats.Semaphore.Seconds/float64(n)),
 			stateSize(s, measured[0].Rounds[0]))
 	}
-	return measured, cutOr(runErr, ended)
+	return measured, joinErrors(runErr, done)
 }
 
-// stateSize is the size of the largest state file after a round like the given
-// one.
+// stateSize returns the size of the largest state file, with the start, duration and context of r.
 func stateSize(s *streams, r measure.Round) measure.Measurement {
 	size := int64(0)
 	for _, store := range s.stores {
@@ -383,5 +376,5 @@ func stateSize(s *streams, r measure.Round) measure.Measurement {
 			size = max(size, info.Size())
 		}
 	}
-	return single("state_size", measure.Bytes, r.Start, time.Duration(r.Elapsed*float64(time.Second)), r.Context, float64(size))
+	return valueMetric("state_size", measure.Bytes, r.Start, time.Duration(r.Elapsed*float64(time.Second)), r.Context, float64(size))
 }

@@ -12,83 +12,88 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// GroupCommitModel is how messages of a replicated stream become durable with sync_interval: always on
-// nats-server 2.15.0 and newer. The leader of its Raft group does one thing at a time, and takes turns at random
-// (runAsLeader in raft.go): it flushes the messages that wait into its log together and sends them on, or it
-// reads all that followers answered. So an answer that comes during a flush waits for its end, and half of the
-// time for that of the next one. A message is acknowledged once the faster of two followers has it.
+// GroupCommitModel models how a replicated stream commits messages with sync_interval: always, from
+// nats-server 2.15.0 on.
 //
-// There are no followers here. They are taken to be as fast as this volume usually is.
+// The Raft leader chooses at random between two jobs (runAsLeader in raft.go): it appends and syncs
+// all waiting messages as one entry and sends it, or it reads the followers' responses. A response
+// that arrives during an fsync therefore waits for it, and half of the time for the next one too. A
+// message is acknowledged once the faster of two followers has it.
+//
+// The followers are simulated, with the typical latency of this volume.
 type GroupCommitModel struct {
-	flush     func(messages int) error
-	alone     *rand.Rand       // not nil where there are no followers to wait for: see take
-	acks      []chan error     // the way to each publisher
-	proposed  chan struct{}    // has a value while messages wait
-	answers   chan *entry      // what a follower has flushed
-	earlier   [9]time.Duration // what the last flushes took, the latest first
-	followers [2]time.Time     // when each follower has flushed all that it was sent: one entry after the other
+	commit    func(messages int) error
+	r1Rand    *rand.Rand        // set only in the R1 model; see takeBatch
+	acks      []chan error      // one per publisher
+	proposed  chan struct{}     // holds a value while messages wait
+	responses chan *appendEntry // entries that a follower has synced
+	recent    [9]time.Duration  // latencies of the last commits, newest first
+	followers [2]time.Time      // when each follower will have synced all entries sent to it
 
 	mu      sync.Mutex
-	waiting []chan error // a message each: the way to its publisher
-	leads   bool         // a goroutine is the leader
+	waiting []chan error // the ack channels of the waiting messages
+	running bool         // the leader goroutine is running
 }
 
-// entry are messages that share a flush.
-type entry struct {
+// appendEntry is a batch of messages that share an fsync.
+type appendEntry struct {
 	messages []chan error
 	err      error
 }
 
-// ofLeader is how much of the time of a leader's flush a follower needs for the same entry. In a real group on
-// three equal volumes it was 0.95: the leader has more to do.
-const ofLeader = 0.95
+// followerLatencyRatio is a follower's time for an entry relative to the leader's, as measured in a
+// real cluster on three equal volumes.
+const followerLatencyRatio = 0.95
 
-// NewGroupCommitModel returns a log for so many publishers, whose messages flush makes durable, so many at once.
-func NewGroupCommitModel(publishers int, flush func(messages int) error) *GroupCommitModel {
-	r := &GroupCommitModel{flush: flush, proposed: make(chan struct{}, 1), answers: make(chan *entry, publishers)}
+// NewGroupCommitModel returns a model for the given number of publishers. commit must make a batch
+// of messages durable.
+func NewGroupCommitModel(publishers int, commit func(messages int) error) *GroupCommitModel {
+	m := &GroupCommitModel{commit: commit, proposed: make(chan struct{}, 1), responses: make(chan *appendEntry, publishers)}
 	for range publishers {
-		r.acks = append(r.acks, make(chan error, 1))
+		m.acks = append(m.acks, make(chan error, 1))
 	}
-	return r
+	return m
 }
 
-// newAlone is NewGroupCommitModel for a stream with one replica. Its server takes turns in the same way: it stores all messages
-// that wait, or it sends the acknowledgements of those that it has stored (internalLoop in stream.go).
-func newAlone(publishers int, random *rand.Rand, store func(messages int) error) *GroupCommitModel {
-	r := NewGroupCommitModel(publishers, store)
-	r.alone = rand.New(rand.NewPCG(random.Uint64(), random.Uint64()))
-	return r
+// newR1Model returns the model of a stream with one replica. Its server alternates in the same way
+// between storing the waiting messages and sending their acknowledgements (internalLoop in
+// stream.go).
+func newR1Model(publishers int, random *rand.Rand, store func(messages int) error) *GroupCommitModel {
+	m := NewGroupCommitModel(publishers, store)
+	m.r1Rand = rand.New(rand.NewPCG(random.Uint64(), random.Uint64()))
+	return m
 }
 
-// Publish returns once a message is durable on two servers. Publishers count from 0, and each has one message at a time.
-func (r *GroupCommitModel) Publish(publisher int) error {
-	r.join(r.acks[publisher])
-	return <-r.acks[publisher]
+// Publish returns once a message is durable on two servers. Publishers are numbered from 0, and
+// each may have one message in flight.
+func (m *GroupCommitModel) Publish(publisher int) error {
+	m.propose(m.acks[publisher])
+	return <-m.acks[publisher]
 }
 
-// join adds a message to those that wait.
-func (r *GroupCommitModel) join(ack chan error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.waiting) == 0 {
-		r.proposed <- struct{}{}
+// propose queues a message and starts the leader if needed.
+func (m *GroupCommitModel) propose(ack chan error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.waiting) == 0 {
+		m.proposed <- struct{}{}
 	}
-	if !r.leads {
-		r.leads = true
-		go r.lead()
+	if !m.running {
+		m.running = true
+		go m.runLeader()
 	}
-	r.waiting = append(r.waiting, ack)
+	m.waiting = append(m.waiting, ack)
 }
 
-// lead is the leader until all messages are acknowledged.
-func (r *GroupCommitModel) lead() {
-	for sent, woken := 0, true; sent > 0 || !r.rests(); woken = false {
+// runLeader runs until every message is acknowledged.
+func (m *GroupCommitModel) runLeader() {
+	for sent, woken := 0, true; sent > 0 || !m.stopIfIdle(); woken = false {
 		select {
-		case <-r.proposed:
-			r.send(&entry{messages: r.take(woken && r.alone != nil)})
+		case <-m.proposed:
+			m.replicate(&appendEntry{messages: m.takeBatch(woken && m.r1Rand != nil)})
 			sent++
-		case e := <-r.answers:
-			for ; e != nil; e = r.answered() {
+		case e := <-m.responses:
+			for ; e != nil; e = m.nextResponse() {
 				for _, done := range e.messages {
 					done <- e.err
 				}
@@ -98,90 +103,90 @@ func (r *GroupCommitModel) lead() {
 	}
 }
 
-// take returns the messages that wait, or some of them. Publishers that were answered together send again one after
-// the other, so a server that was idle finds any number of them, and the longest waits depend on that.
-func (r *GroupCommitModel) take(some bool) []chan error {
-	if some {
-		runtime.Gosched() // else Go's scheduler chooses the number
+// takeBatch removes and returns the waiting messages, or a random prefix of them if partial is set.
+// Publishers that were acknowledged together publish again one by one, so an idle server wakes up
+// to any number of them. Tail latency depends on this.
+func (m *GroupCommitModel) takeBatch(partial bool) []chan error {
+	if partial {
+		runtime.Gosched() // otherwise the Go scheduler decides the batch size
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	n := len(r.waiting)
-	if some {
-		n = 1 + r.alone.IntN(n)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := len(m.waiting)
+	if partial {
+		n = 1 + m.r1Rand.IntN(n)
 	}
-	taken := r.waiting[:n]
-	if r.waiting = r.waiting[n:]; len(r.waiting) > 0 {
-		r.proposed <- struct{}{}
+	taken := m.waiting[:n]
+	if m.waiting = m.waiting[n:]; len(m.waiting) > 0 {
+		m.proposed <- struct{}{}
 	}
 	return taken
 }
 
-// answered is one more entry that a follower has; nil where there is none.
-func (r *GroupCommitModel) answered() *entry {
+// nextResponse returns a pending response, or nil.
+func (m *GroupCommitModel) nextResponse() *appendEntry {
 	select {
-	case e := <-r.answers:
+	case e := <-m.responses:
 		return e
 	default:
 		return nil
 	}
 }
 
-// rests ends the leader where nothing waits.
-func (r *GroupCommitModel) rests() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.leads = len(r.waiting) > 0
-	return !r.leads
+// stopIfIdle marks the leader as stopped if no message waits, and reports whether it did.
+func (m *GroupCommitModel) stopIfIdle() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.running = len(m.waiting) > 0
+	return !m.running
 }
 
-// send flushes an entry, and gives it to the followers.
-func (r *GroupCommitModel) send(e *entry) {
+// replicate commits an entry and schedules the response of the faster follower.
+func (m *GroupCommitModel) replicate(e *appendEntry) {
 	start := time.Now()
-	e.err = r.flush(len(e.messages))
-	if r.alone != nil {
-		r.answers <- e
+	e.err = m.commit(len(e.messages))
+	if m.r1Rand != nil {
+		m.responses <- e
 		return
 	}
 	now := time.Now()
-	longest := usualTimes * r.usual()
-	for i := range r.followers {
-		took := min(r.earlier[i], longest)
-		if r.followers[i].Before(now) {
-			r.followers[i] = now
+	limit := maxFollowerFactor * m.medianLatency()
+	for i := range m.followers {
+		latency := min(m.recent[i], limit)
+		if m.followers[i].Before(now) {
+			m.followers[i] = now
 		}
-		r.followers[i] = r.followers[i].Add(time.Duration(ofLeader * float64(took)))
+		m.followers[i] = m.followers[i].Add(time.Duration(followerLatencyRatio * float64(latency)))
 	}
-	copy(r.earlier[1:], r.earlier[:])
-	r.earlier[0] = now.Sub(start)
-	first := min(r.followers[0].Sub(now), r.followers[1].Sub(now))
-	time.AfterFunc(first, func() { r.answers <- e })
+	copy(m.recent[1:], m.recent[:])
+	m.recent[0] = now.Sub(start)
+	first := min(m.followers[0].Sub(now), m.followers[1].Sub(now))
+	time.AfterFunc(first, func() { m.responses <- e })
 }
 
-// usualTimes is how many times the usual flush one of a follower takes at most. A longer one was a bad moment of this volume or
-// of this machine's CPUs, which two other servers do not have just afterwards.
-const usualTimes = 3
+// maxFollowerFactor caps a follower's latency at a multiple of the median. A slower commit was an
+// outlier of this volume or CPU, which two other servers would not repeat right afterwards.
+const maxFollowerFactor = 3
 
-// usual is the median of the last flushes.
-func (r *GroupCommitModel) usual() time.Duration {
-	sorted := r.earlier
+// medianLatency returns the median of the recent commits.
+func (m *GroupCommitModel) medianLatency() time.Duration {
+	sorted := m.recent
 	slices.Sort(sorted[:])
-	known := slices.IndexFunc(sorted[:], func(took time.Duration) bool { return took > 0 })
+	known := slices.IndexFunc(sorted[:], func(latency time.Duration) bool { return latency > 0 })
 	return sorted[(max(0, known)+len(sorted)-1)/2]
 }
 
-// maxEntry is how many bytes one append to a Raft log has at most (maxBatchBytes in raft.go).
-const maxEntry = 256 << 10
+// maxEntryBytes is the largest append to a Raft log (maxBatchBytes in raft.go).
+const maxEntryBytes = 256 << 10
 
-// raftLog is the Raft log of a stream.
 type raftLog struct {
 	*GroupCommitModel
 	store *natsfs.Store
 }
 
-// openLogs gives each stream a Raft log, which is flushed with sync_interval: always.
+// openLogs creates a Raft log for each stream. It syncs every append if p.Sync is "always".
 func (s *streams) openLogs(p streamParams) error {
-	block := make([]byte, max(maxEntry, int(p.MessageSize)))
+	block := make([]byte, max(maxEntryBytes, int(p.MessageSize)))
 	for at := 0; at < len(block); at += copy(block[at:], s.payload) {
 	}
 	for i := range s.stores {

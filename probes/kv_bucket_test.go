@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// bucketStream is a KV bucket with 3 values of each of 20 keys.
+// bucketStream opens a KV bucket with 20 keys and a history of 3.
 func bucketStream(t *testing.T, change func(*streamParams)) *streams {
 	t.Helper()
 	p := defaultStreams()
@@ -14,29 +14,28 @@ func bucketStream(t *testing.T, change func(*streamParams)) *streams {
 	return openStreams(t, p)
 }
 
-// A bucket keeps the newest values of every key, whichever of its messages they are.
-func TestBucketKeepsItsHistory(t *testing.T) {
+func TestBucketHistory(t *testing.T) {
 	s := bucketStream(t, func(*streamParams) {})
-	const turns = 1000
-	for range turns {
-		if err := s.turn(0); err != nil {
+	const puts = 1000
+	for range puts {
+		if err := s.storeAndAck(0); err != nil {
 			t.Fatal(err)
 		}
 	}
 	state := s.stores[0].State()
-	if state.Msgs != 60 || state.LastSeq != turns+60 {
-		t.Errorf("the bucket has %d values, the last is %d; want 60 and %d", state.Msgs, state.LastSeq, turns+60)
+	if state.Msgs != 60 || state.LastSeq != puts+60 {
+		t.Errorf("the bucket has %d values, the last is %d; want 60 and %d", state.Msgs, state.LastSeq, puts+60)
 	}
 	if state.LastSeq-state.FirstSeq+1 == state.Msgs {
 		t.Error("the bucket has no hole: its values went in order")
 	}
 }
 
-// A purge leaves the newest value of its key.
-func TestBucketIsPurged(t *testing.T) {
+// A purge keeps the newest value of its key.
+func TestBucketPurge(t *testing.T) {
 	s := bucketStream(t, func(p *streamParams) { p.PurgeEvery = 1 })
 	for range 1000 {
-		if err := s.turn(0); err != nil {
+		if err := s.storeAndAck(0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -45,9 +44,8 @@ func TestBucketIsPurged(t *testing.T) {
 	}
 }
 
-// Values that are too old go, also those that no newer one replaces. Without that the
-// test does not end.
-func TestBucketForgets(t *testing.T) {
+// Values expire even if nothing replaces them. The test hangs otherwise.
+func TestBucketTTL(t *testing.T) {
 	s := bucketStream(t, func(p *streamParams) { p.History, p.TTL = 64, 100*time.Millisecond })
 	filled := s.stores[0].State().LastSeq
 	for s.stores[0].State().FirstSeq <= filled {

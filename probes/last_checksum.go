@@ -12,20 +12,20 @@ import (
 	"storebench/results/measure"
 )
 
-// LastChecksum reads the checksum of the last message of blocks, many at once,
-// from the disk and from the page cache.
+// LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page
+// cache.
 type LastChecksum struct {
 	BlockSize   measure.Size `param:"block-size" min:"65536" max:"8388608" help:"size of a block; a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB, for its Raft logs 4 MB"`
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"stores that are read at once, each with one full block"`
 	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest: an encrypted block is read whole for its 8 bytes of checksum"`
-	Slots       int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
+	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
 }
 
 var _ = register(func() Probe {
-	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Slots: natsfs.DefaultSlots}
+	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Semaphore: natsfs.DefaultSlots}
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *LastChecksum) Info() Info {
 	stored := int64(p.Concurrency) * int64(p.BlockSize)
 	return Info{
@@ -40,52 +40,52 @@ func (p *LastChecksum) Info() Info {
 			{Name: "drain", Unit: measure.Seconds, Help: "how long all reads with the page cache empty take together, on average"},
 		},
 		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
-		Extra:     2*grace + closeWait + preparation(stored),
+		Extra:     2*grace + closeTimeout + prefillTime(stored),
 
-		Small:       stored <= syncEvery,
-		NeedsCanary: p.Concurrency <= fewAhead && stored <= littleAhead,
+		SmallSyncs:  stored <= sequentialSyncBytes,
+		NeedsCanary: p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
 	}
 }
 
-// Run measures one round: waves of reads until its time is over, one at least.
+// Run implements Probe. It makes at least one pair of cold and warm reads.
 func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
 	s, err := p.open(ctx, env)
 	if err != nil {
 		return nil, err
 	}
 	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
-	w := &waves{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SlotWaits, cold: recorder(), warm: recorder(), disk: recorder()}
+	w := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SlotWaits, cold: recorder(), warm: recorder(), disk: recorder()}
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
-		err = w.pair(ctx, false)
+		err = w.readColdAndWarm(ctx, false)
 	}
 	sampler := env.Measure()
 	w.start = time.Now()
 	for err == nil && (w.pairs == 0 || time.Since(w.start) < env.Duration) {
-		err = w.pair(ctx, true)
+		err = w.readColdAndWarm(ctx, true)
 	}
-	around := sampler.Stop()
-	around.Semaphore = slotWaits(w.waits)
-	return s.warn(w.measured(around)), cutOr(err, s.close(ctx))
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(w.waits)
+	return s.attachWarnings(w.measurements(stats)), joinErrors(err, s.close(ctx))
 }
 
-// open makes the stores, each with one full block, closes them, and opens them
-// again: only of a store that was not written to may the checksum be read.
+// open creates stores of one full block each and reopens them, because the checksum may be read
+// only from a store that has not been written to.
 func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
-	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, Slots: p.Slots})
+	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, Slots: p.Semaphore})
 	if err != nil {
-		return nil, withCause(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
+		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
 	}
-	s := &streams{server: server, dir: env.Dir, quiet: len(server.Warnings())}
-	if err := p.build(ctx, env, s); err != nil {
-		return nil, cutOr(withCause(ctx, env.Dir, err), s.close(ctx))
+	s := &streams{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
+	if err := p.createStores(ctx, env, s); err != nil {
+		return nil, joinErrors(withVolumeError(ctx, env.Dir, err), s.close(ctx))
 	}
 	return s, nil
 }
 
-func (p *LastChecksum) build(ctx context.Context, env *Env, s *streams) error {
+func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
 	const messageSize = 32 << 10
-	message, key := payload(env.Rand, messageSize), natsfs.NewKey()
+	message, key := newPayload(env.Rand, messageSize), natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{
 			Name: streamName(i), BlockSize: uint64(p.BlockSize), Cipher: natsfs.Cipher(p.Cipher), Key: key,
@@ -108,32 +108,32 @@ func (p *LastChecksum) build(ctx context.Context, env *Env, s *streams) error {
 	return Settle(env.Dir)
 }
 
-// waves are reads of all stores at once, again and again.
-type waves struct {
+// checksumReader reads the checksums of all stores concurrently and records the latencies.
+type checksumReader struct {
 	stores []*natsfs.Store
-	dir    string // of their files
+	dir    string // holds the stores' files
 
 	counters func() natsfs.SlotWaits // the server's I/O semaphore counters
-	waits    natsfs.SlotWaits        // of the measured cold reads
+	waits    natsfs.SlotWaits        // during the measured cold reads
 
 	start            time.Time
 	pairs            int
-	lost             int64         // reads that had not ended when their wave was given up
-	given            time.Duration // after this time
-	drains           time.Duration
+	unfinished       int64         // reads still running at the timeout
+	abortedAfter     time.Duration // how long those had run
+	totalDrain       time.Duration
 	cache            *measure.Cache
 	cold, warm, disk *measure.Recorder
 }
 
-// pair is a wave with the page cache empty and one right after it.
-func (w *waves) pair(ctx context.Context, measured bool) error {
-	runtime.GC() // nats-server leaves the memory of a whole block behind each read
-	left, err := forget(w.dir)
+// readColdAndWarm drops the page cache and reads all checksums twice.
+func (w *checksumReader) readColdAndWarm(ctx context.Context, measured bool) error {
+	runtime.GC() // each read leaves a whole block as garbage
+	cache, err := evictDir(w.dir)
 	if err != nil {
 		return err
 	}
 	before := w.counters()
-	cold, err := w.read(ctx)
+	cold, err := w.readAll(ctx)
 	if measured {
 		waits := w.counters().Sub(before)
 		waits.Waits, waits.Wait, waits.MaxWait = waits.Waits+w.waits.Waits, waits.Wait+w.waits.Wait, max(waits.MaxWait, w.waits.MaxWait)
@@ -142,11 +142,11 @@ func (w *waves) pair(ctx context.Context, measured bool) error {
 	if err != nil {
 		return err
 	}
-	warm, err := w.read(ctx)
+	warm, err := w.readAll(ctx)
 	if err != nil || !measured {
 		return err
 	}
-	w.pairs, w.cache = w.pairs+1, addCache(w.cache, left)
+	w.pairs, w.cache = w.pairs+1, addCache(w.cache, cache)
 	at, drain := time.Since(w.start), time.Duration(0)
 	for i := range cold {
 		drain = max(drain, cold[i])
@@ -154,14 +154,14 @@ func (w *waves) pair(ctx context.Context, measured bool) error {
 		w.warm.Shard(0).Record(at, warm[i])
 		w.disk.Shard(0).Record(at, max(0, cold[i]-warm[i]))
 	}
-	w.drains += drain
+	w.totalDrain += drain
 	return nil
 }
 
-// read reads the checksum of every store at once, and returns how long each took
-// from the begin of all. It gives up after the grace.
-func (w *waves) read(ctx context.Context) ([]time.Duration, error) {
-	took := make([]atomic.Int64, len(w.stores))
+// readAll starts all reads at once and returns their latencies from that moment. It returns
+// ErrAborted after the grace period.
+func (w *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
+	latencies := make([]atomic.Int64, len(w.stores))
 	begin, failed, done := make(chan struct{}), make(chan error, len(w.stores)), make(chan struct{}, len(w.stores))
 	var start time.Time
 	for i, store := range w.stores {
@@ -170,27 +170,27 @@ func (w *waves) read(ctx context.Context) ([]time.Duration, error) {
 			if _, err := store.LastChecksum(); err != nil {
 				failed <- err
 			}
-			took[i].Store(int64(time.Since(start)))
+			latencies[i].Store(int64(time.Since(start)))
 			done <- struct{}{}
 		}()
 	}
 	start = time.Now()
 	close(begin)
-	cut := time.NewTimer(grace)
-	defer cut.Stop()
+	timeout := time.NewTimer(grace)
+	defer timeout.Stop()
 	for ended := range w.stores {
 		select {
 		case <-done:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
-		case <-cut.C:
-			w.lost, w.given = int64(len(w.stores)-ended), time.Since(start)
+		case <-timeout.C:
+			w.unfinished, w.abortedAfter = int64(len(w.stores)-ended), time.Since(start)
 			return nil, ErrAborted
 		}
 	}
-	durations := make([]time.Duration, len(took))
-	for i := range took {
-		durations[i] = time.Duration(took[i].Load())
+	durations := make([]time.Duration, len(latencies))
+	for i := range latencies {
+		durations[i] = time.Duration(latencies[i].Load())
 	}
 	select {
 	case err := <-failed:
@@ -200,25 +200,24 @@ func (w *waves) read(ctx context.Context) ([]time.Duration, error) {
 	}
 }
 
-// measured makes the measurements of a round. The drain is absent when no wave
-// ended.
-func (w *waves) measured(around measure.Context) []measure.Measurement {
+// measurements omits drain if no pair of reads completed.
+func (w *checksumReader) measurements(stats measure.Context) []measure.Measurement {
 	elapsed := time.Since(w.start)
-	warmed := around
-	warmed.Semaphore = nil
-	around.Cache = w.cache
+	warmStats := stats
+	warmStats.Semaphore = nil
+	stats.Cache = w.cache
 	var measured []measure.Measurement
 	for _, m := range []struct {
 		metric   string
 		recorder *measure.Recorder
 		context  measure.Context
-	}{{"disk", w.disk, around}, {"cold", w.cold, around}, {"warm", w.warm, warmed}} {
+	}{{"disk", w.disk, stats}, {"cold", w.cold, stats}, {"warm", w.warm, warmStats}} {
 		d := m.recorder.Distribution()
-		d.Censor(elapsed.Seconds(), w.given.Seconds(), w.lost)
-		measured = append(measured, timed(m.metric, w.start, elapsed, m.context, d))
+		d.Censor(elapsed.Seconds(), w.abortedAfter.Seconds(), w.unfinished)
+		measured = append(measured, latencyMetric(m.metric, w.start, elapsed, m.context, d))
 	}
 	if w.pairs > 0 {
-		measured = append(measured, single("drain", measure.Seconds, w.start, elapsed, around, (w.drains/time.Duration(w.pairs)).Seconds()))
+		measured = append(measured, valueMetric("drain", measure.Seconds, w.start, elapsed, stats, (w.totalDrain/time.Duration(w.pairs)).Seconds()))
 	}
 	return measured
 }

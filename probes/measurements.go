@@ -15,13 +15,12 @@ import (
 	"storebench/results/measure"
 )
 
-// grace is how long operations may go on after their round: long enough to
-// measure a stall of 5 s whole, shorter than the 10 s after which a Raft leader
-// counts its quorum as lost.
+// grace is how long operations may continue after their round. It is long enough to measure a 5 s
+// stall in full, and shorter than the 10 s after which a Raft leader loses its quorum.
 const grace = 6 * time.Second
 
-// merge adds up the outcomes of loads that ran side by side.
-func merge(outcomes []load.Outcome) (load.Outcome, error) {
+// mergeOutcomes combines the outcomes of concurrent loads.
+func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
 	all := load.Outcome{Response: &measure.Distribution{}, Service: &measure.Distribution{}, Late: &measure.Distribution{}}
 	for _, o := range outcomes {
 		all.Done, all.Failed, all.Missed, all.Unfinished = all.Done+o.Done, all.Failed+o.Failed, all.Missed+o.Missed, all.Unfinished+o.Unfinished
@@ -41,9 +40,8 @@ func merge(outcomes []load.Outcome) (load.Outcome, error) {
 	return all, nil
 }
 
-// ending is the error that a round with this outcome returns: the first one of
-// an operation, or that some are still in flight.
-func ending(o load.Outcome) error {
+// outcomeError returns the first error of an operation, or ErrAborted if some are still in flight.
+func outcomeError(o load.Outcome) error {
 	switch {
 	case o.FirstError != nil:
 		return fmt.Errorf("%d operations failed, the first with: %w", max(1, o.Failed), o.FirstError)
@@ -53,54 +51,53 @@ func ending(o load.Outcome) error {
 	return nil
 }
 
-// cutOr joins errors so that a round with writes in flight is known as cut,
-// but an error of the volume is not hidden by it.
-func cutOr(errs ...error) error {
-	cut := false
+// joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that it
+// cannot hide a failure of the volume.
+func joinErrors(errs ...error) error {
+	aborted := false
 	var rest []error
 	for _, err := range errs {
 		if errors.Is(err, ErrAborted) {
-			cut = true
+			aborted = true
 		} else {
 			rest = append(rest, err)
 		}
 	}
-	if err := errors.Join(rest...); err != nil || !cut {
+	if err := errors.Join(rest...); err != nil || !aborted {
 		return err
 	}
 	return ErrAborted
 }
 
-// timed is a round of latencies.
-func timed(metric string, start time.Time, elapsed time.Duration, context measure.Context, d *measure.Distribution) measure.Measurement {
+// latencyMetric returns a measurement with one round of latencies.
+func latencyMetric(metric string, start time.Time, elapsed time.Duration, stats measure.Context, d *measure.Distribution) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: measure.Seconds, Rounds: []measure.Round{{
-		Start: start, Elapsed: elapsed.Seconds(), Context: context, Distribution: d,
+		Start: start, Elapsed: elapsed.Seconds(), Context: stats, Distribution: d,
 	}}}
 }
 
-// single is a round of one value.
-func single(metric string, unit measure.Unit, start time.Time, elapsed time.Duration, context measure.Context, value float64) measure.Measurement {
+// valueMetric returns a measurement with one round of a single value.
+func valueMetric(metric string, unit measure.Unit, start time.Time, elapsed time.Duration, stats measure.Context, value float64) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: unit, Rounds: []measure.Round{{
-		Start: start, Elapsed: elapsed.Seconds(), Context: context, Value: &value,
+		Start: start, Elapsed: elapsed.Seconds(), Context: stats, Value: &value,
 	}}}
 }
 
-// withCause asks the volume itself about an error that went through the log or
-// the API of nats-server, which carry only its text: a small file is written and
-// synced in dir, and if that fails, its error, with the operating system's
-// number, is wrapped beside err. An ended ctx has caused err by itself, and a
-// volume that hangs would only take another thread.
-func withCause(ctx context.Context, dir string, err error) error {
+// withVolumeError recovers the errno behind an error from nats-server's log or API, which carry
+// only text. It writes and syncs a small file in dir and, if that fails too, wraps both errors. It
+// skips the check once ctx is done: that explains err, and a hung volume would block another
+// thread.
+func withVolumeError(ctx context.Context, dir string, err error) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	if own := writeAndSync(filepath.Join(dir, "cause")); own != nil {
-		return fmt.Errorf("%w; a plain file there fails as well: %w", err, own)
+	if volumeErr := writeAndSync(filepath.Join(dir, "cause")); volumeErr != nil {
+		return fmt.Errorf("%w; a plain file there fails as well: %w", err, volumeErr)
 	}
 	return err
 }
 
-// writeAndSync makes a small file durable and removes it.
+// writeAndSync creates, syncs and removes a small file.
 func writeAndSync(name string) error {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -110,11 +107,10 @@ func writeAndSync(name string) error {
 	return errors.Join(err, f.Sync(), f.Close(), os.Remove(name))
 }
 
-// maxServerWarnings is how many of nats-server's own lines a round tells.
+// maxServerWarnings limits the nats-server log lines in a measurement's warnings.
 const maxServerWarnings = 5
 
-// serverWarnings are the lines that a server logged, without so many first ones.
-// They name files; the round's directory is left out of them.
+// serverWarnings returns the server's warnings after the first skip, with dir elided from paths.
 func serverWarnings(server *natsfs.Server, skip int, dir string) []string {
 	lines := slices.Clone(server.Warnings())
 	lines = lines[min(skip, len(lines)):]
@@ -124,7 +120,7 @@ func serverWarnings(server *natsfs.Server, skip int, dir string) []string {
 	return lines
 }
 
-// addWarning adds each line once, and no more than a reader takes in.
+// addWarning appends line unless it is a duplicate or the list is full.
 func addWarning(warnings []string, line string) []string {
 	if len(warnings) >= maxServerWarnings || slices.Contains(warnings, line) {
 		return warnings
@@ -132,8 +128,8 @@ func addWarning(warnings []string, line string) []string {
 	return append(warnings, line)
 }
 
-// wait waits for a time. Its error is the cause of a ctx that ends before.
-func wait(ctx context.Context, d time.Duration) error {
+// sleep waits for d. It returns the cause of ctx if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)

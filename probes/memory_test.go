@@ -9,8 +9,8 @@ import (
 	"storebench/results/measure"
 )
 
-// A round with much in memory takes no more than it said and not far less.
-func TestMemoryIsSaid(t *testing.T) {
+// Info.Memory is an upper bound, and within a factor of ten.
+func TestDeclaredMemory(t *testing.T) {
 	states := func(pending int) Probe {
 		p := &ConsumerState{Rate: 100, consumerParams: consumerParams{Consumers: 2, Updates: 2, Pending: pending}, streamParams: defaultStreams()}
 		p.Streams, p.Concurrency = 1, 1
@@ -22,42 +22,42 @@ func TestMemoryIsSaid(t *testing.T) {
 		return p
 	}
 	for what, p := range map[string][2]Probe{
-		"messages that wait": {states(0), states(100_000)},
-		"keys of a bucket":   {keys(0), keys(25_000)},
+		"pending messages": {states(0), states(100_000)},
+		"keys of a bucket": {keys(0), keys(25_000)},
 	} {
-		least, _ := heapOf(t, p[0])
-		most, _ := heapOf(t, p[1])
-		if took, said := most-least, p[1].Info().Memory; took > said || took < said/10 {
-			t.Errorf("%s took %d bytes of memory, said are %d", what, took, said)
+		base, _ := peakHeap(t, p[0])
+		peak, _ := peakHeap(t, p[1])
+		if used, declared := peak-base, p[1].Info().Memory; used > declared || used < declared/10 {
+			t.Errorf("%s used %d bytes of memory, declared %d", what, used, declared)
 		}
 	}
 }
 
-// Each write of a consumer is of its whole state.
-func TestStatesAreWritten(t *testing.T) {
+// Each write contains the consumer's whole state.
+func TestConsumerStateSize(t *testing.T) {
 	p := &ConsumerState{Rate: 100, consumerParams: consumerParams{Consumers: 1, Updates: 10, Pending: 10_000}, streamParams: defaultStreams()}
-	_, measured := heapOf(t, p)
+	_, measured := peakHeap(t, p)
 	writes, written := measured[0].Rounds[0], measured[len(measured)-1].Rounds[0]
 	each := *written.Value * writes.Elapsed / float64(writes.Distribution.Count()) / 10_000
 	if each < 4 || each > 20 {
-		t.Errorf("a write has %v bytes for each message that waits", each)
+		t.Errorf("a write has %v bytes for each pending message", each)
 	}
 }
 
-// heapOf runs a round, and returns the largest heap.
-func heapOf(t *testing.T, p Probe) (heap int64, measured []measure.Measurement) {
+// peakHeap runs a round and returns the peak heap size.
+func peakHeap(t *testing.T, p Probe) (heap int64, measured []measure.Measurement) {
 	t.Helper()
 	runtime.GC()
-	runtime.GC() // what the round before left in a sync.Pool outlives one
-	done, largest := make(chan struct{}), make(chan int64)
+	runtime.GC() // a sync.Pool survives one GC
+	done, result := make(chan struct{}), make(chan int64)
 	go func() {
 		var stats runtime.MemStats
-		for most := uint64(0); ; {
+		for peak := uint64(0); ; {
 			runtime.ReadMemStats(&stats)
-			most = max(most, stats.HeapInuse)
+			peak = max(peak, stats.HeapInuse)
 			select {
 			case <-done:
-				largest <- int64(most)
+				result <- int64(peak)
 				return
 			case <-time.After(2 * time.Millisecond):
 			}
@@ -65,7 +65,7 @@ func heapOf(t *testing.T, p Probe) (heap int64, measured []measure.Measurement) 
 	}()
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))})
 	close(done)
-	heap = <-largest
+	heap = <-result
 	if err != nil {
 		t.Fatal(err)
 	}

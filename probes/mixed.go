@@ -9,8 +9,8 @@ import (
 	"storebench/results/measure"
 )
 
-// Mixed does at once what a node does: writers, periodic syncs, state files,
-// consumers' states, and in the background a store that is read at a restart.
+// Mixed runs all jobs of a node concurrently: stores, periodic syncs, state files, consumer state
+// writes, and the recovery of a store.
 type Mixed struct {
 	Rate   float64      `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
 	Stored measure.Size `param:"stored" min:"4096" max:"1073741824" help:"bytes of the store that is read"`
@@ -33,9 +33,9 @@ var _ = register(func() Probe {
 	}
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *Mixed) Info() Info {
-	n := p.need()
+	n := p.streamsFootprint()
 	n.Bytes += p.consumerBytes() + 2*int64(p.Stored) + 8<<20
 	n.Files += p.consumerFiles() + int64(p.Stored)/32000*2 + 32
 	parts := []struct {
@@ -60,60 +60,59 @@ func (p *Mixed) Info() Info {
 		Why:             "A node never does only one thing. Each part may be fast by itself and slow together with the others: they share the disk, nats-server's I/O slots and the locks of the stores. This step is the closest to a live node.",
 		Metrics:         append(metrics, alone...),
 		Footprint:       n,
-		InvalidReason:   p.unfit(),
+		InvalidReason:   p.invalidReason(),
 		ActiveConsumers: p.Consumers,
-		Memory:          p.statesMemory() + p.keysMemory(),
-		Extra:           6*grace + closeWait + p.keptTime() + p.statesTime() + preparation(int64(p.Stored)),
+		Memory:          p.stateMemory() + p.keysMemory(),
+		Extra:           6*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + prefillTime(int64(p.Stored)),
 	}
 }
 
-// Run measures one round.
+// Run implements Probe.
 func (p *Mixed) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	s, err := p.open(ctx, env)
 	if err != nil {
 		return nil, err
 	}
-	parts, err := p.parts(ctx, env, s)
+	parts, err := p.activities(ctx, env, s)
 	if err != nil {
-		return nil, cutOr(err, s.close(ctx))
+		return nil, joinErrors(err, s.close(ctx))
 	}
-	measured, err := apartAndTogether(ctx, env, s, env.Duration, parts)
-	return s.warn(measured), cutOr(err, s.close(ctx))
+	measured, err := runAloneAndTogether(ctx, env, s, env.Duration, parts)
+	return s.attachWarnings(measured), joinErrors(err, s.close(ctx))
 }
 
-// parts are what is done at once.
-func (p *Mixed) parts(ctx context.Context, env *Env, s *streams) ([]part, error) {
-	consumers, err := p.consumersPart("consumer", s)
+func (p *Mixed) activities(ctx context.Context, env *Env, s *streams) ([]activity, error) {
+	consumers, err := p.consumerActivity("consumer", s)
 	if err != nil {
 		return nil, err
 	}
-	reopen, err := p.background(ctx, env, s)
+	reopen, err := p.recoveryActivity(ctx, env, s)
 	if err != nil {
 		return nil, err
 	}
 	n := int64(len(s.stores))
-	return []part{
-		p.writersPart(s, p.Rate),
-		loadPart("sync", 1, mixedSyncRate, func(_ int, i int64) error { return s.stores[i%n].SyncBlocks() }),
-		loadPart("state", 1, mixedStateRate, func(_ int, i int64) error { return s.stores[i%n].WriteFullState() }),
+	return []activity{
+		p.storeActivity(s, p.Rate),
+		openLoopActivity("sync", 1, mixedSyncRate, func(_ int, i int64) error { return s.stores[i%n].SyncBlocks() }),
+		openLoopActivity("state", 1, mixedStateRate, func(_ int, i int64) error { return s.stores[i%n].WriteFullState() }),
 		consumers, reopen,
 	}, nil
 }
 
-// background is the part that reads a stopped store again and again.
-func (p *Mixed) background(ctx context.Context, env *Env, s *streams) (part, error) {
+// recoveryActivity returns an activity that repeatedly opens a store with a cold page cache.
+func (p *Mixed) recoveryActivity(ctx context.Context, env *Env, s *streams) (activity, error) {
 	dir := filepath.Join(env.Dir, "background")
 	cfg := natsfs.StoreConfig{
 		Name: "BACKGROUND", Subjects: []string{"background"}, Cipher: natsfs.Cipher(p.Cipher), Compression: natsfs.Compression(p.Compression), Key: natsfs.NewKey(),
 	}
 	if err := fillStore(ctx, s.server, dir, cfg, int64(p.Stored), s.payload); err != nil {
-		return part{}, fmt.Errorf("make the store that is read in the background: %w", err)
+		return activity{}, fmt.Errorf("make the store that is read in the background: %w", err)
 	}
 	if err := Settle(dir); err != nil {
-		return part{}, err
+		return activity{}, err
 	}
-	return loadPart("recovery", 1, mixedRecoveryRate, func(int, int64) error {
-		if _, err := forget(dir); err != nil {
+	return openLoopActivity("recovery", 1, mixedRecoveryRate, func(int, int64) error {
+		if _, err := evictDir(dir); err != nil {
 			return err
 		}
 		store, err := s.server.OpenStore(dir, cfg)

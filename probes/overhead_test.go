@@ -13,50 +13,46 @@ import (
 )
 
 const (
-	// harnessOps is how many messages one bare turn stores: enough to roll two
-	// blocks of 8 MB, so that every turn has its share of rolls.
+	// harnessOps messages fill two 8 MB blocks, so that every sample includes block rollovers.
 	harnessOps = 16_000
-	// harnessTurns is the least number of pairs of turns, however short
-	// -benchtime is.
-	harnessTurns = 201
+	// minPairs applies regardless of -benchtime.
+	minPairs = 201
 )
 
-// BenchmarkHarnessCost tells what the harness adds to an operation. It stores
-// messages of 1 KiB with one writer in one stream in memory, by a bare loop and
-// through load.Run with its recorder, in turn, so that both see the same load of
-// the machine. It reports the medians of both and the median of the differences
-// between the two turns of a pair, of which the aim is 100 ns at most. docs/accuracy.md says what
-// it is made of.
+// BenchmarkHarnessCost measures the overhead of the load generator per operation. It stores 1 KiB
+// messages on tmpfs, alternating between a bare loop and load.Run so that both see the same machine
+// load. It reports both medians and the median difference, which should be at most 100 ns.
+// docs/accuracy.md has the breakdown.
 func BenchmarkHarnessCost(b *testing.B) {
 	s := harnessStream(b)
-	if _, err := bareTurn(s); err != nil { // the first blocks and the pools
+	if _, err := timeBare(s); err != nil { // warm up the blocks and pools
 		b.Fatal(err)
 	}
 	var bare, harness, cost []float64
-	turn := func() {
-		plain, err := bareTurn(s)
+	runPair := func() {
+		plain, err := timeBare(s)
 		if err != nil {
 			b.Fatal(err)
 		}
-		measured, err := harnessTurn(s, time.Duration(plain*harnessOps))
+		measured, err := timeHarness(s, time.Duration(plain*harnessOps))
 		if err != nil {
 			b.Fatal(err)
 		}
 		bare, harness, cost = append(bare, plain), append(harness, measured), append(cost, measured-plain)
 	}
 	for b.Loop() {
-		turn()
+		runPair()
 	}
-	for len(bare) < harnessTurns {
-		turn()
+	for len(bare) < minPairs {
+		runPair()
 	}
-	b.ReportMetric(0, "ns/op") // of a pair of turns, which says nothing
-	b.ReportMetric(middle(bare), "bare-ns/msg")
-	b.ReportMetric(middle(harness), "harness-ns/msg")
-	b.ReportMetric(middle(cost), "cost-ns/msg")
+	b.ReportMetric(0, "ns/op") // meaningless for a pair
+	b.ReportMetric(median(bare), "bare-ns/msg")
+	b.ReportMetric(median(harness), "harness-ns/msg")
+	b.ReportMetric(median(cost), "cost-ns/msg")
 }
 
-// harnessStream opens one stream in memory, as block-write opens it on a volume.
+// harnessStream opens one stream on tmpfs.
 func harnessStream(b *testing.B) *streams {
 	b.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "storebench-harness-*")
@@ -81,8 +77,8 @@ func harnessStream(b *testing.B) *streams {
 	return s
 }
 
-// bareTurn returns the nanoseconds that a message takes in a plain loop.
-func bareTurn(s *streams) (float64, error) {
+// timeBare returns the nanoseconds per message of a plain loop.
+func timeBare(s *streams) (float64, error) {
 	begin := time.Now()
 	for range harnessOps {
 		if _, err := s.stores[0].StoreMsg(s.subjects[0], nil, s.payload); err != nil {
@@ -92,9 +88,8 @@ func bareTurn(s *streams) (float64, error) {
 	return float64(time.Since(begin)) / harnessOps, nil
 }
 
-// harnessTurn returns the nanoseconds that a message takes through the path of
-// block-write, in closed loop for about as long as a bare turn.
-func harnessTurn(s *streams, duration time.Duration) (float64, error) {
+// timeHarness returns the nanoseconds per message of block-write's closed loop.
+func timeHarness(s *streams, duration time.Duration) (float64, error) {
 	outcomes, err := s.run(context.Background(), func(int) load.Config {
 		return load.Config{Workers: 1, Pacer: load.Closed{}, Duration: duration, Grace: grace}
 	})
@@ -105,7 +100,7 @@ func harnessTurn(s *streams, duration time.Duration) (float64, error) {
 	return float64(out.Elapsed) / float64(out.Done), out.FirstError
 }
 
-func middle(values []float64) float64 {
+func median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return sorted[len(sorted)/2]
 }

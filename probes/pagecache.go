@@ -12,65 +12,63 @@ import (
 	"storebench/results/measure"
 )
 
-// dropPageCache empties the page cache of all files below dir, so that the next reads of
-// them come from the device, and says what stayed in it. Names and inodes stay
-// cached. An error is one of the volume; that the system cannot empty its cache,
-// or cannot tell whether it is empty, stands in the answer.
+// dropPageCache syncs the files under dir, evicts them from the page cache, and returns what
+// remains cached. Dentries and inodes are not evicted. If the system cannot evict pages or check
+// the result, that is noted in the returned value. An error comes from the volume.
 func dropPageCache(dir string) (*measure.Cache, error) {
 	if err := Settle(dir); err != nil {
 		return nil, err
 	}
-	return forget(dir)
+	return evictDir(dir)
 }
 
-// forget is chill for files that are written out already; pages that are not
-// stay.
-func forget(dir string) (*measure.Cache, error) {
-	left := &measure.Cache{}
+// evictDir is dropPageCache without the sync. Dirty pages stay cached.
+func evictDir(dir string) (*measure.Cache, error) {
+	cache := &measure.Cache{}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
-		one, err := forgetFile(path)
-		left = addCache(left, one)
+		one, err := evictFile(path)
+		cache = addCache(cache, one)
 		return err
 	})
 	if errors.Is(err, volume.ErrNotSupported) {
-		left.Unknown, err = "this system cannot be asked to empty it", nil
+		cache.Unknown, err = "this system cannot be asked to empty it", nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("empty the page cache: %w", err)
 	}
-	return left, nil
+	return cache, nil
 }
 
-func forgetFile(path string) (*measure.Cache, error) {
-	left := &measure.Cache{}
+func evictFile(path string) (*measure.Cache, error) {
+	cache := &measure.Cache{}
 	f, err := os.Open(path)
 	if err != nil {
-		return left, err
+		return cache, err
 	}
 	defer f.Close()
 	if err := volume.ForgetCache(f); err != nil {
-		return left, err
+		return cache, err
 	}
-	if left.Resident, left.Pages, err = volume.Resident(f); err != nil {
-		return left, err
+	if cache.Resident, cache.Pages, err = volume.Resident(f); err != nil {
+		return cache, err
 	}
-	kept, err := volume.InMetadata(f)
-	if kept {
-		left.InMetadata = 1
+	inMetadata, err := volume.InMetadata(f)
+	if inMetadata {
+		cache.InMetadata = 1
 	}
-	return left, err
+	return cache, err
 }
 
-// addCache adds up what was found.
-func addCache(sum, left *measure.Cache) *measure.Cache {
+// addCache returns the sum of two results. sum may be nil.
+func addCache(sum, add *measure.Cache) *measure.Cache {
 	if sum == nil {
-		return left
+		return add
 	}
 	return &measure.Cache{
-		Resident: sum.Resident + left.Resident, Pages: sum.Pages + left.Pages, InMetadata: sum.InMetadata + left.InMetadata,
-		Unknown: cmp.Or(sum.Unknown, left.Unknown),
+		Resident: sum.Resident + add.Resident, Pages: sum.Pages + add.Pages, InMetadata: sum.InMetadata + add.InMetadata,
+		Unknown: cmp.Or(sum.Unknown, add.Unknown),
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"storebench/results/measure"
 )
 
-// fillStore makes a store of about so many bytes and closes it.
+// fillStore creates a store of about the given size and closes it.
 func fillStore(ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, message []byte) error {
 	store, err := server.OpenStore(dir, cfg)
 	if err != nil {
@@ -32,16 +32,16 @@ func fillStore(ctx context.Context, server *natsfs.Server, dir string, cfg natsf
 	return errors.Join(err, store.Close())
 }
 
-// recordBytes is what a message takes in a block: its header, subject and checksum besides
-// what was published (writeMsgRecordLocked in nats-server's filestore.go).
+// recordBytes returns the size of a message in a block (writeMsgRecordLocked in nats-server's
+// filestore.go).
 func recordBytes(subject string, payload measure.Size) int64 {
 	const header, checksum = 22, 8
 	return header + int64(len(subject)) + int64(payload) + checksum
 }
 
-// deleteWithin deletes messages of a store that holds so many, evenly spread and neither
-// the first nor the last.
-func deleteWithin(ctx context.Context, store *natsfs.Store, stored, deletes int) error {
+// deleteInterior deletes evenly spaced messages, never the first or last, from a store that holds
+// stored messages.
+func deleteInterior(ctx context.Context, store *natsfs.Store, stored, deletes int) error {
 	for d := range deletes {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -53,28 +53,26 @@ func deleteWithin(ctx context.Context, store *natsfs.Store, stored, deletes int)
 	return nil
 }
 
-// preparation is what writing so many bytes before a round may take, on a volume
-// that is of any use.
-func preparation(bytes int64) time.Duration {
+// prefillTime returns the time allowed to write bytes before a round, on the slowest usable volume.
+func prefillTime(bytes int64) time.Duration {
 	const bytesPerSecond = 20e6
 	return time.Duration(float64(bytes) / bytesPerSecond * float64(time.Second))
 }
 
-// storePreparation is what storing a message may take, however small it is, and
-// deletePreparation a delete with the two messages that are stored for it, on a machine that
-// has other work.
+// The time allowed on a busy machine to store a message of any size, and to store two and delete
+// one.
 const (
-	storePreparation  = 10 * time.Microsecond
-	deletePreparation = 2 * storePreparation
+	storeSetupTime  = 10 * time.Microsecond
+	deleteSetupTime = 2 * storeSetupTime
 )
 
-// groupPreparation is what making and removing the directory of one group may
-// take, on a file system whose every metadata operation crosses a network.
-const groupPreparation = 5 * time.Millisecond
+// groupSetupTime is the time allowed to create and remove a Raft group's directory on a network
+// file system.
+const groupSetupTime = 5 * time.Millisecond
 
-// payload is half random and half the same, so that compression finds about as
-// much to do as in structured messages.
-func payload(random *rand.Rand, size int) []byte {
+// newPayload returns half random bytes and half zeros, which compresses about as well as structured
+// messages.
+func newPayload(random *rand.Rand, size int) []byte {
 	b := make([]byte, size)
 	for i := range size / 2 {
 		b[i] = byte(random.Uint32())

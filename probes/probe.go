@@ -1,6 +1,5 @@
-// Package probes exercises a volume. It has the interface of a probe, the registry,
-// and a file for each probe. A probe runs nats-server's own disk code (through
-// natsfs) and returns what it measured; it knows nothing of profiles, limits or
+// Package probes generates load on a volume and measures it. Most probes run nats-server's own
+// storage code, through natsfs or a real cluster. Probes know nothing of profiles, thresholds or
 // verdicts.
 package probes
 
@@ -14,132 +13,127 @@ import (
 	"storebench/results/measure"
 )
 
-// Probe is one way to exercise a volume. Its exported fields are its
-// parameters: they carry a `param:"name"` and a `help:"..."` tag, and the
-// registered value holds their defaults.
+// Probe is one kind of load. Its exported fields with `param:"name"` and `help:"..."` tags are its
+// parameters, and the registered value holds their defaults.
 type Probe interface {
 	Info() Info
-	// Run exercises the volume below env.Dir for env.Duration and returns one
-	// Round a measurement. It returns what it has measured so far beside an
-	// error. When ctx ends it stops as soon as its operations let it.
+	// Run runs one round under env.Dir and returns measurements with one Round each. It may return
+	// partial measurements with an error. When ctx is done, it stops as soon as its operations
+	// allow.
 	Run(ctx context.Context, env *Env) ([]measure.Measurement, error)
 }
 
-// Info describes a probe with the parameters it holds at the time of the call.
+// Info describes a probe with its current parameters.
 type Info struct {
 	Name      string    // kebab-case
-	Topic     string    // what of a server it is about; reports group by it
+	Topic     string    // reports group probes by topic
 	Summary   string    // one line: what it does
 	Why       string    // what breaks in NATS when this is slow
-	Metrics   []Metric  // the first is the one that a limit without a metric means
-	Footprint Footprint // what a round with these parameters takes at most
-	// Memory is how many bytes the process of a round takes at most besides the 200 MB
-	// that any may take; 0 where that is all.
+	Metrics   []Metric  // the first is the default of a threshold that names no metric
+	Footprint Footprint // on the volume
+	// Memory is the most memory that a round needs, in bytes, beyond the 200 MB allowed to every
+	// round.
 	Memory int64
-	Raft   bool // a round runs a real Raft group of three servers
-	// Peers is what each server of that group that does not stand on the volume takes at
-	// most; zero where there is none.
+	Raft   bool // a round runs a real cluster of three servers
+	// Peers is the footprint of each server that does not store on the volume; zero if there is
+	// none.
 	Peers Footprint
-	// Linked says that the probe makes calls that only the linked-in nats-server
-	// takes.
+	// Linked is set if the probe needs the embedded nats-server rather than an external binary.
 	Linked bool
-	// InvalidReason says why no round can run with these parameters; empty where one can.
+	// InvalidReason is set if no round can run with these parameters.
 	InvalidReason string
-	// NotApplicable says that a workload with these parameters does next to nothing of what the probe measures, so that
-	// a verdict lacks nothing without it.
+	// NotApplicable is set if the workload does so little of what the probe measures that a verdict
+	// is complete without it.
 	NotApplicable bool
-	// ActiveConsumers is how many consumers write their states in a round.
+	// ActiveConsumers is the number of consumers that write their state.
 	ActiveConsumers int
-	// Capped says that a larger workload makes its load no larger from some point on, so that a plan
-	// cannot find by it how much a volume carries.
+	// Capped is set if the load stops growing with the workload, so a plan cannot use the probe to
+	// find the volume's capacity.
 	Capped bool
-	// Logged are the metrics, in seconds, that come from the logs of a Raft group's servers.
-	// An installed nats-server logs only values of LogsFrom and more.
+	// Logged lists the metrics, in seconds, that come from server logs. An external nats-server
+	// logs only values of at least LogsFrom.
 	Logged []string
-	// Raftz are the metrics that need the endpoint /raftz of a Raft group's servers.
+	// Raftz lists the metrics that need the servers' /raftz endpoint.
 	Raftz []string
-	// ProjectedBytes is the size, in bytes, of a store that the round makes an estimate for
-	// without creating it; it cannot be larger than the volume.
+	// ProjectedBytes is the size of a store that the round extrapolates to without creating it. It
+	// must not exceed the size of the volume.
 	ProjectedBytes int64
-	// Extra is what a round may take on a volume that answers, besides its
-	// warm-up and duration: preparation, and what is waited for until it is cut.
+	// Extra is the time that a round may need on a responsive volume beyond its warm-up and
+	// duration, for setup and timeouts.
 	Extra time.Duration
-	// NeedsCanary says that a canary is to write beside a round where no device is seen: its limits need not notice a stall,
-	// no limit is held against its single flushes unless it tells of each (Watching.Answered), and it has too little under way to hold the canary up for long.
+	// NeedsCanary makes the canary write during the round if there are no device statistics. A
+	// probe sets it if its own thresholds may miss a stall, it has too little I/O in flight to
+	// delay the canary for long, and it calls CanaryHandle.Answered for any fsync that a threshold
+	// applies to.
 	NeedsCanary bool
-	// Small says that it flushes little at a time, at most what a volume of 25 MB/s takes within a fifth of a second: a device
-	// that answers none of that for so long stands still.
-	Small bool
-	// RateLimited says that the load is capped by a rate, so that it may run beside
-	// live data; Gently are the parameters that make it so.
+	// SmallSyncs is set if each fsync covers at most 5 MB, or 0.2 s at 25 MB/s. A device that
+	// completes nothing for that long is then stalled.
+	SmallSyncs bool
+	// RateLimited is set if the load is light enough to run on a volume with live data.
+	// RateLimitParams are the parameters that make it so.
 	RateLimited     bool
 	RateLimitParams map[string]string
 }
 
-// ErrAborted is returned beside the measurements of a round that was ended with
-// writes in flight: the worker must exit and leave its directory.
+// ErrAborted is returned with the measurements of a round that ended with writes in flight. The
+// worker must exit without removing its directory.
 var ErrAborted = errors.New("cut with writes in flight")
 
-// Metric is one thing a probe measures. The first of a probe's metrics is its
-// primary one: a limit that names no metric is on it.
+// Metric declares one thing that a probe measures.
 type Metric struct {
 	Name string       // snake_case
-	Unit measure.Unit // the base unit of its figures, such as measure.Seconds
-	Help string       // one line for storebench probes show: what is timed or counted
-	// Kind is what its figures are; the zero value is the latency of operations, or a
-	// plain figure.
+	Unit measure.Unit // the base unit, such as measure.Seconds
+	Help string       // one line for "storebench probes show"
+	// Kind classifies the values. The zero value is a latency or a plain value.
 	Kind measure.Kind
-	// Of is the metric that the figures are parts of (measure.Part).
+	// Of is the metric that this one breaks down, if Kind is measure.Part.
 	Of string
-	// Until is the parameter after which operations are given up; empty where no
-	// parameter says when.
+	// Until names the parameter that holds the timeout of the operations, if there is one.
 	Until string
-	// Absent says that it is not measured with these parameters.
+	// Absent is set if the metric is not measured with the current parameters.
 	Absent bool
 }
 
-// Describe puts what the probe declares of its metrics into what it measured.
+// Describe copies the declarations of the probe's metrics into measured.
 func (i Info) Describe(measured []measure.Measurement) {
-	for at := range measured {
+	for n := range measured {
 		for _, m := range i.Metrics {
-			if m.Name == measured[at].Metric {
-				measured[at].Kind, measured[at].Until, measured[at].Of = m.Kind, m.Until, m.Of
+			if m.Name == measured[n].Metric {
+				measured[n].Kind, measured[n].Until, measured[n].Of = m.Kind, m.Until, m.Of
 			}
 		}
 	}
 }
 
-// Footprint is the room that a round takes on a volume at its largest. The run is
-// refused where that is not free, so it may be too much and never too little.
+// Footprint is an upper bound on the space that a round uses. A run is refused if it is not free.
 type Footprint struct {
-	Bytes int64 // of contents, such as 2 << 30
-	Files int64 // files and directories, each an inode
+	Bytes int64
+	Files int64 // inodes: files and directories
 }
 
-// Env is what a round gets from whoever runs it.
+// Env is the environment of one round.
 type Env struct {
-	Dir      string        // an empty directory on the volume, for this round alone
+	Dir      string        // an empty directory on the volume, private to the round
 	Duration time.Duration // how long to measure
 	Warmup   time.Duration // how long to run before measuring
-	Devices  []string      // the block devices of the volumes as /proc/diskstats names them, as far as they are known
+	Devices  []string      // names in /proc/diskstats of the volumes' block devices, if known
 	Rand     *rand.Rand    // seeded
-	// Canary watches the volume beside the round; nil where nothing does.
+	// Canary is the canary that runs alongside the round, or nil.
 	Canary *CanaryHandle
-	// Probe is what the canary knows of the round.
+	// Probe describes the round to the canary.
 	Probe Info
-	// Raft is what a Raft group stands on besides Dir, which is the first server's.
+	// Raft configures the cluster, whose first server stores in Dir.
 	Raft RaftEnv
-	// FreeMemory is how much memory the machine, or a limit on this process's control
-	// groups, leaves now, in bytes; 0 where nobody can tell. It may be nil.
+	// FreeMemory returns the bytes available to this process, given its cgroup limits, or 0 if
+	// unknown. It may be nil.
 	FreeMemory func() int64
-	// Locks are the open scratch directories of the round with their locks. A process
-	// that the round starts and that writes below them inherits them, so that nobody
-	// clears a directory that it may still write to.
+	// Locks are the round's open, locked scratch directories. A child process that writes to them
+	// must inherit them, so that they are not cleaned while it runs.
 	Locks []*os.File
 }
 
-// Measure begins to note what else happens while the round measures, and keeps the canary from
-// the volume for as long. The processes ours count as our own.
+// Measure starts sampling system statistics, and pauses the canary until the sampler is stopped.
+// The CPU time of the processes in ours counts as the round's own.
 func (env *Env) Measure(ours ...int) *measure.ContextSampler {
 	if env.Canary == nil {
 		return measure.StartContext(env.Devices, ours...)
@@ -150,31 +144,31 @@ func (env *Env) Measure(ours ...int) *measure.ContextSampler {
 	return sampler
 }
 
-// RaftEnv says what servers a Raft group is made of and where they store. Its
-// directories are empty and for this round alone.
+// RaftEnv selects the servers of a cluster and their storage. Its directories are empty and private
+// to the round.
 type RaftEnv struct {
-	Program string   // a nats-server's file; empty is the one linked into this program
-	Version string   // of Program; empty for the one linked in
-	Memory  string   // a directory in memory, for the servers without a volume; empty when no server needs one
-	Targets []string // directories on further volumes, for the second and the third server
+	Program string   // path of a nats-server binary; empty for the embedded server
+	Version string   // of Program
+	Memory  string   // a tmpfs directory for servers without a volume; empty if none needs it
+	Targets []string // directories on other volumes for the second and third server
 }
 
-// Limits is what there is for one round of a probe.
+// Limits are the resources available to one round.
 type Limits struct {
 	Volume int64         // bytes on the volume
-	Memory int64         // bytes that this machine, or a limit on this container, leaves; 0 where nobody can tell
-	Beside int           // servers of a Raft group that store in memory
-	Time   time.Duration // what the budget leaves each round
+	Memory int64         // bytes of available memory; 0 if unknown
+	Beside int           // number of servers that store in memory
+	Time   time.Duration // time budget
 }
 
-// fitter is a probe that can ask for less than it was told.
+// fitter is a probe that can scale itself down.
 type fitter interface{ fit(Limits) string }
 
-// Fit makes a probe that was told to fit smaller where there is no room for all that it
-// asks, and says what it did; it is empty where nothing had to be done.
-func Fit(p Probe, r Limits) string {
-	if f, can := p.(fitter); can {
-		return f.fit(r)
+// Fit scales p down to limits if it has scale=fit, and returns a description of the change, or ""
+// if there was none.
+func Fit(p Probe, limits Limits) string {
+	if f, ok := p.(fitter); ok {
+		return f.fit(limits)
 	}
 	return ""
 }

@@ -18,50 +18,49 @@ import (
 	"storebench/results/measure"
 )
 
-// raftParams are the parameters of probes that run a real group of three servers.
+// raftParams are the parameters of probes that run a real cluster of three servers.
 type raftParams struct {
-	Place     string        `param:"place" choices:"leader,follower,all" help:"the server on the volume leads the streams, or follows; all: all three servers are on it"`
-	Rate      float64       `param:"rate" min:"0.1" max:"1000000" help:"messages a second over all streams"`
-	FormBound time.Duration `param:"form-bound" min:"1s" max:"5m" help:"how long the cluster may take to form"`
+	Place       string        `param:"place" choices:"leader,follower,all" help:"the server on the volume leads the streams, or follows; all: all three servers are on it"`
+	Rate        float64       `param:"rate" min:"0.1" max:"1000000" help:"messages a second over all streams"`
+	FormTimeout time.Duration `param:"form-bound" min:"1s" max:"5m" help:"how long the cluster may take to form"`
 	writerParams
-	alone bool // the streams have one replica, on the server that would lead them
+	r1 bool // the streams have one replica, on the leader
 }
 
 func defaultRaft() raftParams {
-	p := raftParams{Place: "leader", Rate: 1000, FormBound: formBound, writerParams: defaultWriters()}
+	p := raftParams{Place: "leader", Rate: 1000, FormTimeout: defaultFormTimeout, writerParams: defaultWriters()}
 	p.Concurrency, p.MaxBytes = 64, 8<<20
 	return p
 }
 
-// formBound is how long a cluster may take to form. One on healthy disks takes 0.1
-// to 8 s; its meta group's elections time out after 4 to 9 s, so that by then at
-// least two of them have failed (maxElectionTimeout in nats-server's raft.go).
-const formBound = 20 * time.Second
+// defaultFormTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
+// nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
+const defaultFormTimeout = 20 * time.Second
 
-// target is the number of the server on the volume. The others are witnesses.
+// Server indexes. target stores on the volume, and witness is the server that clients connect to.
 const target, witness = 0, 1
 
-// raftWait bounds each thing that is asked of a cluster that has formed: a
-// stream that is made, a leader that is moved.
-const raftWait = 15 * time.Second
+// requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
+// leader.
+const requestTimeout = 15 * time.Second
 
-// oneServer is the room that one server takes: its streams, their Raft logs until a
-// snapshot compacts them (8 MB), a block being written in each.
-func (p raftParams) oneServer() Footprint {
+// serverFootprint allows for each stream, its Raft log up to compaction (8 MB), and an open block
+// in both.
+func (p raftParams) serverFootprint() Footprint {
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + 16<<20
 	return Footprint{Bytes: int64(p.Streams)*perStream + 8<<20, Files: int64(p.Streams)*96 + 256}
 }
 
-// info puts what all these probes have in common into a description, whose need is
-// what each server takes besides its streams.
+// info adds what all cluster probes share to i. On input, i.Footprint is what each server needs in
+// addition to its streams.
 func (p raftParams) info(i Info) Info {
-	one := p.oneServer()
+	one := p.serverFootprint()
 	one.Bytes, one.Files = one.Bytes+i.Footprint.Bytes, one.Files+i.Footprint.Files
 	i.Raft, i.Footprint, i.Peers = true, one, one
 	if p.Place == "all" {
 		i.Footprint, i.Peers = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
 	}
-	i.Extra += p.FormBound + 3*raftWait + grace + closeWait
+	i.Extra += p.FormTimeout + 3*requestTimeout + grace + closeTimeout
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", Unit: measure.Seconds, Help: "from the start of the three servers until one leads the meta group and all are current"},
 		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "how long it takes until the server on the volume leads all streams and the meta group, from when the other leaders are asked to hand over (place follower, and raft-election: until another server does); unfinished, too, when the streams are not made in time"},
@@ -72,33 +71,33 @@ func (p raftParams) info(i Info) Info {
 	return i
 }
 
-// LeadersMoved is the metric of how long leaders take to move to where they have to be.
+// LeadersMoved is the metric for the time to move the leaders into place.
 const LeadersMoved = "leaders_moved"
 
-// raftGroup is a cluster with streams of three replicas.
+// raftGroup is a running cluster with its streams.
 type raftGroup struct {
-	params   raftParams
-	leader   int // the server that leads all streams and the meta group
-	env      *Env
-	opts     natscluster.Options
-	cluster  *natscluster.Cluster
-	nc       *nats.Conn          // to a witness
-	js       jetstream.JetStream // on the initial nc
-	payload  []byte
-	names    []string
-	subjects []string
-	waiting  []atomic.Int64          // publishes to each stream that wait for an acknowledgement
-	settled  map[string]term         // of each group, when its leader was where it had to be
-	peak     [natscluster.Size]int64 // see peaks
+	params       raftParams
+	leader       int // the server that leads all streams and the meta group
+	env          *Env
+	opts         natscluster.Options
+	cluster      *natscluster.Cluster
+	nc           *nats.Conn          // connected to witness
+	js           jetstream.JetStream // uses the initial nc
+	payload      []byte
+	names        []string
+	subjects     []string
+	inFlight     []atomic.Int64          // unacknowledged publishes, by stream
+	initialTerms map[string]term         // by Raft group, once the leaders were in place
+	savedPeaks   [natscluster.Size]int64 // peak memory, saved before a server is killed
 }
 
-// term is who leads a group, and since which election.
+// term is the leader and term number of a Raft group.
 type term struct {
 	leader string
 	number uint64
 }
 
-// leader is the server that Place puts the leaders on.
+// leader returns the server that should lead, according to Place.
 func (p raftParams) leader() int {
 	if p.Place == "follower" {
 		return witness
@@ -106,69 +105,68 @@ func (p raftParams) leader() int {
 	return target
 }
 
-// withRaft forms a cluster, makes its streams, puts their leaders on one server, runs
-// do with the load that it makes, and adds what all probes of a group measure. A
-// volume on which the cluster does not form in time has that as its result.
-func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, change func(*natscluster.Options), do func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
-	start := time.Now() // before the first line of a log
-	g, err := p.start(ctx, env, change)
+// withRaft forms a cluster, creates its streams, moves their leaders to one server, and calls fn.
+// It adds the metrics that all cluster probes share. If the volume keeps the cluster from forming
+// in time, that is a measurement, not an error.
+func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+	start := time.Now() // precedes the first log line
+	g, err := p.start(ctx, env, configure)
 	if err != nil {
 		return nil, err
 	}
 	g.leader = leader
-	hindered := g.cluster.Hindered()
+	interference := g.cluster.Hindered()
 	sampler := env.Measure(g.pids()...)
-	measured, err := g.form(ctx, start, sampler)
+	measured, err := g.awaitFormation(ctx, start, sampler)
 	if err == nil && measured[0].Rounds[0].Distribution.Unfinished == 0 {
 		var found []measure.Measurement
-		found, err = g.run(ctx, do)
+		found, err = g.run(ctx, fn)
 		measured = append(found, measured...)
 	}
-	measured = append(measured, g.memory(start)...)
-	if why := hindered(); why != nil { // what waited or failed for that would count against the volume
-		measured, err = nil, why
+	measured = append(measured, g.memoryMetrics(start)...)
+	if cause := interference(); cause != nil { // its delays would be blamed on the volume
+		measured, err = nil, cause
 	}
-	closed := g.close(ctx) // the log is whole then
+	closed := g.close(ctx) // completes the logs
 	g.attachLog(measured)
-	return measured, cutOr(err, g.notWritten(), closed)
+	return measured, joinErrors(err, g.loggedWriteError(), closed)
 }
 
-// start starts the servers.
-func (p raftParams) start(ctx context.Context, env *Env, change func(*natscluster.Options)) (*raftGroup, error) {
-	g := &raftGroup{params: p, env: env, payload: payload(env.Rand, int(p.MessageSize)), waiting: make([]atomic.Int64, p.Streams)}
+func (p raftParams) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftGroup, error) {
+	g := &raftGroup{params: p, env: env, payload: newPayload(env.Rand, int(p.MessageSize)), inFlight: make([]atomic.Int64, p.Streams)}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
-		Slots: p.slotsFor(env.Raft.Version), SyncAlways: p.Sync == "always",
+		Slots: p.semaphoreFor(env.Raft.Version), SyncAlways: p.Sync == "always",
 	}
 	if p.Cipher != "none" {
 		opts.Cipher = p.Cipher
 	}
-	if change != nil {
-		change(&opts)
+	if configure != nil {
+		configure(&opts)
 	}
 	var err error
-	if opts.Stores, err = p.stores(env); err != nil {
+	if opts.Stores, err = p.makeStoreDirs(env); err != nil {
 		return nil, err
 	}
 	g.opts = opts
 	g.cluster, err = natscluster.Start(ctx, opts)
 	if err != nil {
-		return nil, withCause(ctx, env.Dir, err)
+		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 	return g, nil
 }
 
-// slotsFor is max_concurrent_io where a server knows the setting, else 0.
-func (p raftParams) slotsFor(version string) int {
+// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
+func (p raftParams) semaphoreFor(version string) int {
 	if version != "" && !natsfs.TakesSlots(version) {
 		return 0
 	}
-	return p.Slots
+	return p.Semaphore
 }
 
-// stores makes a directory for each server: the first on the volume, the others
-// on further targets or in memory.
-func (p raftParams) stores(env *Env) (dirs [natscluster.Size]string, err error) {
+// makeStoreDirs creates each server's directory: the first on the volume, the others on further
+// targets or in memory.
+func (p raftParams) makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
 	for i := range dirs {
 		base := env.Dir
 		switch {
@@ -186,56 +184,53 @@ func (p raftParams) stores(env *Env) (dirs [natscluster.Size]string, err error) 
 	return dirs, err
 }
 
-// once is a round of one operation, which was given up where it is not done.
-func once(metric string, start time.Time, took time.Duration, around measure.Context, done bool) measure.Measurement {
-	return timed(metric, start, took, around, operation(took, done))
+// singleOpMetric returns the measurement of one operation, censored unless done.
+func singleOpMetric(metric string, start time.Time, elapsed time.Duration, stats measure.Context, done bool) measure.Measurement {
+	return latencyMetric(metric, start, elapsed, stats, singleOp(elapsed, done))
 }
 
-// operation is a distribution of one.
-func operation(took time.Duration, done bool) *measure.Distribution {
-	r := measure.NewRecorder(1, took+time.Second)
+func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
+	r := measure.NewRecorder(1, elapsed+time.Second)
 	if done {
-		r.Shard(0).Record(took, took)
+		r.Shard(0).Record(elapsed, elapsed)
 	}
 	d := r.Distribution()
 	if !done {
-		d.Censor(took.Seconds(), took.Seconds(), 1)
+		d.Censor(elapsed.Seconds(), elapsed.Seconds(), 1)
 	}
 	return d
 }
 
-// run makes the streams, puts their leaders in place and runs do. Where that does not
-// come about in time, that is the result. What was measured while a server died by
-// itself says nothing of the volume and is not kept.
-func (g *raftGroup) run(ctx context.Context, do func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
-	moved, err := g.moveLeaders(ctx)
-	if died := g.died(ctx); died != nil {
+// run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
+// unexpectedly, the measurements of fn say nothing about the volume and are discarded.
+func (g *raftGroup) run(ctx context.Context, fn func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+	moved, err := g.setupStreams(ctx)
+	if died := g.checkAlive(ctx); died != nil {
 		return nil, errors.Join(err, died)
 	}
 	if err != nil {
-		return nil, withCause(ctx, g.env.Dir, err)
+		return nil, withVolumeError(ctx, g.env.Dir, err)
 	}
 	if moved.Rounds[0].Distribution.Unfinished > 0 {
 		return []measure.Measurement{moved}, nil
 	}
-	measured, err := do(ctx, g)
-	if died := g.died(ctx); died != nil {
+	measured, err := fn(ctx, g)
+	if died := g.checkAlive(ctx); died != nil {
 		return []measure.Measurement{moved}, errors.Join(err, died)
 	}
 	return append(measured, moved), err
 }
 
-// died is the error of a server that ended by itself.
-func (g *raftGroup) died(ctx context.Context) error {
+// checkAlive returns an error if a server has exited unexpectedly.
+func (g *raftGroup) checkAlive(ctx context.Context) error {
 	for _, n := range g.cluster.Nodes() {
 		if err := n.Died(); err != nil {
-			return g.ended(ctx, err)
+			return g.explainExit(ctx, err)
 		}
 	}
 	return nil
 }
 
-// pids are the processes of the servers.
 func (g *raftGroup) pids() (all []int) {
 	for _, n := range g.cluster.Nodes() {
 		all = append(all, n.PID())
@@ -243,25 +238,24 @@ func (g *raftGroup) pids() (all []int) {
 	return all
 }
 
-// memory is what the servers had at most.
-func (g *raftGroup) memory(start time.Time) []measure.Measurement {
-	peaks, elapsed := g.peaks(), time.Since(start)
-	of := func(metric string, bytes int64) measure.Measurement {
-		return single(metric, measure.Bytes, start, elapsed, measure.Context{}, float64(bytes))
+func (g *raftGroup) memoryMetrics(start time.Time) []measure.Measurement {
+	peaks, elapsed := g.peakMemory(), time.Since(start)
+	peak := func(metric string, bytes int64) measure.Measurement {
+		return valueMetric(metric, measure.Bytes, start, elapsed, measure.Context{}, float64(bytes))
 	}
-	return []measure.Measurement{of("memory", peaks[target]), of("memory_all", peaks[0]+peaks[1]+peaks[2])}
+	return []measure.Measurement{peak("memory", peaks[target]), peak("memory_all", peaks[0]+peaks[1]+peaks[2])}
 }
 
-// peaks are what each server had at most, also when it has been killed since.
-func (g *raftGroup) peaks() (all [natscluster.Size]int64) {
+// peakMemory returns the peak resident memory of each server, including killed processes.
+func (g *raftGroup) peakMemory() (all [natscluster.Size]int64) {
 	for i, n := range g.cluster.Nodes() {
-		all[i] = max(g.peak[i], n.PeakMemory())
+		all[i] = max(g.savedPeaks[i], n.PeakMemory())
 	}
 	return all
 }
 
-// close kills the servers. One on a volume that does not end has writes in flight; one
-// in memory lacks a CPU, which says nothing of the volume.
+// close kills the servers. It returns ErrAborted if one on a volume does not exit, since it has
+// writes in flight. A server in memory that does not exit only lacks CPU.
 func (g *raftGroup) close(ctx context.Context) error {
 	if g.nc != nil {
 		g.nc.Close()
@@ -275,7 +269,7 @@ func (g *raftGroup) close(ctx context.Context) error {
 }
 
 func closeCluster(ctx context.Context, c *natscluster.Cluster) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	return c.Close(ctx)
 }

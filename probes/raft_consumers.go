@@ -13,22 +13,20 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// readers are the clients of the consumers. They are in this process, so that their
-// memory is no server's.
-type readers struct {
+// consumerClients read from consumers. They run in this process, so their memory is not counted as
+// a server's.
+type consumerClients struct {
 	policy      jetstream.AckPolicy
 	messages    atomic.Int64
 	cancel      context.CancelFunc
-	ended       sync.WaitGroup
+	wg          sync.WaitGroup
 	connections []*nats.Conn
 }
 
 const (
-	// ackEvery is how many messages one acknowledgement is for with the policy all.
-	ackEvery = 100
-	// maxConnections is how many the readers share at most, and maxMaking how many
-	// consumers are made at once.
-	maxConnections, maxMaking = 64, 8
+	// ackEvery is the number of messages per acknowledgement with ack-policy=all.
+	ackEvery                             = 100
+	maxConnections, maxConcurrentCreates = 64, 8
 )
 
 // consumerConfig describes the consumers that consume creates.
@@ -46,12 +44,14 @@ var ackPolicies = map[string]jetstream.AckPolicy{
 }
 
 // consumeTimeout is the time allowed to create n consumers.
-func consumeTimeout(n int) time.Duration { return raftWait + time.Duration(n)*500*time.Millisecond }
+func consumeTimeout(n int) time.Duration {
+	return requestTimeout + time.Duration(n)*500*time.Millisecond
+}
 
 // consume creates consumers, spread over the streams, and starts reading from them.
-func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*readers, error) {
+func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*consumerClients, error) {
 	readCtx, cancel := context.WithCancel(ctx)
-	r := &readers{policy: cfg.ackPolicy, cancel: cancel}
+	r := &consumerClients{policy: cfg.ackPolicy, cancel: cancel}
 	for i := range min(cfg.count, maxConnections) {
 		nc, err := g.cluster.Connect(cfg.servers[i%len(cfg.servers)], false)
 		if err != nil {
@@ -65,7 +65,7 @@ func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*readers, 
 	defer done()
 	loops := make([]func(context.Context), cfg.count)
 	var group errgroup.Group
-	group.SetLimit(maxMaking)
+	group.SetLimit(maxConcurrentCreates)
 	for i := range loops {
 		group.Go(func() (err error) {
 			loops[i], err = r.createConsumer(ctx, cfg, g.names[i%len(g.names)], i)
@@ -77,14 +77,14 @@ func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*readers, 
 		return nil, fmt.Errorf("create a consumer: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	for _, loop := range loops {
-		r.ended.Go(func() { loop(readCtx) })
+		r.wg.Go(func() { loop(readCtx) })
 	}
 	return r, nil
 }
 
 // createConsumer creates consumer i and returns its read loop.
-func (r *readers) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
-	js, err := jetstream.New(r.connections[i%len(r.connections)], jetstream.WithDefaultTimeout(raftWait))
+func (r *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
+	js, err := jetstream.New(r.connections[i%len(r.connections)], jetstream.WithDefaultTimeout(requestTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +92,10 @@ func (r *readers) createConsumer(ctx context.Context, cfg consumerConfig, stream
 	if cfg.push {
 		config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = nats.NewInbox(), true, 5*time.Second
 	}
-	err = untilLed(ctx, func() error {
+	err = retryUntilLeader(ctx, func() error {
 		if cfg.push {
 			consumer, err := js.CreateOrUpdatePushConsumer(ctx, stream, config)
-			loop = func(ctx context.Context) { r.listen(ctx, consumer) }
+			loop = func(ctx context.Context) { r.push(ctx, consumer) }
 			return err
 		}
 		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
@@ -105,50 +105,50 @@ func (r *readers) createConsumer(ctx context.Context, cfg consumerConfig, stream
 	return loop, err
 }
 
-// pull asks for so many messages at a time until ctx ends. While the consumer has no
-// leader it gets nothing, which its rate shows.
-func (r *readers) pull(ctx context.Context, consumer jetstream.Consumer, batch int) {
-	for taken := 0; ctx.Err() == nil; {
+// pull fetches batches until ctx is done. While the consumer has no leader it receives nothing,
+// which lowers the measured rate.
+func (r *consumerClients) pull(ctx context.Context, consumer jetstream.Consumer, batch int) {
+	for received := 0; ctx.Err() == nil; {
 		messages, err := consumer.Fetch(batch, jetstream.FetchMaxWait(time.Second))
 		if err != nil {
-			_ = wait(ctx, 100*time.Millisecond) // the loop ends with ctx
+			_ = sleep(ctx, 100*time.Millisecond) // the loop checks ctx
 			continue
 		}
 		for m := range messages.Messages() {
-			taken++
-			r.take(m, taken)
+			received++
+			r.ack(m, received)
 		}
 	}
 }
 
-// listen takes what the server sends until ctx ends.
-func (r *readers) listen(ctx context.Context, consumer jetstream.PushConsumer) {
-	taken := 0
+// push receives messages until ctx is done.
+func (r *consumerClients) push(ctx context.Context, consumer jetstream.PushConsumer) {
+	received := 0
 	subscription, err := consumer.Consume(func(m jetstream.Msg) {
-		taken++
-		r.take(m, taken)
+		received++
+		r.ack(m, received)
 	})
-	if err != nil { // the connection has ended
+	if err != nil { // the connection is closed
 		return
 	}
 	<-ctx.Done()
 	subscription.Stop()
 }
 
-// take acknowledges a consumer's so manieth message as the policy asks. What is not
-// acknowledged comes again.
-func (r *readers) take(m jetstream.Msg, number int) {
+// ack counts a consumer's message, numbered from 1, and acknowledges it as the policy requires. A
+// failed acknowledgement only causes a redelivery.
+func (r *consumerClients) ack(m jetstream.Msg, number int) {
 	if r.policy == jetstream.AckExplicitPolicy || r.policy == jetstream.AckAllPolicy && number%ackEvery == 0 {
 		_ = m.Ack()
 	}
 	r.messages.Add(1)
 }
 
-// stop ends the readers. It may be called again.
-func (r *readers) stop() {
+// stop closes the clients and waits for them. It is idempotent.
+func (r *consumerClients) stop() {
 	r.cancel()
 	for _, nc := range r.connections {
 		nc.Close()
 	}
-	r.ended.Wait()
+	r.wg.Wait()
 }

@@ -13,23 +13,22 @@ import (
 	"storebench/results/measure"
 )
 
-// RaftElection takes the leader away from a real group.
+// RaftElection measures how long a real cluster takes to replace a leader.
 type RaftElection struct{ raftParams }
 
 var _ = register(func() Probe { return &RaftElection{defaultRaft()} })
 
 const (
-	// electionBound is how long a group may be without a leader before a round goes on
-	// without waiting: three of the longest election timeouts (9 s, raft.go).
-	electionBound = 27 * time.Second
+	// electionTimeout is how long a round waits for a leader: three times maxElectionTimeout.
+	electionTimeout = 27 * time.Second
 	// survivor is the server that is neither on the volume nor killed.
 	survivor = 2
 )
 
-// SteppedDown is the metric of leaders that hand over to the server on the volume.
+// SteppedDown is the metric for a leader transfer to the server on the volume.
 const SteppedDown = "stepped_down"
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *RaftElection) Info() Info {
 	return p.info(Info{
 		Name:    "raft-election",
@@ -41,36 +40,36 @@ func (p *RaftElection) Info() Info {
 			{Name: "killed", Unit: measure.Seconds, Help: "from the death of the server that led all streams until every stream acknowledges a publish again, including the 4 to 9 s until the death is noticed"},
 			{Name: "rejoined", Unit: measure.Seconds, Help: "from the restart of that server until it is current again"},
 		},
-		Extra: 2*electionBound + p.FormBound + raftWait,
+		Extra: 2*electionTimeout + p.FormTimeout + requestTimeout,
 	})
 }
 
-// Run measures one round. At first another server leads, whatever place says, because its
-// death makes the server on the volume vote. Messages are published all the time, and the
-// leaders stay as they are until the warm-up and the duration have passed.
+// Run implements Probe. Regardless of Place, another server leads first, so that killing it makes
+// the server on the volume vote. Messages are published throughout, and the elections start after
+// the warm-up and duration.
 func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	return p.withRaft(ctx, env, witness, nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		if err := g.leaveWitness(); err != nil {
+		if err := g.connectToSurvivor(); err != nil {
 			return nil, err
 		}
-		e := &elections{g: g, sampler: env.Measure(g.pids()...), start: time.Now()}
-		loaded, stop := context.WithCancel(ctx)
+		e := &electionRound{g: g, sampler: env.Measure(g.pids()...), start: time.Now()}
+		loadCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var publishers errgroup.Group
-		publishers.Go(func() error { return g.publishUntil(loaded, env.Warmup+env.Duration+p.Info().Extra) })
-		err := e.afterCalm(ctx, env.Warmup+env.Duration)
+		publishers.Go(func() error { return g.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Extra) })
+		err := e.run(ctx, env.Warmup+env.Duration)
 		stop()
 		err = errors.Join(err, publishers.Wait())
-		around := e.sampler.Stop()
-		for i := range e.found {
-			e.found[i].Rounds[0].Context = around
+		stats := e.sampler.Stop()
+		for i := range e.results {
+			e.results[i].Rounds[0].Context = stats
 		}
-		return e.found, err
+		return e.results, err
 	})
 }
 
-// leaveWitness takes the client away from the server that is to die.
-func (g *raftGroup) leaveWitness() error {
+// connectToSurvivor moves the client off the server that will be killed.
+func (g *raftGroup) connectToSurvivor() error {
 	nc, err := g.cluster.Connect(survivor, false)
 	if err != nil {
 		return err
@@ -80,75 +79,75 @@ func (g *raftGroup) leaveWitness() error {
 	return nil
 }
 
-// publishUntil publishes until ctx ends, for most at most. Publishes that fail for want
-// of a leader are what a round brings about and say nothing.
-func (g *raftGroup) publishUntil(ctx context.Context, most time.Duration) error {
-	_, err := load.Run(ctx, load.Config{Workers: g.params.Concurrency, Pacer: g.openLoop(), Duration: most, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
+// publishUntil publishes until ctx is done or limit has passed. It ignores publish errors, which
+// are expected while there is no leader.
+func (g *raftGroup) publishUntil(ctx context.Context, limit time.Duration) error {
+	_, err := load.Run(ctx, load.Config{Workers: g.params.Concurrency, Pacer: g.openLoop(), Duration: limit, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
 		_, _ = g.publish(n)
 		return nil
 	})
 	if ctx.Err() != nil {
-		return nil // as it was told
+		return nil // the normal way to stop
 	}
 	return err
 }
 
-// elections are what a round of them found.
-type elections struct {
+// electionRound is a running round of RaftElection.
+type electionRound struct {
 	g       *raftGroup
 	start   time.Time
 	sampler *measure.ContextSampler
-	found   []measure.Measurement
+	results []measure.Measurement
 }
 
-// afterCalm waits for a time in which nobody takes a leader away, and then does so.
-func (e *elections) afterCalm(ctx context.Context, undisturbed time.Duration) error {
-	if err := wait(ctx, undisturbed); err != nil {
+// run waits for delay, counts the unprovoked elections, and then forces elections.
+func (e *electionRound) run(ctx context.Context, delay time.Duration) error {
+	if err := sleep(ctx, delay); err != nil {
 		return err
 	}
-	e.found = append(e.found, e.g.losses(ctx, e.start, time.Since(e.start), measure.Context{})...)
-	if err := e.killAndReturn(ctx); err != nil {
+	e.results = append(e.results, e.g.leaderLosses(ctx, e.start, time.Since(e.start), measure.Context{})...)
+	if err := e.killAndRestart(ctx); err != nil {
 		return err
 	}
 	return e.stepDown(ctx)
 }
 
-// timed records one operation, censored unless done.
-func (e *elections) timed(metric string, took time.Duration, done bool) {
-	e.found = append(e.found, once(metric, e.start, took, measure.Context{}, done))
+// record adds the measurement of one operation, censored unless done.
+func (e *electionRound) record(metric string, elapsed time.Duration, done bool) {
+	e.results = append(e.results, singleOpMetric(metric, e.start, elapsed, measure.Context{}, done))
 }
 
-// killAndReturn kills the witness that leads all streams, and starts it again.
-func (e *elections) killAndReturn(ctx context.Context) error {
+// killAndRestart kills the witness, which leads all streams, and restarts it.
+func (e *electionRound) killAndRestart(ctx context.Context) error {
 	g := e.g
-	g.peak = g.peaks() // a server that is killed tells no more
+	g.savedPeaks = g.peakMemory()
 	e.sampler.Leave(g.pids()[witness])
 	begin := time.Now()
 	if err := g.cluster.Node(witness).Kill(ctx); err != nil {
 		return err
 	}
-	err := g.eachStream(func(i int) error { return g.untilAcknowledged(ctx, i) })
-	e.timed("killed", time.Since(begin), err == nil)
+	err := g.eachStream(func(i int) error { return g.publishUntilAcked(ctx, i) })
+	e.record("killed", time.Since(begin), err == nil)
 	if err := g.cluster.Node(witness).Restart(); err != nil {
 		return err
 	}
 	e.sampler.Join(g.pids()[witness])
 	begin = time.Now()
-	bounded, cancel := context.WithTimeout(ctx, g.params.FormBound)
+	timeoutCtx, cancel := context.WithTimeout(ctx, g.params.FormTimeout)
 	defer cancel()
-	_, err = g.cluster.WaitFormed(bounded)
-	if err != nil && ctx.Err() == nil && !errors.Is(bounded.Err(), context.DeadlineExceeded) {
+	_, err = g.cluster.WaitFormed(timeoutCtx)
+	if err != nil && ctx.Err() == nil && !errors.Is(timeoutCtx.Err(), context.DeadlineExceeded) {
 		return err
 	}
-	e.timed("rejoined", time.Since(begin), err == nil)
+	e.record("rejoined", time.Since(begin), err == nil)
 	return context.Cause(ctx)
 }
 
-// stepDown moves all streams to the server on the volume, away from which they are
-// moved first, where the last election may have left them.
-func (e *elections) stepDown(ctx context.Context) error {
+// stepDown times the transfer of every stream to the server on the volume. It first moves them
+// away, since the last election may have left some there.
+func (e *electionRound) stepDown(ctx context.Context) error {
 	g := e.g
-	err := inTime(ctx, func(ctx context.Context) error {
+	err := withRequestTimeout(ctx, func(ctx context.Context) error {
 		return g.eachStream(func(i int) error { return g.cluster.LeadStream(ctx, g.nc, g.names[i], survivor) })
 	})
 	if err != nil {
@@ -156,8 +155,8 @@ func (e *elections) stepDown(ctx context.Context) error {
 	}
 	each := make([]*measure.Distribution, len(g.names))
 	_ = g.eachStream(func(i int) error {
-		took, err := g.handOver(ctx, i)
-		each[i] = operation(took, err == nil)
+		elapsed, err := g.transferLeader(ctx, i)
+		each[i] = singleOp(elapsed, err == nil)
 		return nil
 	})
 	if ctx.Err() != nil {
@@ -167,43 +166,42 @@ func (e *elections) stepDown(ctx context.Context) error {
 	for _, d := range each {
 		err = errors.Join(err, all.Merge(d))
 	}
-	e.found = append(e.found, timed(SteppedDown, e.start, time.Since(e.start), measure.Context{}, all))
+	e.results = append(e.results, latencyMetric(SteppedDown, e.start, time.Since(e.start), measure.Context{}, all))
 	return err
 }
 
-// handOver has a stream's leader step down for the server on the volume.
-func (g *raftGroup) handOver(ctx context.Context, i int) (took time.Duration, err error) {
-	bounded, cancel := context.WithTimeout(ctx, electionBound)
+// transferLeader moves stream i to the server on the volume and waits until it accepts a publish.
+func (g *raftGroup) transferLeader(ctx context.Context, i int) (elapsed time.Duration, err error) {
+	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	begin := time.Now()
-	if err = g.cluster.LeadStream(bounded, g.nc, g.names[i], target); err == nil {
-		err = g.untilAcknowledged(bounded, i)
+	if err = g.cluster.LeadStream(timeoutCtx, g.nc, g.names[i], target); err == nil {
+		err = g.publishUntilAcked(timeoutCtx, i)
 	}
 	return time.Since(begin), err
 }
 
-// untilAcknowledged publishes to a stream, again after half a second, until it has
-// acknowledged one, however late.
-func (g *raftGroup) untilAcknowledged(ctx context.Context, i int) error {
-	bounded, cancel := context.WithTimeout(ctx, electionBound)
+// publishUntilAcked publishes to stream i every 500 ms until any of the publishes is acknowledged.
+func (g *raftGroup) publishUntilAcked(ctx context.Context, i int) error {
+	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	answers, err := g.nc.SubscribeSync(nats.NewInbox())
+	sub, err := g.nc.SubscribeSync(nats.NewInbox())
 	if err != nil {
 		return err
 	}
-	defer func() { _ = answers.Unsubscribe() }() // the client goes with the round
+	defer func() { _ = sub.Unsubscribe() }() // the connection is closed after the round
 	for {
-		ask, cancel := context.WithTimeout(bounded, 500*time.Millisecond)
-		err := g.nc.PublishRequest(g.subjects[i], answers.Subject, g.payload)
+		attemptCtx, cancel := context.WithTimeout(timeoutCtx, 500*time.Millisecond)
+		err := g.nc.PublishRequest(g.subjects[i], sub.Subject, g.payload)
 		var reply *nats.Msg
 		if err == nil {
-			reply, err = answers.NextMsgWithContext(ask)
+			reply, err = sub.NextMsgWithContext(attemptCtx)
 		}
 		cancel()
-		if err == nil && len(reply.Data) > 0 && acknowledged(reply.Data) { // without data: no responders
+		if err == nil && len(reply.Data) > 0 && isAck(reply.Data) { // an empty reply means no responders
 			return nil
 		}
-		if err := wait(bounded, 10*time.Millisecond); err != nil {
+		if err := sleep(timeoutCtx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

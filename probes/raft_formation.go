@@ -16,90 +16,86 @@ import (
 	"storebench/results/measure"
 )
 
-// form waits for the cluster. Where it does not form because of the server on the
-// volume, the measurement says so and there is no error.
-func (g *raftGroup) form(ctx context.Context, start time.Time, sampler *measure.ContextSampler) ([]measure.Measurement, error) {
-	bounded, cancel := context.WithTimeout(ctx, g.params.FormBound)
+// awaitFormation waits for the cluster to form. If the volume prevents that, it returns an
+// unfinished measurement and no error.
+func (g *raftGroup) awaitFormation(ctx context.Context, start time.Time, sampler *measure.ContextSampler) ([]measure.Measurement, error) {
+	timeoutCtx, cancel := context.WithTimeout(ctx, g.params.FormTimeout)
 	defer cancel()
-	took, err := g.cluster.WaitFormed(bounded)
-	around := sampler.Stop()
-	var unformed *natscluster.FormError
+	took, err := g.cluster.WaitFormed(timeoutCtx)
+	stats := sampler.Stop()
+	var formErr *natscluster.FormError
 	switch {
 	case err == nil:
-		return []measure.Measurement{once("cluster_formed", start, took, around, true)}, nil
-	case !errors.As(err, &unformed):
-		return nil, g.ended(ctx, err)
+		return []measure.Measurement{singleOpMetric("cluster_formed", start, took, stats, true)}, nil
+	case !errors.As(err, &formErr):
+		return nil, g.explainExit(ctx, err)
 	}
-	why := g.blames(ctx, unformed)
-	if why == "" {
-		return nil, withCause(ctx, g.env.Dir, err)
+	reason := g.diagnoseFormation(ctx, formErr)
+	if reason == "" {
+		return nil, withVolumeError(ctx, g.env.Dir, err)
 	}
-	m := once("cluster_formed", start, took, around, false)
-	m.Warnings = append(m.Warnings, fmt.Sprintf("%v, which is the volume's doing: %s", unformed, why))
+	m := singleOpMetric("cluster_formed", start, took, stats, false)
+	m.Warnings = append(m.Warnings, fmt.Sprintf("%v, which is the volume's doing: %s", formErr, reason))
 	return []measure.Measurement{m}, nil
 }
 
-// blames says why it was a volume that kept a cluster from forming, and nothing where
-// that is not known: the other servers have a leader and miss only the one on it, or
-// it is blocked in the kernel, or the same three form a cluster with all their files in
-// memory. The last is asked because a slow candidate that asks for votes again and
-// again deposes the others each time. A group with all its servers on volumes has no
-// memory; its volumes are asked for the writes of an election.
-func (g *raftGroup) blames(ctx context.Context, e *natscluster.FormError) string {
+// diagnoseFormation returns the evidence that a volume kept the cluster from forming, or "" if
+// there is none.
+//
+// A control cluster in memory is needed because a slow candidate that keeps requesting votes
+// deposes the other servers each time. If all servers are on volumes, there is no memory directory,
+// so it times the writes of an election instead.
+func (g *raftGroup) diagnoseFormation(ctx context.Context, e *natscluster.FormError) string {
 	if len(e.Missing) == 1 && g.onVolume(e.Missing[0]) {
 		return "the others formed one"
 	}
-	g.peak = g.peaks()
+	g.savedPeaks = g.peakMemory()
 	switch {
 	case errors.Is(g.close(ctx), ErrAborted):
 		return "a server on it is blocked in the kernel"
 	case g.env.Raft.Memory != "" && g.formsInMemory(ctx):
 		return "with all files in memory the same three servers form one"
 	case g.env.Raft.Memory == "":
-		return slowVotes(g.voteTimes(ctx))
+		return explainSlowVotes(g.measureVotes(ctx))
 	}
 	return ""
 }
 
 const (
-	// electionWrite is how long a durable write may take at most: a candidate's one
-	// and a voter's two follow each other within the shortest election timeout, 4 s
-	// (minElectionTimeout in nats-server's raft.go).
-	electionWrite = 4 * time.Second / 3
-	// usualWrite is what it may usually take: the timeouts of three servers lie within
-	// 5 s (up to maxElectionTimeout, 9 s), so that the second is on average 1.25 s
-	// after the first, and stands for election itself if there is no leader by then.
-	usualWrite = 1250 * time.Millisecond / 3
-	// electionsWait is the longest election timeout.
-	electionsWait = 9 * time.Second
+	// maxVoteLatency is the slowest durable write that allows an election: one write of the
+	// candidate and two of a voter must fit in minElectionTimeout.
+	maxVoteLatency = 4 * time.Second / 3
+	// maxMedianVoteLatency is the same for a typical write. The timeouts of three servers are
+	// spread over 5 s, so on average a second candidate appears 1.25 s after the first.
+	maxMedianVoteLatency = 1250 * time.Millisecond / 3
+	// maxElectionTimeout is the constant of that name in nats-server's raft.go.
+	maxElectionTimeout = 9 * time.Second
 )
 
-// slowVotes says why servers that took such times to store a term and a vote elected
-// nobody, and nothing where that does not explain it.
-func slowVotes(times []time.Duration) string {
+// explainSlowVotes returns why these write latencies prevent an election, or "" if they do not.
+func explainSlowVotes(times []time.Duration) string {
 	if len(times) == 0 {
 		return ""
 	}
 	slices.Sort(times)
-	longest, middle := times[len(times)-1], times[len(times)/2]
+	worst, median := times[len(times)-1], times[len(times)/2]
 	switch {
-	case longest > electionWrite:
-		return fmt.Sprintf("a term and a vote take it up to %v, and no election can end in time", longest.Round(time.Millisecond))
-	case middle > usualWrite:
-		return fmt.Sprintf("a term and a vote usually take it %v, and the next election begins before one can end", middle.Round(time.Millisecond))
+	case worst > maxVoteLatency:
+		return fmt.Sprintf("a term and a vote take it up to %v, and no election can end in time", worst.Round(time.Millisecond))
+	case median > maxMedianVoteLatency:
+		return fmt.Sprintf("a term and a vote usually take it %v, and the next election begins before one can end", median.Round(time.Millisecond))
 	}
 	return ""
 }
 
-// voteTimes is how long it takes until all three servers' volumes have stored a term
-// and a vote that come at once, as in an election, over and over. Of volumes that
-// give errors it is nil: whoever asked for this looks what they are.
-func (g *raftGroup) voteTimes(ctx context.Context) (times []time.Duration) {
+// measureVotes repeatedly writes a term and vote on all three servers' volumes at once, and returns
+// the time of each repetition. It returns nil on an error, which the caller diagnoses.
+func (g *raftGroup) measureVotes(ctx context.Context) (times []time.Duration) {
 	slots, err := natsfs.NewSlots(natsfs.MinSlots)
 	if err != nil {
 		return nil
 	}
-	for begin := time.Now(); time.Since(begin) < electionsWait && ctx.Err() == nil; {
+	for begin := time.Now(); time.Since(begin) < maxElectionTimeout && ctx.Err() == nil; {
 		at := time.Now()
 		var all errgroup.Group
 		for _, store := range g.opts.Stores {
@@ -109,14 +105,14 @@ func (g *raftGroup) voteTimes(ctx context.Context) (times []time.Duration) {
 			return nil
 		}
 		times = append(times, time.Since(at))
-		if times[len(times)-1] > electionWrite {
-			break // that is enough
+		if times[len(times)-1] > maxVoteLatency {
+			break // conclusive
 		}
 	}
 	return times
 }
 
-// formsInMemory says whether such a cluster forms in time without the volume.
+// formsInMemory reports whether the same cluster forms in time with all stores in memory.
 func (g *raftGroup) formsInMemory(ctx context.Context) bool {
 	control := g.opts
 	for i := range control.Stores {
@@ -129,40 +125,41 @@ func (g *raftGroup) formsInMemory(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	bounded, cancel := context.WithTimeout(ctx, g.params.FormBound)
+	timeoutCtx, cancel := context.WithTimeout(ctx, g.params.FormTimeout)
 	defer cancel()
-	_, err = cluster.WaitFormed(bounded)
+	_, err = cluster.WaitFormed(timeoutCtx)
 	return errors.Join(err, closeCluster(ctx, cluster)) == nil
 }
 
-// inMemory says whether replicas of the streams wait for no volume but the leader's.
-func (g *raftGroup) inMemory() bool {
-	return !g.params.alone && !g.onVolume(witness)
+// followersInMemory reports whether a quorum needs no volume but the leader's.
+func (g *raftGroup) followersInMemory() bool {
+	return !g.params.r1 && !g.onVolume(witness)
 }
 
-// onVolume says whether a server stands on the volume or a further target.
+// onVolume reports whether a server stores on the volume or on a further target.
 func (g *raftGroup) onVolume(server int) bool {
 	return server == target || g.params.Place == "all" || server <= len(g.env.Raft.Targets)
 }
 
-// ErrVolume is in the error of a server that only its volume can have crashed.
+// ErrVolume is wrapped in the error for a server crash that only the volume can explain.
 var ErrVolume = errors.New("a server crashed on the volume alone; with all files in memory the same three form a cluster")
 
-// ended says of a server that ended by itself whether that is the volume's doing: it
-// crashed, it is the only one, it stood on a volume, and the control forms in memory.
-func (g *raftGroup) ended(ctx context.Context, err error) error {
-	var ended *natscluster.EndedError
-	if errors.As(err, &ended) && ended.Crashed() && g.aloneOnVolume(ended.Node) && g.env.Raft.Memory != "" && ctx.Err() == nil {
-		g.peak = g.peaks()
+// explainExit wraps the error of a server's exit in ErrVolume if the server crashed, was the only
+// one to, stored on a volume, and a control cluster forms in memory.
+func (g *raftGroup) explainExit(ctx context.Context, err error) error {
+	var exitErr *natscluster.EndedError
+	if errors.As(err, &exitErr) && exitErr.Crashed() && g.onlyCrashedOnVolume(exitErr.Node) && g.env.Raft.Memory != "" && ctx.Err() == nil {
+		g.savedPeaks = g.peakMemory()
 		if g.close(ctx) == nil && g.formsInMemory(ctx) {
 			return fmt.Errorf("%w: %w", ErrVolume, err)
 		}
 	}
-	return withCause(ctx, g.env.Dir, err)
+	return withVolumeError(ctx, g.env.Dir, err)
 }
 
-// aloneOnVolume says whether a server stands on a volume and all others run.
-func (g *raftGroup) aloneOnVolume(name string) bool {
+// onlyCrashedOnVolume reports whether the named server stores on a volume and all others are
+// running.
+func (g *raftGroup) onlyCrashedOnVolume(name string) bool {
 	for i, n := range g.cluster.Nodes() {
 		if n.Name == name && !g.onVolume(i) || n.Name != name && n.Died() != nil {
 			return false

@@ -13,17 +13,16 @@ import (
 	"storebench/results/measure"
 )
 
-// RaftLag looks at how far the server on the volume is behind while messages are
-// published.
+// RaftLag measures how far the server on the volume lags behind its Raft groups under load.
 type RaftLag struct{ raftParams }
 
 var _ = register(func() Probe {
 	p := &RaftLag{defaultRaft()}
-	p.Concurrency = maxWaiting
+	p.Concurrency = maxInFlight
 	return p
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *RaftLag) Info() Info {
 	return p.info(Info{
 		Name:    "raft-lag",
@@ -41,99 +40,96 @@ func (p *RaftLag) Info() Info {
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
 		Raftz: []string{"lag", "uncommitted", "unapplied", "wal", "drain"},
-		Extra: drainBound,
+		Extra: drainTimeout,
 	})
 }
 
 const (
-	// lagInterval is how often the groups are looked at.
 	lagInterval = 50 * time.Millisecond
-	// drainBound is how long a lag may take to be worked off.
-	drainBound = 10 * time.Second
-	// maxWaiting is how many publishes may wait for their acknowledgements. That makes
-	// a lag of 256 messages in each of four streams that stand still; with fewer than
-	// 400 publishes none could be over 100, whatever the volume does.
-	maxWaiting = 1024
+	// drainTimeout limits the wait for the lag to reach zero after the load.
+	drainTimeout = 10 * time.Second
+	// maxInFlight limits the unacknowledged publishes. It allows a lag of 256 in each of four
+	// stalled streams. Below 400, no volume could cause a lag over 100.
+	maxInFlight = 1024
 )
 
-// Run measures one round.
+// Run implements Probe.
 func (p *RaftLag) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
 		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
-		watch := g.watchLag(ctx, start)
-		out, err := g.load(ctx, g.openLoop(), env.Warmup, env.Duration, nil)
-		watch.stop()
-		around := sampler.Stop()
+		monitor := g.startLagMonitor(ctx, start)
+		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, nil)
+		monitor.stop()
+		stats := sampler.Stop()
 		if err != nil {
 			return nil, err
 		}
-		measured := g.published(ctx, "ack", start, around, out)
-		if errors.Is(watch.err, natscluster.ErrNoRaftz) {
-			measured[0].Warnings = append(measured[0].Warnings, "the lag was not measured: "+watch.err.Error())
-			return append(measured, g.pendingLines(start, out.Elapsed, around)), nil
+		measured := g.publishMetrics(ctx, "ack", start, stats, out)
+		if errors.Is(monitor.err, natscluster.ErrNoRaftz) {
+			measured[0].Warnings = append(measured[0].Warnings, "the lag was not measured: "+monitor.err.Error())
+			return append(measured, g.countPendingWarnings(start, out.Elapsed, stats)), nil
 		}
-		if len(watch.samples)+len(watch.unanswered) == 0 {
+		if len(monitor.samples)+len(monitor.unanswered) == 0 {
 			return measured, errors.New("look at the lag: no answer in the whole round")
 		}
-		drained, ok := g.drain(ctx)
-		lags := watch.measurements(start, out, around)
+		drained, ok := g.awaitDrain(ctx)
+		lags := monitor.measurements(start, out, stats)
 		if ok {
-			lags = append(lags, single("drain", measure.Seconds, start, out.Elapsed, around, drained.Seconds()))
+			lags = append(lags, valueMetric("drain", measure.Seconds, start, out.Elapsed, stats, drained.Seconds()))
 		} else {
-			lags[0].Warnings = append(lags[0].Warnings, fmt.Sprintf("something was still behind %v after the load", drainBound))
+			lags[0].Warnings = append(lags[0].Warnings, fmt.Sprintf("something was still behind %v after the load", drainTimeout))
 		}
-		return append(append(lags, g.pendingLines(start, out.Elapsed, around)), measured...), nil
+		return append(append(lags, g.countPendingWarnings(start, out.Elapsed, stats)), measured...), nil
 	})
 }
 
-// lagSample is how far a server was behind at one moment, in entries of the group
-// furthest behind.
+// lagSample holds the maximum over all Raft groups, in entries; wal is in bytes.
 type lagSample struct {
 	lag, uncommitted, unapplied, wal float64
 }
 
-// lagWatch samples the lag until it is stopped.
-type lagWatch struct {
+// lagMonitor samples the lag until it is stopped.
+type lagMonitor struct {
 	samples []lagSample
-	// unanswered are the lags of ticks whose look failed, which tells nothing else.
+	// unanswered holds the in-flight publishes at ticks whose request failed, as a proxy for the
+	// lag.
 	unanswered []float64
-	err        error // of the last look that failed
+	err        error // of the last failed request
 	cancel     context.CancelFunc
-	ended      chan struct{}
+	done       chan struct{}
 }
 
-// look is one look at the groups.
-type look struct {
+type lagResult struct {
 	lagSample
 	err error
 }
 
-// watchLag looks at every tick from start on. A look takes as long as a lock of a group
-// is held. The ticks that go by meanwhile count, with what it finds in the end or what
-// publishers waited for at that moment, whichever is more.
-func (g *raftGroup) watchLag(ctx context.Context, start time.Time) *lagWatch {
+// startLagMonitor samples the lag at every tick from start on. A request blocks while a group's
+// lock is held. Each tick missed meanwhile counts with the greater of the eventual result and the
+// publishes in flight at that tick.
+func (g *raftGroup) startLagMonitor(ctx context.Context, start time.Time) *lagMonitor {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &lagWatch{cancel: cancel, ended: make(chan struct{})}
+	w := &lagMonitor{cancel: cancel, done: make(chan struct{})}
 	go func() {
-		defer close(w.ended)
-		if wait(ctx, time.Until(start)) != nil {
+		defer close(w.done)
+		if sleep(ctx, time.Until(start)) != nil {
 			return
 		}
 		tick := time.NewTicker(lagInterval)
 		defer tick.Stop()
 		for ctx.Err() == nil {
-			answer, missed := make(chan look, 1), []float64(nil)
+			result, missed := make(chan lagResult, 1), []float64(nil)
 			go func() {
-				s, err := g.lag(ctx)
-				answer <- look{s, err}
+				s, err := g.sampleLag(ctx)
+				result <- lagResult{s, err}
 			}()
 			for answered := false; !answered; {
 				select {
-				case l := <-answer:
-					w.add(ctx, l, missed, g.mostWaiting())
+				case r := <-result:
+					w.add(ctx, r, missed, g.maxStreamInFlight())
 					answered = true
 				case <-tick.C:
-					missed = append(missed, g.mostWaiting())
+					missed = append(missed, g.maxStreamInFlight())
 				}
 			}
 			select {
@@ -145,40 +141,40 @@ func (g *raftGroup) watchLag(ctx context.Context, start time.Time) *lagWatch {
 	return w
 }
 
-// add keeps a look and the ticks that it missed, by what publishers waited for at each
-// and at its end.
-func (w *lagWatch) add(ctx context.Context, l look, missed []float64, waiting float64) {
+// add records a result. missed holds the publishes in flight at each missed tick, and inFlight
+// those at the end.
+func (w *lagMonitor) add(ctx context.Context, r lagResult, missed []float64, inFlight float64) {
 	switch {
-	case l.err == nil:
-		w.samples = append(w.samples, l.lagSample)
+	case r.err == nil:
+		w.samples = append(w.samples, r.lagSample)
 		for _, lag := range missed {
-			s := l.lagSample
+			s := r.lagSample
 			s.lag = max(s.lag, lag)
 			w.samples = append(w.samples, s)
 		}
-	case ctx.Err() != nil: // it was stopped
+	case ctx.Err() != nil: // the monitor was stopped
 		w.unanswered = append(w.unanswered, missed...)
 	default:
-		w.err = l.err
-		w.unanswered = append(append(w.unanswered, missed...), waiting)
+		w.err = r.err
+		w.unanswered = append(append(w.unanswered, missed...), inFlight)
 	}
 }
 
-func (w *lagWatch) stop() { w.cancel(); <-w.ended }
+func (w *lagMonitor) stop() { w.cancel(); <-w.done }
 
-// mostWaiting is how many publishes wait for the stream that has the most of them.
-func (g *raftGroup) mostWaiting() float64 {
-	most := int64(0)
-	for i := range g.waiting {
-		most = max(most, g.waiting[i].Load())
+// maxStreamInFlight returns the most unacknowledged publishes of any stream.
+func (g *raftGroup) maxStreamInFlight() float64 {
+	peak := int64(0)
+	for i := range g.inFlight {
+		peak = max(peak, g.inFlight[i].Load())
 	}
-	return float64(most)
+	return float64(peak)
 }
 
-// lag looks at all groups of the streams once. A witness is asked first: what it
-// has by then the server on the volume should have, too, and also what it has when
-// that server was long in answering.
-func (g *raftGroup) lag(ctx context.Context) (lagSample, error) {
+// sampleLag compares the streams' Raft groups on the volume with those on the witness. It reads the
+// witness first, since the target should already have those entries, and again if the target was
+// slow to answer.
+func (g *raftGroup) sampleLag(ctx context.Context) (lagSample, error) {
 	others, err := g.cluster.Node(witness).Raftz(ctx)
 	if err != nil {
 		return lagSample{}, err
@@ -194,26 +190,25 @@ func (g *raftGroup) lag(ctx context.Context) (lagSample, error) {
 	var s lagSample
 	for name, own := range ours {
 		ahead := max(own.PIndex+own.Proposals, others[name].Committed)
-		s.lag = max(s.lag, less(ahead, own.Applied))
-		s.uncommitted = max(s.uncommitted, less(own.PIndex, own.Committed))
-		s.unapplied = max(s.unapplied, less(max(own.Committed, others[name].Committed), own.Applied))
+		s.lag = max(s.lag, clampedSub(ahead, own.Applied))
+		s.uncommitted = max(s.uncommitted, clampedSub(own.PIndex, own.Committed))
+		s.unapplied = max(s.unapplied, clampedSub(max(own.Committed, others[name].Committed), own.Applied))
 		s.wal = max(s.wal, float64(own.WAL.Bytes))
 	}
 	return s, nil
 }
 
-// less is a-b, at least 0: the two are not read at one instant.
-func less(a, b uint64) float64 { return float64(a - min(a, b)) }
+// clampedSub returns a-b, or 0 if b is larger. The counters are not read atomically.
+func clampedSub(a, b uint64) float64 { return float64(a - min(a, b)) }
 
-// measurements are the samples of a round as its values.
-func (w *lagWatch) measurements(start time.Time, o load.Outcome, around measure.Context) []measure.Measurement {
+func (w *lagMonitor) measurements(start time.Time, o load.Outcome, stats measure.Context) []measure.Measurement {
 	lags, wal := slices.Clone(w.unanswered), 0.0
 	var uncommitted, unapplied []float64
 	for _, s := range w.samples {
 		lags, uncommitted, unapplied = append(lags, s.lag), append(uncommitted, s.uncommitted), append(unapplied, s.unapplied)
 		wal = max(wal, s.wal)
 	}
-	all := []measure.Measurement{single("lag", measure.Count, start, o.Elapsed, around, p99(lags))}
+	all := []measure.Measurement{valueMetric("lag", measure.Count, start, o.Elapsed, stats, p99(lags))}
 	if n := len(w.unanswered); n > 0 {
 		all[0].Warnings = append(all[0].Warnings, fmt.Sprintf("in %d of %d samples a server did not answer, and the publishes that waited stand for its lag", n, len(lags)))
 	}
@@ -221,36 +216,36 @@ func (w *lagWatch) measurements(start time.Time, o load.Outcome, around measure.
 		return all
 	}
 	return append(all,
-		single("uncommitted", measure.Count, start, o.Elapsed, around, p99(uncommitted)),
-		single("unapplied", measure.Count, start, o.Elapsed, around, p99(unapplied)),
-		single("wal", measure.Bytes, start, o.Elapsed, around, wal))
+		valueMetric("uncommitted", measure.Count, start, o.Elapsed, stats, p99(uncommitted)),
+		valueMetric("unapplied", measure.Count, start, o.Elapsed, stats, p99(unapplied)),
+		valueMetric("wal", measure.Bytes, start, o.Elapsed, stats, wal))
 }
 
-// p99 is the nearest rank; of fewer than 100 values it is the largest.
+// p99 uses the nearest rank, which is the maximum for fewer than 100 values.
 func p99(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return sorted[(99*len(sorted)+99)/100-1]
 }
 
-// drain waits until nothing is behind, and says whether that came.
-func (g *raftGroup) drain(ctx context.Context) (time.Duration, bool) {
+// awaitDrain waits for the lag to reach zero and reports whether it did.
+func (g *raftGroup) awaitDrain(ctx context.Context) (time.Duration, bool) {
 	begin := time.Now()
-	for time.Since(begin) < drainBound && ctx.Err() == nil {
-		if s, err := g.lag(ctx); err == nil && s.lag == 0 {
+	for time.Since(begin) < drainTimeout && ctx.Err() == nil {
+		if s, err := g.sampleLag(ctx); err == nil && s.lag == 0 {
 			return time.Since(begin), true
 		}
-		_ = wait(ctx, lagInterval/5) // the loop ends with ctx
+		_ = sleep(ctx, lagInterval/5) // the loop checks ctx
 	}
 	return time.Since(begin), false
 }
 
-// pendingLines counts the warnings of append entries that wait, from start on.
-func (g *raftGroup) pendingLines(start time.Time, elapsed time.Duration, around measure.Context) measure.Measurement {
+// countPendingWarnings counts the log lines about pending append entries since start.
+func (g *raftGroup) countPendingWarnings(start time.Time, elapsed time.Duration, stats measure.Context) measure.Measurement {
 	n := 0.0
-	for _, l := range g.volumeLines(start) {
-		if l.Kind == serverlog.AppendsPending {
+	for _, r := range g.volumeLines(start) {
+		if r.Kind == serverlog.AppendsPending {
 			n++
 		}
 	}
-	return single("pending_lines", measure.Count, start, elapsed, around, n)
+	return valueMetric("pending_lines", measure.Count, start, elapsed, stats, n)
 }

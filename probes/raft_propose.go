@@ -9,7 +9,7 @@ import (
 	"storebench/results/measure"
 )
 
-// RaftPropose publishes to replicated streams of a real group of three servers.
+// RaftPropose measures publish latency on a real cluster of three servers.
 type RaftPropose struct {
 	Mode     string `param:"mode" choices:"open,closed" help:"open: at a fixed rate; closed: as fast as possible"`
 	Replicas int    `param:"replicas" min:"1" max:"5" help:"of each stream: 1 or, for all others, 3; a stream of one is on this volume, and no other server waits for it"`
@@ -18,7 +18,7 @@ type RaftPropose struct {
 
 var _ = register(func() Probe { return &RaftPropose{Mode: "open", Replicas: natscluster.Size, raftParams: defaultRaft()} })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *RaftPropose) Info() Info {
 	return p.info(Info{
 		Name:        "raft-propose",
@@ -34,7 +34,7 @@ func (p *RaftPropose) Info() Info {
 	})
 }
 
-// adjust takes as many replicas as there are servers.
+// adjust limits Replicas to 1 or 3.
 func (p *RaftPropose) adjust() {
 	p.raftParams.adjust()
 	if p.Replicas > 1 {
@@ -42,11 +42,11 @@ func (p *RaftPropose) adjust() {
 	}
 }
 
-// Run measures one round. The servers sync their blocks when they always do, every
-// 2 minutes, which no round meets: raft-stall asks what that does.
+// Run implements Probe. The servers keep their 2-minute sync interval, so a round includes no
+// periodic sync. RaftStall measures its effect.
 func (p *RaftPropose) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	group := p.raftParams
-	group.alone = p.Replicas == 1
+	group.r1 = p.Replicas == 1
 	return group.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
 		pacer := g.openLoop()
 		if p.Mode == "closed" {
@@ -54,14 +54,14 @@ func (p *RaftPropose) Run(ctx context.Context, env *Env) ([]measure.Measurement,
 		}
 		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
 		before, began := g.cluster.Node(target).WrittenBytes(), time.Now()
-		out, err := g.load(ctx, pacer, env.Warmup, env.Duration, nil)
+		out, err := g.runLoad(ctx, pacer, env.Warmup, env.Duration, nil)
 		if out.Response == nil {
 			return nil, err
 		}
-		took, around := time.Since(began), sampler.Stop()
-		measured := g.published(ctx, "ack", start, around, out)
+		took, stats := time.Since(began), sampler.Stop()
+		measured := g.publishMetrics(ctx, "ack", start, stats, out)
 		if bytes := g.cluster.Node(target).WrittenBytes() - before; before > 0 && bytes > 0 {
-			measured = append(measured, single("written", measure.BytesPerSecond, began, took, around, float64(bytes)/took.Seconds()))
+			measured = append(measured, valueMetric("written", measure.BytesPerSecond, began, took, stats, float64(bytes)/took.Seconds()))
 		}
 		return measured, err
 	})

@@ -19,13 +19,13 @@ type serverLine struct {
 	serverlog.Event
 }
 
-// String is the line as a report shows it, with the server's number before it.
+// String formats the line for a report, prefixed with the server's index.
 func (l serverLine) String() string {
 	return fmt.Sprintf("nats-server %d: %s", l.server, natscluster.Line(l.Event))
 }
 
-// logLines are what the servers logged of storage from a moment on, the gravest first: by
-// level, then what is grave by itself, then the longest.
+// logLines returns the servers' storage-related log lines since a time, sorted by descending level,
+// severity and duration.
 func (g *raftGroup) logLines(since time.Time) []serverLine {
 	var all []serverLine
 	for i, n := range g.cluster.Nodes() {
@@ -34,35 +34,33 @@ func (g *raftGroup) logLines(since time.Time) []serverLine {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b serverLine) int {
-		return cmp.Or(cmp.Compare(b.Level, a.Level), cmp.Compare(gravity(b), gravity(a)), cmp.Compare(b.Took, a.Took))
+		return cmp.Or(cmp.Compare(b.Level, a.Level), cmp.Compare(severity(b), severity(a)), cmp.Compare(b.Took, a.Took))
 	})
 	return all
 }
 
-// volumeLines are those of the servers on volumes. What a server logs of itself that stores in
-// memory is no volume's doing.
+// volumeLines is logLines without the servers that store in memory.
 func (g *raftGroup) volumeLines(since time.Time) []serverLine {
 	return slices.DeleteFunc(g.logLines(since), func(l serverLine) bool { return !g.onVolume(l.server) })
 }
 
-// told is the line as a result keeps it.
-func (l serverLine) told() measure.LogLine {
+// logLine converts l for the result file.
+func (l serverLine) logLine() measure.LogLine {
 	return measure.LogLine{Text: l.String(), Kind: string(l.Kind), Took: l.Took.Seconds()}
 }
 
-func gravity(l serverLine) int {
+func severity(l serverLine) int {
 	if l.Grave() {
 		return 1
 	}
 	return 0
 }
 
-// attachLog puts the gravest lines of the servers from its start on beside what was
-// measured. What has lines already is about these.
+// attachLog adds the most severe log lines since its start to each round that has none yet.
 func (g *raftGroup) attachLog(measured []measure.Measurement) {
 	for i := range measured {
 		if measured[i].Kind == measure.Part {
-			continue // the whole has them
+			continue // its parent metric has them
 		}
 		for j := range measured[i].Rounds {
 			round := &measured[i].Rounds[j]
@@ -71,25 +69,25 @@ func (g *raftGroup) attachLog(measured []measure.Measurement) {
 			}
 			for _, l := range g.volumeLines(round.Start) {
 				if len(round.Context.Log) < measure.MaxLog {
-					round.Context.Log = append(round.Context.Log, l.told())
+					round.Context.Log = append(round.Context.Log, l.logLine())
 				}
 			}
 		}
 	}
 }
 
-// notWritten is the error of a server on a volume whose log says that the volume
-// refused a write of it. Its groups go on without it, so no figure shows that.
-func (g *raftGroup) notWritten() error {
+// loggedWriteError returns an error if a server on a volume logged a failed write. Its Raft groups
+// continue without it, so no metric would show the failure.
+func (g *raftGroup) loggedWriteError() error {
 	for _, l := range g.volumeLines(time.Time{}) {
-		if errno := refusal(l.Event); errno != 0 {
+		if errno := writeErrno(l.Event); errno != 0 {
 			return writeError{"a server could not write to the volume under it: " + l.String(), errno}
 		}
 	}
 	return nil
 }
 
-// writeError is a write of a server's that the operating system refused.
+// writeError is a failed write of a server, with its errno.
 type writeError struct {
 	text  string
 	errno syscall.Errno
@@ -98,17 +96,16 @@ type writeError struct {
 func (e writeError) Error() string { return e.text }
 func (e writeError) Unwrap() error { return e.errno }
 
-// writeKinds are the lines that a server logs when something could not be written.
-// Servers that stop or step down log some of them as well, with errors of their own.
+// writeKinds are the log events of failed writes. A server that stops or steps down logs some of
+// them too, but without an errno.
 var writeKinds = map[serverlog.Kind]bool{
 	serverlog.WriteError: true, serverlog.RaftStateNotWritten: true, serverlog.MessageNotStored: true, serverlog.SnapshotFailed: true,
 	serverlog.OutOfResources: true, serverlog.TurnedOff: true, serverlog.PermissionDenied: true,
 }
 
-// refusal is the error of the operating system with which a write failed, as a line
-// names it; 0 where it names none. Stores may be as large as the volume here, so a
-// server is out of room for files when the volume is full.
-func refusal(e serverlog.Event) syscall.Errno {
+// writeErrno returns the errno of a logged write failure, or 0. The servers may use the whole
+// volume, so running out of file storage means ENOSPC.
+func writeErrno(e serverlog.Event) syscall.Errno {
 	if !writeKinds[e.Kind] {
 		return 0
 	}
@@ -121,8 +118,7 @@ func refusal(e serverlog.Event) syscall.Errno {
 	return 0
 }
 
-// errnoIn is the error with which the operating system refuses a write that a text
-// names; 0 where it names none.
+// errnoIn returns the errno whose message appears in text, or 0.
 func errnoIn(text string) syscall.Errno {
 	for _, errno := range []syscall.Errno{
 		syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT,

@@ -17,16 +17,15 @@ import (
 	"storebench/results/measure"
 )
 
-// RaftStall looks at what the maintenance of the server on the volume does to
-// publishers.
+// RaftStall measures how maintenance on the server on the volume stalls publishers.
 type RaftStall struct {
-	SyncEvery time.Duration `param:"sync-every" min:"500ms" max:"10m" help:"sync_interval of the servers; shorter than the usual 2 minutes, so that a round has several syncs"`
+	SyncInterval time.Duration `param:"sync-every" min:"500ms" max:"10m" help:"sync_interval of the servers; shorter than the usual 2 minutes, so that a round has several syncs"`
 	raftParams
 }
 
-var _ = register(func() Probe { return &RaftStall{SyncEvery: 2 * time.Second, raftParams: defaultRaft()} })
+var _ = register(func() Probe { return &RaftStall{SyncInterval: 2 * time.Second, raftParams: defaultRaft()} })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *RaftStall) Info() Info {
 	return p.info(Info{
 		Name:    "raft-stall",
@@ -54,173 +53,167 @@ func (p *RaftStall) Info() Info {
 }
 
 const (
-	// reportFrom is from how long on the linked-in nats-server reports pauses, and
-	// LogsFrom from how long on every other one does (readLoopReport in its client.go).
-	reportFrom = 100 * time.Millisecond
-	LogsFrom   = 2 * time.Second
-	// maintenancePause lies between two things that the server is asked for.
+	// The shortest pause that the embedded nats-server is configured to log, and the shortest that
+	// an external one logs (readLoopReport in its client.go).
+	embeddedMinLoggedPause = 100 * time.Millisecond
+	LogsFrom               = 2 * time.Second
+	// maintenancePause separates two kinds of maintenance command.
 	maintenancePause = 150 * time.Millisecond
-	// raftzInterval is how often it is asked for its groups.
-	raftzInterval = 50 * time.Millisecond
-	// infoInterval is how often the leaders are asked about their streams, as
-	// exporters and operators do. The read loop that the request comes through
-	// waits for the same locks, which is what a server then warns of.
+	raftzInterval    = 50 * time.Millisecond
+	// infoInterval is the time between stream info requests, as exporters and operators send them.
+	// They block a read loop on the stream's locks, which is what the server warns about.
 	infoInterval = 200 * time.Millisecond
 )
 
-// Run measures one round.
+// Run implements Probe.
 func (p *RaftStall) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	change := func(o *natscluster.Options) { o.SyncInterval, o.Report = p.SyncEvery, reportFrom }
-	return p.withRaft(ctx, env, p.leader(), change, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
+	configure := func(o *natscluster.Options) { o.SyncInterval, o.Report = p.SyncInterval, embeddedMinLoggedPause }
+	return p.withRaft(ctx, env, p.leader(), configure, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
 		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
-		s := g.maintain(ctx, start, env.Duration)
-		out, err := g.load(ctx, g.openLoop(), env.Warmup, env.Duration, s.observe)
+		s := g.startMaintenance(ctx, start, env.Duration)
+		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, s.observe)
 		s.stop()
-		around := sampler.Stop()
+		stats := sampler.Stop()
 		if err != nil {
 			return nil, err
 		}
-		all := g.published(ctx, "pause", start, around, out)
-		all[0].Warnings = append(all[0].Warnings, g.shortened(p.SyncEvery))
-		all = append(all, s.measurements(start, out.Elapsed, around)...)
-		return append(all, g.loggedPauses(start, out.Elapsed, around)...), s.err
+		all := g.publishMetrics(ctx, "pause", start, stats, out)
+		all[0].Warnings = append(all[0].Warnings, g.syncIntervalWarning(p.SyncInterval))
+		all = append(all, s.measurements(start, out.Elapsed, stats)...)
+		return append(all, g.loggedPauses(start, out.Elapsed, stats)...), s.err
 	})
 }
 
-// The metrics of what a server is asked for in turn, by the command, and of all
-// other time.
-const quiet = "sync"
+// syncOnly is the metric suffix for publishes that overlap no maintenance command.
+const syncOnly = "sync"
 
 var maintenanceMetrics = map[string]string{
 	natsfs.CommandFullState: "full_state", natsfs.CommandStreamSnapshot: "stream_snapshot", natsfs.CommandMetaSnapshot: "meta_snapshot",
 }
 
-// window is a time in which a server did what it was asked for, from the start of
-// measuring.
+// window is the time span of an operation, relative to the end of the warm-up.
 type window struct {
 	metric     string
 	begin, end time.Duration
-	unanswered bool // it was given up at the end
+	unfinished bool
 }
 
-// maintenance asks the server on the volume for one thing after another while
-// others publish, and notes what both took.
-type maintenance struct {
+// maintenanceDriver sends maintenance commands to the server on the volume during a load, and
+// records the times of both commands and publishes.
+type maintenanceDriver struct {
 	group   *raftGroup
-	changer *changer
+	updater *streamUpdater
 	start   time.Time
 	cancel  context.CancelFunc
-	ended   chan struct{}
+	done    chan struct{}
 	windows []window
 	raftz   []window
 	err     error
 	acks    [][]window // by worker
 }
 
-// maintain begins with it; stop ends it. In the second half of the round nothing is
-// asked for: what meets a slow moment of the volume then is the periodic sync,
-// which else comes behind a snapshot.
-func (g *raftGroup) maintain(ctx context.Context, start time.Time, duration time.Duration) *maintenance {
+// startMaintenance starts a driver. It sends no commands in the second half of the round, so that
+// slow periods there hit the periodic sync, which would otherwise queue behind a snapshot.
+func (g *raftGroup) startMaintenance(ctx context.Context, start time.Time, duration time.Duration) *maintenanceDriver {
 	ctx, cancel := context.WithDeadline(ctx, start.Add(duration))
-	s := &maintenance{group: g, start: start, cancel: cancel, ended: make(chan struct{}), acks: make([][]window, g.params.Concurrency)}
+	s := &maintenanceDriver{group: g, start: start, cancel: cancel, done: make(chan struct{}), acks: make([][]window, g.params.Concurrency)}
 	// An in-memory R1 stream: updating it writes nothing to the streams under load.
-	s.changer = &changer{js: g.js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}
+	s.updater = &streamUpdater{js: g.js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}
 	go func() {
-		defer close(s.ended)
-		var both sync.WaitGroup
-		both.Go(func() { s.every(ctx, raftzInterval, s.askRaftz) })
-		both.Go(func() { s.every(ctx, infoInterval, s.askInfo) })
+		defer close(s.done)
+		var wg sync.WaitGroup
+		wg.Go(func() { s.repeat(ctx, raftzInterval, s.pollRaftz) })
+		wg.Go(func() { s.repeat(ctx, infoInterval, s.pollStreamInfo) })
 		if g.env.Raft.Program == "" {
 			turn := 0
-			both.Go(func() {
+			wg.Go(func() {
 				half, cancel := context.WithDeadline(ctx, start.Add(duration/2))
 				defer cancel()
-				s.every(half, maintenancePause, func(half context.Context) {
-					s.ask(ctx, half, turn)
+				s.repeat(half, maintenancePause, func(half context.Context) {
+					s.runCommands(ctx, half, turn)
 					turn++
 				})
 			})
 		}
-		both.Wait()
+		wg.Wait()
 	}()
 	return s
 }
 
-func (s *maintenance) stop() { s.cancel(); <-s.ended }
+func (s *maintenanceDriver) stop() { s.cancel(); <-s.done }
 
-// every does something again and again, with a pause in between, from the start of
-// measuring on.
-func (s *maintenance) every(ctx context.Context, pause time.Duration, do func(context.Context)) {
-	for next := time.Until(s.start); wait(ctx, next) == nil; next = pause {
-		do(ctx)
+// repeat calls fn after the warm-up, with a pause between calls, until ctx is done.
+func (s *maintenanceDriver) repeat(ctx context.Context, pause time.Duration, fn func(context.Context)) {
+	for next := time.Until(s.start); sleep(ctx, next) == nil; next = pause {
+		fn(ctx)
 	}
 }
 
-// observe is called by each worker for each publish that was acknowledged.
-func (s *maintenance) observe(worker int, from, end time.Duration) {
+// observe records an acknowledged publish; see load.Config.Observe.
+func (s *maintenanceDriver) observe(worker int, from, end time.Duration) {
 	s.acks[worker] = append(s.acks[worker], window{begin: from, end: end})
 }
 
-// askRaftz asks for all groups, as long as the server takes.
-func (s *maintenance) askRaftz(ctx context.Context) {
+// pollRaftz times one /raftz request, which is not canceled with ctx.
+func (s *maintenanceDriver) pollRaftz(ctx context.Context) {
 	begin := time.Since(s.start)
 	_, err := s.group.cluster.Node(target).Raftz(context.WithoutCancel(ctx))
 	if !errors.Is(err, natscluster.ErrNoRaftz) {
-		s.raftz = append(s.raftz, window{begin: begin, end: time.Since(s.start), unanswered: err != nil})
+		s.raftz = append(s.raftz, window{begin: begin, end: time.Since(s.start), unfinished: err != nil})
 	}
 }
 
-// askInfo asks the leader of each stream about it, and does not wait.
-func (s *maintenance) askInfo(context.Context) {
+// pollStreamInfo requests the info of each stream without waiting.
+func (s *maintenanceDriver) pollStreamInfo(context.Context) {
 	for _, name := range s.group.names {
-		_ = s.group.nc.PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil) // nobody reads the answer
+		_ = s.group.nc.PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil) // the reply is ignored
 	}
 }
 
-// ask asks for the next thing, for each stream where it is one of theirs, as long as there is
-// time to ask.
-func (s *maintenance) ask(ctx, asking context.Context, turn int) {
+// runCommands runs the next kind of command, once per stream if it applies to streams. It starts no
+// further command once issueCtx is done.
+func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int) {
 	g := s.group
 	var commands []natsfs.NodeCommand
-	switch do := []string{natsfs.CommandFullState, natsfs.CommandStreamSnapshot, natsfs.CommandMetaSnapshot}[turn%3]; {
-	case do != natsfs.CommandMetaSnapshot:
+	switch command := []string{natsfs.CommandFullState, natsfs.CommandStreamSnapshot, natsfs.CommandMetaSnapshot}[turn%3]; {
+	case command != natsfs.CommandMetaSnapshot:
 		for _, name := range g.names {
-			commands = append(commands, natsfs.NodeCommand{Do: do, Account: natscluster.Account, Stream: name})
+			commands = append(commands, natsfs.NodeCommand{Do: command, Account: natscluster.Account, Stream: name})
 		}
-	case g.params.Place != "follower": // only a leader takes them
-		_ = s.changer.change(ctx) // without a change there is nothing to take, as the answer says
-		commands = append(commands, natsfs.NodeCommand{Do: do})
+	case g.params.Place != "follower": // only the leader takes meta snapshots
+		_ = s.updater.update(ctx) // if this fails, the reply has Nothing set
+		commands = append(commands, natsfs.NodeCommand{Do: command})
 	}
 	for _, c := range commands {
-		if asking.Err() != nil {
+		if issueCtx.Err() != nil {
 			return
 		}
-		var answer natsfs.NodeAnswer
+		var reply natsfs.NodeAnswer
 		begin := time.Since(s.start)
-		err := g.cluster.Node(target).Do(ctx, c, &answer)
+		err := g.cluster.Node(target).Do(ctx, c, &reply)
 		switch {
 		case ctx.Err() != nil:
-			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Do], begin: begin, end: time.Since(s.start), unanswered: err != nil})
+			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Do], begin: begin, end: time.Since(s.start), unfinished: err != nil})
 			return
 		case err != nil:
 			s.err = err
 			return
-		case errnoIn(answer.Error) != 0: // which nats-server does not log
-			s.err = writeError{"a server could not write to the volume under it: " + answer.Error, errnoIn(answer.Error)}
+		case errnoIn(reply.Error) != 0: // nats-server does not log this error
+			s.err = writeError{"a server could not write to the volume under it: " + reply.Error, errnoIn(reply.Error)}
 			return
-		case answer.Error == "" && !answer.Nothing:
+		case reply.Error == "" && !reply.Nothing:
 			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Do], begin: begin, end: time.Since(s.start)})
 		}
 	}
 }
 
-// measurements are the publishes by what the server was doing at their time, and
-// what it took for that.
-func (s *maintenance) measurements(start time.Time, elapsed time.Duration, around measure.Context) []measure.Measurement {
+// measurements returns the command latencies, and the publish latencies grouped by concurrent
+// command.
+func (s *maintenanceDriver) measurements(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	windows := map[string][]window{"raftz": s.raftz}
 	for _, worker := range s.acks {
 		for _, ack := range worker {
-			metric := "pause_" + s.during(ack)
+			metric := "pause_" + s.overlapping(ack)
 			windows[metric] = append(windows[metric], ack)
 		}
 	}
@@ -229,31 +222,30 @@ func (s *maintenance) measurements(start time.Time, elapsed time.Duration, aroun
 	}
 	var all []measure.Measurement
 	for _, metric := range slices.Sorted(maps.Keys(windows)) {
-		all = append(all, timed(metric, start, elapsed, around, lengths(windows[metric], elapsed)))
+		all = append(all, latencyMetric(metric, start, elapsed, stats, windowDurations(windows[metric], elapsed)))
 	}
 	return all
 }
 
-// lengths are how long windows were.
-func lengths(windows []window, elapsed time.Duration) *measure.Distribution {
+func windowDurations(windows []window, elapsed time.Duration) *measure.Distribution {
 	r := measure.NewRecorder(1, elapsed)
 	for _, w := range windows {
-		if !w.unanswered {
+		if !w.unfinished {
 			r.Shard(0).Record(w.end, w.end-w.begin)
 		}
 	}
 	d := r.Distribution()
 	for _, w := range windows {
-		if w.unanswered {
+		if w.unfinished {
 			d.Censor(w.end.Seconds(), (w.end - w.begin).Seconds(), 1)
 		}
 	}
 	return d
 }
 
-// during is what went on while a publish waited; of several the longest.
-func (s *maintenance) during(ack window) string {
-	metric, longest := quiet, time.Duration(0)
+// overlapping returns the metric of the longest command that overlapped a publish, or syncOnly.
+func (s *maintenanceDriver) overlapping(ack window) string {
+	metric, longest := syncOnly, time.Duration(0)
 	for _, w := range s.windows {
 		if w.begin < ack.end && ack.begin < w.end && w.end-w.begin > longest {
 			metric, longest = w.metric, w.end-w.begin
@@ -262,8 +254,8 @@ func (s *maintenance) during(ack window) string {
 	return metric
 }
 
-// shortened says what is not as in production.
-func (g *raftGroup) shortened(interval time.Duration) string {
+// syncIntervalWarning describes how the round differs from production.
+func (g *raftGroup) syncIntervalWarning(interval time.Duration) string {
 	text := "sync_interval is " + interval.String() + " here, 2 minutes in production: there are more pauses, and on a volume that takes few bytes a second they are shorter"
 	if g.env.Raft.Program != "" {
 		text += "; this nats-server cannot be asked for WriteFullState and snapshots, so only its syncs were met"
@@ -271,10 +263,10 @@ func (g *raftGroup) shortened(interval time.Duration) string {
 	return text
 }
 
-// loggedPauses are the longest pauses that the servers on volumes logged themselves, from start on.
-// That an installed nats-server logged none says no more than that they were under
+// loggedPauses returns the longest pauses that servers on volumes logged since start. If an
+// external nats-server logged none, the metric is omitted, since it is only known to be below
 // LogsFrom.
-func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, around measure.Context) []measure.Measurement {
+func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	var readloop, subscription time.Duration
 	for _, l := range g.volumeLines(start) {
 		switch l.Kind {
@@ -290,7 +282,7 @@ func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, around 
 		longest time.Duration
 	}{{"readloop", readloop}, {"subscription", subscription}} {
 		if pause.longest > 0 || g.env.Raft.Program == "" {
-			all = append(all, single(pause.metric, measure.Seconds, start, elapsed, around, pause.longest.Seconds()))
+			all = append(all, valueMetric(pause.metric, measure.Seconds, start, elapsed, stats, pause.longest.Seconds()))
 		}
 	}
 	return all

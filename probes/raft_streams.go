@@ -16,58 +16,56 @@ import (
 	"storebench/results/measure"
 )
 
-// errNotDone is in the error of what a cluster was asked for and did not do in time.
-var errNotDone = fmt.Errorf("not done after %v", raftWait)
+var errRequestTimeout = fmt.Errorf("not done after %v", requestTimeout)
 
-// inTime does something that raftWait bounds.
-func inTime(ctx context.Context, do func(context.Context) error) error {
-	bounded, cancel := context.WithTimeout(ctx, raftWait)
+// withRequestTimeout calls fn with a deadline, and wraps errRequestTimeout if it expires.
+func withRequestTimeout(ctx context.Context, fn func(context.Context) error) error {
+	timeoutCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := do(bounded)
-	if err != nil && ctx.Err() == nil && errors.Is(bounded.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %w", errNotDone, err)
+	err := fn(timeoutCtx)
+	if err != nil && ctx.Err() == nil && errors.Is(timeoutCtx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w: %w", errRequestTimeout, err)
 	}
 	return err
 }
 
-// moveLeaders makes the streams, then moves their leaders to where they have to be, and says
-// how long the latter took.
-func (g *raftGroup) moveLeaders(ctx context.Context) (measure.Measurement, error) {
+// setupStreams creates the streams, moves the leaders into place, and returns the time of the move.
+func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, error) {
 	var err error
 	if g.nc, err = g.cluster.Connect(witness, false); err != nil {
 		return measure.Measurement{}, err
 	}
-	if g.js, err = jetstream.New(g.nc, jetstream.WithDefaultTimeout(raftWait)); err != nil {
+	if g.js, err = jetstream.New(g.nc, jetstream.WithDefaultTimeout(requestTimeout)); err != nil {
 		return measure.Measurement{}, err
 	}
 	for i := range g.params.Streams {
 		g.names, g.subjects = append(g.names, streamName(i)), append(g.subjects, streamSubject(i))
 	}
 	sampler, start := g.env.Measure(g.pids()...), time.Now()
-	err = inTime(ctx, g.makeStreams)
+	err = withRequestTimeout(ctx, g.createStreams)
 	if err == nil {
 		sampler, start = g.env.Measure(g.pids()...), time.Now()
-		err = inTime(ctx, g.lead)
+		err = withRequestTimeout(ctx, g.moveLeaders)
 	}
-	m := once(LeadersMoved, start, time.Since(start), sampler.Stop(), err == nil)
+	m := singleOpMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), err == nil)
 	switch {
 	case err == nil:
-		g.settled, err = g.terms(ctx)
-	case errors.Is(err, errNotDone):
-		what, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
-		m.Warnings, err = append(m.Warnings, what), nil
+		g.initialTerms, err = g.terms(ctx)
+	case errors.Is(err, errRequestTimeout):
+		warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
+		m.Warnings, err = append(m.Warnings, warning), nil
 	}
 	return m, err
 }
 
-// makeStreams makes the streams while a witness leads the meta group, so that they are
-// not the first thing that a slow volume is asked for.
-func (g *raftGroup) makeStreams(ctx context.Context) error {
+// createStreams creates the streams while the witness leads the meta group, so that a slow volume
+// does not delay it.
+func (g *raftGroup) createStreams(ctx context.Context) error {
 	if err := g.cluster.LeadMeta(ctx, witness); err != nil {
 		return err
 	}
 	return g.eachStream(func(i int) error {
-		err := untilLed(ctx, func() error {
+		err := retryUntilLeader(ctx, func() error {
 			_, err := g.js.CreateOrUpdateStream(ctx, g.streamConfig(i))
 			return err
 		})
@@ -78,9 +76,9 @@ func (g *raftGroup) makeStreams(ctx context.Context) error {
 	})
 }
 
-// lead moves all leaders to where they have to be.
-func (g *raftGroup) lead(ctx context.Context) error {
-	if !g.params.alone {
+// moveLeaders makes g.leader the leader of all streams and the meta group.
+func (g *raftGroup) moveLeaders(ctx context.Context) error {
+	if !g.params.r1 {
 		err := g.eachStream(func(i int) error { return g.cluster.LeadStream(ctx, g.nc, g.names[i], g.leader) })
 		if err != nil {
 			return err
@@ -89,38 +87,37 @@ func (g *raftGroup) lead(ctx context.Context) error {
 	return g.cluster.LeadMeta(ctx, g.leader)
 }
 
-// eachStream does something for all streams at once.
-func (g *raftGroup) eachStream(do func(i int) error) error {
+// eachStream calls fn for all streams concurrently.
+func (g *raftGroup) eachStream(fn func(i int) error) error {
 	var all errgroup.Group
 	for i := range g.names {
-		all.Go(func() error { return do(i) })
+		all.Go(func() error { return fn(i) })
 	}
 	return all.Wait()
 }
 
-// untilLed asks the meta group for something, and again where that has no leader at the
-// moment, or one that has not heard of all servers yet, until ctx ends.
-func untilLed(ctx context.Context, ask func() error) error {
+// retryUntilLeader repeats a request to the meta group while that has no leader, or its leader does
+// not know all servers yet, until ctx is done.
+func retryUntilLeader(ctx context.Context, request func() error) error {
 	for {
-		err := ask()
-		var refused *jetstream.APIError
-		if err == nil || ctx.Err() != nil || errors.As(err, &refused) && refused.Code != http.StatusServiceUnavailable && refused.ErrorCode != noPeers {
+		err := request()
+		var apiErr *jetstream.APIError
+		if err == nil || ctx.Err() != nil || errors.As(err, &apiErr) && apiErr.Code != http.StatusServiceUnavailable && apiErr.ErrorCode != errCodeNoPeers {
 			return err
 		}
-		_ = wait(ctx, 100*time.Millisecond) // the next answer says that ctx has ended
+		_ = sleep(ctx, 100*time.Millisecond) // the next request reports cancellation
 	}
 }
 
-// noPeers is the error that a server knows too few others for a stream (JSClusterNoPeersErrF
-// in nats-server's errors.json).
-const noPeers jetstream.ErrorCode = 10005
+// errCodeNoPeers is JSClusterNoPeersErrF in nats-server's errors.json.
+const errCodeNoPeers jetstream.ErrorCode = 10005
 
 func (g *raftGroup) streamConfig(i int) jetstream.StreamConfig {
 	config := jetstream.StreamConfig{
 		Name: g.names[i], Subjects: []string{g.subjects[i]}, Replicas: natscluster.Size, Storage: jetstream.FileStorage,
 		MaxBytes: int64(g.params.MaxBytes), Discard: jetstream.DiscardOld,
 	}
-	if g.params.alone {
+	if g.params.r1 {
 		config.Replicas, config.Placement = 1, &jetstream.Placement{Tags: []string{g.cluster.Node(g.leader).Name}}
 	}
 	if g.params.Compression == "s2" {
@@ -129,7 +126,7 @@ func (g *raftGroup) streamConfig(i int) jetstream.StreamConfig {
 	return config
 }
 
-// terms is who leads each group, as a witness sees it.
+// terms returns the term of each Raft group, as seen by the witness.
 func (g *raftGroup) terms(ctx context.Context) (map[string]term, error) {
 	streams, err := g.cluster.Node(witness).Raftz(ctx)
 	if errors.Is(err, natscluster.ErrNoRaftz) {
@@ -151,8 +148,8 @@ func (g *raftGroup) terms(ctx context.Context) (map[string]term, error) {
 	return all, nil
 }
 
-// leaders is who leads each stream and the meta group where servers do not tell the
-// terms. A group that nobody answers for has no leader.
+// leaders replaces terms on servers without /raftz. It returns no term numbers, and no leader for a
+// stream that does not answer.
 func (g *raftGroup) leaders(ctx context.Context) (map[string]term, error) {
 	meta, err := g.cluster.Node(witness).MetaLeader(ctx)
 	if err != nil {
@@ -170,38 +167,38 @@ func (g *raftGroup) leaders(ctx context.Context) (map[string]term, error) {
 	return all, context.Cause(ctx)
 }
 
-// losses counts the elections since the leaders were in place, for a round. There is no
-// measurement where the servers do not tell.
-func (g *raftGroup) losses(ctx context.Context, start time.Time, elapsed time.Duration, around measure.Context) []measure.Measurement {
+// leaderLosses counts the elections since the leaders were moved into place. It returns nil if the
+// servers do not answer.
+func (g *raftGroup) leaderLosses(ctx context.Context, start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	now, err := g.terms(ctx)
 	if err != nil {
 		return nil
 	}
 	lost := 0.0
-	for name, was := range g.settled {
-		is, there := now[name]
+	for name, before := range g.initialTerms {
+		after, ok := now[name]
 		switch {
-		case !there:
-		case is.number > was.number:
-			lost += float64(is.number - was.number)
-		case is.leader != was.leader:
+		case !ok:
+		case after.number > before.number:
+			lost += float64(after.number - before.number)
+		case after.leader != before.leader:
 			lost++
 		}
 	}
-	return []measure.Measurement{single("leaders_lost", measure.Count, start, elapsed, around, lost)}
+	return []measure.Measurement{valueMetric("leaders_lost", measure.Count, start, elapsed, stats, lost)}
 }
 
-// changer gives a stream, which it makes where there is none, one description after
-// another, so that the meta group has something to take a snapshot of.
-type changer struct {
+// streamUpdater creates a stream or changes its description, so that the meta group has something
+// to snapshot.
+type streamUpdater struct {
 	js     jetstream.JetStream
 	config jetstream.StreamConfig
-	times  int
+	count  int
 }
 
-func (c *changer) change(ctx context.Context) error {
-	c.times++
-	c.config.Description = strconv.Itoa(c.times)
+func (c *streamUpdater) update(ctx context.Context) error {
+	c.count++
+	c.config.Description = strconv.Itoa(c.count)
 	if _, err := c.js.CreateOrUpdateStream(ctx, c.config); err != nil {
 		return fmt.Errorf("change a stream, so that the meta group has something to take: %w", err)
 	}

@@ -14,8 +14,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Recovery starts a server, or opens its stores alone, again on what was left
-// behind.
+// Recovery measures the restart of a server, or of its stores alone, on existing data.
 type Recovery struct {
 	Of        string        `param:"of" choices:"server,stores" help:"server: a whole nats-server with its streams and consumers; stores: the streams' stores alone, as many at once as a server takes"`
 	State     string        `param:"state" choices:"clean,killed" help:"clean: the server was stopped and wrote its state; killed: the state is older than the blocks, so that all of them are read"`
@@ -31,19 +30,19 @@ type Recovery struct {
 	storeParams
 }
 
-// lostQuorum is nats-server's lostQuorumInterval (raft.go): after it a leader
-// that hears of no majority counts its quorum as lost.
+// lostQuorum is lostQuorumInterval in nats-server's raft.go: how long a leader may go without
+// hearing from a majority.
 const lostQuorum = 10 * time.Second
 
 var _ = register(func() Probe {
-	// 3,900 KiB are a nearly full block of 4 MiB, which a stream with limits has.
+	// 3,900 KiB nearly fills the 4 MiB block of a stream with limits.
 	return &Recovery{
 		Of: "server", State: "clean", Cache: "cold", Stored: 3900 << 10, BlockSize: 4 << 20, Consumers: 43,
 		CutAfter: lostQuorum, Replicas: natscluster.Size, Streams: 4, storeParams: defaultStores(),
 	}
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *Recovery) Info() Info {
 	return Info{
 		Name:    "recovery",
@@ -56,25 +55,23 @@ func (p *Recovery) Info() Info {
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
 			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},
 		},
-		Footprint:      p.need(),
+		Footprint:      p.footprint(),
 		ProjectedBytes: int64(p.StoreSize),
-		Extra:          p.CutAfter + 2*closeWait + preparation(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupPreparation + time.Duration(p.Streams*p.Deletes)*deletePreparation,
+		Extra:          p.CutAfter + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
-		NeedsCanary: p.Streams <= fewAhead && int64(p.Streams)*int64(p.Stored) <= littleAhead,
+		NeedsCanary: p.Streams <= maxCanaryQueueOps && int64(p.Streams)*int64(p.Stored) <= maxCanaryQueueBytes,
 	}
 }
 
-// adjust drops the consumers, which stores alone do not have, and makes the streams as
-// large as what is deleted from them.
+// adjust grows the streams to hold the deletes, and clears Consumers if there is no server.
 func (p *Recovery) adjust() {
-	p.Stored = max(p.Stored, measure.Size(int64(2*p.Deletes+1)*p.record()))
+	p.Stored = max(p.Stored, measure.Size(int64(2*p.Deletes+1)*p.recordSize()))
 	if p.Of == "stores" {
 		p.Consumers = 0
 	}
 }
 
-// groups are the Raft groups of a server: one for each stream and each consumer, as in a cluster
-// where all of them have replicas. Stores alone have none.
+// groups returns the number of Raft groups: one per replicated stream and consumer of a server.
 func (p *Recovery) groups() int {
 	if p.Of == "stores" || p.Replicas == 1 {
 		return 0
@@ -82,16 +79,15 @@ func (p *Recovery) groups() int {
 	return p.Streams + p.Consumers
 }
 
-// record is what a message takes in a block.
-func (p *Recovery) record() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
+func (p *Recovery) recordSize() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
 
-// need is the room for the streams, each with a block that is being compressed (8 MB at most),
-// and a few small files a block and a consumer.
-func (p *Recovery) need() Footprint {
-	const smallest, small = 32000, 4096 // nats-server's smallest block; a block of the file system
+// footprint allows for each stream, a block being compressed (at most 8 MB), and a few small files
+// per block and consumer.
+func (p *Recovery) footprint() Footprint {
+	const smallest, small = 32000, 4096 // nats-server's smallest block; a file system block
 	q := *p
 	q.adjust()
-	stored := int64(q.Stored) + int64(q.Deletes)*recordOverhead // each delete is a record
+	stored := int64(q.Stored) + int64(q.Deletes)*recordOverhead // each delete writes a record
 	block := int64(p.BlockSize)
 	if p.Of == "server" {
 		block = smallest
@@ -101,89 +97,87 @@ func (p *Recovery) need() Footprint {
 	return Footprint{Bytes: int64(p.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*small, Files: files}
 }
 
-// Run measures one round: recoveries until its time is over, one at least.
+// Run implements Probe. It restarts at least once.
 func (p *Recovery) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	q := *p
 	q.adjust()
-	n := &node{probe: &q, dir: env.Dir, key: natsfs.NewKey()}
+	n := &recoveryNode{probe: &q, dir: env.Dir, key: natsfs.NewKey()}
 	if err := n.build(ctx, env); err != nil {
-		return nil, cutOr(withCause(ctx, env.Dir, err), n.close(ctx))
+		return nil, joinErrors(withVolumeError(ctx, env.Dir, err), n.close(ctx))
 	}
-	r := restarts{start: time.Now(), took: measure.NewRecorder(1, env.Duration)}
+	r := restartStats{start: time.Now(), latencies: measure.NewRecorder(1, env.Duration)}
 	sampler := env.Measure()
 	var err error
 	for err == nil && (r.count == 0 || time.Since(r.start) < env.Duration) {
-		err = n.again(ctx, &r)
+		err = n.restart(ctx, &r)
 	}
-	r.elapsed, r.around = time.Since(r.start), sampler.Stop()
+	r.elapsed, r.stats = time.Since(r.start), sampler.Stop()
 	if !errors.Is(err, ErrAborted) {
 		if err != nil {
-			err = withCause(ctx, env.Dir, err)
+			err = withVolumeError(ctx, env.Dir, err)
 		}
-		err = cutOr(err, n.close(ctx))
+		err = joinErrors(err, n.close(ctx))
 	}
-	return p.measured(n, r), err
+	return p.measurements(n, r), err
 }
 
-// restarts are those of a round.
-type restarts struct {
-	start   time.Time
-	elapsed time.Duration
-	around  measure.Context
-	took    *measure.Recorder
-	count   int
-	total   time.Duration
-	cut     time.Duration // how long the one took that was given up; 0 for none
-	lost    uint64        // messages, of all restarts
-	slots   measure.SemaphoreWaits
-	cache   *measure.Cache // nil when it may be warm
-	logged  []string       // warnings of the servers
+// restartStats accumulates the restarts of a round.
+type restartStats struct {
+	start         time.Time
+	elapsed       time.Duration
+	stats         measure.Context
+	latencies     *measure.Recorder
+	count         int
+	total         time.Duration
+	timedOutAfter time.Duration // duration of a restart that timed out, or 0
+	lost          uint64        // messages, summed over all restarts
+	semaphore     measure.SemaphoreWaits
+	cache         *measure.Cache // nil with cache=warm
+	warnings      []string
 }
 
-// measured makes the measurements of a round.
-func (p *Recovery) measured(n *node, r restarts) []measure.Measurement {
-	read := r.around // whether the cache was cold says nothing of what is lost
-	read.Semaphore, read.Cache = &r.slots, r.cache
-	took := r.took.Distribution()
-	if r.cut > 0 {
-		took.Censor(r.elapsed.Seconds(), r.cut.Seconds(), 1)
+func (p *Recovery) measurements(n *recoveryNode, r restartStats) []measure.Measurement {
+	readStats := r.stats // the cache state does not apply to lost_messages
+	readStats.Semaphore, readStats.Cache = &r.semaphore, r.cache
+	latency := r.latencies.Distribution()
+	if r.timedOutAfter > 0 {
+		latency.Censor(r.elapsed.Seconds(), r.timedOutAfter.Seconds(), 1)
 	}
-	measured := []measure.Measurement{timed("restart", r.start, r.elapsed, read, took)}
-	measured[0].Warnings = r.logged
+	measured := []measure.Measurement{latencyMetric("restart", r.start, r.elapsed, readStats, latency)}
+	measured[0].Warnings = r.warnings
 	if r.count == 0 {
 		return measured
 	}
 	mean := r.total / time.Duration(r.count)
 	measured = append(measured,
-		single("throughput", measure.BytesPerSecond, r.start, r.elapsed, read, float64(n.toRead)/mean.Seconds()),
-		single("lost_messages", measure.Count, r.start, r.elapsed, r.around, float64(r.lost)))
+		valueMetric("throughput", measure.BytesPerSecond, r.start, r.elapsed, readStats, float64(n.bytesToRead)/mean.Seconds()),
+		valueMetric("lost_messages", measure.Count, r.start, r.elapsed, r.stats, float64(r.lost)))
 	if p.StoreSize > 0 {
-		measured = append(measured, single("restart_of_store", measure.Seconds, r.start, r.elapsed, read, n.ofStore(mean).Seconds()))
+		measured = append(measured, valueMetric("restart_of_store", measure.Seconds, r.start, r.elapsed, readStats, n.extrapolate(mean).Seconds()))
 	}
 	return measured
 }
 
-// measureFiles adds up what a recovery has to read: after a kill everything;
-// after a clean stop no block but the last of each stream, and of stores alone
-// that only when it is encrypted (a whole server reads its last message, and the
-// block with it).
-func (n *node) measureFiles() error {
-	last := map[string]int{} // block by directory
-	err := eachFile(n.files(), func(path string, _ int64) {
-		if block, ok := blockOf(path); ok {
+// countBytesToRead sets bytesToRead. After a kill, recovery reads everything. After a clean stop it
+// reads no block but the last of each stream: a server does so for the last message, and a store
+// alone only if it is encrypted.
+func (n *recoveryNode) countBytesToRead() error {
+	last := map[string]int{} // highest block index, by directory
+	err := eachFile(n.dataDir(), func(path string, _ int64) {
+		if block, ok := blockIndex(path); ok {
 			last[filepath.Dir(path)] = max(last[filepath.Dir(path)], block)
 		}
 	})
-	lastIsRead := n.probe.Cipher != "none" || !n.ofStores()
-	return errors.Join(err, eachFile(n.files(), func(path string, size int64) {
-		block, ok := blockOf(path)
+	lastIsRead := n.probe.Cipher != "none" || !n.storesOnly()
+	return errors.Join(err, eachFile(n.dataDir(), func(path string, size int64) {
+		block, ok := blockIndex(path)
 		if !ok || n.probe.State == "killed" || block == last[filepath.Dir(path)] && lastIsRead {
-			n.toRead += size
+			n.bytesToRead += size
 		}
 	}))
 }
 
-// eachFile visits the regular files below dir with their sizes.
+// eachFile calls visit for each regular file under dir.
 func eachFile(dir string, visit func(path string, size int64)) error {
 	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
@@ -197,20 +191,19 @@ func eachFile(dir string, visit func(path string, size int64)) error {
 	})
 }
 
-// blockOf is the number of the block that a file is of, its key included.
-func blockOf(path string) (int, bool) {
+// blockIndex returns the index of a block file or its key file.
+func blockIndex(path string) (int, bool) {
 	name, ext := filepath.Base(path), filepath.Ext(path)
 	number, err := strconv.Atoi(strings.TrimSuffix(name, ext))
 	return number, err == nil && (ext == ".blk" || ext == ".key")
 }
 
-// ofStore is how long a restart would take with store-size bytes in the streams,
-// when this one took so long. After a kill all of them are read; after a clean
-// stop one block of each stream, however many there are.
-func (n *node) ofStore(took time.Duration) time.Duration {
+// extrapolate scales a restart's latency to StoreSize. After a clean stop only one block per stream
+// is read, so the size does not matter.
+func (n *recoveryNode) extrapolate(latency time.Duration) time.Duration {
 	if n.probe.State == "clean" {
-		return took
+		return latency
 	}
-	times := float64(n.probe.StoreSize) / float64(int64(n.probe.Streams)*int64(n.probe.Stored))
-	return n.empty + time.Duration(times*float64(max(0, took-n.empty)))
+	scale := float64(n.probe.StoreSize) / float64(int64(n.probe.Streams)*int64(n.probe.Stored))
+	return n.emptyRestart + time.Duration(scale*float64(max(0, latency-n.emptyRestart)))
 }

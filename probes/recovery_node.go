@@ -15,62 +15,61 @@ import (
 	"storebench/results/measure"
 )
 
-// node is what is recovered again and again on one directory.
-type node struct {
-	probe  *Recovery
-	dir    string
-	key    natsfs.Key
-	server *natsfs.Server  // nil while it is stopped
-	stores []*natsfs.Store // of the streams; nil for one that could not be recovered
-	usual  []string        // what such a server logs on an empty directory
-	acked  []uint64        // messages of each stream
-	toRead int64           // bytes that a recovery has to read
-	empty  time.Duration   // how long it takes without any message
+// recoveryNode is a server, or a set of stores, that is restarted repeatedly on one directory.
+type recoveryNode struct {
+	probe        *Recovery
+	dir          string
+	key          natsfs.Key
+	server       *natsfs.Server  // nil while stopped
+	stores       []*natsfs.Store // by stream; nil if it was not recovered
+	baselineLog  []string        // warnings logged on an empty directory
+	acked        []uint64        // message count, by stream
+	bytesToRead  int64           // by one recovery
+	emptyRestart time.Duration   // restart time without messages
 }
 
-// ofStores says that the stores are opened alone. The server then is there for
-// its slots only, and goes on.
-func (n *node) ofStores() bool { return n.probe.Of == "stores" }
+// storesOnly reports whether only the stores are restarted. The server then keeps running to
+// provide the I/O semaphore.
+func (n *recoveryNode) storesOnly() bool { return n.probe.Of == "stores" }
 
-// files is the directory of what is recovered.
-func (n *node) files() string {
-	if n.ofStores() {
+func (n *recoveryNode) dataDir() string {
+	if n.storesOnly() {
 		return filepath.Join(n.dir, "stores")
 	}
 	return filepath.Join(n.dir, "server")
 }
 
-// build makes the streams and stops them as the round's state asks.
-func (n *node) build(ctx context.Context, env *Env) error {
+// build creates and fills the streams, and then stops them cleanly or as if killed.
+func (n *recoveryNode) build(ctx context.Context, env *Env) error {
 	p := n.probe
 	if err := n.openServer(ctx); err != nil {
 		return err
 	}
-	n.usual = serverWarnings(n.server, 0, n.dir)
-	if err := n.makeStreams(ctx); err != nil {
+	n.baselineLog = serverWarnings(n.server, 0, n.dir)
+	if err := n.createStreams(ctx); err != nil {
 		return err
 	}
 	if p.StoreSize > 0 && p.State == "killed" {
-		if err := n.timeEmpty(ctx); err != nil {
+		if err := n.timeEmptyRestart(ctx); err != nil {
 			return err
 		}
 	}
-	if err := n.fill(ctx, payload(env.Rand, int(p.MessageSize))); err != nil {
+	if err := n.fill(ctx, newPayload(env.Rand, int(p.MessageSize))); err != nil {
 		return err
 	}
 	if err := n.stop(ctx); err != nil {
 		return err
 	}
-	return n.measureFiles()
+	return n.countBytesToRead()
 }
 
-func (n *node) makeStreams(ctx context.Context) error {
+func (n *recoveryNode) createStreams(ctx context.Context) error {
 	p := n.probe
-	if n.ofStores() {
+	if n.storesOnly() {
 		return n.openStores(ctx)
 	}
 	for i := range p.Streams {
-		store, err := n.server.CreateStream(ctx, p.stream(i))
+		store, err := n.server.CreateStream(ctx, p.streamConfig(i))
 		if err != nil {
 			return err
 		}
@@ -81,14 +80,14 @@ func (n *node) makeStreams(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.eachGroup(ctx, groupsMadeAtOnce, n.server.MakeGroup)
+	return n.eachGroup(ctx, groupCreateConcurrency, n.server.MakeGroup)
 }
 
-// groupsMadeAtOnce lets groups share the flushes that they wait for while they are made.
-const groupsMadeAtOnce = 32
+// groupCreateConcurrency lets the groups share fsyncs while they are created.
+const groupCreateConcurrency = 32
 
 // eachGroup calls fn for each Raft group of the server, at most limit at a time.
-func (n *node) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
+func (n *recoveryNode) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
 	return forEach(ctx, n.probe.groups(), limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
 }
 
@@ -117,38 +116,37 @@ func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 	}
 }
 
-// stream is the i-th stream: so large that it holds what is stored, with the
-// blocks that a server chooses for that size. No message is as young as its
-// window of duplicates when the server starts; in production all that are would be read
-// again.
-func (p *Recovery) stream(i int) natsfs.StreamConfig {
+// streamConfig sizes stream i to hold its messages, and leaves the block size to the server. The
+// duplicate window is short so that no message is in it at a restart. In production, those in the
+// window would be read again.
+func (p *Recovery) streamConfig(i int) natsfs.StreamConfig {
 	return natsfs.StreamConfig{
 		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 2 * int64(p.Stored),
 		Compression: natsfs.Compression(p.Compression), Duplicates: 100 * time.Millisecond,
 	}
 }
 
-// timeEmpty tells what a recovery takes whatever the streams hold.
-func (n *node) timeEmpty(ctx context.Context) error {
+// timeEmptyRestart measures the fixed cost of a restart.
+func (n *recoveryNode) timeEmptyRestart(ctx context.Context) error {
 	if err := n.stop(ctx); err != nil {
 		return err
 	}
 	if n.probe.Cache == "cold" {
-		if _, err := dropPageCache(n.files()); err != nil {
+		if _, err := dropPageCache(n.dataDir()); err != nil {
 			return err
 		}
 	}
 	begin := time.Now()
 	err := n.start(ctx)
-	n.empty = time.Since(begin)
+	n.emptyRestart = time.Since(begin)
 	return err
 }
 
-// fill stores the messages. Those of a server that will be killed go on after
-// its streams' states were written, as they do in production.
-func (n *node) fill(ctx context.Context, message []byte) error {
+// fill stores the messages. With state=killed, it writes the state file halfway through, so that it
+// is stale as in production.
+func (n *recoveryNode) fill(ctx context.Context, message []byte) error {
 	p := n.probe
-	messages := max(2, int64(p.Stored)/p.record())
+	messages := max(2, int64(p.Stored)/p.recordSize())
 	n.acked = make([]uint64, p.Streams)
 	for i, store := range n.stores {
 		for m := range messages {
@@ -165,7 +163,7 @@ func (n *node) fill(ctx context.Context, message []byte) error {
 				}
 			}
 		}
-		if err := deleteWithin(ctx, store, int(messages), p.Deletes); err != nil {
+		if err := deleteInterior(ctx, store, int(messages), p.Deletes); err != nil {
 			return fmt.Errorf("delete messages of stream %d: %w", i, err)
 		}
 		n.acked[i] -= uint64(p.Deletes)
@@ -173,81 +171,80 @@ func (n *node) fill(ctx context.Context, message []byte) error {
 	return nil
 }
 
-// again recovers everything once, and stops it.
-func (n *node) again(ctx context.Context, r *restarts) error {
+// restart times one recovery, verifies it, and stops the node again.
+func (n *recoveryNode) restart(ctx context.Context, r *restartStats) error {
 	if n.probe.Cache == "cold" {
-		left, err := dropPageCache(n.files())
+		cache, err := dropPageCache(n.dataDir())
 		if err != nil {
 			return err
 		}
-		r.cache = addCache(r.cache, left)
+		r.cache = addCache(r.cache, cache)
 	}
-	before := n.slotWaits()
+	before := n.semaphoreWaits()
 	begin := time.Now()
-	within, cancel := context.WithTimeout(ctx, n.probe.CutAfter)
+	timeoutCtx, cancel := context.WithTimeout(ctx, n.probe.CutAfter)
 	defer cancel()
-	err := n.start(within)
-	took := time.Since(begin)
+	err := n.start(timeoutCtx)
+	latency := time.Since(begin)
 	if err != nil {
-		if ctx.Err() == nil && within.Err() != nil {
-			r.cut, err = took, ErrAborted
+		if ctx.Err() == nil && timeoutCtx.Err() != nil {
+			r.timedOutAfter, err = latency, ErrAborted
 		}
 		return err
 	}
-	r.count, r.total = r.count+1, r.total+took
-	r.took.Shard(0).Record(time.Since(r.start), took)
-	r.addSlots(slotWaits(n.slotWaits().Sub(before)))
-	if err := n.examine(ctx, r); err != nil {
+	r.count, r.total = r.count+1, r.total+latency
+	r.latencies.Shard(0).Record(time.Since(r.start), latency)
+	r.addSemaphoreWaits(toSemaphoreWaits(n.semaphoreWaits().Sub(before)))
+	if err := n.verify(ctx, r); err != nil {
 		return err
 	}
 	return n.stop(ctx)
 }
 
-// slotWaits are those of the server so far; one that is not there has none.
-func (n *node) slotWaits() natsfs.SlotWaits {
+func (n *recoveryNode) semaphoreWaits() natsfs.SlotWaits {
 	if n.server == nil {
 		return natsfs.SlotWaits{}
 	}
 	return n.server.SlotWaits()
 }
 
-func (r *restarts) addSlots(w *measure.SemaphoreWaits) {
-	r.slots.Size, r.slots.Waits, r.slots.Seconds = w.Size, r.slots.Waits+w.Waits, r.slots.Seconds+w.Seconds
-	r.slots.Max = max(r.slots.Max, w.Max)
+func (r *restartStats) addSemaphoreWaits(w *measure.SemaphoreWaits) {
+	r.semaphore.Size, r.semaphore.Waits, r.semaphore.Seconds = w.Size, r.semaphore.Waits+w.Waits, r.semaphore.Seconds+w.Seconds
+	r.semaphore.Max = max(r.semaphore.Max, w.Max)
 }
 
-// examine looks at what was recovered.
-func (n *node) examine(ctx context.Context, r *restarts) error {
+// verify records unexpected warnings, lost messages and lost consumers.
+func (n *recoveryNode) verify(ctx context.Context, r *restartStats) error {
 	for _, line := range serverWarnings(n.server, 0, n.dir) {
-		if !n.expected(line) && !slices.Contains(n.usual, line) {
-			r.logged = addWarning(r.logged, line)
+		if !n.isExpectedWarning(line) && !slices.Contains(n.baselineLog, line) {
+			r.warnings = addWarning(r.warnings, line)
 		}
 	}
 	for i, acked := range n.acked {
-		has := uint64(0)
+		recovered := uint64(0)
 		if n.stores[i] != nil {
-			has = n.stores[i].State().Msgs
+			recovered = n.stores[i].State().Msgs
 		}
-		r.lost += acked - min(has, acked)
+		r.lost += acked - min(recovered, acked)
 	}
-	if n.ofStores() {
+	if n.storesOnly() {
 		return nil
 	}
-	consumers, err := n.consumers(ctx)
+	consumers, err := n.countConsumers(ctx)
 	if consumers != n.probe.Consumers {
-		r.logged = addWarning(r.logged, fmt.Sprintf("%d of %d consumers were recovered", consumers, n.probe.Consumers))
+		r.warnings = addWarning(r.warnings, fmt.Sprintf("%d of %d consumers were recovered", consumers, n.probe.Consumers))
 	}
 	return err
 }
 
-// expected says whether a server has to log a line: its groups are alone, and after a kill
-// its states are older than its blocks.
-func (n *node) expected(line string) bool {
+// isExpectedWarning reports whether line follows from the setup: the Raft groups have no peers, and
+// a kill leaves stale state files.
+func (n *recoveryNode) isExpectedWarning(line string) bool {
 	return strings.HasSuffix(line, natsfs.NoRoute) || n.probe.State == "killed" && (strings.Contains(line, "Stream state outdated") || strings.Contains(line, "prior state file"))
 }
 
-// consumers counts those of the streams that are there.
-func (n *node) consumers(ctx context.Context) (int, error) {
+// countConsumers counts the consumers of the recovered streams.
+func (n *recoveryNode) countConsumers(ctx context.Context) (int, error) {
 	all := 0
 	for i, store := range n.stores {
 		if store == nil {
@@ -262,9 +259,9 @@ func (n *node) consumers(ctx context.Context) (int, error) {
 	return all, nil
 }
 
-// start recovers what lies in the files.
-func (n *node) start(ctx context.Context) error {
-	if n.ofStores() {
+// start recovers the streams and Raft groups.
+func (n *recoveryNode) start(ctx context.Context) error {
+	if n.storesOnly() {
 		return n.openStores(ctx)
 	}
 	if err := n.openServer(ctx); err != nil {
@@ -272,19 +269,18 @@ func (n *node) start(ctx context.Context) error {
 	}
 	n.stores = n.stores[:0]
 	for i := range n.probe.Streams {
-		store, err := n.server.Stream(n.probe.stream(i))
+		store, err := n.server.Stream(n.probe.streamConfig(i))
 		if err != nil {
-			store = nil // the server has logged why
+			store = nil // the server has logged the reason
 		}
 		n.stores = append(n.stores, store)
 	}
 	return n.eachGroup(ctx, 1, n.server.StartGroup)
 }
 
-// openServer starts the server; on a directory that has streams it recovers
-// them.
-func (n *node) openServer(ctx context.Context) error {
-	options := n.probe.server(filepath.Join(n.dir, "server"))
+// openServer starts the server, which recovers any existing streams.
+func (n *recoveryNode) openServer(ctx context.Context) error {
+	options := n.probe.serverOptions(filepath.Join(n.dir, "server"))
 	options.Key = n.key
 	server, err := natsfs.Open(ctx, options)
 	if err != nil {
@@ -294,17 +290,16 @@ func (n *node) openServer(ctx context.Context) error {
 	return nil
 }
 
-// serverTasks is how many streams nats-server recovers at once, if it has as
-// many slots (enableJetStreamAccounts in jetstream.go).
-const serverTasks = 64
+// maxRecoveryTasks is the most streams that nats-server recovers concurrently, if its I/O semaphore
+// allows (enableJetStreamAccounts in jetstream.go).
+const maxRecoveryTasks = 64
 
-// openStores opens the stores alone. When ctx ends first, they go on being opened
-// unseen.
-func (n *node) openStores(ctx context.Context) error {
-	p, server := n.probe, n.server // which is forgotten once it is closed
+// openStores opens the stores without a server's streams.
+func (n *recoveryNode) openStores(ctx context.Context) error {
+	p, server := n.probe, n.server // close clears n.server while goroutines may still run
 	stores := make([]*natsfs.Store, p.Streams)
-	err := forEach(ctx, len(stores), min(serverTasks, p.Slots), func(i int) (err error) {
-		stores[i], err = server.OpenStore(filepath.Join(n.files(), streamName(i)), natsfs.StoreConfig{
+	err := forEach(ctx, len(stores), min(maxRecoveryTasks, p.Semaphore), func(i int) (err error) {
+		stores[i], err = server.OpenStore(filepath.Join(n.dataDir(), streamName(i)), natsfs.StoreConfig{
 			Name: streamName(i), Subjects: []string{streamSubject(i)}, BlockSize: uint64(p.BlockSize), AsyncFlush: true,
 			Cipher: natsfs.Cipher(p.Cipher), Compression: natsfs.Compression(p.Compression), Key: n.key,
 		})
@@ -316,12 +311,12 @@ func (n *node) openStores(ctx context.Context) error {
 	return err
 }
 
-// stop stops what was recovered, or leaves its files as a kill does.
-func (n *node) stop(ctx context.Context) error {
+// stop stops the node cleanly, or leaves its files as a kill would.
+func (n *recoveryNode) stop(ctx context.Context) error {
 	for _, store := range n.stores {
 		var err error
 		switch {
-		case store == nil: // it was lost
+		case store == nil: // not recovered
 		case n.probe.State == "killed":
 			err = store.Abandon()
 		case store.Alone():
@@ -332,14 +327,15 @@ func (n *node) stop(ctx context.Context) error {
 		}
 	}
 	n.stores = n.stores[:0]
-	if n.ofStores() {
+	if n.storesOnly() {
 		return nil
 	}
 	return n.close(ctx)
 }
 
-// close closes what is open, the server within its bound.
-func (n *node) close(ctx context.Context) (err error) {
+// close closes the stores and the server. It returns ErrAborted if the server takes longer than
+// closeTimeout.
+func (n *recoveryNode) close(ctx context.Context) (err error) {
 	for _, store := range n.stores {
 		if store != nil && store.Alone() {
 			err = errors.Join(err, store.Close())
@@ -349,10 +345,10 @@ func (n *node) close(ctx context.Context) (err error) {
 	if n.server == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	if n.server.Close(ctx) != nil {
-		return cutOr(err, ErrAborted)
+		return joinErrors(err, ErrAborted)
 	}
 	n.server = nil
 	return err

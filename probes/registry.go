@@ -14,20 +14,20 @@ import (
 	"time"
 )
 
-// registry holds a constructor a probe; each probe's file adds its own.
+// registry maps each probe's name to its constructor.
 var registry = map[string]func() Probe{}
 
-// register adds a probe under its own name. It returns a value so that a
-// probe's file can call it in a variable declaration.
+// register adds a probe to the registry. It returns a value so that it can be called in a variable
+// declaration.
 func register(create func() Probe) struct{} {
 	registry[create().Info().Name] = create
 	return struct{}{}
 }
 
-// ErrUnknown is in the error of New and Set for a name that does not exist.
+// ErrUnknown is wrapped in the error for an unknown probe or parameter.
 var ErrUnknown = errors.New("unknown")
 
-// New returns the probe of that name with its defaults.
+// New returns the named probe with its default parameters.
 func New(name string) (Probe, error) {
 	create, ok := registry[name]
 	if !ok {
@@ -36,7 +36,7 @@ func New(name string) (Probe, error) {
 	return create(), nil
 }
 
-// With returns the probe of that name with some parameters set.
+// With returns the named probe with the given parameters set.
 func With(name string, set map[string]string) (Probe, error) {
 	p, err := New(name)
 	if err != nil {
@@ -50,18 +50,18 @@ func With(name string, set map[string]string) (Probe, error) {
 	return p, nil
 }
 
-// Names returns the names of all probes in order.
+// Names returns the sorted names of all probes.
 func Names() []string { return slices.Sorted(maps.Keys(registry)) }
 
-// Parameter is one parameter of a probe with the value it holds.
+// Parameter describes a parameter of a probe and its current value.
 type Parameter struct {
 	Name    string   `json:"name"`
 	Value   string   `json:"value"`
 	Help    string   `json:"help"`
-	Choices []string `json:"choices,omitempty"` // empty when any value of its kind goes
+	Choices []string `json:"choices,omitempty"` // empty if the value is not an enumeration
 }
 
-// Parameters lists the parameters of p in the order of its fields.
+// Parameters returns the parameters of p in declaration order.
 func Parameters(p Probe) []Parameter {
 	var all []Parameter
 	for _, f := range fields(p) {
@@ -70,20 +70,19 @@ func Parameters(p Probe) []Parameter {
 	return all
 }
 
-// Set gives one parameter of p a value in text form. The error names the
-// parameters or the values that there are.
+// Set parses value into a parameter of p. The error lists the valid names or values.
 func Set(p Probe, name, value string) error {
-	f, err := fieldOf(p, name)
+	f, err := findField(p, name)
 	if err != nil {
 		return err
 	}
 	return f.set(value)
 }
 
-// Canonical returns the text form that a value of one parameter of p has once it is set,
-// as in 1KiB for 1024B. It leaves p as it is.
+// Canonical returns the normal form of a parameter value, such as 1KiB for 1024B. It leaves p
+// unchanged.
 func Canonical(p Probe, name, value string) (string, error) {
-	f, err := fieldOf(p, name)
+	f, err := findField(p, name)
 	if err != nil {
 		return "", err
 	}
@@ -92,21 +91,20 @@ func Canonical(p Probe, name, value string) (string, error) {
 	return f.text(), err
 }
 
-// Value returns the text form of one parameter, and whether p has it.
+// Value returns the value of a parameter as text, and whether p has that parameter.
 func Value(p Probe, name string) (string, bool) {
-	f, err := fieldOf(p, name)
+	f, err := findField(p, name)
 	if err != nil {
 		return "", false
 	}
 	return f.text(), true
 }
 
-// adjuster is a probe some of whose parameters give way to others.
+// adjuster is a probe with parameters that depend on each other.
 type adjuster interface{ adjust() }
 
-// Adjust changes parameters of p that depend on others to the values that its rounds
-// will use, so that reports show the true ones. Call it after the last Set and before
-// Parameters and Value.
+// Adjust sets the dependent parameters of p to the values that its rounds will use, so that reports
+// show them. Call it after the last Set and before Parameters or Value.
 func Adjust(p Probe) {
 	if a, ok := p.(adjuster); ok {
 		a.adjust()
@@ -119,8 +117,7 @@ type field struct {
 	tag   reflect.StructTag
 }
 
-// fieldOf is the field of a parameter. The error names the parameters that there are.
-func fieldOf(p Probe, name string) (field, error) {
+func findField(p Probe, name string) (field, error) {
 	var known []string
 	for _, f := range fields(p) {
 		if f.name() == name {
@@ -164,7 +161,7 @@ func (f field) text() string {
 func (f field) set(value string) error {
 	before := reflect.ValueOf(f.value.Interface())
 	if err := f.parse(value); err != nil {
-		f.value.Set(before) // a value that is refused changes nothing
+		f.value.Set(before) // an invalid value changes nothing
 		return fmt.Errorf("parameter %s: %w", f.name(), err)
 	}
 	return nil

@@ -8,10 +8,9 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// ParseSemaphore reads a value of io-semaphore: a number of I/O slots, or a
-// version of nats-server ("2.12.12"), which stands for the slots that such a
-// server takes by itself on a machine with so many CPUs. The note says
-// whose slots they are; it is empty for a number.
+// ParseSemaphore parses a value of io-semaphore. It is either a size, or a nats-server version
+// ("2.12.12") that stands for that version's default on a machine with the given CPUs. For a
+// version, note explains the size.
 func ParseSemaphore(value string, cpus int) (slots int, note string, err error) {
 	if !strings.ContainsRune(value, '.') {
 		slots, err = strconv.Atoi(value)

@@ -16,26 +16,24 @@ import (
 	"storebench/results/measure"
 )
 
-// storeParams are the parameters of probes whose streams lie in an embedded
-// nats-server.
+// storeParams are the parameters of all probes that create streams.
 type storeParams struct {
 	MessageSize measure.Size `param:"message-size" min:"1" max:"8388608" help:"payload of a message"`
 	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression string       `param:"compression" choices:"none,s2" help:"compression of full blocks"`
-	Slots       int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
+	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
 }
 
 func defaultStores() storeParams {
-	return storeParams{MessageSize: 1 << 10, Cipher: "none", Compression: "none", Slots: natsfs.DefaultSlots}
+	return storeParams{MessageSize: 1 << 10, Cipher: "none", Compression: "none", Semaphore: natsfs.DefaultSlots}
 }
 
-// server is what the embedded nats-server of a round below dir is to be.
-func (p storeParams) server(dir string) natsfs.Options {
-	return natsfs.Options{StoreDir: dir, Slots: p.Slots, Cipher: natsfs.Cipher(p.Cipher)}
+func (p storeParams) serverOptions(dir string) natsfs.Options {
+	return natsfs.Options{StoreDir: dir, Slots: p.Semaphore, Cipher: natsfs.Cipher(p.Cipher)}
 }
 
-// writerParams are the parameters of probes that write to streams, of an embedded server or
-// of a real group.
+// writerParams are the parameters of probes that write to streams, on an embedded server or a
+// cluster.
 type writerParams struct {
 	storeParams
 	Streams     int          `param:"streams" min:"1" max:"64" help:"streams, each with a store of its own"`
@@ -59,27 +57,26 @@ func defaultStreams() streamParams {
 	return streamParams{writerParams: defaultWriters(), retentionParams: retentionParams{History: 1}}
 }
 
-// need is the room for the streams: what they hold, a quarter more for the
-// block that is being discarded, and a block being written or compressed.
-func (p streamParams) need() Footprint {
+// streamsFootprint allows for each stream's MaxBytes, a quarter more for the block being discarded,
+// and one block being written or compressed.
+func (p streamParams) streamsFootprint() Footprint {
 	p.adjust()
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + p.removedBytes()
 	return Footprint{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
 }
 
-// adjust raises the writers to one a stream. Fewer are no error: the flag --concurrency
-// goes to all probes alike, and 1 makes sense for others.
+// adjust ensures one writer per stream. Fewer is not an error, because --concurrency applies to all
+// probes.
 func (p *writerParams) adjust() { p.Concurrency = max(p.Concurrency, p.Streams) }
 
-// adjust also raises the size of a stream to what never discards what it is to keep.
+// adjust also grows the streams so that they never discard retained messages.
 func (p *streamParams) adjust() {
 	p.writerParams.adjust()
 	p.retentionParams.adjust()
-	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.keptBytes()))
+	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.retainedBytes()))
 }
 
-// writers is the number of writers of one stream; where the streams do not
-// divide the writers evenly, the first ones have one more.
+// writers returns the number of writers of one stream. The first streams get the remainder.
 func (p writerParams) writers(stream int) int {
 	n := p.Concurrency / p.Streams
 	if stream < p.Concurrency%p.Streams {
@@ -88,52 +85,50 @@ func (p writerParams) writers(stream int) int {
 	return max(1, n)
 }
 
-// gentleRate is up to how many messages a second an open loop may run beside
-// live data: what a busy server stores by itself. Far above it the rate caps
-// nothing, for few volumes keep up with it, and an open loop that runs behind
-// writes as fast as a closed one.
-const gentleRate = 10_000
+// maxLiveRate is the highest msg/s allowed on a volume with live data: about that of a busy server.
+// Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed one.
+const maxLiveRate = 10_000
 
-// gentle says whether messages at a rate may run beside live data. What streams keep is
-// stored before, as fast as can be.
-func (p streamParams) gentle(rate float64) bool { return rate <= gentleRate && p.kept() == 0 }
+// rateLimited reports whether this rate is safe on a volume with live data. The prefill of retained
+// messages is not rate limited.
+func (p streamParams) rateLimited(rate float64) bool { return rate <= maxLiveRate && p.retained() == 0 }
 
-// streams are the real stores of one embedded server.
+// streams is an embedded server with its stores.
 type streams struct {
-	server   *natsfs.Server
-	stores   []*natsfs.Store
-	subjects []string
-	payload  []byte
-	dir      string
-	quiet    int            // lines that the server logged before its streams were there
-	queues   []*workQueue   // what the streams are; nil where they are none
-	buckets  []*bucket      // the same
-	logs     []raftLog      // where messages wait for them; else nil
-	entries  atomic.Int64   // that went into the logs
-	inTurn   *rand.Rand     // not nil where messages without a Raft log wait in turn: for newAlone
-	removals []load.Outcome // of the queues, of the last run
+	server          *natsfs.Server
+	stores          []*natsfs.Store
+	subjects        []string
+	payload         []byte
+	dir             string
+	startupWarnings int            // number of lines logged before the streams existed
+	queues          []*workQueue   // nil unless the streams are work queues
+	buckets         []*bucket      // nil unless the streams are KV buckets
+	logs            []raftLog      // nil unless messages go through Raft logs
+	entries         atomic.Int64   // appended to logs
+	r1Rand          *rand.Rand     // set if messages go through newR1Model
+	removals        []load.Outcome // by work queue, from the last run
 }
 
-// closeWait bounds the shutdown of a server; one that takes longer is left to
-// end with the worker.
-const closeWait = 3 * time.Second
+// closeTimeout limits the shutdown of a server. After it, the server is left to exit with the
+// worker.
+const closeTimeout = 3 * time.Second
 
-// open starts a server below the round's directory and makes the streams with what they
-// keep.
+// open starts a server in the round's directory, creates the streams, and stores their retained
+// messages.
 func (p streamParams) open(ctx context.Context, env *Env) (*streams, error) {
 	p.adjust()
 	first, key := p, natsfs.NewKey()
-	if p.kept() > 0 {
-		first.Sync = "default" // else storing that would be a flush for each message
+	if p.retained() > 0 {
+		first.Sync = "default" // avoid an fsync per message in the prefill
 	}
 	s, err := first.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
-		return server.CreateStream(ctx, p.stream(i))
+		return server.CreateStream(ctx, p.streamConfig(i))
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := s.fillKept(ctx, p); err != nil {
-		return nil, cutOr(err, s.close(ctx))
+	if err := s.fillRetained(ctx, p); err != nil {
+		return nil, joinErrors(err, s.close(ctx))
 	}
 	if first.Sync == p.Sync {
 		return s, nil
@@ -141,18 +136,17 @@ func (p streamParams) open(ctx context.Context, env *Env) (*streams, error) {
 	if err := errors.Join(s.close(ctx), Settle(env.Dir)); err != nil {
 		return nil, err
 	}
-	again, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
-		return server.Stream(p.stream(i))
+	reopened, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
+		return server.Stream(p.streamConfig(i))
 	})
 	if err != nil {
 		return nil, err
 	}
-	again.queues = s.queues
-	return again, nil
+	reopened.queues = s.queues
+	return reopened, nil
 }
 
-// stream is the i-th stream.
-func (p streamParams) stream(i int) natsfs.StreamConfig {
+func (p streamParams) streamConfig(i int) natsfs.StreamConfig {
 	subject := streamSubject(i)
 	if p.Keys > 0 {
 		subject += ".*"
@@ -163,19 +157,19 @@ func (p streamParams) stream(i int) natsfs.StreamConfig {
 	}
 }
 
-// openWith starts a server and makes each stream's store in it.
+// openWith starts a server and calls makeStore for each stream.
 func (p streamParams) openWith(ctx context.Context, env *Env, key natsfs.Key, makeStore func(server *natsfs.Server, i int) (*natsfs.Store, error)) (*streams, error) {
-	options := p.server(env.Dir)
+	options := p.serverOptions(env.Dir)
 	options.Key, options.SyncAlways = key, p.Sync == "always"
 	server, err := natsfs.Open(ctx, options)
 	if err != nil {
-		return nil, withCause(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
+		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
 	}
-	s := &streams{server: server, payload: payload(env.Rand, int(p.MessageSize)), dir: env.Dir}
+	s := &streams{server: server, payload: newPayload(env.Rand, int(p.MessageSize)), dir: env.Dir}
 	for i := range p.Streams {
 		store, err := makeStore(server, i)
 		if err != nil {
-			return nil, cutOr(withCause(ctx, env.Dir, err), s.close(ctx))
+			return nil, joinErrors(withVolumeError(ctx, env.Dir, err), s.close(ctx))
 		}
 		s.stores, s.subjects = append(s.stores, store), append(s.subjects, streamSubject(i))
 		if p.WorkQueue > 0 {
@@ -185,35 +179,34 @@ func (p streamParams) openWith(ctx context.Context, env *Env, key natsfs.Key, ma
 			s.buckets = append(s.buckets, p.newBucket(i, env.Rand))
 		}
 	}
-	s.quiet = len(server.Warnings())
+	s.startupWarnings = len(server.Warnings())
 	return s, nil
 }
 
 func streamName(i int) string    { return fmt.Sprintf("STOREBENCH-%d", i) }
 func streamSubject(i int) string { return fmt.Sprintf("storebench.%d", i) }
 
-// warn puts what nats-server logged since its streams were there into the
-// warnings of the first measurement: earlier lines are about its configuration.
-func (s *streams) warn(measured []measure.Measurement) []measure.Measurement {
+// attachWarnings adds the server's warnings to the first measurement. It skips those from startup,
+// which concern the configuration.
+func (s *streams) attachWarnings(measured []measure.Measurement) []measure.Measurement {
 	if len(measured) > 0 {
-		for _, line := range serverWarnings(s.server, s.quiet, s.dir) {
+		for _, line := range serverWarnings(s.server, s.startupWarnings, s.dir) {
 			measured[0].Warnings = addWarning(measured[0].Warnings, line)
 		}
 	}
 	return measured
 }
 
-// close closes the stores that are no streams of the server, and shuts it down.
-// What does not end within its bound has writes in flight.
+// close closes the standalone stores and the server. It returns ErrAborted after closeTimeout.
 func (s *streams) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	closed := make(chan error, 1)
 	go func() { closed <- s.closeStores() }()
 	select {
 	case err := <-closed:
 		if s.server.Close(ctx) != nil {
-			return cutOr(err, ErrAborted)
+			return joinErrors(err, ErrAborted)
 		}
 		return err
 	case <-ctx.Done():
@@ -234,7 +227,7 @@ func (s *streams) closeStores() (err error) {
 	return err
 }
 
-// store is one message on one stream.
+// store stores one message.
 func (s *streams) store(stream int) error {
 	if s.buckets != nil {
 		return s.buckets[stream].put(s.stores[stream], s.payload)
@@ -257,28 +250,28 @@ func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWait
 	if mark(); warmup > 0 {
 		time.AfterFunc(warmup, mark)
 	}
-	return func() *measure.SemaphoreWaits { return slotWaits(s.server.SlotWaits().Sub(*before.Load())) }
+	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SlotWaits().Sub(*before.Load())) }
 }
 
-func slotWaits(w natsfs.SlotWaits) *measure.SemaphoreWaits {
+func toSemaphoreWaits(w natsfs.SlotWaits) *measure.SemaphoreWaits {
 	return &measure.SemaphoreWaits{
 		Size: w.Slots, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
 	}
 }
 
-// run drives every stream by itself, as in a server: while one stalls, the
-// others go on. config returns the load of one stream. Messages of a work queue are
-// removed as fast as they come: beside the writers or, in closed loop, by them.
+// run drives each stream independently, as a server does, so a stall of one does not stop the
+// others. Work queue messages are removed at the rate at which they are stored: by a separate
+// worker in open loop, and by the writers in closed loop.
 func (s *streams) run(ctx context.Context, config func(stream int) load.Config) ([]load.Outcome, error) {
 	outcomes := make([]load.Outcome, len(s.stores))
 	s.removals = make([]load.Outcome, len(s.queues))
 	var group errgroup.Group
 	for i := range s.stores {
-		c, op := config(i), s.turn
+		c, op := config(i), s.storeAndAck
 		if _, closed := c.Pacer.(load.Closed); !closed && s.queues != nil {
 			op = s.store
 			group.Go(func() (err error) {
-				s.removals[i], err = s.acknowledgements(ctx, i, c)
+				s.removals[i], err = s.runAcks(ctx, i, c)
 				return err
 			})
 		}
@@ -291,8 +284,8 @@ func (s *streams) run(ctx context.Context, config func(stream int) load.Config) 
 	return outcomes, group.Wait()
 }
 
-// writer is what the writers of a stream do for each message. In a plain stream that is one function:
-// behind a system call the CPU predicts no return, and each one costs 20 to 40 ns.
+// writer returns the operation of a stream's writers. For a plain stream it calls StoreMsg
+// directly, because each return after a system call is mispredicted and costs 20 to 40 ns.
 func (s *streams) writer(stream, writers int, op func(stream int) error) func(int, int64) error {
 	if s.logs != nil {
 		return func(writer int, _ int64) error {
@@ -302,8 +295,8 @@ func (s *streams) writer(stream, writers int, op func(stream int) error) func(in
 			return op(stream)
 		}
 	}
-	if s.inTurn != nil {
-		log := newAlone(writers, s.inTurn, func(messages int) (err error) {
+	if s.r1Rand != nil {
+		log := newR1Model(writers, s.r1Rand, func(messages int) (err error) {
 			for range messages {
 				err = errors.Join(err, op(stream))
 			}

@@ -31,9 +31,9 @@ func TestWritersAreSpread(t *testing.T) {
 	}
 }
 
-// With sync always every message of the fill would be an fsync.
+// With sync=always, a prefill would need an fsync per message.
 func TestSyncAlwaysHasNoFill(t *testing.T) {
-	p := &BlockSync{Rate: 1, filled: 8 << 20, Syncs: 1, streamParams: defaultStreams()}
+	p := &BlockSync{Rate: 1, extraDirty: 8 << 20, Syncs: 1, streamParams: defaultStreams()}
 	p.Sync = "always"
 	s := openStreams(t, p.streamParams)
 	if err := p.fill(s, len(s.stores)); err != nil {
@@ -46,7 +46,7 @@ func TestSyncAlwaysHasNoFill(t *testing.T) {
 	}
 }
 
-// Beside the streams lies what their Raft logs have dirty, and it is not all alike.
+// The dirty Raft logs hold the streams' messages, not just zeros.
 func TestLogsAreFilled(t *testing.T) {
 	p := &BlockSync{Rate: 4000, DirtyFor: 3 * time.Second, Syncs: 1, streamParams: defaultStreams()}
 	s := openStreams(t, p.streamParams)
@@ -67,11 +67,10 @@ func TestLogsAreFilled(t *testing.T) {
 	}
 }
 
-// The messages' end is set while they run: what was due by then stays due.
-func TestUntilDone(t *testing.T) {
+func TestStoppablePacer(t *testing.T) {
 	var end atomic.Int64
 	end.Store(math.MaxInt64)
-	u := untilDone{Open: load.Open{Rate: 10}, end: &end}
+	u := stoppablePacer{Open: load.Open{Rate: 10}, end: &end}
 	if at, ok := u.Due(100); !ok || at != 10*time.Second {
 		t.Errorf("without an end: %v, %v", at, ok)
 	}
@@ -88,12 +87,12 @@ func TestServerWarnings(t *testing.T) {
 	p := defaultStreams()
 	p.Streams, p.Concurrency = 1, 1
 	s := openStreams(t, p)
-	healthy := s.warn([]measure.Measurement{{Metric: "store"}})
+	healthy := s.attachWarnings([]measure.Measurement{{Metric: "store"}})
 	if got := healthy[0].Warnings; len(got) != 0 {
 		t.Errorf("a healthy server warns: %q", got)
 	}
 	breakStore(t, s)
-	broken := s.warn([]measure.Measurement{{Metric: "store"}, {Metric: "store_service"}})
+	broken := s.attachWarnings([]measure.Measurement{{Metric: "store"}, {Metric: "store_service"}})
 	got := broken[0].Warnings
 	if len(got) == 0 || len(got) > maxServerWarnings || len(broken[1].Warnings) != 0 {
 		t.Fatalf("warnings %q, of the second measurement %q", got, broken[1].Warnings)
@@ -108,13 +107,13 @@ func TestServerWarnings(t *testing.T) {
 			}
 		}
 	}
-	if len(s.warn(nil)) != 0 {
+	if len(s.attachWarnings(nil)) != 0 {
 		t.Error("a round without measurements has one")
 	}
 }
 
-// breakStore puts a directory where a stream's state file belongs, so that the
-// sync of it fails and the server says so.
+// breakStore replaces a stream's state file with a directory, so that a sync fails and logs a
+// warning.
 func breakStore(t *testing.T, s *streams) {
 	t.Helper()
 	if err := os.Mkdir(filepath.Join(s.stores[0].Dir(), "msgs", "index.db"), 0o700); err != nil {
@@ -125,9 +124,8 @@ func breakStore(t *testing.T, s *streams) {
 	}
 }
 
-// A storm with a failed write, and one whose context ended, is no reason for a
-// larger one.
-func TestStormEnds(t *testing.T) {
+// A failed write or a canceled context ends the search for capacity.
+func TestStormErrors(t *testing.T) {
 	slots, err := natsfs.NewSlots(natsfs.DefaultSlots)
 	if err != nil {
 		t.Fatal(err)
@@ -138,8 +136,7 @@ func TestStormEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		// The storm whose context ends leaves a write in flight, which may put a
-		// file where one was just removed.
+		// The canceled storm leaves a write in flight, which may recreate a file.
 		for range 1000 {
 			if os.RemoveAll(parent) == nil {
 				return
@@ -147,25 +144,25 @@ func TestStormEnds(t *testing.T) {
 		}
 	})
 	votes := (&TermVote{Role: "voter"}).votes()
-	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); s.ending(t.Context()) != nil || s.finished != 3 {
+	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); s.err(t.Context()) != nil || s.finished != 3 {
 		t.Errorf("a storm on a sound volume: %+v", s)
 	}
 	dirs[1] = filepath.Join(dirs[1], "gone")
-	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); !errors.Is(s.ending(t.Context()), fs.ErrNotExist) || s.failed != 1 {
+	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); !errors.Is(s.err(t.Context()), fs.ErrNotExist) || s.failed != 1 {
 		t.Errorf("a storm with a failed write: %+v", s)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if s := runStorm(ctx, slots, dirs[:1], votes, time.Minute); !errors.Is(s.ending(ctx), context.Canceled) {
+	if s := runStorm(ctx, slots, dirs[:1], votes, time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
 		t.Errorf("a storm whose context ended: %+v", s)
 	}
-	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Slots: natsfs.DefaultSlots, Bound: time.Minute}
-	if _, err := p.capacity(ctx, &Env{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
+	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Semaphore: natsfs.DefaultSlots, Bound: time.Minute}
+	if _, err := p.findCapacity(ctx, &Env{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
 		t.Errorf("capacity whose context ended: %v", err)
 	}
 }
 
-// openStreams opens streams in a directory of the test.
+// openStreams opens streams in a temporary directory.
 func openStreams(t *testing.T, p streamParams) *streams {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "storebench-streams-")
@@ -181,8 +178,8 @@ func openStreams(t *testing.T, p streamParams) *streams {
 	return s
 }
 
-// The publishers of a stream with one replica do not meet at its store, where some would overtake others.
-func TestOneReplicaStoresInTurn(t *testing.T) {
+// Publishers to an R1 stream must not compete for the store's lock, which is unfair.
+func TestR1SerializesStores(t *testing.T) {
 	const writers, each = 8, 200
 	p := &BlockWrite{Mode: "closed", Replicas: 1, Logs: "all", streamParams: defaultStreams()}
 	s, err := p.openStreams(t.Context(), &Env{Dir: t.TempDir(), Rand: rand.New(rand.NewPCG(1, 2))})
@@ -204,7 +201,7 @@ func TestOneReplicaStoresInTurn(t *testing.T) {
 	for i := range writers {
 		all.Go(func() {
 			for n := range int64(each) {
-				_ = write(i, n) // it has no error
+				_ = write(i, n) // never fails
 			}
 		})
 	}

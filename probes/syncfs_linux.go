@@ -6,9 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Settle writes out what the file system of dir still holds in memory, so that
-// a round does not pay for its own preparation. Its error is also that of an earlier write
-// that failed in the background, where nobody has asked since.
+// Settle syncs the file system of dir, so that a round does not pay for the writeback of its setup.
+// It also returns an earlier writeback error that has not been reported yet.
 func Settle(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -2,6 +2,6 @@
 
 package probes
 
-// Settle does nothing: syncfs is Linux only, so a round may pay for a part of
-// its own preparation here.
+// Settle does nothing, because only Linux has syncfs. A round may include the writeback of its
+// setup.
 func Settle(string) error { return nil }

@@ -16,36 +16,36 @@ import (
 	"storebench/results/measure"
 )
 
-// TermVote makes the durable writes of Raft elections.
+// TermVote measures the durable writes of Raft elections.
 type TermVote struct {
-	Mode   string        `param:"mode" choices:"write,storm,capacity" help:"write: one after the other; storm: all groups at once; capacity: storms that double in size until one does not end in time"`
-	Groups int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
-	Role   string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
-	Slots  int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
-	Bound  time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
+	Mode      string        `param:"mode" choices:"write,storm,capacity" help:"write: one after the other; storm: all groups at once; capacity: storms that double in size until one does not end in time"`
+	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
+	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
+	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
+	Bound     time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
 }
 
-// shortestElectionTimeout is nats-server's minElectionTimeout (raft.go): a
-// group that is not done by then stands for election again.
-const shortestElectionTimeout = 4 * time.Second
+// minElectionTimeout is the constant of that name in nats-server's raft.go. A group that has not
+// voted by then starts another election.
+const minElectionTimeout = 4 * time.Second
 
-// maxGroups bounds the storms of capacity: each group is a goroutine, and those
-// that hold a slot a thread.
+// maxGroups limits the size of a storm. Each group needs a goroutine, and a thread while it holds
+// the I/O semaphore.
 const maxGroups = 32000
 
 var _ = register(func() Probe {
-	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Slots: natsfs.DefaultSlots, Bound: shortestElectionTimeout}
+	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultSlots, Bound: minElectionTimeout}
 })
 
-// Info describes the probe.
+// Info implements Probe.
 func (p *TermVote) Info() Info {
-	groups, waits := int64(p.Groups), p.Bound
+	groups, timeout := int64(p.Groups), p.Bound
 	switch p.Mode {
 	case "write":
-		groups, waits = 1, grace
+		groups, timeout = 1, grace
 	case "capacity":
-		groups = 2 * maxGroups // the storms before the last stay until the round ends
-		waits = time.Duration(bits.Len(uint(maxGroups/p.Groups))+1) * p.Bound
+		groups = 2 * maxGroups // the directories of smaller storms remain until the round ends
+		timeout = time.Duration(bits.Len(uint(maxGroups/p.Groups))+1) * p.Bound
 	}
 	return Info{
 		Name:    "term-vote",
@@ -58,45 +58,44 @@ func (p *TermVote) Info() Info {
 			{Name: "drain", Unit: measure.Seconds, Help: "from the start of the storm until the last group is done; absent when it was stopped"},
 			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can store term and vote in time"},
 		},
-		// A group takes a directory, its file and the temporary one, a block each.
+		// Each group has a directory, a file and a temporary file, of one block each.
 		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
-		Extra:     waits + time.Duration(groups)*groupPreparation,
+		Extra:     timeout + time.Duration(groups)*groupSetupTime,
 
-		Small:       true,
-		NeedsCanary: min(groups, int64(p.Slots)) <= fewAhead,
+		SmallSyncs:  true,
+		NeedsCanary: min(groups, int64(p.Semaphore)) <= maxCanaryQueueOps,
 	}
 }
 
-// Run measures one round.
+// Run implements Probe.
 func (p *TermVote) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	switch p.Mode {
 	case "storm":
-		return p.storm(ctx, env)
+		return p.runSingleStorm(ctx, env)
 	case "capacity":
-		return p.capacity(ctx, env)
+		return p.findCapacity(ctx, env)
 	}
-	return p.write(ctx, env)
+	return p.runWrites(ctx, env)
 }
 
-// peer is the name of the peer voted for: 8 bytes, as nats-server's are.
-const peer = "storebch"
+// votedPeer is a Raft peer ID, which has 8 bytes.
+const votedPeer = "storebch"
 
-// votes are the writes of one group in one election, one after the other: the new
-// term, and then the vote (processVoteRequest in nats-server's raft.go; for a
-// candidate, switchToCandidate and requestVote). A candidate of 2.12.4 and older kept
-// its earlier vote with the new term: had it voted for itself, one write was all.
+// votes returns one group's writes in an election: the new term, and then the vote
+// (processVoteRequest, switchToCandidate and requestVote in nats-server's raft.go). Up to 2.12.4, a
+// candidate kept its previous vote, so it needed only one write if it had voted for itself.
 func (p *TermVote) votes() [][]byte {
 	const term = 7
-	voter := natsfs.Voter(term, peer)
+	voter := natsfs.Voter(term, votedPeer)
 	if p.Role == "candidate" {
 		return [][]byte{voter.Vote}
 	}
 	return [][]byte{voter.NewTerm, voter.Vote}
 }
 
-// write is one writer on one group, election after election.
-func (p *TermVote) write(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	slots, err := natsfs.NewSlots(p.Slots)
+// runWrites writes the votes of one group back to back.
+func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	slots, err := natsfs.NewSlots(p.Semaphore)
 	if err != nil {
 		return nil, err
 	}
@@ -108,16 +107,16 @@ func (p *TermVote) write(ctx context.Context, env *Env) ([]measure.Measurement, 
 	sampler, start := env.Measure(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{Workers: 1, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
 		func(_ int, n int64) error { return slots.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
-	around := sampler.Stop()
-	around.Semaphore = slotWaits(slots.Waits())
-	return []measure.Measurement{timed("write", start.Add(env.Warmup), out.Elapsed, around, out.Response)}, cutOr(runErr, ending(out))
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(slots.Waits())
+	return []measure.Measurement{latencyMetric("write", start.Add(env.Warmup), out.Elapsed, stats, out.Response)}, joinErrors(runErr, outcomeError(out))
 }
 
-// prepareGroups makes the directories of n groups, each with the file of an
-// earlier term, as those of a running server have, and writes them out.
+// prepareGroups creates and syncs n group directories, each with the file of an earlier term, as on
+// a running server.
 func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 	dirs := make([]string, n)
-	earlier := natsfs.TermVote(1, peer)
+	earlier := natsfs.TermVote(1, votedPeer)
 	for i := range dirs {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -133,32 +132,31 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 	return dirs, Settle(dir)
 }
 
-// storm is one election of all groups at once.
-func (p *TermVote) storm(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+// runSingleStorm runs one election of all groups at once.
+func (p *TermVote) runSingleStorm(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	s, err := p.measureStorm(ctx, env, env.Dir, p.Groups)
 	if err != nil {
 		return nil, err
 	}
-	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
-	measured := []measure.Measurement{timed("election", s.start, s.elapsed, s.around, s.distribution())}
+	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Semaphore)}
+	measured := []measure.Measurement{latencyMetric("election", s.start, s.elapsed, s.stats, s.distribution())}
 	measured[0].Rounds[0].Progress = s.progress
-	inBound := single("groups_elected", measure.Count, s.start, s.elapsed, s.around, float64(s.finished))
+	elected := valueMetric("groups_elected", measure.Count, s.start, s.elapsed, s.stats, float64(s.finished))
 	if s.drained() {
-		measured = append(measured, single("drain", measure.Seconds, s.start, s.elapsed, s.around, s.elapsed.Seconds()))
-		*inBound.Rounds[0].Value *= float64(p.Bound) / float64(s.elapsed)
-		inBound.Warnings = []string{"groups_elected is an estimate, since the storm ended early; check --set term-vote.mode=capacity measures it"}
+		measured = append(measured, valueMetric("drain", measure.Seconds, s.start, s.elapsed, s.stats, s.elapsed.Seconds()))
+		*elected.Rounds[0].Value *= float64(p.Bound) / float64(s.elapsed)
+		elected.Warnings = []string{"groups_elected is an estimate, since the storm ended early; check --set term-vote.mode=capacity measures it"}
 	}
-	measured = append(measured, inBound)
+	measured = append(measured, elected)
 	for i := range measured {
 		measured[i].Labels = labels
 	}
-	return measured, s.ending(ctx)
+	return measured, s.err(ctx)
 }
 
-// capacity grows the storm until it is not done within the bound; what is done
-// by then is what the volume elects. A storm with a failed write is the last: a
-// larger one would only hide its error.
-func (p *TermVote) capacity(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+// findCapacity doubles the storm until it times out, and reports the groups that finished in time.
+// It also stops at a failed write, whose error a larger storm would hide.
+func (p *TermVote) findCapacity(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	for groups := p.Groups; ; groups = min(2*groups, maxGroups) {
 		dir := filepath.Join(env.Dir, strconv.Itoa(groups))
 		if err := os.Mkdir(dir, 0o700); err != nil {
@@ -168,21 +166,21 @@ func (p *TermVote) capacity(ctx context.Context, env *Env) ([]measure.Measuremen
 		if err != nil {
 			return nil, err
 		}
-		if groups < maxGroups && s.ending(ctx) == nil {
+		if groups < maxGroups && s.err(ctx) == nil {
 			continue
 		}
-		m := single("groups_elected", measure.Count, s.start, s.elapsed, s.around, float64(s.finished))
-		m.Labels = map[string]string{"io-semaphore": strconv.Itoa(p.Slots)}
+		m := valueMetric("groups_elected", measure.Count, s.start, s.elapsed, s.stats, float64(s.finished))
+		m.Labels = map[string]string{"io-semaphore": strconv.Itoa(p.Semaphore)}
 		if s.finished == maxGroups {
 			m.Warnings = []string{fmt.Sprintf("groups_elected may be higher: a storm of %d groups, the largest that is tried, ended in time", maxGroups)}
 		}
-		return []measure.Measurement{m}, s.ending(ctx)
+		return []measure.Measurement{m}, s.err(ctx)
 	}
 }
 
 // measureStorm creates the groups under dir and runs one storm.
 func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, groups int) (stormResult, error) {
-	slots, err := natsfs.NewSlots(p.Slots)
+	slots, err := natsfs.NewSlots(p.Semaphore)
 	if err != nil {
 		return stormResult{}, err
 	}
@@ -192,33 +190,32 @@ func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, group
 	}
 	sampler, start := env.Measure(), time.Now()
 	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
-	s.start, s.around = start, sampler.Stop()
-	s.around.Semaphore = slotWaits(slots.Waits())
+	s.start, s.stats = start, sampler.Stop()
+	s.stats.Semaphore = toSemaphoreWaits(slots.Waits())
 	return s, nil
 }
 
-// stormResult is what came of one storm. The latencies of groups that were not
-// done when it was cut are not in it; their goroutines go on and touch only
-// what is theirs.
+// stormResult is the result of one storm. The goroutines of unfinished groups keep running, but do
+// not touch it.
 type stormResult struct {
-	latencies []time.Duration // of the groups that are done
+	latencies []time.Duration // of the finished groups
 	groups    int
 	finished  int
 	failed    int64
-	first     error
+	firstErr  error
 	start     time.Time
 	elapsed   time.Duration
-	around    measure.Context
-	progress  float64 // share of its writes that a storm that was cut had done
+	stats     measure.Context
+	progress  float64 // fraction of the writes done, if the storm timed out
 }
 
 func (s stormResult) drained() bool { return s.finished+int(s.failed) == s.groups }
 
-// ending is the error of a round that ends with this storm.
-func (s stormResult) ending(ctx context.Context) error {
+// err returns the error of a round that ends with this storm.
+func (s stormResult) err(ctx context.Context) error {
 	switch {
-	case s.first != nil:
-		return fmt.Errorf("%d of %d groups failed, the first with: %w", s.failed, s.groups, s.first)
+	case s.firstErr != nil:
+		return fmt.Errorf("%d of %d groups failed, the first with: %w", s.failed, s.groups, s.firstErr)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case !s.drained():
@@ -227,12 +224,12 @@ func (s stormResult) ending(ctx context.Context) error {
 	return nil
 }
 
-// distribution holds each group's latency since the start of the storm; groups
-// that were not done count as unfinished.
+// distribution returns each group's latency from the start of the storm, with unfinished groups
+// censored.
 func (s stormResult) distribution() *measure.Distribution {
 	recorder := measure.NewRecorder(1, s.elapsed)
-	for _, took := range s.latencies {
-		recorder.Shard(0).Record(took, took)
+	for _, latency := range s.latencies {
+		recorder.Shard(0).Record(latency, latency)
 	}
 	d := recorder.Distribution()
 	d.Failed = s.failed
@@ -240,9 +237,9 @@ func (s stormResult) distribution() *measure.Distribution {
 	return d
 }
 
-// runStorm starts one goroutine a group, as nats-server has, and waits until
-// all are done, the bound, or the end of ctx.
-func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][]byte, bound time.Duration) stormResult {
+// runStorm starts one goroutine per group, as nats-server does, and waits until all finish, the
+// timeout expires or ctx is done.
+func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
 	latencies := make([]atomic.Int64, len(dirs))
 	var written, failed atomic.Int64
 	var first atomic.Pointer[error]
@@ -269,13 +266,13 @@ func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][
 	close(begin)
 	select {
 	case <-done:
-	case <-time.After(bound):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 	s := stormResult{groups: len(dirs), elapsed: time.Since(start), failed: failed.Load()}
 	for i := range latencies {
-		if took := latencies[i].Load(); took > 0 {
-			s.latencies = append(s.latencies, time.Duration(took))
+		if latency := latencies[i].Load(); latency > 0 {
+			s.latencies = append(s.latencies, time.Duration(latency))
 		}
 	}
 	s.finished = len(s.latencies)
@@ -283,7 +280,7 @@ func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][
 		s.progress = float64(written.Load()) / float64(len(dirs)*len(votes))
 	}
 	if s.failed > 0 {
-		s.first = *first.Load()
+		s.firstErr = *first.Load()
 	}
 	return s
 }

@@ -9,7 +9,7 @@ import (
 	"storebench/internal/load"
 )
 
-// queueStream is a stream with 50 messages of 64 KiB in its queue, 64 in a block.
+// queueStream opens a work queue of 50 messages of 64 KiB, 64 per block.
 func queueStream(t *testing.T) *streams {
 	t.Helper()
 	p := defaultStreams()
@@ -17,7 +17,7 @@ func queueStream(t *testing.T) *streams {
 	return openStreams(t, p)
 }
 
-// blockBytes is what the blocks of a store take.
+// blockBytes returns the total size of a store's blocks.
 func blockBytes(t *testing.T, dir string) (bytes int64) {
 	t.Helper()
 	blocks, err := filepath.Glob(filepath.Join(dir, "msgs", "*.blk"))
@@ -34,36 +34,35 @@ func blockBytes(t *testing.T, dir string) (bytes int64) {
 	return bytes
 }
 
-// A queue keeps its length; blocks whose messages are gone go, and half-empty ones are
-// written anew.
+// A queue keeps its length, empty blocks are deleted, and sparse ones are compacted.
 func TestWorkQueueRemoves(t *testing.T) {
 	s := queueStream(t)
-	const turns = 1000
-	for range turns {
-		if err := s.turn(0); err != nil {
+	const messages = 1000
+	for range messages {
+		if err := s.storeAndAck(0); err != nil {
 			t.Fatal(err)
 		}
 	}
 	state := s.stores[0].State()
-	if state.Msgs != 50 || state.LastSeq != turns+50 {
-		t.Errorf("the queue has %d messages, the last is %d; want 50 and %d", state.Msgs, state.LastSeq, turns+50)
+	if state.Msgs != 50 || state.LastSeq != messages+50 {
+		t.Errorf("the queue has %d messages, the last is %d; want 50 and %d", state.Msgs, state.LastSeq, messages+50)
 	}
 	if state.LastSeq-state.FirstSeq+1 == state.Msgs {
 		t.Error("the queue has no hole: its messages went in order")
 	}
-	took := blockBytes(t, s.stores[0].Dir())
-	if written := int64(turns * 64 << 10); took > written/2 {
-		t.Errorf("the blocks take %d bytes of %d that were written", took, written)
+	size := blockBytes(t, s.stores[0].Dir())
+	if written := int64(messages * 64 << 10); size > written/2 {
+		t.Errorf("the blocks take %d bytes of %d that were written", size, written)
 	}
 	if err := s.stores[0].SyncBlocks(); err != nil {
 		t.Fatal(err)
 	}
-	if after := blockBytes(t, s.stores[0].Dir()); after > took {
-		t.Errorf("a sync made the blocks larger: %d bytes, before it %d", after, took)
+	if after := blockBytes(t, s.stores[0].Dir()); after > size {
+		t.Errorf("a sync made the blocks larger: %d bytes, before it %d", after, size)
 	}
 }
 
-// Beside an open loop messages go as fast as they come.
+// In open loop, messages are removed at the rate at which they are stored.
 func TestWorkQueueKeepsItsLength(t *testing.T) {
 	s := queueStream(t)
 	stored, err := s.run(t.Context(), func(int) load.Config {
@@ -80,8 +79,8 @@ func TestWorkQueueKeepsItsLength(t *testing.T) {
 	}
 }
 
-func TestBetween(t *testing.T) {
-	b := between{load.Open{Rate: 10}}
+func TestMidpointPacer(t *testing.T) {
+	b := midpointPacer{load.Open{Rate: 10}}
 	for n, want := range []time.Duration{50 * time.Millisecond, 150 * time.Millisecond} {
 		if at, ok := b.Due(int64(n)); !ok || at != want {
 			t.Errorf("operation %d is due at %v (%v), want %v", n, at, ok, want)
@@ -89,8 +88,7 @@ func TestBetween(t *testing.T) {
 	}
 }
 
-// With sync always what a queue keeps is stored without a flush for each message; from
-// then on there is one.
+// With sync=always, the queue is prefilled without fsyncs and then reopened with them.
 func TestWorkQueueSyncsAlways(t *testing.T) {
 	p := defaultStreams()
 	p.Streams, p.Concurrency, p.WorkQueue, p.Sync, p.Cipher = 1, 1, 50, "always", "aes"
@@ -99,7 +97,7 @@ func TestWorkQueueSyncsAlways(t *testing.T) {
 		t.Error("the stream does not sync each message")
 	}
 	for range 60 {
-		if err := s.turn(0); err != nil {
+		if err := s.storeAndAck(0); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,21 +5,20 @@ import (
 	"time"
 )
 
-// Clock tells the time since some fixed moment and waits for one.
+// Clock is a monotonic clock.
 type Clock interface {
-	// Now never goes back and is not moved by changes of the wall clock.
+	// Now returns the time since an arbitrary fixed origin.
 	Now() time.Duration
-	// SleepUntil returns when Now is t or later, or soon after ctx ends.
+	// SleepUntil returns once Now is at least t, or soon after ctx is done.
 	SleepUntil(ctx context.Context, t time.Duration)
 }
 
-// NewClock returns the most precise clock of this operating system. On Linux it
-// wakes within some ten microseconds; elsewhere it is NewTimerClock's.
+// NewClock returns the most precise clock available. On Linux it wakes within tens of microseconds.
+// Elsewhere it is the same as NewTimerClock.
 func NewClock() Clock { return newPreciseClock() }
 
-// NewTimerClock returns a clock that waits with Go's own timers, which wake up
-// to a millisecond late. Inside a testing/synctest bubble its time is the
-// bubble's.
+// NewTimerClock returns a clock based on Go timers, which wake up to a millisecond late. It follows
+// the virtual time of testing/synctest.
 func NewTimerClock() Clock { return &timerClock{start: time.Now()} }
 
 type timerClock struct{ start time.Time }
@@ -32,7 +31,6 @@ func (c *timerClock) SleepUntil(ctx context.Context, t time.Duration) {
 	}
 }
 
-// sleep waits with a timer for d or the end of ctx.
 func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -10,18 +10,17 @@ import (
 )
 
 const (
-	// timerLate is how late Go's timers may wake: its poller counts whole
-	// milliseconds. Waits longer than this begin with a timer, which hears ctx
-	// and holds no thread.
-	timerLate = 2 * time.Millisecond
-	// kernelLate is how late clock_nanosleep may wake; what is left is spun.
-	kernelLate = 20 * time.Microsecond
-	// worthSleeping is below what a system call is not worth its wait.
-	worthSleeping = 60 * time.Microsecond
+	// timerSlack is how late a Go timer may wake, since the poller counts whole milliseconds.
+	// Longer waits start with a timer, which can be canceled and holds no thread.
+	timerSlack = 2 * time.Millisecond
+	// kernelSlack is how late clock_nanosleep may wake. The remainder is spent spinning.
+	kernelSlack = 20 * time.Microsecond
+	// minSleep is the shortest wait that is worth a system call.
+	minSleep = 60 * time.Microsecond
 )
 
-// preciseClock sleeps in the kernel, for Go's timers are too coarse for rates
-// of a thousand operations a second.
+// preciseClock sleeps in the kernel, because Go timers are too coarse for 1,000 operations per
+// second.
 type preciseClock struct {
 	timerClock
 	origin int64 // CLOCK_MONOTONIC at start, nanoseconds
@@ -42,10 +41,10 @@ func (c *preciseClock) SleepUntil(ctx context.Context, t time.Duration) {
 		switch wait := t - c.Now(); {
 		case wait <= 0:
 			return
-		case wait > timerLate:
-			sleep(ctx, wait-timerLate)
-		case wait > worthSleeping:
-			if !c.nanosleep(t - kernelLate) {
+		case wait > timerSlack:
+			sleep(ctx, wait-timerSlack)
+		case wait > minSleep:
+			if !c.nanosleep(t - kernelSlack) {
 				sleep(ctx, wait)
 			}
 		default:
@@ -56,11 +55,9 @@ func (c *preciseClock) SleepUntil(ctx context.Context, t time.Duration) {
 	}
 }
 
-// nanosleep waits in the kernel until t; it may return early on a signal. It
-// reports whether the kernel can.
+// nanosleep sleeps until t or a signal, and reports whether the kernel supports the call.
 func (c *preciseClock) nanosleep(t time.Duration) bool {
-	// By default the kernel may wake a thread 50 µs late to save power. The
-	// setting is the thread's; another one may run the goroutine next time.
+	// The default timer slack is 50 µs. It is set per thread, and the goroutine may have moved.
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
 	at := unix.NsecToTimespec(c.origin + int64(t))
 	err := unix.ClockNanosleep(unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, &at, nil)

@@ -2,6 +2,5 @@
 
 package load
 
-// newPreciseClock: only Linux's clock_nanosleep is used so far; Go's timers
-// wake up to a millisecond late.
+// newPreciseClock falls back to Go timers on systems other than Linux.
 func newPreciseClock() Clock { return NewTimerClock() }

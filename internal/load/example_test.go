@@ -8,8 +8,8 @@ import (
 	"storebench/internal/load"
 )
 
-// In open loop an operation is due at its moment, whatever the ones before it do: its
-// response time counts from then.
+// In open loop, each operation is scheduled independently of earlier ones, and its response time
+// counts from its scheduled start.
 func ExampleRun() {
 	out, err := load.Run(context.Background(), load.Config{
 		Workers: 2, Pacer: load.Open{Rate: 1000}, Duration: 50 * time.Millisecond, Grace: time.Second,

@@ -1,6 +1,5 @@
-// Package load decides when each operation is due and runs operations at those
-// times, in closed loop (each worker as fast as it can) or in open loop (at a
-// rate that does not wait for slow operations).
+// Package load runs operations in closed loop (each worker as fast as it can) or in open loop (at a
+// rate, regardless of slow operations), and records their latencies.
 package load
 
 import (
@@ -9,39 +8,39 @@ import (
 	"time"
 )
 
-// Pacer says when operation n (0, 1, 2 …) is due, counted from the start of the
-// run, warm-up included. It may be called from many goroutines, and its times
-// neither change nor go back. ok is false when there is no operation n, and then
-// there is none after it. While a run is under way its end may be set: what is
-// due already stays so, but an operation that was due later may cease to exist.
+// Pacer schedules operations. Due returns the start time of operation n, counted from 0, relative
+// to the start of the warm-up. Times must be deterministic and non-decreasing, and Due must be safe
+// for concurrent use.
+//
+// ok is false for all n after the last operation. The end may be set during a run, provided that
+// operations that are already due stay due.
 type Pacer interface {
 	Due(n int64) (at time.Duration, ok bool)
 }
 
-// Closed is closed loop: an operation is due as soon as a worker is free.
+// Closed is a closed loop: an operation starts as soon as a worker is free.
 type Closed struct{}
 
-// Due returns 0: always due.
+// Due implements Pacer.
 func (Closed) Due(int64) (time.Duration, bool) { return 0, true }
 
-// Open is open loop at an even rate.
+// Open is an open loop at a constant rate.
 type Open struct {
-	Rate float64 // operations a second
+	Rate float64 // operations per second
 }
 
-// Due returns n divided by the rate.
+// Due implements Pacer.
 func (o Open) Due(n int64) (time.Duration, bool) {
-	return after(float64(n) / o.Rate)
+	return toDuration(float64(n) / o.Rate)
 }
 
-// Bursts is open loop at an even rate that is several times higher for one second in
-// ten, the first of them.
+// Bursts is an open loop whose rate is higher during the first second of every ten.
 type Bursts struct {
-	Rate  float64 // operations a second between bursts
-	Times float64 // how many times as many in a burst
+	Rate  float64 // operations per second between bursts
+	Times float64 // rate multiplier during a burst
 }
 
-// Due returns whole periods of ten seconds, and what is left at one rate or both.
+// Due implements Pacer.
 func (b Bursts) Due(n int64) (time.Duration, bool) {
 	const period, burst = 10, 1 // seconds
 	inBurst := b.Rate * b.Times * burst
@@ -52,18 +51,18 @@ func (b Bursts) Due(n int64) (time.Duration, bool) {
 	if left > inBurst {
 		at = burst + (left-inBurst)/b.Rate
 	}
-	return after(periods*period + at)
+	return toDuration(periods*period + at)
 }
 
-// after returns a due time, ok unless it is beyond any run.
-func after(seconds float64) (time.Duration, bool) {
-	if !(seconds >= 0 && seconds < math.MaxInt64/1e9) { // NaN too: 0/0
+// toDuration converts seconds, and reports whether the result is non-negative and in range.
+func toDuration(seconds float64) (time.Duration, bool) {
+	if !(seconds >= 0 && seconds < math.MaxInt64/1e9) { // also catches NaN from 0/0
 		return 0, false
 	}
 	return time.Duration(seconds * 1e9), true
 }
 
-// dueBefore returns how many operations are due before a moment.
+// dueBefore returns the number of operations that are due before t.
 func dueBefore(p Pacer, t time.Duration) int64 {
 	isDue := func(n int64) bool {
 		at, ok := p.Due(n)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestPacersAreDue(t *testing.T) {
+func TestDue(t *testing.T) {
 	cases := []struct {
 		name  string
 		pacer Pacer
@@ -34,14 +34,13 @@ func TestPacersAreDue(t *testing.T) {
 	}
 }
 
-// What is due goes on in order where one period ends and the next begins, for rates whose
-// periods have no whole number of operations too.
-func TestBurstsNeverGoBack(t *testing.T) {
+// This includes rates with a fractional number of operations per period.
+func TestBurstsAreMonotonic(t *testing.T) {
 	for _, b := range []Bursts{{Rate: 1000, Times: 10}, {Rate: 1000. / 3, Times: 7.7}, {Rate: 0.3, Times: 1}} {
 		last := time.Duration(0)
 		for n := range int64(100_000) {
 			at, ok := b.Due(n)
-			if most := time.Duration(1.001 / b.Rate * 1e9); !ok || at < last || at > last+most {
+			if maxGap := time.Duration(1.001 / b.Rate * 1e9); !ok || at < last || at > last+maxGap {
 				t.Fatalf("%+v: operation %d is due at %v, the one before it at %v", b, n, at, last)
 			}
 			last = at
@@ -49,7 +48,7 @@ func TestBurstsNeverGoBack(t *testing.T) {
 	}
 }
 
-func TestDueBeforeCountsWhatIsDue(t *testing.T) {
+func TestDueBefore(t *testing.T) {
 	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Times: 3}, limited{Open{Rate: 100}, 42}} {
 		want := int64(0)
 		for {
@@ -78,7 +77,7 @@ func TestPreciseClockNeverWakesEarly(t *testing.T) {
 	}
 }
 
-func TestPreciseClockHearsTheContext(t *testing.T) {
+func TestPreciseClockCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	woke := make(chan struct{})
 	clock := NewClock()

@@ -15,15 +15,15 @@ import (
 
 const ms = time.Millisecond
 
-// takes sleeps in the bubble's time: an operation that takes that long.
-func takes(d time.Duration) func(int, int64) error {
+// sleepOp returns an operation that takes d.
+func sleepOp(d time.Duration) func(int, int64) error {
 	return func(int, int64) error {
 		time.Sleep(d)
 		return nil
 	}
 }
 
-func run1(t *testing.T, ctx context.Context, cfg Config, op func(int, int64) error) Outcome {
+func mustRun(t *testing.T, ctx context.Context, cfg Config, op func(int, int64) error) Outcome {
 	t.Helper()
 	cfg.Clock = NewTimerClock()
 	out, err := Run(ctx, cfg, op)
@@ -33,9 +33,9 @@ func run1(t *testing.T, ctx context.Context, cfg Config, op func(int, int64) err
 	return out
 }
 
-func TestClosedLoopIsAsFastAsItsOperations(t *testing.T) {
+func TestClosedLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		out := run1(t, t.Context(), Config{Workers: 2, Duration: time.Second, Warmup: 100 * ms}, takes(10*ms))
+		out := mustRun(t, t.Context(), Config{Workers: 2, Duration: time.Second, Warmup: 100 * ms}, sleepOp(10*ms))
 		if out.Done != 200 || out.Response.Count() != 200 {
 			t.Errorf("done %d, recorded %d, want 200 of each", out.Done, out.Response.Count())
 		}
@@ -48,21 +48,21 @@ func TestClosedLoopIsAsFastAsItsOperations(t *testing.T) {
 	})
 }
 
-// Figures take CPU, so a load that has ended lets those beside it end first, unless they take
-// long. What was given up was under way until its own load ended, and not until then.
-func TestFiguresWaitForOtherLoads(t *testing.T) {
+// A finished run waits up to maxQuiesce for concurrent ones. The wait is not added to the latency
+// of its unfinished operations.
+func TestRunWaitsForOtherRuns(t *testing.T) {
 	for other, want := range map[time.Duration]time.Duration{119*ms + ms/2: 120 * ms, time.Second: 200 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			go func() {
-				_, _ = Run(t.Context(), Config{Workers: 1, Duration: ms, Clock: NewTimerClock()}, takes(other))
+				_, _ = Run(t.Context(), Config{Workers: 1, Duration: ms, Clock: NewTimerClock()}, sleepOp(other))
 			}()
 			begin := time.Now()
-			out := run1(t, t.Context(), Config{Workers: 1, Duration: 50 * ms, Grace: 50 * ms}, takes(time.Hour))
-			if took := time.Since(begin); took != want {
-				t.Errorf("returned after %v, want %v", took, want)
+			out := mustRun(t, t.Context(), Config{Workers: 1, Duration: 50 * ms, Grace: 50 * ms}, sleepOp(time.Hour))
+			if elapsed := time.Since(begin); elapsed != want {
+				t.Errorf("returned after %v, want %v", elapsed, want)
 			}
-			if given := out.Response.Censored; len(given) != 1 || given[0].Seconds != .1 {
-				t.Errorf("given up %+v, want one after 0.1 s", given)
+			if censored := out.Response.Censored; len(censored) != 1 || censored[0].Seconds != .1 {
+				t.Errorf("censored %+v, want one after 0.1 s", censored)
 			}
 			time.Sleep(time.Hour)
 		})
@@ -73,7 +73,7 @@ func TestOpenLoopLosesNoOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := make([]atomic.Int32, 1100)
 		cfg := Config{Workers: 4, Pacer: Open{Rate: 1000}, Duration: time.Second, Warmup: 100 * ms}
-		out := run1(t, t.Context(), cfg, func(_ int, n int64) error {
+		out := mustRun(t, t.Context(), cfg, func(_ int, n int64) error {
 			seen[n].Add(1)
 			time.Sleep(2 * ms)
 			return nil
@@ -89,12 +89,11 @@ func TestOpenLoopLosesNoOperation(t *testing.T) {
 	})
 }
 
-// Workers that share their shards lose nothing, and take the room of a few.
 func TestManyWorkersShareShards(t *testing.T) {
-	r := newRun(Config{Workers: 1024, Pacer: Open{Rate: 1}, Duration: time.Second, Clock: NewTimerClock()}, takes(0))
+	r := newRun(Config{Workers: 1024, Pacer: Open{Rate: 1}, Duration: time.Second, Clock: NewTimerClock()}, sleepOp(0))
 	shards := map[*measure.Shard]bool{}
 	for _, w := range r.workers {
-		shards[w.response], shards[w.service], shards[w.late] = true, true, true
+		shards[w.response], shards[w.service], shards[w.schedDelay] = true, true, true
 	}
 	if len(shards) != 3*maxShards {
 		t.Errorf("%d shards, want %d", len(shards), 3*maxShards)
@@ -106,12 +105,12 @@ func TestManyWorkersShareShards(t *testing.T) {
 	}
 }
 
-// One operation stalls for a second at 100 a second with one worker: a hundred
-// wait behind it. Service time sees one slow operation; response time sees all.
-func TestResponseTimeSeesTheQueueBehindAStall(t *testing.T) {
+// A 1 s stall at 100 operations per second queues a hundred operations. Service time shows one slow
+// operation, and response time shows all.
+func TestNoCoordinatedOmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: 10 * time.Second}
-		out := run1(t, t.Context(), cfg, func(_ int, n int64) error {
+		out := mustRun(t, t.Context(), cfg, func(_ int, n int64) error {
 			if n == 300 {
 				time.Sleep(time.Second)
 			}
@@ -133,11 +132,11 @@ func TestResponseTimeSeesTheQueueBehindAStall(t *testing.T) {
 	})
 }
 
-func TestOperationsThatCannotBeSentAreMissed(t *testing.T) {
+func TestMissedOperations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Grace: 2050 * ms}
-		out := run1(t, t.Context(), cfg, takes(100*ms))
-		time.Sleep(time.Second) // the one that was given up ends meanwhile
+		out := mustRun(t, t.Context(), cfg, sleepOp(100*ms))
+		time.Sleep(time.Second) // let the abandoned operation return
 		if out.Done != 30 || out.Unfinished != 1 || out.Missed != 69 || out.Response.Missed != 69 || out.Service.Missed != 0 {
 			t.Errorf("done %d, missed %d (response %d, service %d); want 30, 69, 69, 0 and one unfinished",
 				out.Done, out.Missed, out.Response.Missed, out.Service.Missed)
@@ -145,8 +144,7 @@ func TestOperationsThatCannotBeSentAreMissed(t *testing.T) {
 	})
 }
 
-// lateClock wakes whoever sleeps on it late, as a machine without a free
-// CPU does.
+// lateClock oversleeps, like a machine without a free CPU.
 type lateClock struct {
 	Clock
 	by time.Duration
@@ -154,10 +152,10 @@ type lateClock struct {
 
 func (c lateClock) SleepUntil(ctx context.Context, t time.Duration) { c.Clock.SleepUntil(ctx, t+c.by) }
 
-func TestLateWakeIsTheMachines(t *testing.T) {
+func TestLateWakeupIsSchedDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewTimerClock(), 5 * ms}}
-		out, err := Run(t.Context(), cfg, takes(ms))
+		out, err := Run(t.Context(), cfg, sleepOp(ms))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -168,12 +166,11 @@ func TestLateWakeIsTheMachines(t *testing.T) {
 	})
 }
 
-// What becomes due while an idle worker is woken late is late by the machine
-// too, and not by the operations before it.
-func TestQueueBehindALateWakeIsTheMachines(t *testing.T) {
+// Operations that become due during a late wakeup are not charged for it either.
+func TestBacklogAfterLateWakeupIsSchedDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewTimerClock(), 55 * ms}}
-		out, err := Run(t.Context(), cfg, takes(ms))
+		out, err := Run(t.Context(), cfg, sleepOp(ms))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,12 +183,11 @@ func TestQueueBehindALateWakeIsTheMachines(t *testing.T) {
 	})
 }
 
-// A queue at the end is no loss: what was due is begun late, and its response
-// tells how late.
-func TestQueueAtTheEndIsDrained(t *testing.T) {
+// Operations queued at the end start late instead of being missed.
+func TestBacklogIsDrained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Grace: 10 * time.Second}
-		out := run1(t, t.Context(), cfg, takes(20*ms))
+		out := mustRun(t, t.Context(), cfg, sleepOp(20*ms))
 		if out.Done != 100 || out.Missed != 0 || out.Elapsed != 2*time.Second {
 			t.Errorf("done %d, missed %d in %v; want all 100 in 2s", out.Done, out.Missed, out.Elapsed)
 		}
@@ -201,23 +197,23 @@ func TestQueueAtTheEndIsDrained(t *testing.T) {
 	})
 }
 
-func TestHungOperationIsUnfinishedAfterTheGrace(t *testing.T) {
+func TestHungOperationIsUnfinished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := make(chan struct{})
 		cfg := Config{Workers: 2, Pacer: Open{Rate: 10}, Duration: time.Second, Grace: 2 * time.Second}
-		out := run1(t, t.Context(), cfg, func(_ int, n int64) error {
+		out := mustRun(t, t.Context(), cfg, func(_ int, n int64) error {
 			if n == 5 {
 				<-hung
 			}
 			return nil
 		})
-		close(hung) // the worker comes back to a run that is over
+		close(hung) // the worker returns after the run
 		synctest.Wait()
 		if out.Done != 9 || out.Unfinished != 1 || out.Missed != 0 {
 			t.Errorf("done %d, unfinished %d, missed %d; want 9, 1, 0", out.Done, out.Unfinished, out.Missed)
 		}
 		if out.Elapsed != 3*time.Second {
-			t.Errorf("elapsed %v, want 3s: the hung operation was given up then", out.Elapsed)
+			t.Errorf("elapsed %v, want 3s: the hung operation was abandoned then", out.Elapsed)
 		}
 		if len(out.Response.Stalls) != 1 || out.Response.Stalls[0].Seconds != 2.5 {
 			t.Errorf("stalls %+v, want one of 2.5 s", out.Response.Stalls)
@@ -225,9 +221,7 @@ func TestHungOperationIsUnfinishedAfterTheGrace(t *testing.T) {
 	})
 }
 
-// A stall that begins in the warm-up of a closed loop and outlasts it is seen,
-// whole.
-func TestClosedLoopMeasuresWhatTheWarmupEndsIn(t *testing.T) {
+func TestClosedLoopMeasuresStallSpanningWarmup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var from, end time.Duration
 		cfg := Config{
@@ -238,7 +232,7 @@ func TestClosedLoopMeasuresWhatTheWarmupEndsIn(t *testing.T) {
 				}
 			},
 		}
-		out := run1(t, t.Context(), cfg, func(_ int, n int64) error {
+		out := mustRun(t, t.Context(), cfg, func(_ int, n int64) error {
 			if n == 3 {
 				time.Sleep(2 * time.Second)
 			}
@@ -254,9 +248,8 @@ func TestClosedLoopMeasuresWhatTheWarmupEndsIn(t *testing.T) {
 	})
 }
 
-// An operation of the warm-up that never ends is unfinished in either loop, and
-// takes nothing from what the others missed.
-func TestHungInTheWarmupIsUnfinished(t *testing.T) {
+// An operation that hangs in the warm-up is unfinished, and does not reduce the missed count.
+func TestHangDuringWarmup(t *testing.T) {
 	cases := map[string]struct {
 		pacer        Pacer
 		done, missed int64
@@ -269,7 +262,7 @@ func TestHungInTheWarmupIsUnfinished(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				hung := make(chan struct{})
 				cfg := Config{Workers: 1, Pacer: c.pacer, Duration: time.Second, Warmup: 500 * ms, Grace: time.Second}
-				out := run1(t, t.Context(), cfg, func(_ int, n int64) error {
+				out := mustRun(t, t.Context(), cfg, func(_ int, n int64) error {
 					if n == 2 {
 						<-hung
 					}
@@ -277,7 +270,7 @@ func TestHungInTheWarmupIsUnfinished(t *testing.T) {
 					return nil
 				})
 				close(hung)
-				time.Sleep(time.Second) // it comes back to a run that is over
+				time.Sleep(time.Second) // let it return after the run
 				if out.Done != c.done || out.Unfinished != 1 || out.Missed != c.missed || out.Elapsed != 2*time.Second {
 					t.Errorf("done %d, unfinished %d, missed %d in %v; want %d, 1, %d in 2s",
 						out.Done, out.Unfinished, out.Missed, out.Elapsed, c.done, c.missed)
@@ -290,26 +283,25 @@ func TestHungInTheWarmupIsUnfinished(t *testing.T) {
 	}
 }
 
-// What a cancel in the warm-up leaves has no part in the figures.
-func TestCancelInTheWarmupMeasuresNothing(t *testing.T) {
+func TestCancelDuringWarmup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 105*ms)
 		defer cancel()
-		out, err := Run(ctx, Config{Workers: 2, Duration: time.Second, Warmup: time.Minute, Clock: NewTimerClock()}, takes(10*ms))
+		out, err := Run(ctx, Config{Workers: 2, Duration: time.Second, Warmup: time.Minute, Clock: NewTimerClock()}, sleepOp(10*ms))
 		if err == nil || out.Done != 0 || out.Unfinished != 0 || out.Elapsed != 0 {
 			t.Errorf("done %d, unfinished %d in %v, error %v", out.Done, out.Unfinished, out.Elapsed, err)
 		}
 	})
 }
 
-func TestCancelEndsPromptlyAndKeepsWhatWasMeasured(t *testing.T) {
+func TestCancelKeepsMeasurements(t *testing.T) {
 	cases := map[string]struct {
 		hang       bool
 		unfinished int64
 		within     time.Duration
 	}{
 		"idle volume":         {false, 0, 0},
-		"hung in cancel time": {true, 1, settle},
+		"hung in cancel time": {true, 1, cancelTimeout},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -341,7 +333,7 @@ func TestCancelEndsPromptlyAndKeepsWhatWasMeasured(t *testing.T) {
 	}
 }
 
-func TestDeadVolumeStopsTheWorkers(t *testing.T) {
+func TestConsecutiveFailuresStopWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := errors.New("input/output error")
 		var calls atomic.Int64
@@ -349,12 +341,12 @@ func TestDeadVolumeStopsTheWorkers(t *testing.T) {
 			calls.Add(1)
 			return broken
 		}
-		out := run1(t, t.Context(), Config{Workers: 2, Duration: time.Hour}, fail)
+		out := mustRun(t, t.Context(), Config{Workers: 2, Duration: time.Hour}, fail)
 		if calls.Load() != 2*maxFailures || out.Failed != 2*maxFailures || !errors.Is(out.FirstError, broken) {
 			t.Errorf("%d calls, %d failed, first error %v", calls.Load(), out.Failed, out.FirstError)
 		}
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: 10 * time.Second}
-		if out := run1(t, t.Context(), cfg, fail); out.Failed != 100 || out.Missed != 900 {
+		if out := mustRun(t, t.Context(), cfg, fail); out.Failed != 100 || out.Missed != 900 {
 			t.Errorf("open loop: failed %d, missed %d; want 100 and 900", out.Failed, out.Missed)
 		}
 	})
@@ -372,14 +364,14 @@ func TestObserveSeesEveryMeasuredOperation(t *testing.T) {
 				dues = append(dues, due)
 			},
 		}
-		run1(t, t.Context(), cfg, takes(ms))
+		mustRun(t, t.Context(), cfg, sleepOp(ms))
 		if len(dues) != 3 || dues[0] != 0 || dues[2] != 200*ms {
 			t.Errorf("observed %v, want 0, 100ms and 200ms", dues)
 		}
 	})
 }
 
-func TestRunRefusesNonsense(t *testing.T) {
+func TestInvalidConfig(t *testing.T) {
 	cases := map[string]Config{
 		"no workers":     {Workers: 0, Duration: time.Second},
 		"no duration":    {Workers: 1},
@@ -389,15 +381,15 @@ func TestRunRefusesNonsense(t *testing.T) {
 	}
 	for name, cfg := range cases {
 		t.Run(name, func(t *testing.T) {
-			if _, err := Run(t.Context(), cfg, takes(0)); err == nil {
+			if _, err := Run(t.Context(), cfg, sleepOp(0)); err == nil {
 				t.Error("no error")
 			}
 		})
 	}
 }
 
-// Real time and real threads, for the race detector: workers that hang and come
-// back while Run is adding up.
+// This uses real time and threads, for the race detector: hung workers return while Run combines
+// the results.
 func TestAbandonedWorkersDoNotRace(t *testing.T) {
 	release := make(chan struct{})
 	var begun, back atomic.Int64
@@ -414,8 +406,7 @@ func TestAbandonedWorkersDoNotRace(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(release)
-	// A worker that a busy machine kept from running is given up like one that
-	// hangs, so both are waited for.
+	// On a busy machine, a worker that is not hung may be abandoned too, so wait for all.
 	for back.Load() < begun.Load() {
 		<-time.After(ms)
 	}
@@ -457,7 +448,7 @@ func BenchmarkHarnessCost(b *testing.B) {
 	}
 }
 
-// limited ends a pacer after some operations.
+// limited ends a pacer after a number of operations.
 type limited struct {
 	Pacer
 	operations int64

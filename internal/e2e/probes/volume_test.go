@@ -41,7 +41,7 @@ func TestHungVolume(t *testing.T) {
 			setFaults(t, volume)
 			await(t, "the servers to exit", func() bool { return !inUse(t, volume.Path()) })
 			if !errors.Is(err, probes.ErrAborted) {
-				t.Errorf("got %v, want ErrCut", err)
+				t.Errorf("got %v, want ErrAborted", err)
 			}
 			switch r := metric(t, measured, test.metric); {
 			case r.Value != nil && *r.Value < 100:

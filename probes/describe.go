@@ -7,10 +7,9 @@ import (
 	"storebench/results/measure"
 )
 
-// askedWords are the parameters that say what a figure was found at, in the
-// order in which a person reads them, the words for one and for more, and the
-// value that goes without saying.
-var askedWords = []struct{ parameter, one, more, unsaid string }{
+// loadPhrases lists the parameters that describe a load, in output order. A parameter is omitted if
+// it has its implicit value.
+var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"groups", "1 Raft group", "%s Raft groups", ""},
 	{"role", "", "each a %s", ""},
 	{"rate", "1 message/s", "%s messages/s", ""},
@@ -50,18 +49,17 @@ var askedWords = []struct{ parameter, one, more, unsaid string }{
 	{"route-delay", "", "routes with a delay of %s", "0s"},
 }
 
-// DescribeLoad says in words what a probe asks of the volume with the parameters it holds.
+// DescribeLoad returns a description of the load that p generates with its current parameters.
 func DescribeLoad(p Probe) string {
 	parameters := map[string]string{}
 	for _, parameter := range Parameters(p) {
 		parameters[parameter.Name] = parameter.Value
 	}
-	return askedOf(parameters)
+	return describeParams(parameters)
 }
 
-// LoopOf says how the operations of a probe follow each other, with its current parameters:
-// without a pause (measure.ClosedLoop), all of them once in each round (measure.Once), or at a
-// rate or all at the same time (empty).
+// LoopOf returns how p schedules its operations: back to back (measure.ClosedLoop), once per round
+// (measure.Once), or at a rate or all at once (measure.OpenLoop).
 func LoopOf(p Probe) measure.Loop {
 	value := func(name string) (string, bool) { return Value(p, name) }
 	_, writers := value("concurrency")
@@ -69,39 +67,39 @@ func LoopOf(p Probe) measure.Loop {
 	if writers {
 		closed = measure.ClosedLoop
 	}
-	if mode, has := value("mode"); has {
+	if mode, ok := value("mode"); ok {
 		if mode == "closed" || mode == "write" {
 			return closed
 		}
 		return measure.OpenLoop
 	}
-	if _, has := value("rate"); has {
+	if _, ok := value("rate"); ok {
 		return measure.OpenLoop
 	}
-	if rate, has := value("writes-per-second"); has && rate != "0" {
+	if rate, ok := value("writes-per-second"); ok && rate != "0" {
 		return measure.OpenLoop
 	}
 	return closed
 }
 
-func askedOf(parameters map[string]string) string {
+func describeParams(parameters map[string]string) string {
 	var words []string
-	for _, w := range askedWords {
-		value, has := parameters[w.parameter]
+	for _, phrase := range loadPhrases {
+		value, ok := parameters[phrase.parameter]
 		mode := parameters["mode"]
 		switch {
-		case !has, value == w.unsaid && mode != "storm":
-		case w.parameter == "rate" && mode == "closed":
+		case !ok, value == phrase.implicit && mode != "storm":
+		case phrase.parameter == "rate" && mode == "closed":
 			words = append(words, "as fast as possible")
-		case (w.parameter == "groups" || w.parameter == "role") && mode == "write":
-		case (w.parameter == "rate" || w.parameter == "concurrency") && mode == "alone": // nobody writes
-		case w.parameter == "block-size" && parameters["of"] == "server": // it chooses its own
-		case w.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // of readers
+		case (phrase.parameter == "groups" || phrase.parameter == "role") && mode == "write":
+		case (phrase.parameter == "rate" || phrase.parameter == "concurrency") && mode == "alone": // no writers
+		case phrase.parameter == "block-size" && parameters["of"] == "server": // the server chooses it
+		case phrase.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // readers, not writers
 			words = append(words, measure.FormatParameter(value)+" at once")
-		case value == "1" && w.one != "":
-			words = append(words, w.one)
+		case value == "1" && phrase.singular != "":
+			words = append(words, phrase.singular)
 		default:
-			words = append(words, fmt.Sprintf(w.more, measure.FormatParameter(value)))
+			words = append(words, fmt.Sprintf(phrase.plural, measure.FormatParameter(value)))
 		}
 	}
 	return strings.Join(words, ", ")

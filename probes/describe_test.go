@@ -6,7 +6,7 @@ import (
 	"storebench/results/measure"
 )
 
-func TestAsked(t *testing.T) {
+func TestDescribeParams(t *testing.T) {
 	tests := []struct {
 		name       string
 		parameters map[string]string
@@ -27,14 +27,13 @@ func TestAsked(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := askedOf(tt.parameters); got != tt.want {
+			if got := describeParams(tt.parameters); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
 	}
 }
 
-// TestLoopOf: a step at a rate is told from one that does as much as it can.
 func TestLoopOf(t *testing.T) {
 	for _, tt := range []struct {
 		probe string
