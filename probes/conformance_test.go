@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ var (
 
 // smallParams make rounds fast on any disk, and small enough to reach max-bytes.
 var smallParams = map[string]string{
-	"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
+	"max-bytes": "1MiB", "groups": "8", "bound": "50ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
 	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle": "50ms",
 	"form-bound": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
@@ -383,22 +384,25 @@ func TestRun(t *testing.T) {
 	t.Parallel()
 	forEachProbe(t, func(t *testing.T, name string) {
 		t.Parallel()
-		measured := map[string]bool{}
+		var measured sync.Map
+		t.Cleanup(func() { // runs after the parallel variants
+			for _, m := range newProbe(t, name).Info().Metrics {
+				// Demand needs a block device; the end-to-end tests cover it.
+				if _, ok := measured.Load(m.Name); !ok && m.Kind != measure.Demand && !slices.Contains(timingDependent[name], m.Name) {
+					t.Errorf("no variant measures %s", m.Name)
+				}
+			}
+		})
 		for variant, p := range variants(t, name) {
 			if !worthRunning(p.Info(), variant) {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {
+				t.Parallel()
 				for _, metric := range runOnce(t, p) {
-					measured[metric] = true
+					measured.Store(metric, true)
 				}
 			})
-		}
-		for _, m := range newProbe(t, name).Info().Metrics {
-			// Demand needs a block device; the end-to-end tests cover it.
-			if !measured[m.Name] && m.Kind != measure.Demand && !slices.Contains(timingDependent[name], m.Name) {
-				t.Errorf("no variant measures %s", m.Name)
-			}
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"context"
 	"math/rand/v2"
 	"runtime"
 	"testing"
@@ -12,7 +13,7 @@ import (
 // Info.Memory is an upper bound, and within a factor of ten.
 func TestDeclaredMemory(t *testing.T) {
 	states := func(pending int) Probe {
-		p := &ConsumerState{Rate: 100, consumerParams: consumerParams{Consumers: 2, Updates: 2, Pending: pending}, streamParams: defaultStreams()}
+		p := &ConsumerState{Rate: 100, Parts: "together", consumerParams: consumerParams{Consumers: 2, Updates: 2, Pending: pending}, streamParams: defaultStreams()}
 		p.Streams, p.Concurrency = 1, 1
 		return p
 	}
@@ -25,8 +26,7 @@ func TestDeclaredMemory(t *testing.T) {
 		"pending messages": {states(0), states(100_000)},
 		"keys of a bucket": {keys(0), keys(25_000)},
 	} {
-		base, _ := peakHeap(t, p[0])
-		peak, _ := peakHeap(t, p[1])
+		base, peak := peakHeap(t, p[0]), peakHeap(t, p[1])
 		if used, declared := peak-base, p[1].Info().Memory; used > declared || used < declared/10 {
 			t.Errorf("%s used %d bytes of memory, declared %d", what, used, declared)
 		}
@@ -35,8 +35,9 @@ func TestDeclaredMemory(t *testing.T) {
 
 // Each write contains the consumer's whole state.
 func TestConsumerStateSize(t *testing.T) {
-	p := &ConsumerState{Rate: 100, consumerParams: consumerParams{Consumers: 1, Updates: 10, Pending: 10_000}, streamParams: defaultStreams()}
-	_, measured := peakHeap(t, p)
+	t.Parallel()
+	p := &ConsumerState{Rate: 100, Parts: "together", consumerParams: consumerParams{Consumers: 1, Updates: 10, Pending: 10_000}, streamParams: defaultStreams()}
+	measured := runBriefly(t, p)
 	writes, written := measured[0].Rounds[0], measured[len(measured)-1].Rounds[0]
 	each := *written.Value * writes.Elapsed / float64(writes.Distribution.Count()) / 10_000
 	if each < 4 || each > 20 {
@@ -45,29 +46,35 @@ func TestConsumerStateSize(t *testing.T) {
 }
 
 // peakHeap runs a round and returns the peak heap size.
-func peakHeap(t *testing.T, p Probe) (heap int64, measured []measure.Measurement) {
+func peakHeap(t *testing.T, p Probe) int64 {
 	t.Helper()
 	runtime.GC()
 	runtime.GC() // a sync.Pool survives one GC
-	done, result := make(chan struct{}), make(chan int64)
+	ctx, stop := context.WithCancel(t.Context())
+	result := make(chan int64, 1)
 	go func() {
 		var stats runtime.MemStats
 		for peak := uint64(0); ; {
 			runtime.ReadMemStats(&stats)
 			peak = max(peak, stats.HeapInuse)
 			select {
-			case <-done:
+			case <-ctx.Done():
 				result <- int64(peak)
 				return
 			case <-time.After(2 * time.Millisecond):
 			}
 		}
 	}()
+	runBriefly(t, p)
+	stop()
+	return <-result
+}
+
+func runBriefly(t *testing.T, p Probe) []measure.Measurement {
+	t.Helper()
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))})
-	close(done)
-	heap = <-result
 	if err != nil {
 		t.Fatal(err)
 	}
-	return heap, measured
+	return measured
 }
