@@ -3,7 +3,6 @@
 package probes_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -85,34 +84,46 @@ func TestServerCrashes(t *testing.T) {
 	}
 }
 
-// A signal to a server in mid-run is an error, and the latencies are discarded. The test
-// is not parallel because it finds the server among this process's children.
+// A signal to a server in mid-run is an error, and the latencies are discarded.
 func TestServerSignaled(t *testing.T) {
+	t.Parallel()
 	for signal, want := range map[syscall.Signal]string{syscall.SIGKILL: "signal: killed", syscall.SIGSTOP: "a signal stopped a server"} {
-		wait := start(t, newProbe(t, "raft-propose"), newEnv(t, t.TempDir(), 3*time.Second))
-		if err := syscall.Kill(slices.Min(children(t, natscluster.Command)), signal); err != nil { // the server on the volume starts first
-			t.Fatal(err)
-		}
-		measured, err := wait()
-		if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || has(measured, "ack") {
-			t.Errorf("%v: %d measurements and error %v, want no latencies and %q", signal, len(measured), err, want)
-		}
+		t.Run(signal.String(), func(t *testing.T) {
+			t.Parallel()
+			env := newEnv(t, t.TempDir(), 3*time.Second)
+			wait := start(t, newProbe(t, "raft-propose"), env)
+			pids := serversUsing(env.Dir)
+			if len(pids) != 1 {
+				t.Fatalf("servers on the volume: %v, want one", pids)
+			}
+			if err := syscall.Kill(pids[0], signal); err != nil {
+				t.Fatal(err)
+			}
+			measured, err := wait()
+			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || has(measured, "ack") {
+				t.Errorf("%d measurements and error %v, want no latencies and %q", len(measured), err, want)
+			}
+		})
 	}
 }
 
-// children returns the child processes with the given first argument.
-func children(t *testing.T, argument string) (pids []int) {
-	t.Helper()
-	lists, err := filepath.Glob("/proc/self/task/*/children")
-	if err != nil {
-		t.Fatal(err)
-	}
+// serversUsing returns the nats-server children that have a file open under dir. Read errors
+// are ignored, because threads and processes may exit meanwhile.
+func serversUsing(dir string) (pids []int) {
+	lists, _ := filepath.Glob("/proc/self/task/*/children")
 	for _, list := range lists {
-		text, _ := os.ReadFile(list) // of a thread that may have ended
-		for _, field := range strings.Fields(string(text)) {
-			line, _ := os.ReadFile("/proc/" + field + "/cmdline")
-			pid, err := strconv.Atoi(field)
-			if words := bytes.Split(line, []byte{0}); err == nil && len(words) > 1 && string(words[1]) == argument {
+		children, _ := os.ReadFile(list)
+		for child := range strings.FieldsSeq(string(children)) {
+			cmdline, _ := os.ReadFile("/proc/" + child + "/cmdline")
+			if args := strings.Split(string(cmdline), "\x00"); len(args) < 2 || args[1] != natscluster.Command {
+				continue
+			}
+			fds, _ := filepath.Glob("/proc/" + child + "/fd/*")
+			inDir := func(fd string) bool {
+				name, _ := os.Readlink(fd)
+				return strings.HasPrefix(name, dir+"/")
+			}
+			if pid, err := strconv.Atoi(child); err == nil && slices.ContainsFunc(fds, inDir) {
 				pids = append(pids, pid)
 			}
 		}

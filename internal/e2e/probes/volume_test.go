@@ -4,17 +4,13 @@ package probes_test
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"storebench/internal/nats/natscluster"
 	"storebench/probes"
 	"storebench/results/measure"
 )
@@ -39,7 +35,7 @@ func TestHungVolume(t *testing.T) {
 			setFaults(t, volume, "hang after 1s for 10m")
 			measured, err := wait()
 			setFaults(t, volume)
-			await(t, "the servers to exit", func() bool { return !inUse(t, volume.Path()) })
+			await(t, "the servers to exit", func() bool { return len(serversUsing(volume.Path())) == 0 })
 			if !errors.Is(err, probes.ErrAborted) {
 				t.Errorf("got %v, want ErrAborted", err)
 			}
@@ -51,17 +47,6 @@ func TestHungVolume(t *testing.T) {
 			}
 		})
 	}
-}
-
-// inUse reports whether a server has a file open below dir.
-func inUse(t *testing.T, dir string) bool {
-	return slices.ContainsFunc(children(t, natscluster.Command), func(pid int) bool {
-		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // of one that may have ended
-		return slices.ContainsFunc(files, func(file string) bool {
-			name, _ := os.Readlink(file)
-			return strings.HasPrefix(name, dir+"/")
-		})
-	})
 }
 
 // An I/O error under a follower fails the round, although the other servers carry on.
