@@ -7,7 +7,7 @@ GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 # End-to-end tests are selected by name, so that their packages' unit tests do not run again.
 E2E_FILES = $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)
 E2E_PACKAGES = $(sort $(dir $(E2E_FILES)))
-E2E_TESTS = $(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\)(.*/\1/p' $(E2E_FILES) | sort -u | paste -s -d '|' -)
+E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- | sort -u | paste -s -d '|' -)
 
 # Packages that share memory between goroutines.
 RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/worker ./internal/engine/...
