@@ -6,9 +6,9 @@ import (
 )
 
 // FixFor returns the usual fix for a cause.
-func FixFor(name cause.Name) string { return advice[name] }
+func FixFor(name cause.Name) string { return fixes[name] }
 
-var advice = map[cause.Name]string{
+var fixes = map[cause.Name]string{
 	cause.Slots:      "raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume",
 	cause.Device:     "use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it",
 	cause.Throttle:   "raise the I/O limit: the cgroup's io.max, or the IOPS limit of the pod, virtual machine or storage class",
@@ -31,7 +31,7 @@ func (f Finding) Advice() string {
 	case f.Cause != nil && f.Cause.Name == cause.Device && f.Unit == measure.BytesPerSecond:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), or lower the message rate or size"
 	case f.Cause != nil:
-		return advice[f.Cause.Name]
+		return fixes[f.Cause.Name]
 	case f.Undecided:
 		return "run it again with a longer --duration on an idle machine"
 	}

@@ -62,7 +62,7 @@ func NewAxis(parameter string, values []string) Axis {
 		}
 	}
 	if quantities {
-		slices.SortStableFunc(axis.Values, byQuantity)
+		slices.SortStableFunc(axis.Values, compareQuantities)
 	}
 	return axis
 }
@@ -94,7 +94,7 @@ func Quantity(value string) (float64, bool) {
 	return x, err == nil && x > 0 && !math.IsInf(x, 0)
 }
 
-func byQuantity(a, b string) int {
+func compareQuantities(a, b string) int {
 	x, _ := Quantity(a)
 	y, _ := Quantity(b)
 	return cmp.Compare(x, y)
@@ -163,20 +163,19 @@ type SemaphoreEffect struct {
 	Limited bool `json:"limited"`
 }
 
-// Target is a value of a varied parameter, beyond all that were measured, at which figures
-// are to be extrapolated.
+// Target is a parameter value beyond the measured range, to which results are extrapolated.
 type Target struct {
 	Parameter string `json:"parameter"`
 	Value     string `json:"value"`
 }
 
-// Prediction is what a figure would be at a value that was not measured.
+// Prediction is the extrapolated value of a metric.
 type Prediction struct {
 	Metric string            `json:"metric"`
 	Labels map[string]string `json:"labels,omitempty"` // of its measurement
 	Unit   measure.Unit      `json:"unit"`
 	At     map[string]string `json:"at"` // the values on the axes
-	// Extrapolated has no value where the cells do not carry one.
+	// Extrapolated has no value if the cells do not support one.
 	Extrapolated Estimate `json:"extrapolated"`
-	Reason       string   `json:"reason"` // by what rule, and how far that was off where it could be held against a measurement
+	Reason       string   `json:"reason"` // the model, and its error where it could be checked
 }

@@ -19,18 +19,18 @@ import (
 	"storebench/internal/safejson"
 )
 
-// ToolName stands in every run document, so that a reader knows its own.
+// ToolName identifies a result file as storebench's.
 const ToolName = "storebench"
 
-// MaxDocument bounds what a reader takes, in bytes after decompression: the largest run is a
-// small part of it. It is a little less than a power of two, since the buffer doubles.
+// MaxDocument is the max size of a result file in bytes after decompression, far above any real
+// run. It is just under a power of two, since the read buffer doubles.
 const MaxDocument = 240 << 20
 
-// Document is a run with what it says of the volume: what is written and what reports tell.
-// Read takes the run alone from a file, and evaluate.Document finds the rest anew.
+// Document is a run with its evaluation: what is written to a result file and rendered. Read
+// returns only the run, and evaluate.Document recomputes the rest.
 type Document struct {
 	*Run
-	Rules    int      `json:"judging_rules"`      // those of this verdict, in the place of the run's
+	Rules    int      `json:"judging_rules"`      // of this verdict; overrides Run.Rules
 	Matrices []Matrix `json:"matrices,omitempty"` // of a benchmark, one per operation
 	Verdict  Verdict  `json:"verdict"`
 }
@@ -47,8 +47,7 @@ func (d Document) Encode() ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// Compress returns data in zstd's format if the file's name ends in .zst, and
-// as it is otherwise.
+// Compress returns data compressed with zstd if name ends in .zst, and unchanged otherwise.
 func Compress(name string, data []byte) ([]byte, error) {
 	if !strings.HasSuffix(name, ".zst") {
 		return data, nil
@@ -60,26 +59,25 @@ func Compress(name string, data []byte) ([]byte, error) {
 	return enc.EncodeAll(data, nil), nil
 }
 
-// Compressor packs in the same way what is written to it.
-func Compressor(name string, to io.Writer) (io.WriteCloser, error) {
+// Compressor is the streaming form of Compress.
+func Compressor(name string, w io.Writer) (io.WriteCloser, error) {
 	if !strings.HasSuffix(name, ".zst") {
-		return unpacked{to}, nil
+		return nopCloser{w}, nil
 	}
-	return zstd.NewWriter(to, zstd.WithEncoderConcurrency(1))
+	return zstd.NewWriter(w, zstd.WithEncoderConcurrency(1))
 }
 
-type unpacked struct{ io.Writer }
+type nopCloser struct{ io.Writer }
 
-func (unpacked) Close() error { return nil }
+func (nopCloser) Close() error { return nil }
 
-// ErrDocument is in the error of a file that is no run document that this
-// program can read.
+// ErrDocument is wrapped by the error for a file that is not a readable result file.
 var ErrDocument = errors.New("not a readable run document")
 
-// buffers are at rest, so that reading many documents makes little garbage.
+// buffers reduces garbage when many files are read.
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// Read reads a run document, compressed or not. name is for the error.
+// Read reads a result file, compressed or not. name is used in errors.
 func Read(name string, in io.Reader) (*Run, error) {
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
@@ -90,10 +88,9 @@ func Read(name string, in io.Reader) (*Run, error) {
 	return run, nil
 }
 
-// read goes through a document once, which encoding/json does not before Go 1.27: that takes
-// twice as long.
+// read decodes in a single pass. encoding/json needs two before Go 1.27, and takes twice as long.
 func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
-	data, err := plain(in, MaxDocument, buffer)
+	data, err := decompress(in, MaxDocument, buffer)
 	if err != nil {
 		return nil, err
 	}
@@ -105,20 +102,20 @@ func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
 	if tooMany := new(safejson.TooMany); errors.As(err, &tooMany) {
 		return nil, tooMany
 	}
-	if other := recognise(data); other != nil {
-		return nil, other
+	if headerErr := checkHeader(data); headerErr != nil {
+		return nil, headerErr
 	}
-	return nil, explain(err, len(data))
+	return nil, describeError(err, len(data))
 }
 
-// plain reads all of in, at most limit bytes, and decompresses it where it is
-// zstd's. What it returns is the buffer's.
-func plain(in io.Reader, limit int64, data *bytes.Buffer) ([]byte, error) {
+// decompress reads up to limit bytes into data, decompressing them if they are in zstd format. The
+// result aliases data.
+func decompress(in io.Reader, limit int64, data *bytes.Buffer) ([]byte, error) {
 	buffered := bufio.NewReader(in)
 	magic, _ := buffered.Peek(4)
 	var source io.Reader = buffered
 	if bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}) {
-		dec, err := newDecoder()
+		dec, err := getDecoder()
 		if err != nil {
 			return nil, err
 		}
@@ -136,20 +133,19 @@ func plain(in io.Reader, limit int64, data *bytes.Buffer) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("it is cut short or damaged: %w", err)
 	}
-	text := bytes.TrimRight(data.Bytes(), " \t\r\n") // a file cut short may end with a line's end
+	text := bytes.TrimRight(data.Bytes(), " \t\r\n") // a truncated file may end in a newline
 	if len(text) == 0 {
 		return nil, errors.New("it is empty")
 	}
 	return text, nil
 }
 
-// decoders are at rest: each has a window of its own, which costs more to make than a small
-// document to read.
+// decoders are reused, because allocating a window costs more than reading a small file.
 var decoders sync.Pool
 
-// newDecoder is one from decoders, or a new one. It has no goroutine that has to be ended.
-func newDecoder() (*zstd.Decoder, error) {
-	if dec, rests := decoders.Get().(*zstd.Decoder); rests {
+// getDecoder returns a pooled or new decoder. It has no goroutines, so it need not be closed.
+func getDecoder() (*zstd.Decoder, error) {
+	if dec, ok := decoders.Get().(*zstd.Decoder); ok {
 		return dec, nil
 	}
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxDocument))
@@ -157,9 +153,9 @@ func newDecoder() (*zstd.Decoder, error) {
 
 var errForeign = errors.New("it is JSON, but no run of storebench")
 
-// recognise reads only what says whose document it is, so that one of another schema is
-// refused by its number and not by a field that moved.
-func recognise(data []byte) error {
+// checkHeader decodes only the tool and schema, so that a file of another schema is rejected for
+// its version and not for a changed field.
+func checkHeader(data []byte) error {
 	var head struct {
 		Schema *int `json:"schema"`
 		Tool   struct {
@@ -168,12 +164,12 @@ func recognise(data []byte) error {
 		} `json:"tool"`
 	}
 	err := jsonv2.Unmarshal(data, &head)
-	var other *jsonv2.SemanticError
+	var semantic *jsonv2.SemanticError
 	switch {
-	case errors.As(err, &other):
+	case errors.As(err, &semantic):
 		return errForeign
 	case err != nil:
-		return explain(err, len(data))
+		return describeError(err, len(data))
 	case head.Tool.Name != ToolName || head.Schema == nil:
 		return errForeign
 	case *head.Schema > Schema:
@@ -184,19 +180,18 @@ func recognise(data []byte) error {
 	return nil
 }
 
-// explain tells a file cut short from one that is no JSON, and from one that
-// somebody changed.
-func explain(err error, length int) error {
+// describeError distinguishes a truncated file, invalid JSON and modified content.
+func describeError(err error, length int) error {
 	var syntax *jsontext.SyntacticError
-	var other *jsonv2.SemanticError
+	var semantic *jsonv2.SemanticError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("it is cut short after %d bytes", length)
 	case errors.As(err, &syntax):
 		return fmt.Errorf("it is not JSON (byte %d: %w)", syntax.ByteOffset, syntax.Err)
-	case errors.As(err, &other):
-		place := strings.ReplaceAll(strings.TrimPrefix(string(other.JSONPointer), "/"), "/", ".")
-		return fmt.Errorf("it was changed or damaged: at %s, byte %d, %w", place, other.ByteOffset, cmp.Or(other.Err, errType))
+	case errors.As(err, &semantic):
+		path := strings.ReplaceAll(strings.TrimPrefix(string(semantic.JSONPointer), "/"), "/", ".")
+		return fmt.Errorf("it was changed or damaged: at %s, byte %d, %w", path, semantic.ByteOffset, cmp.Or(semantic.Err, errType))
 	}
 	return err
 }

@@ -22,11 +22,11 @@ func encode(t testing.TB, name string, run *results.Run) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	packed, err := results.Compress(name, data)
+	compressed, err := results.Compress(name, data)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return packed
+	return compressed
 }
 
 func TestRoundTrip(t *testing.T) {
@@ -48,14 +48,13 @@ func TestRoundTrip(t *testing.T) {
 				t.Errorf("verdict (-want +got):\n%s", diff)
 			}
 			if !bytes.Equal(data, encode(t, name, got)) {
-				t.Error("the run that was read is written in another way")
+				t.Error("the decoded run encodes differently")
 			}
 		})
 	}
 }
 
-// TestDocumentVerdict shows that a reader finds the verdict in the document,
-// and that storebench itself does not believe it.
+// The verdict is in the file for other tools, but storebench recomputes it.
 func TestDocumentVerdict(t *testing.T) {
 	data := encode(t, "run.json", fullRun(t))
 	var shown struct {
@@ -70,14 +69,13 @@ func TestDocumentVerdict(t *testing.T) {
 			t.Fatalf("with %s: %v", other, err)
 		}
 		if got := evaluate.Run(run).Status; got != results.Fail {
-			t.Errorf("with %s the run is judged as %s", other, got)
+			t.Errorf("with %s the verdict is %s", other, got)
 		}
 	}
 }
 
-// TestReadCutShort cuts a document at many places; a zstd file is refused from
-// its last byte on, a plain one from its last bracket on.
-func TestReadCutShort(t *testing.T) {
+// A file that is truncated anywhere is rejected.
+func TestReadTruncated(t *testing.T) {
 	const step = 97
 	for _, name := range []string{"run.json", "run.json.zst"} {
 		t.Run(name, func(t *testing.T) {
@@ -92,7 +90,7 @@ func TestReadCutShort(t *testing.T) {
 	}
 }
 
-func TestReadRefuses(t *testing.T) {
+func TestReadRejects(t *testing.T) {
 	whole := string(encode(t, "run.json", fullRun(t)))
 	change := func(from, to string) string {
 		if !strings.Contains(whole, from) {
@@ -108,7 +106,7 @@ func TestReadRefuses(t *testing.T) {
 		{"binary", "\x1f\x8b\x08\x00", "it is not JSON"},
 		{"two documents", whole + whole, "it is not JSON"},
 		{"the magic of zstd alone", "\x28\xb5\x2f\xfd", "cut short or damaged"},
-		{"zstd of nothing good", "\x28\xb5\x2f\xfd\xff\xff\xff\xff", "cut short or damaged"},
+		{"invalid zstd", "\x28\xb5\x2f\xfd\xff\xff\xff\xff", "cut short or damaged"},
 		{"null", "null", "no run of storebench"},
 		{"a list", "[1]", "no run of storebench"},
 		{"a number", "7", "no run of storebench"},
@@ -121,7 +119,7 @@ func TestReadRefuses(t *testing.T) {
 		{"a newer schema of another shape", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "its schema is 9 (written by storebench 3.0)"},
 		{"an older schema of another shape", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "its schema is 1 (written by storebench 0.1.0-dev), this program reads 2: run the check again, or use storebench 0.1.0-dev for it"},
 		{"a field of another type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
-		{"a limit that was changed", change(`"bound": 0.01`, `"bound": 10`), "its parts say something else than its text"},
+		{"a modified threshold", change(`"bound": 0.01`, `"bound": 10`), "its parts say something else than its text"},
 		{"a distribution that was changed", change(`"count": 1000`, `"count": 1001`), "read distribution"},
 	}
 	for _, tt := range tests {
@@ -137,28 +135,27 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-// TestReadHuge stops a reader at a bound, plain and packed: some bytes of zstd
-// can stand for any number of them.
+// The size limit applies after decompression, so that a zstd bomb is rejected.
 func TestReadHuge(t *testing.T) {
 	const limit = 1 << 20
-	packed, err := results.Compress("a.zst", make([]byte, 8*limit))
+	compressed, err := results.Compress("a.zst", make([]byte, 8*limit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, in := range map[string]io.Reader{
 		"plain":  bytes.NewReader(bytes.Repeat([]byte("x"), limit+1)),
-		"packed": bytes.NewReader(packed),
+		"packed": bytes.NewReader(compressed),
 	} {
 		if _, err := results.Decompress(in, limit, new(bytes.Buffer)); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	if data, err := results.Decompress(bytes.NewReader(bytes.Repeat([]byte("x"), limit)), limit, new(bytes.Buffer)); err != nil || len(data) != limit {
-		t.Errorf("%d bytes at the bound: %v", len(data), err)
+		t.Errorf("%d bytes at the limit: %v", len(data), err)
 	}
 }
 
-// TestReadError passes an error of the file on.
+// An I/O error is passed on.
 func TestReadError(t *testing.T) {
 	broken := errors.New("the disk is gone")
 	_, err := results.Read("that.json", io.MultiReader(strings.NewReader("{"), errorReader{broken}))
@@ -171,9 +168,7 @@ type errorReader struct{ err error }
 
 func (r errorReader) Read([]byte) (int, error) { return 0, r.err }
 
-// FuzzRead reads what nobody wrote. What is read after all must be judged
-// without a panic, pass only by measurements that hold, and survive being
-// written again.
+// Whatever Read accepts must be evaluated without a panic, pass only on evidence, and round-trip.
 func FuzzRead(f *testing.F) {
 	full := encode(f, "run.json", fullRun(f))
 	f.Add(full)
@@ -184,8 +179,8 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"limits":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && declaresMuch(data) {
-			t.Skip("a fuzzer soon finds out how to make half a gigabyte of a few bytes")
+		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isBomb(data) {
+			t.Skip("decompresses to too much")
 		}
 		run, err := results.Read("fuzzed", bytes.NewReader(data))
 		if err != nil {
@@ -196,7 +191,7 @@ func FuzzRead(f *testing.F) {
 		}
 		v := evaluate.Run(run)
 		if v.Status == results.Pass || v.Status == results.Warn {
-			mustBeEarned(t, run, v)
+			checkPassHasEvidence(t, run, v)
 		}
 		again, err := evaluate.Document(run).Encode()
 		if err != nil {
@@ -207,12 +202,12 @@ func FuzzRead(f *testing.F) {
 			t.Fatalf("what was written cannot be read: %v", err)
 		}
 		if got := evaluate.Run(back).Status; got != v.Status {
-			t.Fatalf("judged as %s, and after writing as %s", v.Status, got)
+			t.Fatalf("verdict %s, but %s after a round trip", v.Status, got)
 		}
 	})
 }
 
-func declaresMuch(data []byte) bool {
+func isBomb(data []byte) bool {
 	dec, err := zstd.NewReader(bytes.NewReader(data), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<20))
 	if err != nil {
 		return true
@@ -222,9 +217,9 @@ func declaresMuch(data []byte) bool {
 	return n == 1<<20
 }
 
-// mustBeEarned fails unless a run was measured, nothing went wrong in it, and
-// every finding rests on a figure.
-func mustBeEarned(t *testing.T, run *results.Run, v results.Verdict) {
+// checkPassHasEvidence fails unless the run has measurements and no serious incident, and every
+// finding has an observed value.
+func checkPassHasEvidence(t *testing.T, run *results.Run, v results.Verdict) {
 	if len(v.Findings) == 0 || len(run.Measured()) == 0 || run.Interrupted {
 		t.Fatalf("%s of %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
 	}
@@ -235,7 +230,7 @@ func mustBeEarned(t *testing.T, run *results.Run, v results.Verdict) {
 	}
 	for _, found := range v.Findings {
 		if found.Threshold == nil && found.Name != results.RuleAllCells || found.Observed == nil {
-			t.Fatalf("%s with a finding that shows no figure: %+v", v.Status, found)
+			t.Fatalf("%s with a finding without a value: %+v", v.Status, found)
 		}
 	}
 }

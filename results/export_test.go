@@ -1,5 +1,5 @@
 package results
 
-var Decompress = plain
+var Decompress = decompress
 
-const LogBegin, LogEnd, LogLine = logBegin, logEnd, logLine
+const LogBegin, LogEnd, LogLineLength = logBegin, logEnd, logLineLength

@@ -11,60 +11,56 @@ import (
 	"strings"
 )
 
-// The lines about a run document in a log.
+// Delimiters of a result file in a log.
 const (
 	logBegin = "-----BEGIN STOREBENCH RUN-----"
 	logEnd   = "-----END STOREBENCH RUN-----"
 )
 
-// logLine is how many characters of a document stand on a line of a log.
-const logLine = 120
+const logLineLength = 120
 
-// EncodeLog returns the document as lines of text, for a log that a container
-// leaves behind: compressed, in base64, between a first and a last line. FromLog
-// takes it out again.
+// EncodeLog encodes the document for a container's log: compressed, in base64, between two
+// delimiter lines. FromLog decodes it.
 func (d Document) EncodeLog() ([]byte, error) {
 	data, err := d.Encode()
 	if err != nil {
 		return nil, err
 	}
-	packed, err := Compress(".zst", data)
+	compressed, err := Compress(".zst", data)
 	if err != nil {
 		return nil, err
 	}
-	text := base64.StdEncoding.EncodeToString(packed)
+	text := base64.StdEncoding.EncodeToString(compressed)
 	var out bytes.Buffer
 	fmt.Fprintln(&out, logBegin)
-	for part := range slices.Chunk([]byte(text), logLine) {
+	for part := range slices.Chunk([]byte(text), logLineLength) {
 		fmt.Fprintf(&out, "%s\n", part)
 	}
 	fmt.Fprintln(&out, logEnd)
 	return out.Bytes(), nil
 }
 
-// Collected is a run document found in a log, or why it could not be read.
+// Collected is a run found in a log. Exactly one field is set.
 type Collected struct {
-	Run *Run  // nil where it could not be read
-	Err error // why it could not; nil where Run is there
+	Run *Run
+	Err error
 }
 
-// FromLog returns every run document in a log, among whatever else is in it.
-// Lines may begin with what kubectl logs puts there (--prefix, --timestamps),
-// and the lines of several pods may stand among each other when they have
-// prefixes. A document that is cut short or damaged has an error of its own; the
-// error of FromLog is that of reading.
+// FromLog returns every run in a log and ignores other lines. Lines may have the prefixes of
+// kubectl logs (--prefix, --timestamps), and with --prefix the lines of several pods may be
+// interleaved. A truncated or damaged run has its own error; the returned error is that of reading.
 func FromLog(name string, in io.Reader) ([]Collected, error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLogLine)
-	open := map[string]*block{}
-	var found []*block
+	open := map[string]*logBlock{}
+	var found []*logBlock
 	for number := 1; lines.Scan(); number++ {
 		line := strings.TrimRight(lines.Text(), "\r ")
 		source := sourceOf(line)
 		b := open[source]
 		switch {
 		case strings.HasSuffix(line, logBegin):
-			b = &block{line: number}
+			b = &logBlock{line: number}
 			open[source] = b
 			found = append(found, b)
 		case b == nil:
@@ -86,32 +82,31 @@ func FromLog(name string, in io.Reader) ([]Collected, error) {
 	return all, nil
 }
 
-// maxLogLine is the longest line of a log that is read, in bytes: other programs
-// write longer ones than we.
+// maxLogLine is the max length of a log line in bytes. Other programs may write long ones.
 const maxLogLine = 16 << 20
 
-// block is a run document on its way out of a log.
-type block struct {
+// logBlock accumulates the lines of one encoded run.
+type logBlock struct {
 	line  int
 	text  strings.Builder
 	ended bool
 }
 
-// ErrTruncated is in the error of a document that has no end.
+// ErrTruncated is wrapped by the error for a run without its closing delimiter.
 var ErrTruncated = errors.New("the log ends, or another run begins, before its last line: fetch the whole log (kubectl logs --tail=-1)")
 
-func (b *block) run(name string) (*Run, error) {
+func (b *logBlock) run(name string) (*Run, error) {
 	if !b.ended {
 		return nil, fmt.Errorf("%s: %w: %w", name, ErrDocument, ErrTruncated)
 	}
-	packed, err := base64.StdEncoding.DecodeString(b.text.String())
+	compressed, err := base64.StdEncoding.DecodeString(b.text.String())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: a line is missing or damaged: %w", name, ErrDocument, err)
 	}
-	return Read(name, bytes.NewReader(packed))
+	return Read(name, bytes.NewReader(compressed))
 }
 
-// sourceOf is the prefix that kubectl logs --prefix gives the lines of a pod.
+// sourceOf returns the pod prefix that kubectl logs --prefix adds, or "".
 func sourceOf(line string) string {
 	if !strings.HasPrefix(line, "[") {
 		return ""

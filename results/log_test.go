@@ -12,7 +12,6 @@ import (
 	"storebench/results/evaluate"
 )
 
-// TestFromLog takes runs out of what kubectl logs prints.
 func TestFromLog(t *testing.T) {
 	one, two := fullRun(t), runOf(t, nil)
 	two.ID = "second"
@@ -34,10 +33,10 @@ func TestFromLog(t *testing.T) {
 		{"two in a row", text + string(second), []string{one.ID, "second"}},
 		{"with carriage returns", strings.ReplaceAll(text, "\n", "\r\n"), []string{one.ID}},
 		{"with timestamps", prefixed("2026-03-01T12:00:00.123456789Z ", text), []string{one.ID}},
-		{"pods among each other", interleaved(prefixed("[pod/a-1/storebench] ", text), prefixed("[pod/b-1/storebench] ", string(second))), []string{one.ID, "second"}},
+		{"interleaved pods", interleaved(prefixed("[pod/a-1/storebench] ", text), prefixed("[pod/b-1/storebench] ", string(second))), []string{one.ID, "second"}},
 		{"cut short", cut, []string{""}},
 		{"cut short before another", cut + string(second), []string{"", "second"}},
-		{"a line is missing", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLine+1:], []string{""}},
+		{"a line is missing", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLineLength+1:], []string{""}},
 		{"none", "VERDICT  PASS\n-----BEGIN CERTIFICATE-----\n", nil},
 		{"an end without a beginning", results.LogEnd + "\n", nil},
 	}
@@ -84,7 +83,6 @@ func interleaved(a, b string) string {
 	return out.String()
 }
 
-// FuzzFromLog looks for logs that a reader does not survive.
 func FuzzFromLog(f *testing.F) {
 	text, err := evaluate.Document(&results.Run{Schema: results.Schema, Tool: results.Tool{Name: results.ToolName}}).EncodeLog()
 	if err != nil {

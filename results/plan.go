@@ -10,50 +10,51 @@ import (
 	"storebench/results/measure"
 )
 
-// Plan is how far each part of the workload could grow. Its steps are the points that were tried.
+// Plan records how far each dimension of the workload could grow. The run's steps are the points
+// that were tried.
 type Plan struct {
 	Dimensions []Dimension `json:"dimensions"`
-	// Reserve is how much room it leaves free on the volume, in bytes.
+	// Reserve is the free space to leave on the volume, in bytes.
 	Reserve int64 `json:"reserve_bytes,omitempty"`
 }
 
-// Dimension is a part of the workload that a plan made larger until a limit at level fail was
-// no longer met, with the rest of the workload as the profile has it.
+// Dimension is a workload parameter that a plan increased until a threshold at level fail was
+// violated, with the rest of the workload unchanged.
 type Dimension struct {
-	Name      string       `json:"name"`      // as --dimension takes it
-	Title     string       `json:"title"`     // what a person reads
+	Name      string       `json:"name"`      // the value of --dimension
+	Title     string       `json:"title"`     // for display
 	Parameter string       `json:"parameter"` // of the probes
 	Unit      measure.Unit `json:"unit"`
 	Required  float64      `json:"asked"`  // by the profile
 	Points    []Point      `json:"points"` // in the order in which they were tried
-	// Setting is what of nats.conf its figure speaks for; empty where it is none.
+	// Setting is the corresponding nats.conf setting, if any.
 	Setting string `json:"setting,omitempty"`
-	// With are the parameters that tell it from another dimension of the same name.
+	// With holds the parameters that distinguish dimensions of the same name.
 	With map[string]string `json:"with,omitempty"`
-	// Extrapolate says that its steps take longer in a line with the value, and what cannot
-	// be tried is extrapolated from what was.
+	// Extrapolate reports that its steps' duration is linear in the value, so that values too large
+	// to try can be extrapolated.
 	Extrapolate bool `json:"extrapolate,omitempty"`
-	// Written says that messages have more bytes when it is larger, and limits on bytes a second ask for as much more.
+	// Written reports that the bytes written, and so the throughput thresholds, scale with it.
 	Written bool `json:"written,omitempty"`
 }
 
 // Point is a value of a dimension that a step was tried at.
 type Point struct {
 	Value float64 `json:"value"`
-	Of    string  `json:"of"`   // title of the step with what the profile asks
+	Of    string  `json:"of"`   // title of the step at the required value
 	Step  string  `json:"step"` // title of the step with this value
-	// Refused says why the step could not be run with this value; empty where it could.
+	// Refused is the reason why the step could not run with this value, if any.
 	Refused string `json:"refused,omitempty"`
 }
 
-// PlanProbe stands where limits have a probe, in the findings of a plan.
+// PlanProbe is the probe name in the thresholds of a plan's findings.
 const PlanProbe = "plan"
 
-// Planned says whether a finding holds what a volume carries against what the profile asks.
-// No user can set such a limit.
+// Planned reports whether the finding compares a plan's measured capacity with the required one.
+// Users cannot define such a threshold.
 func (f Finding) Planned() bool { return f.Threshold != nil && f.Threshold.Probe == PlanProbe }
 
-// Dimension is the one that a finding of a plan is about.
+// Dimension returns the dimension of a plan's finding, or the zero value.
 func (p *Plan) Dimension(f Finding) Dimension {
 	i := slices.IndexFunc(p.Dimensions, func(d Dimension) bool {
 		return f.Planned() && f.Threshold.Metric == d.Name && maps.Equal(f.Threshold.Labels, d.With)
@@ -64,13 +65,13 @@ func (p *Plan) Dimension(f Finding) Dimension {
 	return p.Dimensions[i]
 }
 
-// GrowsWith says whether a limit asks for more when this part of the workload is larger.
-func (d Dimension) GrowsWith(l profiles.Threshold) bool {
-	return l.Level == profiles.LevelFail && l.Op.HigherIsBetter() &&
-		(l.Unit == measure.BytesPerSecond && d.Written || l.Unit == measure.PerSecond && d.Unit == measure.PerSecond)
+// GrowsWith reports whether a threshold scales with the dimension.
+func (d Dimension) GrowsWith(t profiles.Threshold) bool {
+	return t.Level == profiles.LevelFail && t.Op.HigherIsBetter() &&
+		(t.Unit == measure.BytesPerSecond && d.Written || t.Unit == measure.PerSecond && d.Unit == measure.PerSecond)
 }
 
-// Words name the dimension, and tell it from others of its name.
+// Words returns the title with the parameters that distinguish the dimension.
 func (d Dimension) Words() string {
 	if len(d.With) == 0 {
 		return d.Title
@@ -78,7 +79,7 @@ func (d Dimension) Words() string {
 	return d.Title + ", " + FormatParameters(d.With)
 }
 
-// Literal writes a value as parameters and limits take it.
+// Literal formats a value in the syntax of a threshold.
 func (d Dimension) Literal(x float64) string {
 	if d.Unit == measure.Bytes {
 		return measure.Size(x).String()
@@ -90,10 +91,10 @@ func (d Dimension) Literal(x float64) string {
 	return text
 }
 
-// Text is a value of the dimension as its parameter takes it.
+// Text formats a value in the syntax of the dimension's parameter.
 func (d Dimension) Text(x float64) string { return strings.TrimSuffix(d.Literal(x), "/s") }
 
-// Amount writes a value of the dimension for a person.
+// Amount formats a value for display.
 func (d Dimension) Amount(x float64) string {
 	if d.Unit == measure.Count {
 		return measure.Number(x) + " " + d.Name
@@ -102,22 +103,22 @@ func (d Dimension) Amount(x float64) string {
 }
 
 // FormatParameters formats parameter values, such as "concurrency 64, size 4 KiB".
-func FormatParameters(at map[string]string) string {
-	var words []string
-	for _, name := range slices.Sorted(maps.Keys(at)) {
-		words = append(words, name+" "+measure.FormatParameter(at[name]))
+func FormatParameters(params map[string]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		parts = append(parts, name+" "+measure.FormatParameter(params[name]))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }
 
-// Saturation is what a volume gives to publishers that never pause, whatever limit that breaks.
+// Saturation is the throughput of closed-loop publishers, regardless of thresholds.
 type Saturation struct {
 	Rate float64 `json:"messages_per_second"`
-	// So many Publishers then wait for P99 seconds. Both are 0 where the page cache took their messages
-	// for as long as the run looked.
+	// Publishers is their number and P99 their latency in seconds. Both are 0 if the page cache
+	// absorbed their messages throughout.
 	Publishers int     `json:"publishers,omitempty"`
 	P99        float64 `json:"p99_seconds,omitempty"`
-	// Unshared are the messages a second once followers have fallen behind, and each message has a flush of its own;
-	// 0 where none share one anyway. A group comes to that on slower followers, and on equal ones at their limit of IOPS.
+	// Unshared is the msg/s when followers lag and each message needs its own fsync, as on slower
+	// followers or at their IOPS limit. It is 0 if fsyncs are never shared.
 	Unshared float64 `json:"unshared_per_second,omitempty"`
 }

@@ -4,25 +4,25 @@ import (
 	"storebench/profiles"
 )
 
-// Requirements is what the run's workload asks of a disk, in the words of whoever sells or runs disks.
+// Requirements is the disk performance and space that the run's workload needs, in data sheet
+// terms.
 type Requirements struct {
-	// Sustained is what it asks all of the time; nil where no step counted it.
+	// Sustained is the steady load; nil if no step counted it.
 	Sustained *IORate `json:"always,omitempty"`
-	// Files are those and directories that it takes, each an inode, without those of further blocks; 0 where
-	// they were not counted. Room is what it stores with what a server needs besides, in bytes; 0 where the
-	// workload does not say how much it stores.
+	// Files is the number of inodes needed, without further message blocks; 0 if not counted. Bytes
+	// is the stored data plus the server's overhead; 0 if the workload does not specify it.
 	Files float64 `json:"files,omitempty"`
 	Bytes int64   `json:"room_bytes,omitempty"`
-	// Bursts are what must be done at once now and then, in the time that a limit at level fail leaves.
+	// Bursts are occasional peaks that must complete within a threshold at level fail.
 	Bursts []Burst `json:"moments,omitempty"`
-	// Fsyncs are the limits on how long one may take.
+	// Fsyncs are the fsync latency thresholds.
 	Fsyncs []FsyncRequirement `json:"flushes,omitempty"`
-	// Volumes are types of volume with published limits, and from which size on these are enough. There
-	// are none without Always.
+	// Volumes are volume types with published limits, each with its smallest sufficient size. It is
+	// empty if Sustained is nil.
 	Volumes []VolumeType `json:"volumes,omitempty"`
 }
 
-// IORate is what a device does in a second.
+// IORate is device I/O per second.
 type IORate struct {
 	Reads   float64 `json:"reads"` // requests
 	Writes  float64 `json:"writes"`
@@ -30,20 +30,20 @@ type IORate struct {
 	Bytes   float64 `json:"bytes"` // read and written
 }
 
-// Burst is a limit as what the disk has to do for it.
+// Burst is the I/O that a disk must do to meet a threshold.
 type Burst struct {
 	Title  string `json:"title"`
 	IORate `json:"work"`
-	// Within is the time that the limit leaves, in seconds, and Took what this volume took; both are 0 for
-	// a limit on bytes a second, of which this volume did Gave.
+	// Within is the threshold and Took the measured time, in seconds. For a throughput threshold
+	// both are 0, and Measured is the throughput in bytes per second.
 	Within   float64 `json:"within_seconds,omitempty"`
 	Took     float64 `json:"took_seconds,omitempty"`
 	Measured float64 `json:"gave_bytes,omitempty"`
-	// AtLeast says that a round was given up, so that this volume takes longer than Took.
+	// AtLeast reports that a round timed out, so that Took is a lower bound.
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
-// FsyncRequirement is a limit on a flush, with what this volume took, in seconds.
+// FsyncRequirement is an fsync latency threshold with the measured value, in seconds.
 type FsyncRequirement struct {
 	Stat  profiles.Stat  `json:"stat"`
 	Level profiles.Level `json:"level"`
@@ -51,11 +51,12 @@ type FsyncRequirement struct {
 	Took  float64        `json:"took_seconds"`
 }
 
-// VolumeType is one that is sold, with the smallest size whose published limits are enough, in bytes; or why no size is.
+// VolumeType is a vendor's volume type, with the smallest size in bytes whose published limits
+// suffice (From), or the reason why none does (Short).
 type VolumeType struct {
 	Title string `json:"title"`
 	From  int64  `json:"from_bytes,omitempty"`
-	Any   bool   `json:"any_size,omitempty"` // the smallest that is sold is enough
+	Any   bool   `json:"any_size,omitempty"` // the smallest size sold suffices
 	Short string `json:"short,omitempty"`
 	Note  string `json:"note,omitempty"`
 }

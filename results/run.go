@@ -15,71 +15,70 @@ import (
 	"storebench/results/system"
 )
 
-// Schema is the version of the run document. A reader refuses any other.
+// Schema is the version of the result file. Read rejects any other.
 const Schema = 2
 
-// Rules is the version of the judging rules. It is raised by a change after which some run may get
-// another verdict or headroom, so that who compares quoted figures knows. What a profile asks has a
-// version of its own.
+// Rules is the version of the evaluation rules. Increment it with any change that may alter a
+// verdict or headroom. Profiles have their own versions.
 const Rules = 10
 
-// Run is the document that a check, a benchmark or a plan writes: all that was measured, and
-// what must be known to read it. The verdict is derived from it by evaluate.Run.
+// Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
+// them. evaluate.Run derives the verdict from it.
 type Run struct {
 	Schema int `json:"schema"`
-	// Rules is the version of the judging rules by which the verdict in the document was found; 0
-	// is unknown, as in documents from before there were versions.
+	// Rules is the version of the evaluation rules behind the file's verdict; 0 if unknown.
 	Rules       int               `json:"judging_rules,omitempty"`
 	Tool        Tool              `json:"tool"`
 	ID          string            `json:"id"`
-	StartAt     time.Time         `json:"start_at,omitzero"` // the moment asked for (--start-at)
+	StartAt     time.Time         `json:"start_at,omitzero"` // --start-at
 	Started     time.Time         `json:"started"`
 	Ended       time.Time         `json:"ended"`
 	Seed        uint64            `json:"seed"`
-	Labels      map[string]string `json:"labels,omitempty"` // the user's own
+	Labels      map[string]string `json:"labels,omitempty"` // set by the user
 	Host        Host              `json:"host"`
 	Volume      system.Volume     `json:"volume"`
-	Profile     profiles.Profile  `json:"profile"` // as in force
+	Profile     profiles.Profile  `json:"profile"` // with all overrides applied
 	MaxDuration float64           `json:"budget_seconds"`
-	Steps       []Step            `json:"steps"`             // with what each measured
+	Steps       []Step            `json:"steps"`             // with their measurements
 	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
-	// NotApplicable are steps that did not run, since the workload does next to nothing of what they measure.
+	// NotApplicable lists the steps that did not run because the workload hardly uses what they
+	// measure.
 	NotApplicable []string  `json:"needless,omitempty"`
 	Semaphore     Semaphore `json:"slots"`
-	Raft          *Raft     `json:"raft,omitempty"`   // set where a step runs a Raft group
+	Raft          *Raft     `json:"raft,omitempty"`   // set if a step runs a Raft group
 	Bench         *Bench    `json:"bench,omitempty"`  // set if the run is a benchmark
-	Plan          *Plan     `json:"plan,omitempty"`   // set where it is a plan
-	Needs         bool      `json:"needs,omitempty"`  // it counts what its workload asks of a disk, and judges no volume
-	Wanted        string    `json:"wanted,omitempty"` // the workload that a plan was asked about, in words
-	// Extrapolated is what of the workload is too large to be measured; nil where nothing is.
+	Plan          *Plan     `json:"plan,omitempty"`   // set if the run is a plan
+	Needs         bool      `json:"needs,omitempty"`  // the run only counts the workload's disk requirements
+	Wanted        string    `json:"wanted,omitempty"` // description of a plan's required workload
+	// Extrapolated is the dimension of the workload that was too large to measure, or nil.
 	Extrapolated *Dimension `json:"extrapolated,omitempty"`
 	Incidents    []Incident `json:"incidents,omitempty"`
 	Notes        []string   `json:"notes,omitempty"` // caveats of the whole run
 	Interrupted  bool       `json:"interrupted,omitempty"`
-	// Traffic is what the volume's device did until then, after each round of a steady
-	// profile; nil where the device is not seen.
+	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
+	// visible.
 	Traffic []Traffic `json:"traffic,omitempty"`
 }
 
-// Traffic is what a device has done since the run began, for all who use it.
+// Traffic is a device's cumulative I/O since the start of the run, from all processes.
 type Traffic struct {
-	At         float64 `json:"at_seconds"` // of the run
-	Operations uint64  `json:"operations"` // reads and writes that ended
+	At         float64 `json:"at_seconds"` // since the start of the run
+	Operations uint64  `json:"operations"` // completed reads and writes
 	Bytes      uint64  `json:"bytes"`      // read and written
 }
 
-// Kind is what a run was made for.
+// Kind is the purpose of a run.
 type Kind int
 
 // The kinds of run.
 const (
-	Check        Kind = iota // judges a volume
+	Check        Kind = iota // evaluates a volume
 	Benchmarking             // measures latency over a matrix of parameters
-	Planning                 // finds how much a volume carries
-	Counting                 // tells what a workload asks of a disk
+	Planning                 // finds the load that a volume sustains
+	Counting                 // counts a workload's disk requirements
 )
 
-// Kind is the run's.
+// Kind returns the purpose of the run.
 func (run *Run) Kind() Kind {
 	switch {
 	case run.Bench != nil:
@@ -92,7 +91,7 @@ func (run *Run) Kind() Kind {
 	return Check
 }
 
-// Tool says which program made a run.
+// Tool identifies the program that made a run.
 type Tool struct {
 	Name       string `json:"name"`
 	Version    string `json:"version"`
@@ -112,57 +111,54 @@ type Host struct {
 	Clock  *system.Clock  `json:"clock,omitempty"`
 }
 
-// Semaphore says whose max_concurrent_io the run is judged at.
+// Semaphore holds the max_concurrent_io values at which the run is evaluated.
 type Semaphore struct {
 	Evaluated []int  `json:"judged"`
-	Source    string `json:"source"` // how they are known
-	// Version is the nats-server that the user named; empty for the one that is linked in.
+	Source    string `json:"source"` // where the values come from
+	// Version is the nats-server version that the user specified; empty for the linked one.
 	Version string `json:"nats_server,omitempty"`
 }
 
-// Raft says what the servers of a run's Raft groups were, where those stood that
-// were not on the volume, and what they took.
+// Raft describes the servers of a run's Raft groups and their volumes.
 type Raft struct {
 	Server  string          `json:"nats_server"`       // its version
-	Linked  bool            `json:"linked,omitempty"`  // it is the tool's own
-	Targets []system.Volume `json:"targets,omitempty"` // further volumes, each under one server
-	Peers   *system.Volume  `json:"peers,omitempty"`   // under the servers without a volume: in memory, where there is one
-	// Seconds is how long Raft groups lived in all: in each round from the start of
-	// the three servers until all was measured. A round that gave no answer is not
-	// in it.
+	Linked  bool            `json:"linked,omitempty"`  // the server is the one linked into storebench
+	Targets []system.Volume `json:"targets,omitempty"` // additional volumes, one per server
+	Peers   *system.Volume  `json:"peers,omitempty"`   // used by the other servers; in memory if possible
+	// Seconds is the total lifetime of the Raft groups, from server start to the end of each round.
+	// Rounds that hung are not included.
 	Seconds float64 `json:"seconds,omitempty"`
 }
 
-// Step is a step of the run with all its parameters in force, and what it measured.
+// Step is a probe with its effective parameters and its measurements.
 type Step struct {
 	Name            string            `json:"name"`
 	Probe           string            `json:"probe"`
 	Variant         string            `json:"variant,omitempty"` // what distinguishes it from other variants
 	Labels          map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
 	Parameters      map[string]string `json:"parameters"`
-	Topic           string            `json:"topic,omitempty"` // what of a server it is about, such as elections
-	Load            string            `json:"asked,omitempty"` // the parameters that matter, in words
+	Topic           string            `json:"topic,omitempty"` // the server feature that it concerns, such as elections
+	Load            string            `json:"asked,omitempty"` // description of the relevant parameters
 	Raft            bool              `json:"raft,omitempty"`  // it runs a Raft group
 	Loop            measure.Loop      `json:"loop,omitempty"`
-	Semaphore       int               `json:"slots,omitempty"`          // I/O slots (max_concurrent_io); 0 where it has no such parameter
-	Writers         int               `json:"writers,omitempty"`        // at once; 0 where it has no such parameter
-	Shared          bool              `json:"shared_flushes,omitempty"` // messages that come at once share a flush
-	ActiveConsumers int               `json:"busy_consumers,omitempty"` // so many write their states in it
+	Semaphore       int               `json:"slots,omitempty"`          // max_concurrent_io; 0 if it has no such parameter
+	Writers         int               `json:"writers,omitempty"`        // concurrency; 0 if it has no such parameter
+	Shared          bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
+	ActiveConsumers int               `json:"busy_consumers,omitempty"` // consumers that write their state
 	Informative     bool              `json:"informative,omitempty"`
-	Background      bool              `json:"beside,omitempty"` // it ran beside the rounds of all others
-	Note            string            `json:"note,omitempty"`   // whose slots these are
+	Background      bool              `json:"beside,omitempty"` // it ran concurrently with all other steps
+	Note            string            `json:"note,omitempty"`   // which servers have this semaphore size
 	Rounds          int               `json:"rounds"`           // as planned; an extension may double them
 	Extended        bool              `json:"extended,omitempty"`
 	Duration        time.Duration     `json:"duration_ns"`
 	Warmup          time.Duration     `json:"warmup_ns,omitempty"`
 	// Peak is the largest resident memory of a worker of this step.
 	Peak int64 `json:"peak_memory_bytes,omitempty"`
-	// Measurements are in the order in which its probe told them first; there are none
-	// where no round got so far.
+	// Measurements are in the order in which the probe first reported them.
 	Measurements []measure.Measurement `json:"measurements,omitempty"`
 }
 
-// Title is the step's name with its variant; it is unique in a run.
+// Title returns the step's name with its variant, which is unique in a run.
 func (s Step) Title() string {
 	if s.Variant == "" {
 		return s.Name
@@ -170,8 +166,8 @@ func (s Step) Title() string {
 	return s.Name + " " + s.Variant
 }
 
-// LabelsOf are all labels of one of the step's measurements: the step's own, and what the
-// probe tells apart. Two runs are compared by them.
+// LabelsOf returns the labels of the step and of one of its measurements. They match measurements
+// between runs.
 func (s Step) LabelsOf(m measure.Measurement) map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, s.Labels)
@@ -179,7 +175,8 @@ func (s Step) LabelsOf(m measure.Measurement) map[string]string {
 	return labels
 }
 
-// Subject is one of the step's measurements as a limit sees it: it may name any parameter.
+// Subject returns what thresholds match against for one of the step's measurements, which includes
+// all parameters.
 func (s Step) Subject(m measure.Measurement) profiles.Subject {
 	labels := map[string]string{}
 	maps.Copy(labels, s.Parameters)
@@ -187,16 +184,16 @@ func (s Step) Subject(m measure.Measurement) profiles.Subject {
 	return profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: labels}
 }
 
-// RoundsMeasured is how many rounds the step had. A metric may be absent from some: the drain of
-// a storm that was cut, for one.
-func (s Step) RoundsMeasured() (most int) {
+// RoundsMeasured returns the number of rounds that the step measured. A metric may be missing from
+// some, such as the drain time of an aborted storm.
+func (s Step) RoundsMeasured() (n int) {
 	for _, m := range s.Measurements {
-		most = max(most, len(m.Rounds))
+		n = max(n, len(m.Rounds))
 	}
-	return most
+	return n
 }
 
-// Measurements are those of all steps, each with its step, in the order of the profile.
+// Measurements yields every measurement with its step, in profile order.
 func (run *Run) Measurements() iter.Seq2[Step, measure.Measurement] {
 	return func(yield func(Step, measure.Measurement) bool) {
 		for _, s := range run.Steps {
@@ -209,22 +206,22 @@ func (run *Run) Measurements() iter.Seq2[Step, measure.Measurement] {
 	}
 }
 
-// Watched is for how many seconds steps looked at the volume beside the rounds of all others.
-func (run *Run) Watched() (all float64) {
+// Watched returns the total seconds that background steps measured.
+func (run *Run) Watched() (seconds float64) {
 	for step, m := range run.Measurements() {
 		if step.Background {
-			all += measure.Elapsed(m.Rounds)
+			seconds += measure.Elapsed(m.Rounds)
 		}
 	}
-	return all
+	return seconds
 }
 
-// Measured are the steps that measured something.
+// Measured returns the steps that have measurements.
 func (run *Run) Measured() []Step {
 	return slices.DeleteFunc(slices.Clone(run.Steps), func(s Step) bool { return len(s.Measurements) == 0 })
 }
 
-// Step is the step with that title; one without a name where there is none.
+// Step returns the step with the given title, or the zero value.
 func (run *Run) Step(title string) Step {
 	for _, s := range run.Steps {
 		if s.Title() == title {
@@ -234,7 +231,7 @@ func (run *Run) Step(title string) Step {
 	return Step{}
 }
 
-// Rounds are those of all steps.
+// Rounds returns the rounds of all measurements.
 func (run *Run) Rounds() (all []measure.Round) {
 	for _, m := range run.Measurements() {
 		all = append(all, m.Rounds...)
@@ -242,7 +239,8 @@ func (run *Run) Rounds() (all []measure.Round) {
 	return all
 }
 
-// Volumes are those that a step writes to: with a Raft group, further targets too.
+// Volumes returns the volumes that a step writes to, including the additional targets of a Raft
+// group.
 func (run *Run) Volumes(step Step) []system.Volume {
 	all := []system.Volume{run.Volume}
 	if step.Raft {
@@ -251,7 +249,7 @@ func (run *Run) Volumes(step Step) []system.Volume {
 	return all
 }
 
-// Devices are the names of the block devices below volumes, empty where one is not known.
+// Devices returns the distinct names of the volumes' block devices, with "" for an unknown one.
 func Devices(volumes []system.Volume) []string {
 	var names []string
 	for _, v := range volumes {
@@ -262,6 +260,7 @@ func Devices(volumes []system.Volume) []string {
 	return names
 }
 
+// FileSystems returns the file system type of each volume.
 func FileSystems(volumes []system.Volume) []string {
 	var names []string
 	for _, v := range volumes {
@@ -275,28 +274,28 @@ type IncidentKind string
 
 // The kinds of incidents.
 const (
-	Stalled     IncidentKind = "stalled"     // the volume gave no answer within a round's deadline
-	VolumeError IncidentKind = "error"       // the volume answered with an I/O error, or crashed a server
-	ToolError   IncidentKind = "tool-error"  // something else failed; says nothing of the volume
-	Full        IncidentKind = "reserve"     // the reserve of free space was reached, or a write found none
-	LiveImpact  IncidentKind = "live-data"   // the canary's fsyncs slowed down beside live data
+	Stalled     IncidentKind = "stalled"     // the volume did not respond by a round's deadline
+	VolumeError IncidentKind = "error"       // the volume returned an I/O error, or crashed a server
+	ToolError   IncidentKind = "tool-error"  // another error, which says nothing about the volume
+	Full        IncidentKind = "reserve"     // free space fell to the reserve, or ran out
+	LiveImpact  IncidentKind = "live-data"   // the canary's fsyncs slowed on a volume with live data
 	Interrupted IncidentKind = "interrupted" // the user ended the run
-	OutOfTime   IncidentKind = "out-of-time" // the budget ended before all rounds were run
-	Aborted     IncidentKind = "cut"         // a round was ended with writes in flight
-	Waited      IncidentKind = "waited"      // a volume took seconds for what no step measures
-	Regressed   IncidentKind = "regression"  // it is slower than its baseline
-	Uncompared  IncidentKind = "baseline"    // whether it is slower than its baseline is undecided
+	OutOfTime   IncidentKind = "out-of-time" // the max duration ended before all rounds had run
+	Aborted     IncidentKind = "cut"         // a round was aborted with writes in flight
+	Waited      IncidentKind = "waited"      // an unmeasured operation took seconds
+	Regressed   IncidentKind = "regression"  // the run is slower than its baseline
+	Uncompared  IncidentKind = "baseline"    // the comparison with the baseline is inconclusive
 )
 
-// Incident is something that went wrong, with the step that met it.
+// Incident is something that went wrong during a run.
 type Incident struct {
 	Kind   IncidentKind `json:"kind"`
 	Step   string       `json:"step,omitempty"`  // its title
 	Round  int          `json:"round,omitempty"` // from 1
 	At     time.Time    `json:"at"`
 	Detail string       `json:"detail"`
-	Target string       `json:"target,omitempty"` // the further volume that it is of
-	Frozen bool         `json:"frozen,omitempty"` // the kernel told that the file system was
+	Target string       `json:"target,omitempty"` // the additional volume affected, if any
+	Frozen bool         `json:"frozen,omitempty"` // the kernel reported a frozen file system
 }
 
 // SkippedSteps returns the names of the steps that count toward the verdict and did not run.
@@ -306,13 +305,13 @@ func (run *Run) SkippedSteps() []string {
 	})
 }
 
-// MayMeasure says whether a step could measure what a limit is judged by. Informative ones
-// cannot: no limit is judged by them.
-func (s Step) MayMeasure(limit *profiles.Threshold) bool {
-	return !s.Informative && limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+// MayMeasure reports whether a threshold could apply to the step. None applies to an informative
+// step.
+func (s Step) MayMeasure(t *profiles.Threshold) bool {
+	return !s.Informative && t.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 }
 
-// RaftInfo is what is known of the run's Raft groups; empty where it has none.
+// RaftInfo returns run.Raft, or the zero value if it is nil.
 func (run *Run) RaftInfo() Raft {
 	if run.Raft == nil {
 		return Raft{}
@@ -337,20 +336,21 @@ func (s Step) RoundsOf(metric string) []measure.Round {
 	return nil
 }
 
-// Same says whether two steps measured the same thing.
+// Same reports whether two steps measured the same thing.
 func (s Step) Same(other Step) bool {
 	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
 }
 
-// Fill puts the step's parameters into a title.
+// Fill substitutes the step's parameters in a title.
 func (s Step) Fill(title string) string {
 	return profiles.Fill(title, func(name string) (string, bool) {
-		value, has := s.Parameters[name]
-		return measure.FormatParameter(value), has
+		value, ok := s.Parameters[name]
+		return measure.FormatParameter(value), ok
 	})
 }
 
-// Window is the run with those rounds alone that began within some of its seconds.
+// Window returns a copy of the run with only the rounds that started in [from, to), in seconds
+// since its start.
 func (run *Run) Window(from, to float64) *Run {
 	part := *run
 	part.Steps = nil
@@ -374,16 +374,16 @@ func (run *Run) Window(from, to float64) *Run {
 	return &part
 }
 
-// HasPressure says whether the kernel told how long tasks waited for CPUs, memory and I/O (PSI).
+// HasPressure reports whether PSI was available throughout the run.
 func (run *Run) HasPressure() bool {
 	return run.Observed(func(c measure.Context) bool { return c.Pressure != nil })
 }
 
-// Observed says whether something is known of the machine in every round with latencies.
-func (run *Run) Observed(is func(measure.Context) bool) bool {
+// Observed reports whether has is true for the context of every round with latencies.
+func (run *Run) Observed(has func(measure.Context) bool) bool {
 	for _, m := range run.Measurements() {
 		for _, r := range m.Rounds {
-			if r.Distribution != nil && !is(r.Context) {
+			if r.Distribution != nil && !has(r.Context) {
 				return false
 			}
 		}
@@ -391,7 +391,7 @@ func (run *Run) Observed(is func(measure.Context) bool) bool {
 	return true
 }
 
-// LabelPairs are labels as name=value, in the order of the names.
+// LabelPairs returns labels as name=value, sorted by name.
 func LabelPairs(labels map[string]string) (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		all = append(all, name+"="+labels[name])
@@ -399,19 +399,19 @@ func LabelPairs(labels map[string]string) (all []string) {
 	return all
 }
 
-// FormatIOLimit is what a cgroup may do on a device, in words.
+// FormatIOLimit describes a cgroup's I/O limit.
 func FormatIOLimit(l system.IOLimit) string {
-	var words []string
-	for _, one := range []struct {
+	var parts []string
+	for _, limit := range []struct {
 		n    int64
 		text string
 	}{
 		{l.Reads, measure.Comma(l.Reads) + " reads"}, {l.Writes, measure.Comma(l.Writes) + " writes"},
 		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + " read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + " written"},
 	} {
-		if one.n > 0 {
-			words = append(words, one.text)
+		if limit.n > 0 {
+			parts = append(parts, limit.text)
 		}
 	}
-	return strings.Join(words, ", ") + " a second"
+	return strings.Join(parts, ", ") + " a second"
 }

@@ -6,13 +6,13 @@ import (
 	"storebench/results/measure"
 )
 
-// checkSize refuses a run with more things in it than any that storebench makes. Judging and
-// telling take a while for each of them, and for some for each pair.
+// checkSize rejects a run that is larger than any storebench produces. Evaluating and rendering
+// take linear, and in places quadratic, time.
 func (run *Run) checkSize() error {
-	measurements, parts := 0, 0
+	measurements, rounds := 0, 0
 	for _, m := range run.Measurements() {
 		measurements++
-		parts += len(m.Rounds)
+		rounds += len(m.Rounds)
 	}
 	cells, points := 0, 0
 	if run.Bench != nil {
@@ -30,13 +30,13 @@ func (run *Run) checkSize() error {
 		}
 	}
 	findings := measurements * len(run.Profile.Thresholds) * max(1, len(run.Semaphore.Evaluated))
-	for _, of := range []struct {
-		things     string
-		have, most int
+	for _, limit := range []struct {
+		what   string
+		n, max int
 	}{
 		{"steps", len(run.Steps), 2000},
 		{"measurements", measurements, 10_000},
-		{"rounds of measurements", parts, 500_000},
+		{"rounds of measurements", rounds, 500_000},
 		{"limits", len(run.Profile.Thresholds), 1000},
 		{"measurements to hold against limits", findings, 200_000},
 		{"figures", len(run.Profile.KeyMetrics), 1000},
@@ -45,12 +45,12 @@ func (run *Run) checkSize() error {
 		{"cells of a benchmark", cells, maxCells},
 		{"points of a plan", points, 2000},
 	} {
-		if of.have > of.most {
-			return fmt.Errorf("it has too many %s: %s, where at most %s are read", of.things, measure.Comma(int64(of.have)), measure.Comma(int64(of.most)))
+		if limit.n > limit.max {
+			return fmt.Errorf("it has too many %s: %s, where at most %s are read", limit.what, measure.Comma(int64(limit.n)), measure.Comma(int64(limit.max)))
 		}
 	}
 	return nil
 }
 
-// maxCells is many times what a benchmark may have.
+// maxCells is far above the size of any real benchmark.
 const maxCells = 4096

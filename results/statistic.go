@@ -7,9 +7,9 @@ import (
 	"storebench/results/measure"
 )
 
-// StatOf takes a statistic of one round; ok is false where the round has none. An operation
-// that was given up counts as if it had ended then, so where there is one the statistic is at
-// least that long; it is NaN where no time is known at all.
+// StatOf returns a statistic of one round; ok is false if the round has no data. Censored
+// operations count at their lower bound, which makes the statistic a lower bound too. It is NaN if
+// no latency is known.
 func StatOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
 	if stat.Name == profiles.StatValue {
 		if r.Value == nil || Finite(*r.Value) == nil {
@@ -37,7 +37,7 @@ func StatOf(stat profiles.Stat, r measure.Round) (x float64, ok bool) {
 	return 0, false
 }
 
-// FiniteStats are a statistic of each round that has a finite one.
+// FiniteStats returns a statistic of each round for which it is finite.
 func FiniteStats(stat profiles.Stat, rounds []measure.Round) (values []float64) {
 	for _, r := range rounds {
 		if x, ok := StatOf(stat, r); ok && Finite(x) != nil {
@@ -47,7 +47,7 @@ func FiniteStats(stat profiles.Stat, rounds []measure.Round) (values []float64) 
 	return values
 }
 
-// Finite keeps what JSON can carry and a reader can use.
+// Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
 func Finite(x float64) *float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return nil
@@ -57,12 +57,12 @@ func Finite(x float64) *float64 {
 
 // Headroom returns the factor between an observed value and its threshold; below 1 the
 // threshold is violated. For a lower bound (atLeast) it is known only in that case.
-func Headroom(limit *profiles.Threshold, observed *float64, atLeast bool) *float64 {
-	if observed == nil || *observed <= 0 || limit.Bound <= 0 {
+func Headroom(t *profiles.Threshold, observed *float64, atLeast bool) *float64 {
+	if observed == nil || *observed <= 0 || t.Bound <= 0 {
 		return nil
 	}
-	ratio := limit.Bound / *observed
-	if limit.Op.HigherIsBetter() {
+	ratio := t.Bound / *observed
+	if t.Op.HigherIsBetter() {
 		ratio = 1 / ratio
 	}
 	if atLeast && ratio >= 1 {

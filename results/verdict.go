@@ -10,8 +10,9 @@ import (
 	"storebench/results/measure"
 )
 
-// Status is how a limit or a run ended. The larger one decides: a failure stands whatever else
-// is unknown, and what is unknown cannot pass. The zero value is Inconclusive.
+// Status is the outcome of a threshold or a run. When statuses are combined the larger wins, so
+// that a failure stands whatever else is unknown, and the unknown never passes. The zero value is
+// Inconclusive.
 type Status int
 
 // The statuses.
@@ -25,13 +26,13 @@ const (
 
 var statusNames = []string{"pass", "warn", "incomplete", "inconclusive", "fail"}
 
-// String is the status in lower case, as the run document and reports have it.
+// String returns the status in lower case.
 func (s Status) String() string { return statusNames[s-Pass] }
 
-// MarshalText writes the status by its name.
+// MarshalText returns String.
 func (s Status) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads the status by its name.
+// UnmarshalText parses the name of a status.
 func (s *Status) UnmarshalText(text []byte) error {
 	i := slices.Index(statusNames, string(text))
 	if i < 0 {
@@ -41,65 +42,61 @@ func (s *Status) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Finding is a limit compared with one measurement, or a rule about the run.
+// Finding is the outcome of a threshold on one measurement, or of a rule about the run.
 type Finding struct {
 	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
 	// it was evaluated on (see profiles.Metrics). Both are empty for a rule about the run.
 	ID        string              `json:"id,omitempty"`
 	Metric    string              `json:"metric,omitempty"`
-	Name      string              `json:"name"`            // the limit's text, or the rule's name
-	Title     string              `json:"title,omitempty"` // what a person reads in the name's place
-	Topic     string              `json:"topic,omitempty"` // what of a server it is about, such as elections
+	Name      string              `json:"name"`            // the threshold's text, or the rule's name
+	Title     string              `json:"title,omitempty"` // displayed in place of Name
+	Topic     string              `json:"topic,omitempty"` // the server feature that it concerns, such as elections
 	Threshold *profiles.Threshold `json:"limit,omitempty"`
 	Status    Status              `json:"status"`
-	// Undecided says that there was data, and not enough of it: another look could
-	// decide. A limit at level warn that is undecided is a warning, the worst that it
-	// could have become, whether too little data or the machine's own trouble left it so.
+	// Undecided reports that there was too little valid data, so that more rounds might decide. An
+	// undecided threshold at level warn has status Warn, its worst possible outcome.
 	Undecided bool `json:"undecided,omitempty"`
-	// NoData says that the run ended before anything was measured for the limit.
+	// NoData reports that the run ended before the metric was measured.
 	NoData   bool              `json:"no_data,omitempty"`
 	Step     string            `json:"step,omitempty"` // its title
 	Labels   map[string]string `json:"labels,omitempty"`
-	Load     string            `json:"asked,omitempty"` // the workload that the figure was found at
+	Load     string            `json:"asked,omitempty"` // description of the load
 	Unit     measure.Unit      `json:"unit,omitempty"`
-	OfMemory bool              `json:"of_memory,omitempty"` // of servers: the volume has no part in it
+	OfMemory bool              `json:"of_memory,omitempty"` // the metric is server memory, independent of the volume
 	Observed *float64          `json:"observed,omitempty"`  // base unit
-	// AtLeast says that the observed value is a lower bound: it was cut.
+	// AtLeast reports that Observed is a lower bound, because operations timed out.
 	AtLeast bool `json:"at_least,omitempty"`
 	// Excluded reports that samples taken under CPU contention were left out of Observed.
 	Excluded bool `json:"excluded,omitempty"`
-	// Low and High are the interval of the observed value (97.5 % a side).
+	// Low and High are the 95% confidence interval of Observed.
 	Low  *float64 `json:"low,omitempty"`
 	High *float64 `json:"high,omitempty"`
-	// Headroom is how far the observed value is from the bound, as a factor; under 1 the
-	// limit is not met.
+	// Headroom is the factor between Observed and the threshold; below 1 the threshold is violated.
 	Headroom *float64 `json:"headroom,omitempty"`
-	// Measured is for how many seconds the volume was looked at.
+	// Measured is the measuring time in seconds.
 	Measured float64 `json:"measured_seconds,omitempty"`
-	// Watched says that the volume was looked at all of the time, and not only while steps measured.
+	// Watched reports that the canary's samples, which cover the whole run, were used.
 	Watched bool `json:"watched,omitempty"`
-	// Effective is the number of independent operations that the confidence
-	// rests on; it is 0 for statistics over rounds.
+	// Effective is the effective sample size; 0 for statistics over rounds.
 	Effective float64      `json:"effective,omitempty"`
 	Cause     *cause.Cause `json:"cause,omitempty"`
 	// Confounders names the rules that changed the result of the comparison, in order.
 	Confounders []string `json:"confounders,omitempty"`
 	// Change is a fix specific to this finding. See Advice.
 	Change string `json:"change,omitempty"`
-	// Log are lines that nats-servers logged meanwhile, the gravest first.
+	// Log holds nats-server log lines from the same time, the most severe first.
 	Log []string `json:"log,omitempty"`
-	// Reasons say why the status is what it is: first what decided, then what stands
-	// behind it, and last what could decide it where it is undecided.
+	// Reasons explain the status: first the deciding reason, then supporting evidence, and last
+	// what could decide an undecided finding.
 	Reasons []string `json:"reasons"`
-	// Meaning is what it means for NATS.
+	// Meaning is the impact on NATS.
 	Meaning string `json:"meaning,omitempty"`
 }
 
-// Reason is all reasons in one line.
+// Reason returns all reasons on one line.
 func (f Finding) Reason() string { return strings.Join(f.Reasons, "; ") }
 
-// Word is the finding's status, and whether it is undecided where the status does not say
-// so.
+// Word returns the status for display, marking an undecided warning as such.
 func (f Finding) Word() string {
 	if f.Status == Warn && f.Undecided {
 		return "warn, inconclusive"
@@ -107,81 +104,79 @@ func (f Finding) Word() string {
 	return f.Status.String()
 }
 
-// Warned says whether the finding is a warning because its limit is not met, and not
-// because it is undecided.
+// Warned reports whether the finding is a warning that is not merely undecided.
 func (f Finding) Warned() bool { return f.Status == Warn && !f.Undecided }
 
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
 	Status Status `json:"status"`
-	// Headroom is that of the Tightest finding; nil where there is none.
+	// Headroom is that of the Tightest finding, or nil.
 	Headroom *float64  `json:"headroom,omitempty"`
 	Findings []Finding `json:"findings"`
-	// Informative findings change neither the status nor the exit code: the
-	// same limits at the slots of servers that the run is not about.
+	// Informative findings affect neither the status nor the exit code. They are the same
+	// thresholds at the semaphore sizes of other server versions.
 	Informative []Finding `json:"informative,omitempty"`
-	// Skipped are the limits that were not judged.
+	// Skipped lists the thresholds that were not evaluated.
 	Skipped []string `json:"skipped,omitempty"`
-	// KeyMetrics are the profile's figures: what the volume carries, in plain numbers.
+	// KeyMetrics are the profile's headline numbers.
 	KeyMetrics []KeyMetric `json:"carries,omitempty"`
-	// Saturation is what the volume gives at most, where a plan searched for a rate.
+	// Saturation is set if a plan searched for a rate.
 	Saturation *Saturation `json:"saturation,omitempty"`
-	// Requirements are what the run's workload asks of a disk, as far as it was counted.
+	// Requirements is set if the workload's disk requirements were counted.
 	Requirements *Requirements `json:"needs,omitempty"`
-	// FirstTouch is what was slower in the first round than later. It changes no
+	// FirstTouch lists the measurements whose first round was slower. It does not affect the
 	// status.
 	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
 	// ChangePoint is set if the volume got slower and stayed so.
 	ChangePoint *ChangePoint `json:"change_point,omitempty"`
 }
 
-// Tightest is the limit that says in one number how far the volume is from the verdict fail, or
-// beyond it: of those at level fail the one with the least headroom. It is nil where no number
-// says that: nothing was measured, the verdict is undecided, a limit that was not judged may be
-// tighter, or more than a limit is broken.
+// Tightest returns the finding at level fail with the least headroom, which summarizes the verdict
+// in one number. It returns nil if no number does: nothing was measured, the verdict is
+// inconclusive or incomplete, a rule about the run failed, or the run is a plan.
 func (v Verdict) Tightest() *Finding {
 	if v.Status == Inconclusive || v.Status == Incomplete {
 		return nil
 	}
-	var edge *Finding
+	var tightest *Finding
 	for i := range v.Findings {
 		f := &v.Findings[i]
 		switch {
 		case f.Threshold == nil && f.Status == Fail, f.Planned():
 			return nil
 		case f.Threshold == nil, f.Threshold.Level != profiles.LevelFail, f.Headroom == nil, v.Status == Fail && f.Status != Fail:
-		case edge == nil || *f.Headroom < *edge.Headroom:
-			edge = f
+		case tightest == nil || *f.Headroom < *tightest.Headroom:
+			tightest = f
 		}
 	}
-	return edge
+	return tightest
 }
 
 // Measured returns the status of the steps that ran, ignoring any that were skipped.
-func (v Verdict) Measured() Status { return worst(v.Findings) }
+func (v Verdict) Measured() Status { return worstStatus(v.Findings) }
 
-// worst is the verdict of findings. Where no limit was held against anything
-// there is nothing to pass by; a benchmark and a count have rules of their own.
-func worst(findings []Finding) Status {
-	worst, judged := Pass, false
+// worstStatus combines findings. Without an evaluated threshold the run cannot pass, except by the
+// rules of a benchmark or a requirements count.
+func worstStatus(findings []Finding) Status {
+	status, evaluated := Pass, false
 	for _, f := range findings {
-		worst = max(worst, f.Status)
-		judged = judged || f.Threshold != nil || f.Name == RuleAllCells || f.Name == RuleCounted
+		status = max(status, f.Status)
+		evaluated = evaluated || f.Threshold != nil || f.Name == RuleAllCells || f.Name == RuleCounted
 	}
-	if !judged {
-		return max(worst, Inconclusive)
+	if !evaluated {
+		return max(status, Inconclusive)
 	}
-	return worst
+	return status
 }
 
-// KeyMetric is what a volume carries, in one number.
+// KeyMetric is a headline number about the volume.
 type KeyMetric struct {
 	Title string       `json:"title"`
 	Value float64      `json:"value"` // base unit
 	Unit  measure.Unit `json:"unit"`
-	// AtLeast says that the value is a lower bound: operations were given up.
+	// AtLeast reports that Value is a lower bound, because operations timed out.
 	AtLeast  bool     `json:"at_least,omitempty"`
-	Required *float64 `json:"asked,omitempty"` // by the workload, or the bound of a limit; absent where there is neither
+	Required *float64 `json:"asked,omitempty"` // by the workload or a threshold, if any
 }
 
 // ChangePoint is the time from which a volume stayed slower until the end of the run.
@@ -196,18 +191,17 @@ type ChangePoint struct {
 	Spent *Traffic `json:"spent,omitempty"`
 }
 
-// FirstTouch is a measurement whose first round was slower than the later ones by
-// more than their noise, as on a new cloud volume or a thin one, whose blocks are
-// slow when they are touched for the first time. Later rounds lie mostly on
-// blocks that the file system has given out before.
+// FirstTouch is a measurement whose first round was significantly slower than the rest, as on a new
+// cloud volume or a thin one, where the first write to a block is slow. Later rounds mostly reuse
+// blocks.
 type FirstTouch struct {
 	Step   string `json:"step"` // its title
 	Metric string `json:"metric"`
-	// First and Later are medians in seconds: of the first round, and the
-	// geometric mean of the later ones.
+	// First is the median of the first round, and Later the geometric mean of the later rounds'
+	// medians, in seconds.
 	First float64 `json:"first_seconds"`
 	Later float64 `json:"later_seconds"`
-	// Most is up to where another later round would lie, in seconds.
+	// Most is the upper end of the prediction interval for a later round, in seconds.
 	Most float64 `json:"later_most_seconds"`
 }
 
@@ -223,10 +217,10 @@ const (
 // GrowingBacklog is the confounder of a threshold that was met while the backlog grew.
 const GrowingBacklog = "growing backlog"
 
-// DoubtsDurability says whether the finding is that the volume may not persist data, which says nothing of its speed.
+// DoubtsDurability reports whether the finding is about persistence and not performance.
 func (f Finding) DoubtsDurability() bool { return f.Name == RuleNoopSync }
 
-// SlowerThanBaseline says whether nothing fails but the comparison with the baseline.
+// SlowerThanBaseline reports whether only the comparison with the baseline failed.
 func (v Verdict) SlowerThanBaseline() bool {
 	other := func(f Finding) bool { return f.Status == Fail && f.Name != RuleBaseline }
 	return v.Status == Fail && !slices.ContainsFunc(v.Findings, other)

@@ -23,11 +23,10 @@ func TestStatusText(t *testing.T) {
 		}
 	}
 	if err := new(results.Status).UnmarshalText([]byte("fine")); err == nil {
-		t.Error("a status that there is not was read")
+		t.Error("an unknown status was accepted")
 	}
 }
 
-// TestTightest says which number stands for a verdict, and where none does.
 func TestTightest(t *testing.T) {
 	finding := func(status results.Status, level profiles.Level, headroom float64) results.Finding {
 		f := results.Finding{Status: status, Threshold: &profiles.Threshold{Level: level}}
@@ -43,20 +42,20 @@ func TestTightest(t *testing.T) {
 		verdict results.Verdict
 		want    float64 // 0 for none
 	}{
-		{"nothing judged", results.Verdict{Status: results.Inconclusive}, 0},
+		{"nothing evaluated", results.Verdict{Status: results.Inconclusive}, 0},
 		{"pass", results.Verdict{Status: results.Pass, Findings: []results.Finding{met, tight, finding(results.Pass, warn, 1.1), finding(results.Pass, fail, 0)}}, 2.9},
 		{"a warning is tighter", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, finding(results.Warn, warn, .5)}}, 2.9},
-		{"only warnings were asked", results.Verdict{Status: results.Warn, Findings: []results.Finding{finding(results.Warn, warn, .5)}}, 0},
+		{"only warn thresholds", results.Verdict{Status: results.Warn, Findings: []results.Finding{finding(results.Warn, warn, .5)}}, 0},
 		{"undecided", results.Verdict{Status: results.Inconclusive, Findings: []results.Finding{tight, finding(results.Inconclusive, fail, .5)}}, 0},
 		{"fail", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), finding(results.Fail, fail, .25), finding(results.Inconclusive, fail, .1)}}, .25},
-		{"the volume stopped answering", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), {Status: results.Fail}}}, 0},
-		{"a warning that no limit asks", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, {Status: results.Warn}}}, 2.9},
-		{"a step was left out", results.Verdict{Status: results.Incomplete, Findings: []results.Finding{tight}}, 0},
-		{"a step was left out, and it fails", results.Verdict{Status: results.Fail, Skipped: []string{"other"}, Findings: []results.Finding{finding(results.Fail, fail, .5)}}, .5},
+		{"the volume hung", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), {Status: results.Fail}}}, 0},
+		{"a warning without a threshold", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, {Status: results.Warn}}}, 2.9},
+		{"a step was skipped", results.Verdict{Status: results.Incomplete, Findings: []results.Finding{tight}}, 0},
+		{"a step was skipped, and it fails", results.Verdict{Status: results.Fail, Skipped: []string{"other"}, Findings: []results.Finding{finding(results.Fail, fail, .5)}}, .5},
 	} {
 		got := 0.0
-		if edge := tc.verdict.Tightest(); edge != nil {
-			got = *edge.Headroom
+		if tightest := tc.verdict.Tightest(); tightest != nil {
+			got = *tightest.Headroom
 		}
 		if got != tc.want {
 			t.Errorf("%s: %g, want %g", tc.name, got, tc.want)
@@ -64,7 +63,7 @@ func TestTightest(t *testing.T) {
 	}
 }
 
-// TestAdvice: the advice follows what happened, and not the cause alone.
+// The advice depends on the finding, not only on its cause.
 func TestAdvice(t *testing.T) {
 	device := &cause.Cause{Name: cause.Device}
 	for _, tt := range []struct {
@@ -72,10 +71,10 @@ func TestAdvice(t *testing.T) {
 		finding results.Finding
 		want    string // a part of it
 	}{
-		{"a slow flush", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
-		{"few bytes a second", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
+		{"slow fsync", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
+		{"low throughput", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
 		{"a specific fix", results.Finding{Status: results.Fail, Change: "its own fix", Cause: device}, "its own fix"},
-		{"too few slots", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
+		{"small semaphore", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
 		{"undecided", results.Finding{Undecided: true}, "longer --duration"},
 	} {
 		if got := tt.finding.Advice(); !strings.Contains(got, tt.want) {
@@ -83,6 +82,6 @@ func TestAdvice(t *testing.T) {
 		}
 	}
 	if got := (results.Finding{Status: results.Pass, Cause: device}).Advice(); got != "" {
-		t.Errorf("what holds is told: %q", got)
+		t.Errorf("advice for a pass: %q", got)
 	}
 }

@@ -1,5 +1,5 @@
-// Package safejson reads JSON that others wrote. The memory that its values take is counted
-// before they are made: [{},{},…] is a small text and may be many large things.
+// Package safejson decodes untrusted JSON within a memory budget. Values are counted before they
+// are allocated, because a short input such as [{},{},…] can expand to many large structs.
 package safejson
 
 import (
@@ -16,81 +16,82 @@ import (
 )
 
 const (
-	// ratio is how many times the size of its text the values of a document may take. Those of
-	// real ones take less than the text, as each has a name there.
-	ratio = 2
-	// least is what they may take however short the text is, in bytes.
-	least = 16 << 20
-	// perEntry is what a map takes for an entry beside the name and the value, in bytes.
-	perEntry = 32
-	// firstRoom is for how many entries a map has room from the first one on, and largestInside up to
-	// which size their values lie in it, in bytes (internal/runtime/maps).
-	firstRoom, largestInside = 8, 128
+	// maxExpansion is the budget as a multiple of the input size. Real documents take less memory
+	// than text, because the text names each field.
+	maxExpansion = 2
+	// minBudget is the budget for short inputs, in bytes.
+	minBudget = 16 << 20
+	// mapEntryOverhead is the size of a map entry besides its key and value, in bytes.
+	mapEntryOverhead = 32
+	// mapGroupSlots is the capacity of the smallest map, and maxInlineValue the size in bytes up to
+	// which values are stored inline (internal/runtime/maps).
+	mapGroupSlots, maxInlineValue = 8, 128
 )
 
-// Unmarshal reads a value as jsonv2 does. The error of a text with too many things in it is a *TooMany.
+// Unmarshal is jsonv2.Unmarshal with a budget. If the input exceeds it, the error is a *TooMany.
 func Unmarshal(text []byte, into any, options ...jsonv2.Options) error {
-	b := budget{memory: NewMemory(max(least, ratio*int64(len(text))))}
-	return b.explain(jsonv2.Unmarshal(text, into, append(options, b.counting())...))
+	b := budget{memory: NewMemory(max(minBudget, maxExpansion*int64(len(text))))}
+	return b.result(jsonv2.Unmarshal(text, into, append(options, b.option())...))
 }
 
-// Decode reads a value as encoding/json does, from at most so many bytes.
-func Decode(in io.Reader, most int64, into any) error {
+// Decode reads at most limit bytes and decodes them with the semantics of encoding/json.
+func Decode(in io.Reader, limit int64, into any) error {
 	var text bytes.Buffer
-	if _, err := text.ReadFrom(io.LimitReader(in, most+1)); err != nil {
+	if _, err := text.ReadFrom(io.LimitReader(in, limit+1)); err != nil {
 		return err
 	}
-	if int64(text.Len()) > most {
-		return fmt.Errorf("it is larger than %d MB", most>>20)
+	if int64(text.Len()) > limit {
+		return fmt.Errorf("it is larger than %d MB", limit>>20)
 	}
-	return Unmarshal(text.Bytes(), into, asV1)
+	return Unmarshal(text.Bytes(), into, v1Options)
 }
 
-// asV1 is encoding/json, but for its errors, behind which it would go on.
-var asV1 = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+// v1Options are the semantics of encoding/json, except that decoding stops at the first error.
+var v1Options = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// budget is the memory for the values of a document.
+// budget tracks the memory of one decoding.
 type budget struct {
-	memory   *Memory
-	taken    int64
-	alone    bool // the text is not kept, so that what is in strings and the first room of maps count as well
-	entry    bool // the next value is one of a map, whose name was read
-	exceeded *TooMany
+	memory     *Memory
+	used       int64
+	streaming  bool // the input is not retained, so strings and empty maps count too
+	inMapEntry bool // the next value belongs to the map key just read
+	exceeded   *TooMany
 }
 
-func (b *budget) counting() jsonv2.Options {
-	return jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(b.take))
+func (b *budget) option() jsonv2.Options {
+	return jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(b.charge))
 }
 
-// explain is the error of a reading.
-func (b *budget) explain(err error) error {
+// result returns the budget's error if it was exceeded, and err otherwise.
+func (b *budget) result(err error) error {
 	if b.exceeded != nil {
 		return b.exceeded
 	}
 	return err
 }
 
-// take counts a value that is about to be read, unless it is a part of a struct, which was
-// counted as a whole: entries of lists and maps, and what pointers point to.
-func (b *budget) take(in *jsontext.Decoder, value any) error {
-	inside, length := in.StackIndex(in.StackDepth())
-	of, size := reflect.TypeOf(value).Elem(), 0
-	if isName := inside == '{' && length%2 == 0; isName || b.entry || inside != '{' { // only names of maps are values
-		size, b.entry = int(of.Size()), isName
-		if isName {
-			size += perEntry
+// charge counts a value before it is decoded: elements of slices and maps, and the targets of
+// pointers. Struct fields were counted with their struct. Returning errors.ErrUnsupported leaves
+// the decoding to jsonv2.
+func (b *budget) charge(in *jsontext.Decoder, value any) error {
+	container, length := in.StackIndex(in.StackDepth())
+	typ, size := reflect.TypeOf(value).Elem(), 0
+	if isKey := container == '{' && length%2 == 0; isKey || b.inMapEntry || container != '{' { // struct field names never get here
+		size, b.inMapEntry = int(typ.Size()), isKey
+		if isKey {
+			size += mapEntryOverhead
 		}
 	}
-	if of.Kind() == reflect.Pointer && in.PeekKind() != 'n' {
-		size += int(of.Elem().Size())
+	if typ.Kind() == reflect.Pointer && in.PeekKind() != 'n' {
+		size += int(typ.Elem().Size())
 	}
-	if b.alone && of.Kind() == reflect.Map && in.PeekKind() == '{' {
-		size += firstRoom * int(of.Key().Size()+min(of.Elem().Size(), largestInside))
+	if b.streaming && typ.Kind() == reflect.Map && in.PeekKind() == '{' {
+		size += mapGroupSlots * int(typ.Key().Size()+min(typ.Elem().Size(), maxInlineValue))
 	}
 	if !b.add(in, size) {
 		return b.exceeded
 	}
-	if !b.alone || of.Kind() != reflect.String || in.PeekKind() != '"' {
+	if !b.streaming || typ.Kind() != reflect.String || in.PeekKind() != '"' {
 		return errors.ErrUnsupported
 	}
 	token, err := in.ReadToken()
@@ -105,30 +106,30 @@ func (b *budget) take(in *jsontext.Decoder, value any) error {
 	return nil
 }
 
-// add counts bytes that are taken.
+// add charges size bytes and reports whether the budget still holds.
 func (b *budget) add(in *jsontext.Decoder, size int) bool {
-	b.taken += int64(size)
-	if b.memory.left.Add(-int64(size)) < 0 {
-		b.exceeded = tooMany(in, b.memory.most)
+	b.used += int64(size)
+	if b.memory.remaining.Add(-int64(size)) < 0 {
+		b.exceeded = newTooMany(in, b.memory.limit)
 	}
 	return b.exceeded == nil
 }
 
-// TooMany is the error of a text with more things in it than any real one of its size.
+// TooMany is the error for an input that exceeds the memory budget.
 type TooMany struct {
-	What  string // the list or object that has the most, such as steps.measurements
-	Count int64  // how many of them were read
-	Most  int64  // the memory that the values may take, in bytes
+	What  string // the longest array or object, such as steps.measurements
+	Count int64  // its elements read so far
+	Most  int64  // the budget in bytes
 }
 
 func (e *TooMany) Error() string {
 	return fmt.Sprintf("there are too many things in it: with %d in %s they need more than %d MB of memory", e.Count, e.What, e.Most>>20)
 }
 
-// tooMany names the longest list or object around the place that was reached.
-func tooMany(in *jsontext.Decoder, most int64) *TooMany {
-	e := &TooMany{What: "the file", Most: most}
-	place := strings.Split(string(in.StackPointer()), "/")
+// newTooMany names the longest array or object that encloses the decoder's position.
+func newTooMany(in *jsontext.Decoder, limit int64) *TooMany {
+	e := &TooMany{What: "the file", Most: limit}
+	pointer := strings.Split(string(in.StackPointer()), "/")
 	for depth := 1; depth <= in.StackDepth(); depth++ {
 		kind, length := in.StackIndex(depth)
 		if kind == '{' {
@@ -136,16 +137,16 @@ func tooMany(in *jsontext.Decoder, most int64) *TooMany {
 		}
 		if length > e.Count {
 			e.Count = length
-			e.What = named(place[1:min(depth, len(place))])
+			e.What = fieldPath(pointer[1:min(depth, len(pointer))])
 		}
 	}
 	return e
 }
 
-// named is a place without the numbers of lists.
-func named(place []string) string {
+// fieldPath joins the elements of a JSON pointer, without array indexes.
+func fieldPath(pointer []string) string {
 	var names []string
-	for _, name := range place {
+	for _, name := range pointer {
 		if name != "" && strings.Trim(name, "0123456789") != "" {
 			names = append(names, name)
 		}

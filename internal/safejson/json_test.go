@@ -13,8 +13,8 @@ type stream struct {
 	Groups map[string][20]int64
 }
 
-// TestUnmarshalCounts: a text may hold so many things that it would take many times its size.
-func TestUnmarshalCounts(t *testing.T) {
+// An input that would expand to many times its size is rejected.
+func TestDecodeBudget(t *testing.T) {
 	many := func(before, item, after string) string {
 		return before + strings.Repeat(item+",", 2_000_000) + item + after
 	}
@@ -38,6 +38,6 @@ func TestUnmarshalCounts(t *testing.T) {
 		})
 	}
 	if err := Decode(strings.NewReader("[ ]"), 2, new([]int)); err == nil || !strings.Contains(err.Error(), "larger than") {
-		t.Errorf("a text over its bound: %v", err)
+		t.Errorf("input over the limit: %v", err)
 	}
 }

@@ -10,48 +10,48 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Memory is what the values of several texts may take together. It is safe for concurrent use.
+// Memory is a budget shared by several decodings. It is safe for concurrent use.
 type Memory struct {
-	most int64
-	left atomic.Int64
+	limit     int64
+	remaining atomic.Int64
 }
 
-// NewMemory is so many bytes.
-func NewMemory(most int64) *Memory {
-	m := &Memory{most: most}
-	m.left.Store(most)
+// NewMemory returns a budget of limit bytes.
+func NewMemory(limit int64) *Memory {
+	m := &Memory{limit: limit}
+	m.remaining.Store(limit)
 	return m
 }
 
-// Decode reads a value as encoding/json does, while its text comes, and keeps nothing of the text.
-// With an error what was read before it is in the value, and takes nothing of the memory: let go of
-// it soon.
+// Decode decodes a stream with the semantics of encoding/json, without retaining the input. After
+// an error, into holds a partial value that is no longer charged to the budget, so the caller
+// should discard it.
 func (m *Memory) Decode(in io.Reader, into any) error {
-	text := &tokens{in: bufio.NewReaderSize(in, 64<<10)}
-	text.decoder = jsontext.NewDecoder(text, asV1)
-	b := budget{memory: m, alone: true}
-	err := b.explain(jsonv2.UnmarshalDecode(text.decoder, into, asV1, b.counting()))
+	r := &tokenLimiter{in: bufio.NewReaderSize(in, 64<<10)}
+	r.decoder = jsontext.NewDecoder(r, v1Options)
+	b := budget{memory: m, streaming: true}
+	err := b.result(jsonv2.UnmarshalDecode(r.decoder, into, v1Options, b.option()))
 	if err != nil {
-		m.left.Add(b.taken)
+		m.remaining.Add(b.used)
 	}
 	return err
 }
 
-// longest is more than a string or a number of a real text has, in bytes. The decoder holds it whole.
-const longest = 1 << 20
+// maxToken is the max length of a string or number in bytes, since the decoder buffers it whole.
+const maxToken = 1 << 20
 
-// tokens reads a text for a decoder and ends where a string or a number does not.
-type tokens struct {
+// tokenLimiter fails the decoder's read if a token exceeds maxToken.
+type tokenLimiter struct {
 	in      io.Reader
 	decoder *jsontext.Decoder
 	read    int64
 }
 
-func (t *tokens) Read(to []byte) (int, error) {
-	if t.read-t.decoder.InputOffset() > longest {
-		return 0, fmt.Errorf("a string or a number in it is longer than %d MB", longest>>20)
+func (t *tokenLimiter) Read(p []byte) (int, error) {
+	if t.read-t.decoder.InputOffset() > maxToken {
+		return 0, fmt.Errorf("a string or a number in it is longer than %d MB", maxToken>>20)
 	}
-	n, err := t.in.Read(to)
+	n, err := t.in.Read(p)
 	t.read += int64(n)
 	return n, err
 }

@@ -7,36 +7,36 @@ import (
 	"storebench/results/measure"
 )
 
-// slice is how long a slice of measure.CPUWait lasts, and nap how long its sentinel sleeps at a
-// time, in seconds.
-const slice, nap = 0.1, 0.005
+// In seconds: the width of a measure.CPUWaitSlice, and the jitter monitor's sleep.
+const sliceWidth, monitorInterval = 0.1, 0.005
 
-// Context is what the machine shows of a time, and of what the disk did in it. Second 0 was at began.
+// Context returns the system statistics for an interval, given the disk's work before it. began is
+// the wall-clock time of second 0.
 func (d *Disk) Context(began time.Time, from, to float64, before Work) measure.Context {
 	var c measure.Context
 	m, took, n := d.Machine, to-from, 0.0
 	others, steal, quota, waiting := 0.0, 0.0, 0.0, 0.0
-	for t := from; t < to; t += nap {
-		burners, stolen, held := m.taken(t)
-		others, steal, quota, n = others+min(1, burners), steal+stolen, quota+held, n+1
+	for t := from; t < to; t += monitorInterval {
+		burners, stolen, throttled := m.contention(t)
+		others, steal, quota, n = others+min(1, burners), steal+stolen, quota+throttled, n+1
 		waiting += 1 - math.Exp(-1.2*burners) // 0.7 with one burner a CPU, as in the recorded runs
 	}
 	others, steal, quota = others/n, steal/n, quota/n
-	const own = 0.05 // of the CPUs that a round uses, in most of the recorded ones
+	const own = 0.05 // a round's share of the CPUs in most recorded runs
 	c.CPU = &measure.CPU{Busy: min(1, own+others+steal), Steal: steal, Own: own, Throttled: quota}
 	if m.Hidden {
 		c.CPU.Steal, c.CPU.Busy = 0, min(1, own+others)
 	}
-	did := d.Did.since(before)
-	busy := min(1, did.Seconds/took)
-	if m.Shown.Pressure {
+	work := d.Total.since(before)
+	busy := min(1, work.Seconds/took)
+	if m.Exposed.Pressure {
 		c.Pressure = &measure.Pressure{CPU: waiting / n, IO: 0.9 * busy, IOFull: 0.5 * busy}
 	}
-	if m.Shown.Device {
-		c.Device = d.shown(did, busy)
+	if m.Exposed.Device {
+		c.Device = d.deviceStats(work, busy)
 	}
-	if m.Shown.Sentinel {
-		c.CPUWait = d.withheld(began, from, to)
+	if m.Exposed.JitterMonitor {
+		c.CPUWait = d.cpuWait(began, from, to)
 	}
 	return c
 }
@@ -48,44 +48,45 @@ func (w Work) since(before Work) Work {
 // flushShare is the share of a commit's time that its flush takes.
 const flushShare = 0.5
 
-// shown is what the kernel tells of the device: each commit makes a flush. What is held up above the device is not in its own figures.
-func (d *Disk) shown(did Work, busy float64) *measure.Device {
+// deviceStats returns the kernel's device statistics, with one flush per commit. Delays above the
+// device do not appear in them.
+func (d *Disk) deviceStats(work Work, busy float64) *measure.Device {
 	c := &measure.Device{
-		Name: "virtual", Busy: busy, Reads: uint64(did.Reads), Writes: uint64(did.Writes), Flushes: uint64(did.Commits),
-		WrittenBytes: uint64(did.Bytes + 4096*did.Writes), ReadSeconds: d.Volume.Read,
+		Name: "virtual", Busy: busy, Reads: uint64(work.Reads), Writes: uint64(work.Writes), Flushes: uint64(work.Commits),
+		WrittenBytes: uint64(work.Bytes + 4096*work.Writes), ReadSeconds: d.Volume.Read,
 	}
-	c.FlushSeconds = did.Seconds * flushShare / max(1, did.Commits)
+	c.FlushSeconds = work.Seconds * flushShare / max(1, work.Commits)
 	c.WriteSeconds = c.FlushSeconds / 2
-	if d.Volume.Above {
+	if d.Volume.AboveDevice {
 		c.Busy, c.FlushSeconds, c.WriteSeconds, c.ReadSeconds = busy/100, 1e-4, 1e-4, 1e-4
 	}
 	return c
 }
 
-// withheld is what a sentinel notes that sleeps for 5 ms at a time, with the kernel's figures.
-func (d *Disk) withheld(began time.Time, from, to float64) *measure.CPUWait {
-	m, first, last := d.Machine, math.Floor(from/slice), math.Floor(to/slice)
+// cpuWait simulates the jitter monitor and the kernel's counters.
+func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
+	m, first, last := d.Machine, math.Floor(from/sliceWidth), math.Floor(to/sliceWidth)
 	w := &measure.CPUWait{
-		Start: began.Add(time.Duration(first * slice * 1e9)).UTC(), Width: slice, Seen: []string{"steal", "quota", "threads", "sentinel"},
+		Start: began.Add(time.Duration(first * sliceWidth * 1e9)).UTC(), Width: sliceWidth, Seen: []string{"steal", "quota", "threads", "sentinel"},
 	}
 	slices := make([]measure.CPUWaitSlice, int(last-first)+1)
 	for i := range slices {
-		_, steal, quota := m.taken((first + float64(i) + 0.5) * slice)
+		_, steal, quota := m.contention((first + float64(i) + 0.5) * sliceWidth)
 		if m.Hidden {
 			steal = 0
 		}
-		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * slice, Quota: quota * slice}
+		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * sliceWidth, Quota: quota * sliceWidth}
 	}
-	for t := first * slice; t < (last+1)*slice; {
-		due := t + nap
+	for t := first * sliceWidth; t < (last+1)*sliceWidth; {
+		due := t + monitorInterval
 		t = m.Ready(due, 3)
-		note(slices, first*slice, due, t)
+		addDelay(slices, first*sliceWidth, due, t)
 	}
 	for _, s := range slices {
-		if i := int(first) + s.Index; i < len(d.waited) {
-			s.Threads = d.waited[i]
+		if i := int(first) + s.Index; i < len(d.runDelay) {
+			s.Threads = d.runDelay[i]
 		}
-		s.Request = d.requestIn((first + float64(s.Index)) * slice)
+		s.Request = d.requestLatency((first + float64(s.Index)) * sliceWidth)
 		if max(s.Late, s.Steal, s.Quota, s.Threads, s.Request) >= 1e-3 {
 			w.Slices = append(w.Slices, s)
 		}
@@ -93,19 +94,19 @@ func (d *Disk) withheld(began time.Time, from, to float64) *measure.CPUWait {
 	return w
 }
 
-// note adds a delay to the slices that it lies in.
-func note(slices []measure.CPUWaitSlice, start, due, woken float64) {
-	const punctual = 0.5e-3
-	if woken-due < punctual {
+// addDelay distributes a wakeup delay over the slices that it overlaps.
+func addDelay(slices []measure.CPUWaitSlice, start, due, woken float64) {
+	const idleDelay = 0.5e-3
+	if woken-due < idleDelay {
 		return
 	}
 	for begin := due; begin < woken; {
-		i := int((begin - start) / slice)
+		i := int((begin - start) / sliceWidth)
 		if i >= len(slices) {
 			return
 		}
-		end := min(woken, start+float64(i+1)*slice)
-		if end <= begin { // by rounding
+		end := min(woken, start+float64(i+1)*sliceWidth)
+		if end <= begin { // floating-point rounding
 			end = begin + 1e-9
 		}
 		slices[i].Late += end - begin

@@ -5,44 +5,44 @@ import (
 	"slices"
 )
 
-// Disk is a volume with its one queue, and the machine that asks it. Requests are to come in the
-// order of their time.
+// Disk is a volume with a single queue on a machine. Requests must be made in time order. Its
+// methods take a start time and return the completion time.
 type Disk struct {
 	Volume  *Volume
 	Machine *Machine // nil for an idle one
 
-	// Of the last commit. One that is asked for before it begins is part of it, as in a journal.
+	// The last commit. A request that arrives before it begins joins it, as in a journal.
 	begins, ends float64
-	// turn is when the last state of a consumer is written.
-	turn float64
-	// The cache holds so many bytes at a moment.
-	cached, at float64
+	// stateDone is when the last consumer state write completes.
+	stateDone float64
+	// cached is the bytes in the write cache at time cachedAt.
+	cached, cachedAt float64
 
-	Did      Work
-	requests []request // in the order in which they end
-	// Waited is for how long the thread of the last commit had no CPU after it.
+	Total    Work
+	requests []request // by completion time
+	// Waited is the run-queue delay of the last commit's thread after the commit.
 	Waited float64
-	// waited is how long a thread waited for a CPU in each slice of the time, at least.
-	waited []float64
+	// runDelay is a lower bound on the run-queue delay in each time slice.
+	runDelay []float64
 }
 
-// Work is what a disk has done since it was made.
+// Work is the cumulative I/O of a disk.
 type Work struct{ Seconds, Commits, Writes, Bytes, Reads float64 }
 
-// What operations of nats-server make of a volume, from the recorded runs on ext4: writes and
-// commits of the journal, one after the other.
+// The cost of nats-server's operations in writes and sequential journal commits, from runs recorded
+// on ext4.
 const (
-	commitWrites = 3.0 // of a file's flush
-	// A periodic sync of a stream: commits before the stream's lock is held, and while it is.
+	commitWrites = 3.0 // per fsync
+	// Commits of a periodic sync before and while it holds the stream's lock.
 	syncBefore, syncLocked = 1, 2
-	stateCommits           = 4 // of a state file that meets a sync
+	stateCommits           = 4 // of a state file written during a sync
 	restartReads           = 40
-	// An election storm: the longest row of commits that wait for each other, and for each group its
-	// writes, and its time of all CPUs.
+	// An election storm: its longest chain of dependent commits, and the writes and CPU seconds per
+	// group.
 	stormCommits, groupWrites, groupSeconds = 6, 2.2, 0.75e-3
 )
 
-// commit is when a commit ends that is asked for at t.
+// commit returns when a commit requested at t completes.
 func (d *Disk) commit(t, writes float64) float64 {
 	if t < d.begins {
 		return d.ends
@@ -50,42 +50,42 @@ func (d *Disk) commit(t, writes float64) float64 {
 	d.begins = max(t, d.ends)
 	took := d.Volume.commit(d.begins, writes)
 	d.ends = d.begins + took
-	d.note(d.begins, d.ends)
-	d.Did.Seconds, d.Did.Commits, d.Did.Writes = d.Did.Seconds+took, d.Did.Commits+1, d.Did.Writes+writes
+	d.addRequest(d.begins, d.ends)
+	d.Total.Seconds, d.Total.Commits, d.Total.Writes = d.Total.Seconds+took, d.Total.Commits+1, d.Total.Writes+writes
 	return d.ends
 }
 
-// Abandon is when a process has ended that is killed at t: the commit that is under way ends, and what
-// waits behind it is not begun.
+// Abandon returns when a process killed at t exits: the commit in progress completes, and queued
+// ones are dropped.
 func (d *Disk) Abandon(t float64) float64 {
 	d.begins, d.ends = t, min(max(t, d.ends), t+d.Volume.commit(t, commitWrites))
 	d.requests = slices.DeleteFunc(d.requests, func(r request) bool { return r.begin > t })
 	return d.ends
 }
 
-// ready is when a thread has a CPU that wants one at t, which its own figures show.
+// ready returns when a thread that is runnable at t gets a CPU, and records its run-queue delay.
 func (d *Disk) ready(t float64, purpose uint64) float64 {
 	ready := d.Machine.Ready(t, purpose)
 	for t < ready {
-		i := int(t / slice)
-		for len(d.waited) <= i {
-			d.waited = append(d.waited, 0)
+		i := int(t / sliceWidth)
+		for len(d.runDelay) <= i {
+			d.runDelay = append(d.runDelay, 0)
 		}
-		end := min(ready, float64(i+1)*slice)
-		d.waited[i] = max(d.waited[i], end-t)
+		end := min(ready, float64(i+1)*sliceWidth)
+		d.runDelay[i] = max(d.runDelay[i], end-t)
 		t = max(end, math.Nextafter(t, ready))
 	}
 	return ready
 }
 
-// Wake is when a thread goes on that slept until t.
+// Wake returns when a thread that slept until t resumes.
 func (d *Disk) Wake(t float64) float64 { return d.ready(t, 4) }
 
-// Submit is when a thread that asks for a commit at t has given it to the disk.
+// Submit returns when a thread that requests a commit at t has passed it to the disk.
 func (d *Disk) Submit(t float64) float64 { return d.ready(t, 0) }
 
-// Commit is when a thread goes on whose commit the disk got at t: the journal's thread and then
-// its own each need a CPU.
+// Commit returns when a thread resumes after submitting a commit at t. The journal's thread and
+// then its own each need a CPU.
 func (d *Disk) Commit(t float64) float64 {
 	committed := d.ready(d.commit(t, commitWrites), 1)
 	end := d.ready(committed, 2)
@@ -93,68 +93,68 @@ func (d *Disk) Commit(t float64) float64 {
 	return end
 }
 
-// largestRequest is how many bytes the kernel asks a device for at a time (max_sectors_kb).
-const largestRequest = 512 << 10
+// maxRequestBytes is the largest request that the kernel sends to a device (max_sectors_kb).
+const maxRequestBytes = 512 << 10
 
-// row is when so many commits have ended that wait for each other.
-func (d *Disk) row(t float64, commits int) float64 {
+// commitChain returns when a chain of dependent commits completes.
+func (d *Disk) commitChain(t float64, commits int) float64 {
 	for range commits {
 		t = d.Commit(d.Submit(t))
 	}
 	return t
 }
 
-// Write is when the volume has taken so many bytes.
+// Write returns when the volume has accepted the bytes.
 func (d *Disk) Write(t, bytes float64) float64 {
 	v := d.Volume
-	d.cached = max(0, d.cached-v.Bandwidth*max(0, t-d.at)) + bytes
-	d.at = max(t, d.at)
-	wait, requests, began := max(0, d.cached-v.Cache)/v.Bandwidth, math.Ceil(bytes/largestRequest), t
+	d.cached = max(0, d.cached-v.Bandwidth*max(0, t-d.cachedAt)) + bytes
+	d.cachedAt = max(t, d.cachedAt)
+	wait, requests, began := max(0, d.cached-v.Cache)/v.Bandwidth, math.Ceil(bytes/maxRequestBytes), t
 	for i := 1.0; i <= requests; i++ {
 		ended := t + v.stalled(t, wait*i/requests)
-		d.note(began, ended)
+		d.addRequest(began, ended)
 		began = ended
 	}
-	d.Did.Seconds, d.Did.Bytes = d.Did.Seconds+began-t, d.Did.Bytes+bytes
+	d.Total.Seconds, d.Total.Bytes = d.Total.Seconds+began-t, d.Total.Bytes+bytes
 	return began
 }
 
-// Sync is the periodic sync of a stream with so many dirty bytes: from when on it holds the
-// stream's lock, and its end.
+// Sync simulates the periodic sync of a stream with dirty bytes. It returns when it takes the
+// stream's lock and when it ends.
 func (d *Disk) Sync(t, dirty float64) (locked, end float64) {
-	locked = d.row(t, syncBefore)
-	return locked, d.row(d.Write(locked, dirty), syncLocked)
+	locked = d.commitChain(t, syncBefore)
+	return locked, d.commitChain(d.Write(locked, dirty), syncLocked)
 }
 
-// State is when a state file is written that meets a sync.
-func (d *Disk) State(t, dirty float64) float64 { return d.row(d.Write(t, dirty), stateCommits) }
+// State returns when a state file written during a sync is complete.
+func (d *Disk) State(t, dirty float64) float64 { return d.commitChain(d.Write(t, dirty), stateCommits) }
 
-// Rename is when a consumer has written its state: the one before is on the device then, which takes a write and no
-// commit. Each waits for its turn where operations are limited.
+// Rename returns when a consumer has written its state. That writes the previous state to the
+// device, without a commit. The writes are serialized and subject to the IOPS limit.
 func (d *Disk) Rename(t float64) float64 {
 	t = d.Submit(t)
-	begins, took := max(t, d.turn), stateBytes/d.Volume.Bandwidth
+	begins, took := max(t, d.stateDone), stateBytes/d.Volume.Bandwidth
 	if d.Volume.IOPS > 0 {
 		took = max(took, 1/d.Volume.IOPS)
 	}
-	d.turn = begins + d.Volume.stalled(begins, took)
-	d.note(t, d.turn)
-	d.Did.Seconds, d.Did.Writes = d.Did.Seconds+d.turn-begins, d.Did.Writes+1
-	return d.ready(d.turn, 2)
+	d.stateDone = begins + d.Volume.stalled(begins, took)
+	d.addRequest(t, d.stateDone)
+	d.Total.Seconds, d.Total.Writes = d.Total.Seconds+d.stateDone-begins, d.Total.Writes+1
+	return d.ready(d.stateDone, 2)
 }
 
-// stateBytes is the block that a consumer's state takes.
+// stateBytes is the size of a consumer's state: one block.
 const stateBytes = 4096
 
-// Read returns when a read of so many uncached bytes ends that starts at t.
+// Read returns when an uncached read completes.
 func (d *Disk) Read(t, bytes float64) float64 {
 	took := d.Volume.stalled(t, d.Volume.Read+bytes/d.Volume.Bandwidth)
-	d.Did.Seconds, d.Did.Reads = d.Did.Seconds+took, d.Did.Reads+1
-	d.note(t, t+took)
+	d.Total.Seconds, d.Total.Reads = d.Total.Seconds+took, d.Total.Reads+1
+	d.addRequest(t, t+took)
 	return d.ready(t+took, 0)
 }
 
-// Restart is when a server has read its streams.
+// Restart returns when a server has recovered its streams.
 func (d *Disk) Restart(t float64) float64 {
 	for range restartReads {
 		t = d.Read(t, 0)
@@ -162,19 +162,19 @@ func (d *Disk) Restart(t float64) float64 {
 	return t
 }
 
-// Storm is when so many Raft groups have stored their terms and votes that begin at t.
+// Storm returns when Raft groups that start an election at t have stored their terms and votes.
 func (d *Disk) Storm(t, groups float64) float64 {
-	end := d.Machine.computed(t, groups*groupSeconds)
+	end := d.Machine.compute(t, groups*groupSeconds)
 	if d.Volume.IOPS > 0 {
 		end = max(end, t+d.Volume.stalled(t, groups*groupWrites/d.Volume.IOPS))
 	}
-	d.Did.Writes += groups * groupWrites
-	if d.Machine != nil { // its writes go on all of the time
-		const each = 0.01
-		for asked, at := 0.0, t; at < end; at = t + d.Volume.stalled(t, asked) {
-			d.note(at, at)
-			asked += each
+	d.Total.Writes += groups * groupWrites
+	if d.Machine != nil { // its writes complete continuously
+		const interval = 0.01
+		for offset, at := 0.0, t; at < end; at = t + d.Volume.stalled(t, offset) {
+			d.addRequest(at, at)
+			offset += interval
 		}
 	}
-	return d.row(end, stormCommits)
+	return d.commitChain(end, stormCommits)
 }

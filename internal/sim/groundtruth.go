@@ -5,66 +5,65 @@ import (
 	"slices"
 )
 
-// Truth is what a volume does for one kind of operation on an idle machine, over all of the time
-// that a verdict speaks for, whatever of it a run looked at.
+// Truth is the behavior of one kind of operation on an idle machine over the whole duration of a
+// run, whether or not the run sampled it.
 type Truth struct {
-	// Latencies in ascending order, each of an operation that becomes due at a moment; the moments lie
-	// evenly over all of the time. So what is slow for a tenth of the time makes a tenth of them slow,
-	// however few operations a waiting writer would send into it.
+	// Latencies is sorted. Its operations are due at evenly spaced times, so a volume that is slow
+	// for a tenth of the time has a tenth of them slow, without coordinated omission.
 	Latencies []float64
-	// Seldom says that the operation comes once in minutes, such as a restart.
-	Seldom bool
-	// Rate is how many a second there are without pause; 0 where Latencies tell.
+	// Infrequent reports that the operation occurs once in minutes, such as a restart.
+	Infrequent bool
+	// Rate is the closed-loop operations per second; 0 if Latencies is set.
 	Rate float64
 }
 
-// What breaks a limit on the longest operation must be met at one moment in a thousand, and by a seldom
-// operation at one in twenty. Less is neither right nor wrong: a run sees it by chance, or not.
-const everMet, seldomMet = 0.001, 0.05
+// A max threshold is clearly violated only if it is exceeded this share of the time. Below that, a
+// run sees the violation only by chance.
+const minViolation, minInfrequentViolation = 0.001, 0.05
 
-// Distances are how far a truth may be from a limit, the furthest first.
-var Distances = []float64{2, 1.2}
+// Margins are the factors by which a truth can be away from a threshold, largest first.
+var Margins = []float64{2, 1.2}
 
-// Within holds the truth against a limit by which at most a share of operations may take longer than
-// bound seconds; 0 for none. distance is the largest of Distances for which it stays on its side with
-// the bound and the share moved by that factor; 1 where it does for none.
-func (t Truth) Within(bound, share float64) (holds bool, distance float64) {
-	for _, by := range Distances {
-		breaks := max(share*by, everMet)
-		if t.Seldom {
-			breaks = max(breaks, seldomMet)
+// Within reports whether at most share of the operations take longer than threshold seconds. margin
+// is the largest of Margins by which threshold and share can move without changing the answer, or
+// 1.
+func (t Truth) Within(threshold, share float64) (met bool, margin float64) {
+	for _, factor := range Margins {
+		violation := max(share*factor, minViolation)
+		if t.Infrequent {
+			violation = max(violation, minInfrequentViolation)
 		}
 		switch {
-		case t.beyond(bound/by) <= share/by:
-			return true, by
-		case t.beyond(bound*by) > breaks:
-			return false, by
+		case t.fractionAbove(threshold/factor) <= share/factor:
+			return true, factor
+		case t.fractionAbove(threshold*factor) > violation:
+			return false, factor
 		}
 	}
-	return t.beyond(bound) <= share, 1
+	return t.fractionAbove(threshold) <= share, 1
 }
 
-// Over holds the truth against a limit by which there must be more than so many a second.
-func (t Truth) Over(bound float64) (holds bool, distance float64) {
-	for _, by := range Distances {
-		if t.Rate >= bound*by || t.Rate < bound/by {
-			return t.Rate > bound, by
+// Over reports whether the rate exceeds threshold, with a margin as for Within.
+func (t Truth) Over(threshold float64) (met bool, margin float64) {
+	for _, factor := range Margins {
+		if t.Rate >= threshold*factor || t.Rate < threshold/factor {
+			return t.Rate > threshold, factor
 		}
 	}
-	return t.Rate > bound, 1
+	return t.Rate > threshold, 1
 }
 
-// beyond is the share of operations that take longer than that.
-func (t Truth) beyond(seconds float64) float64 {
+// fractionAbove returns the share of operations that take longer than seconds.
+func (t Truth) fractionAbove(seconds float64) float64 {
 	n, _ := slices.BinarySearch(t.Latencies, math.Nextafter(seconds, math.Inf(1)))
 	return float64(len(t.Latencies)-n) / float64(len(t.Latencies))
 }
 
-// Each is the truth of an operation that is alone on the volume, and begins every so many seconds of
-// a time. op says when it ends.
-func (v *Volume) Each(time, every float64, op func(d *Disk, t float64) float64) Truth {
-	truth := Truth{Latencies: make([]float64, 0, int(time/every)+1)}
-	for t := 0.0; t < time; t += every {
+// Isolated returns the truth of an operation that runs alone on the volume, sampled at an interval.
+// op returns its completion time.
+func (v *Volume) Isolated(duration, interval float64, op func(d *Disk, t float64) float64) Truth {
+	truth := Truth{Latencies: make([]float64, 0, int(duration/interval)+1)}
+	for t := 0.0; t < duration; t += interval {
 		d := Disk{Volume: v}
 		truth.Latencies = append(truth.Latencies, op(&d, t)-t)
 	}
@@ -72,22 +71,22 @@ func (v *Volume) Each(time, every float64, op func(d *Disk, t float64) float64) 
 	return truth
 }
 
-// Follower is how long the faster of two other servers takes for a flush at a moment. Each has a volume
-// like this one, with its bad moments at other times of the run.
-func (v *Volume) Follower(t, time float64) float64 {
+// Follower returns the fsync latency of the faster of two followers at t. Each has the same volume,
+// shifted in time.
+func (v *Volume) Follower(t, duration float64) float64 {
 	took := math.Inf(1)
 	for _, ahead := range []float64{0.31, 0.73} { // of the run; any two that are far apart
-		at := math.Mod(t+ahead*time, time)
+		at := math.Mod(t+ahead*duration, duration)
 		d := Disk{Volume: v}
 		took = min(took, d.Commit(at)-at)
 	}
 	return took
 }
 
-// Stores is the truth of messages that each wait for a flush: so many a second, evenly spread over
-// streams of which each flushes one after the other. Where flushes are shared, one is for all messages that
-// are due when it begins, and they wait for a follower as well.
-func (v *Volume) Stores(time, rate float64, streams int, shared bool) Truth {
+// Stores returns the truth of messages that each wait for an fsync, at rate msg/s spread over
+// streams that each sync sequentially. If shared is set, one fsync covers all messages due when it
+// starts, and they also wait for a follower.
+func (v *Volume) Stores(duration, rate float64, streams int, shared bool) Truth {
 	var truth Truth
 	d, free, n := Disk{Volume: v}, make([]float64, streams), make([]float64, streams)
 	each := rate / float64(streams)
@@ -98,13 +97,13 @@ func (v *Volume) Stores(time, rate float64, streams int, shared bool) Truth {
 				at, next = i, begin
 			}
 		}
-		if n[at]/each >= time {
+		if n[at]/each >= duration {
 			break
 		}
 		free[at] = d.Commit(next)
 		done, last := free[at], n[at]
 		if shared {
-			done, last = done+v.Follower(next, time), max(last, math.Floor(next*each))
+			done, last = done+v.Follower(next, duration), max(last, math.Floor(next*each))
 		}
 		for ; n[at] <= last; n[at]++ {
 			truth.Latencies = append(truth.Latencies, done-n[at]/each)
@@ -114,25 +113,25 @@ func (v *Volume) Stores(time, rate float64, streams int, shared bool) Truth {
 	return truth
 }
 
-// States is the truth of so many consumers, each of which writes its state every so many seconds, or as
-// soon after that as the one before is written.
-func (v *Volume) States(time float64, consumers int, every float64) Truth {
+// States returns the truth of consumers that each write their state at an interval, or as soon as
+// the previous write completes.
+func (v *Volume) States(duration float64, consumers int, interval float64) Truth {
 	var truth Truth
 	d, due := Disk{Volume: v}, make([]float64, consumers)
 	for i := range due {
-		due[i] = every * float64(i) / float64(consumers)
+		due[i] = interval * float64(i) / float64(consumers)
 	}
-	for at := 0; due[at] < time; at = slices.Index(due, slices.Min(due)) {
+	for at := 0; due[at] < duration; at = slices.Index(due, slices.Min(due)) {
 		end := d.Rename(due[at])
 		truth.Latencies = append(truth.Latencies, end-due[at])
-		due[at] = max(end, due[at]+every)
+		due[at] = max(end, due[at]+interval)
 	}
 	slices.Sort(truth.Latencies)
 	return truth
 }
 
-// Fastest is the truth of operations that so many writers make without pause.
-func (v *Volume) Fastest(time float64, writers int, op func(d *Disk, t float64) float64) Truth {
+// ClosedLoop returns the truth of writers that run op without pause.
+func (v *Volume) ClosedLoop(duration float64, writers int, op func(d *Disk, t float64) float64) Truth {
 	d, free, done := Disk{Volume: v}, make([]float64, writers), 0.0
 	for {
 		at := 0
@@ -141,8 +140,8 @@ func (v *Volume) Fastest(time float64, writers int, op func(d *Disk, t float64) 
 				at = i
 			}
 		}
-		if free[at] >= time {
-			return Truth{Rate: done / time}
+		if free[at] >= duration {
+			return Truth{Rate: done / duration}
 		}
 		free[at], done = op(&d, free[at]), done+1
 	}

@@ -2,8 +2,8 @@ package sim
 
 import "math"
 
-// chance is a number from 0 to 1 that a seed has at a moment, for one purpose. So a volume and a
-// machine are functions of time: whoever asks again, or in another order, gets the same answer.
+// chance returns a pseudo-random number in [0, 1) that depends only on its arguments. Volumes and
+// machines are therefore functions of time, independent of the order of calls.
 func chance(seed, purpose uint64, at float64) float64 {
 	x := seed ^ purpose*0x9e3779b97f4a7c15 ^ math.Float64bits(at)*0xd6e8feb86659fd93
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // splitmix64's last steps (Steele, Lea and Flood, 2014)
@@ -11,41 +11,42 @@ func chance(seed, purpose uint64, at float64) float64 {
 	return float64((x^x>>31)>>11) / (1 << 53)
 }
 
-// The purposes of chances. Each has room for a few numbers above it.
+// The purposes of chance. Each reserves ten values.
 const (
-	ofSpells uint64 = 10 * (1 + iota)
-	ofService
-	ofCPU
+	purposePeriods uint64 = 10 * (1 + iota)
+	purposeLatency
+	purposeCPU
 )
 
-// Spells are times of trouble that come again and again.
-type Spells struct {
-	Every float64 // seconds from one to the next; 0 for no spells
-	Lasts float64 // seconds of each, less than Every
-	First float64 // when the first period begins, in seconds; 0 or less
-	// Scattered spells lie anywhere in their periods, the others at their beginnings.
+// Periods are recurring intervals, such as those of a fault.
+type Periods struct {
+	Every    float64 // seconds from one to the next; 0 for none
+	Duration float64 // seconds, less than Every
+	First    float64 // start of the first cycle, in seconds
+	// Scattered places each period at random in its cycle instead of at the start.
 	Scattered bool
 	Seed      uint64
 }
 
-// Next is the spell that a moment lies in, or the first one after it; without spells they never come.
-func (s Spells) Next(t float64) (begin, end float64) {
+// Next returns the period that contains t, or else the first after it. Without periods it returns
+// +Inf.
+func (s Periods) Next(t float64) (begin, end float64) {
 	if s.Every == 0 {
 		return math.Inf(1), math.Inf(1)
 	}
 	for n := math.Floor((t - s.First) / s.Every); ; n++ {
 		begin = s.First + n*s.Every
 		if s.Scattered {
-			begin += chance(s.Seed, ofSpells, n) * (s.Every - s.Lasts)
+			begin += chance(s.Seed, purposePeriods, n) * (s.Every - s.Duration)
 		}
-		if end = begin + s.Lasts; end > t {
+		if end = begin + s.Duration; end > t {
 			return begin, end
 		}
 	}
 }
 
-// in says whether a moment lies in a spell.
-func (s Spells) in(t float64) bool {
+// contains reports whether t is in a period.
+func (s Periods) contains(t float64) bool {
 	begin, _ := s.Next(t)
 	return begin <= t
 }

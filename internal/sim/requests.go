@@ -5,11 +5,11 @@ import (
 	"sort"
 )
 
-// request is one that the device was given, with when it began and ended.
+// request is the lifetime of a device request.
 type request struct{ begin, end float64 }
 
-// note keeps a request for whoever asks what the device did. Only a machine shows that.
-func (d *Disk) note(begin, end float64) {
+// addRequest records a request for the device statistics, which only a Machine exposes.
+func (d *Disk) addRequest(begin, end float64) {
 	if d.Machine == nil {
 		return
 	}
@@ -20,40 +20,40 @@ func (d *Disk) note(begin, end float64) {
 	d.requests = slices.Insert(d.requests, at, request{begin, end})
 }
 
-// ended is how many requests had ended at a moment.
-func (d *Disk) ended(t float64) int {
+// completedBy returns the number of requests completed at t.
+func (d *Disk) completedBy(t float64) int {
 	return sort.Search(len(d.requests), func(i int) bool { return d.requests[i].end > t })
 }
 
-// asked says whether one is under way.
-func (d *Disk) asked(t float64) bool {
-	return slices.ContainsFunc(d.requests[d.ended(t):], func(r request) bool { return r.begin < t })
+// inFlight reports whether a request is in flight at t.
+func (d *Disk) inFlight(t float64) bool {
+	return slices.ContainsFunc(d.requests[d.completedBy(t):], func(r request) bool { return r.begin < t })
 }
 
-// Completed is how many requests the kernel counts at a moment, as measure.Completions does.
+// Completed simulates measure.Completions at t.
 func (d *Disk) Completed(t float64) (requests uint64, more bool) {
-	if !d.Machine.Shown.Device {
+	if !d.Machine.Exposed.Device {
 		return 0, false
 	}
-	const before = 1000 // since the machine began
-	return uint64(before + d.ended(t)), !d.Volume.Above && d.asked(t)
+	const before = 1000 // since boot
+	return uint64(before + d.completedBy(t)), !d.Volume.AboveDevice && d.inFlight(t)
 }
 
-// requestIn is measure.CPUWaitSlice.Request of the slice that begins at a moment.
-func (d *Disk) requestIn(t float64) float64 {
-	if !d.Machine.Shown.Device || d.Volume.Above {
+// requestLatency simulates measure.CPUWaitSlice.Request for the slice that starts at t.
+func (d *Disk) requestLatency(t float64) float64 {
+	if !d.Machine.Exposed.Device || d.Volume.AboveDevice {
 		return 0
 	}
-	first, last := d.ended(t), d.ended(t+slice)
+	first, last := d.completedBy(t), d.completedBy(t+sliceWidth)
 	if first == last {
-		if !d.asked(t + slice) {
+		if !d.inFlight(t + sliceWidth) {
 			return 0
 		}
 		since := d.requests[last].begin
 		if last > 0 {
 			since = max(since, d.requests[last-1].end)
 		}
-		return t + slice - since
+		return t + sliceWidth - since
 	}
 	took := 0.0
 	for _, r := range d.requests[first:last] {

@@ -1,9 +1,9 @@
-// Package sim has volumes and machines that exist in virtual time alone, drawn at random by
-// seed, with what is true of them. Tests hold verdicts against that truth.
+// Package sim simulates volumes and machines in virtual time, drawn at random from a seed, and
+// computes their ground truth. Tests compare verdicts with it.
 //
-// All times are seconds since the run began. What a volume takes for something depends on when it
-// is asked, and on nothing that was asked before but for the requests that are under way and the
-// bytes in its cache. So its truth can be found without the run: by asking at every moment.
+// All times are seconds since the start of the run. A volume's latency depends only on the time,
+// the requests in flight and the bytes in its cache, so the truth can be computed without a run by
+// sampling every instant.
 package sim
 
 import (
@@ -12,74 +12,73 @@ import (
 	"strings"
 )
 
-// Law is how long commits of a file system's journal take: a write and a flush each.
-type Law struct {
-	Kind   string  // one of Laws
+// LatencyModel is the distribution of the latency of a journal commit: a write and a flush.
+type LatencyModel struct {
+	Kind   string  // one of modelKinds
 	Median float64 // seconds
 	// Spread is the standard deviation of the logarithm (lognormal), the share of slow commits
 	// (bimodal), or the exponent of the tail (pareto).
-	Spread float64
-	Times  float64 // how many times the median slow commits take (bimodal)
+	Spread     float64
+	SlowFactor float64 // latency of slow commits over the median (bimodal)
 }
 
-// Laws are the kinds of a Law.
-var Laws = []string{"lognormal", "bimodal", "pareto"}
+var modelKinds = []string{"lognormal", "bimodal", "pareto"}
 
-// longestByChance is the most that a commit takes by its law alone. So a limit on the longest
-// operation is broken by what lasts, and not by a single number of the seed.
-const longestByChance = 0.5
+// maxRandomLatency caps the distribution, in seconds, so that only a lasting fault and not a single
+// draw violates a max threshold.
+const maxRandomLatency = 0.5
 
-func (l Law) draw(seed uint64, t float64) float64 {
-	times, u := 1.0, chance(seed, ofService, t)
+func (l LatencyModel) draw(seed uint64, t float64) float64 {
+	factor, u := 1.0, chance(seed, purposeLatency, t)
 	switch l.Kind {
 	case "lognormal": // Box and Muller, 1958
-		times = math.Exp(l.Spread * math.Sqrt(-2*math.Log(1-u)) * math.Cos(2*math.Pi*chance(seed, ofService+1, t)))
+		factor = math.Exp(l.Spread * math.Sqrt(-2*math.Log(1-u)) * math.Cos(2*math.Pi*chance(seed, purposeLatency+1, t)))
 	case "bimodal":
-		times = 0.9 + 0.2*chance(seed, ofService+1, t)
+		factor = 0.9 + 0.2*chance(seed, purposeLatency+1, t)
 		if u < l.Spread {
-			times *= l.Times
+			factor *= l.SlowFactor
 		}
-	case "pareto": // half of them take longer than the median
-		times = math.Pow(2*(1-u), -1/l.Spread)
+	case "pareto": // scaled to the median
+		factor = math.Pow(2*(1-u), -1/l.Spread)
 	}
-	return min(l.Median*times, max(longestByChance, l.Median))
+	return min(l.Median*factor, max(maxRandomLatency, l.Median))
 }
 
-// Volume is what a volume does at each moment. The zero value of each trouble is none.
+// Volume models latency as a function of time. The zero value of each fault disables it.
 type Volume struct {
 	Seed   uint64
-	Commit Law
+	Commit LatencyModel
 
-	Slow   Spells  // in which the volume is slow:
-	More   float64 // each commit that begins there takes so many seconds longer,
-	Times  float64 // and what is under way gets on so many times slower (1 for no slower)
-	Stalls Spells  // in which the volume answers nothing
+	Slow       Periods // when the volume is slow
+	SlowExtra  float64 // seconds added to each commit that starts in a slow period
+	SlowFactor float64 // factor by which work slows in a slow period; 1 for none
+	Stalls     Periods // when the volume does not respond
 
-	CreditEnds float64 // from when on commits take LaterTimes as long; 0 for never
-	LaterTimes float64
-	Touched    float64 // until when commits take FirstTimes as long, since their blocks were never touched; 0 for never
-	FirstTimes float64
+	CreditEnds       float64 // when the burst credit ends; 0 for never
+	CreditFactor     float64 // latency factor after that
+	FirstTouchEnds   float64 // until when blocks are written for the first time; 0 for never
+	FirstTouchFactor float64 // latency factor until then
 
-	IOPS      float64 // reads and writes a second; 0 for no limit
-	Bandwidth float64 // bytes a second that it takes for good
-	Cache     float64 // bytes that it takes at once before that
-	Read      float64 // seconds of a read that is not in the page cache
-	// Above says that what holds requests up lies above the device, whose own figures show nothing.
-	Above bool
+	IOPS      float64 // 0 for no limit
+	Bandwidth float64 // sustained bytes per second
+	Cache     float64 // bytes absorbed before the bandwidth applies
+	Read      float64 // latency of an uncached read
+	// AboveDevice reports that the delays arise above the device, and so are not in its statistics.
+	AboveDevice bool
 }
 
-// commit is how long a commit with so many writes takes that begins at a moment, stalls included.
+// commit returns the latency of a commit that starts at t, including stalls.
 func (v *Volume) commit(t, writes float64) float64 {
 	took := v.Commit.draw(v.Seed, t)
-	if v.Slow.in(t) {
-		took += v.More
+	if v.Slow.contains(t) {
+		took += v.SlowExtra
 	}
-	took = v.Slow.stretched(t, took, v.Times)
+	took = v.Slow.stretched(t, took, v.SlowFactor)
 	if v.CreditEnds > 0 && t >= v.CreditEnds {
-		took *= v.LaterTimes
+		took *= v.CreditFactor
 	}
-	if t < v.Touched {
-		took *= v.FirstTimes
+	if t < v.FirstTouchEnds {
+		took *= v.FirstTouchFactor
 	}
 	if v.IOPS > 0 {
 		took = max(took, writes/v.IOPS)
@@ -87,14 +86,14 @@ func (v *Volume) commit(t, writes float64) float64 {
 	return v.stalled(t, took)
 }
 
-// stalled adds the stalls that something meets that takes so long by itself.
+// stalled returns the duration of work that starts at t and takes took seconds without stalls.
 func (v *Volume) stalled(t, took float64) float64 {
 	return v.Stalls.stretched(t, took, math.Inf(1))
 }
 
-// stretched is how long something takes that begins at t, takes so long by itself, and gets on so many
-// times slower in spells.
-func (s Spells) stretched(t, took, times float64) float64 {
+// stretched returns the duration of work that starts at t, takes took seconds outside the periods,
+// and is slower by factor within them.
+func (s Periods) stretched(t, took, factor float64) float64 {
 	now := t
 	for {
 		begin, end := s.Next(now)
@@ -103,53 +102,52 @@ func (s Spells) stretched(t, took, times float64) float64 {
 		}
 		took -= max(0, begin-now)
 		now = max(now, begin)
-		if within := (end - now) / times; took >= within {
+		if within := (end - now) / factor; took >= within {
 			took, now = took-within, end
 			continue
 		}
-		return now + took*times - t
+		return now + took*factor - t
 	}
 }
 
-// Settled is the volume once every block was touched. It is what a limit is about.
+// Settled returns the volume after the first-touch penalty, which is what thresholds are about.
 func (v Volume) Settled() *Volume {
-	v.Touched = 0
+	v.FirstTouchEnds = 0
 	return &v
 }
 
-// String tells all of the volume in a line.
+// String describes the volume on one line.
 func (v *Volume) String() string {
-	var told []string
-	tell := func(is bool, format string, args ...any) {
-		if is {
-			told = append(told, fmt.Sprintf(format, args...))
+	var parts []string
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	tell(true, "commits %s, median %s, spread %.2g", v.Commit.Kind, short(v.Commit.Median), v.Commit.Spread)
-	tell(v.Commit.Kind == "bimodal", "slow ones %.0f times", v.Commit.Times)
-	tell(v.More > 0, "%s longer for %v", short(v.More), v.Slow)
-	tell(v.Times > 1, "%.1f times slower for %v", v.Times, v.Slow)
-	tell(v.Stalls.Every > 0, "stalls of %v", v.Stalls)
-	tell(v.CreditEnds > 0, "%.1f times slower from %s on", v.LaterTimes, short(v.CreditEnds))
-	tell(v.Touched > 0, "%.1f times slower until %s, by first touch", v.FirstTimes, short(v.Touched))
-	tell(v.IOPS > 0, "%.0f IOPS", v.IOPS)
-	tell(true, "%.0f MB/s", v.Bandwidth/1e6)
-	tell(v.Cache > 0, "after %.0f MB", v.Cache/1e6)
-	tell(true, "reads %s", short(v.Read))
-	tell(v.Above, "held up above the device")
-	return strings.Join(told, ", ")
+	add(true, "commits %s, median %s, spread %.2g", v.Commit.Kind, formatSeconds(v.Commit.Median), v.Commit.Spread)
+	add(v.Commit.Kind == "bimodal", "slow ones %.0f times", v.Commit.SlowFactor)
+	add(v.SlowExtra > 0, "%s longer for %v", formatSeconds(v.SlowExtra), v.Slow)
+	add(v.SlowFactor > 1, "%.1f times slower for %v", v.SlowFactor, v.Slow)
+	add(v.Stalls.Every > 0, "stalls of %v", v.Stalls)
+	add(v.CreditEnds > 0, "%.1f times slower from %s on", v.CreditFactor, formatSeconds(v.CreditEnds))
+	add(v.FirstTouchEnds > 0, "%.1f times slower until %s, by first touch", v.FirstTouchFactor, formatSeconds(v.FirstTouchEnds))
+	add(v.IOPS > 0, "%.0f IOPS", v.IOPS)
+	add(true, "%.0f MB/s", v.Bandwidth/1e6)
+	add(v.Cache > 0, "after %.0f MB", v.Cache/1e6)
+	add(true, "reads %s", formatSeconds(v.Read))
+	add(v.AboveDevice, "held up above the device")
+	return strings.Join(parts, ", ")
 }
 
-func (s Spells) String() string {
+func (s Periods) String() string {
 	where := ""
 	if s.Scattered {
 		where = ", scattered"
 	}
-	return fmt.Sprintf("%s every %s from %s%s", short(s.Lasts), short(s.Every), short(s.First), where)
+	return fmt.Sprintf("%s every %s from %s%s", formatSeconds(s.Duration), formatSeconds(s.Every), formatSeconds(s.First), where)
 }
 
-// short is a time for a line.
-func short(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	switch {
 	case math.Abs(seconds) >= 1:
 		return fmt.Sprintf("%.3g s", seconds)

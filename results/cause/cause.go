@@ -23,7 +23,7 @@ const (
 	Memory     Name = "memory"
 	FileSystem Name = "file system"
 	Network    Name = "network"
-	Part       Name = "largest part" // of a value that is too large, where its parts are known
+	Part       Name = "largest part" // the largest component of a value, if its parts are known
 	Unknown    Name = "unknown"
 )
 
@@ -79,15 +79,16 @@ const (
 	deviceIdle      = 0.1  // utilization
 	deviceLong      = 0.05 // of the latency, spent in one request of a saturated device
 	threadsSlowed   = 2    // slowdown beyond what the lost CPU time explains
-	ioSilent        = 0.05 // PSI io some, if no task waits for a block device
-	// beforeStall is the utilization that a step can cause in a canary round: up to 1 s before a stall of 2 s.
+	ioIdle          = 0.05 // PSI io some, if no task waits for a block device
+	// beforeStall is the utilization that a step can cause in a canary round: up to 1 s before a
+	// stall of 2 s.
 	beforeStall = 1.0 / 3
-	// cpuMost is the share of lost CPU time at which the threads that serve a volume may wait
+	// cpuStarved is the share of lost CPU time at which the threads that serve a volume may wait
 	// longer than those that are monitored.
-	cpuMost = 0.5
-	// cpuUnseen is the share of lost CPU time that may coincide with the slow operations if the
+	cpuStarved = 0.5
+	// cpuUntimed is the share of lost CPU time that may coincide with the slow operations if the
 	// CPU waits were not timed.
-	cpuUnseen = 0.1
+	cpuUntimed = 0.1
 )
 
 // Find returns the cause of a latency. CPU contention is checked first, because with a small
@@ -95,14 +96,14 @@ const (
 // the device, because a queue in front of a slow disk makes it look idle.
 func Find(c Case) Cause {
 	s := observe(c.Rounds)
-	short := s.lost >= measure.CPUContentionHigh
+	contended := s.lost >= measure.CPUContentionHigh
 	cpuRuledOut := c.FailsWithoutCPUWait && s.cpuRuledOut(c)
 	switch {
 	case c.Kind == measure.Integrity && s.device == "": // no load excuses losing data
 		return s.cause(FileSystem, c)
 	case c.Kind == measure.Integrity:
 		return s.cause(Device, c)
-	case short && c.Kind == measure.Event, !cpuRuledOut && c.Excess > 0 && s.cpuExplains(c):
+	case contended && c.Kind == measure.Event, !cpuRuledOut && c.Excess > 0 && s.cpuExplains(c):
 		return s.cause(CPU, c)
 	case s.total > 0 && s.waited/s.total >= semaphoreShare:
 		return s.cause(Slots, c)
@@ -112,11 +113,11 @@ func Find(c Case) Cause {
 		return s.cause(Throttle, c)
 	case s.slow(c):
 		return s.cause(Device, c)
-	case all(c.FileSystems, system.OverNetwork): // no block device of this machine can be slow
+	case allOf(c.FileSystems, system.OverNetwork): // no block device of this machine can be slow
 		return s.cause(Network, c)
-	case all(c.FileSystems, system.ByProcess) && s.pressure && s.io < ioSilent: // and no task waits for one
+	case allOf(c.FileSystems, system.ByProcess) && s.pressure && s.io < ioIdle: // and no task waits for one
 		return s.cause(FileSystem, c)
-	case s.blocked(c) && (cpuRuledOut || !short):
+	case s.blocked(c) && (cpuRuledOut || !contended):
 		return s.cause(Blocked, c)
 	case !cpuRuledOut && s.lost >= s.cpuShareNeeded(c): // the threads that serve the volume wait for a CPU, too
 		return s.cause(CPU, c)
@@ -142,8 +143,8 @@ func (s observation) cpuExplains(c Case) bool {
 	if !s.cpuWaitsTimed && c.Kind == measure.FileSync && s.lost >= measure.CPUContentionLow && s.request() < c.Seconds/c.Excess/2 {
 		return true // the device is fast on average, and the CPU waits were not timed
 	}
-	otherwise := c.Excess * (1 - s.lost)
-	return s.lost >= measure.CPUContentionLow && (otherwise < 1 || s.lost >= measure.CPUContentionHigh && otherwise < threadsSlowed) &&
+	adjusted := c.Excess * (1 - s.lost)
+	return s.lost >= measure.CPUContentionLow && (adjusted < 1 || s.lost >= measure.CPUContentionHigh && adjusted < threadsSlowed) &&
 		(s.busy < DeviceFull || s.request() < deviceLong*c.Seconds)
 }
 
@@ -152,7 +153,7 @@ func (s observation) cpuExplains(c Case) bool {
 // the hypervisor takes its CPU or the threads that serve the volume starve.
 func (s observation) cpuRuledOut(c Case) bool {
 	if c.Max {
-		return c.Kind == measure.Watch && s.steal < measure.CPUContentionHigh && s.lost < cpuMost
+		return c.Kind == measure.Watch && s.steal < measure.CPUContentionHigh && s.lost < cpuStarved
 	}
 	return c.Kind == measure.FileSync && !s.softwareDevice
 }
@@ -161,9 +162,9 @@ func (s observation) cpuRuledOut(c Case) bool {
 func (s observation) cpuShareNeeded(c Case) float64 {
 	switch {
 	case c.FailsWithoutCPUWait && !c.Max: // many short operations, each of which may have waited
-		return cpuMost
+		return cpuStarved
 	case !s.cpuWaitsTimed && !c.Max:
-		return cpuUnseen
+		return cpuUntimed
 	}
 	return measure.CPUContentionHigh
 }
@@ -184,7 +185,7 @@ func (s observation) throttled(c Case) bool {
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
 func (s observation) blocked(c Case) bool {
 	return c.Kind == measure.Watch && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < beforeStall &&
-		s.pressure && s.io < s.busy+ioSilent && c.IOLimit == "" && !s.deviceStalled(c)
+		s.pressure && s.io < s.busy+ioIdle && c.IOLimit == "" && !s.deviceStalled(c)
 }
 
 // slow reports that the device was saturated, or that it was busy and one of these holds: a request
@@ -206,11 +207,11 @@ func (s observation) slowPeriodLatency(c Case) float64 {
 		return 0
 	}
 	var requests []float64
-	bound := c.Seconds / c.Excess
+	threshold := c.Seconds / c.Excess
 	for _, r := range c.Rounds {
-		requests = append(requests, r.DeviceLatenciesDuring(bound)...)
+		requests = append(requests, r.DeviceLatenciesDuring(threshold)...)
 	}
-	latency := bound // the rest is queueing
+	latency := threshold // the rest is queueing
 	if c.Kind == measure.FileSync {
 		latency = c.Seconds
 	}
@@ -220,9 +221,9 @@ func (s observation) slowPeriodLatency(c Case) float64 {
 	return measure.Median(requests)
 }
 
-// all reports whether fileSystems is not empty and each one satisfies is.
-func all(fileSystems []string, is func(string) bool) bool {
-	return len(fileSystems) > 0 && !slices.ContainsFunc(fileSystems, func(name string) bool { return !is(name) })
+// allOf reports whether fileSystems is not empty and each one satisfies match.
+func allOf(fileSystems []string, match func(string) bool) bool {
+	return len(fileSystems) > 0 && !slices.ContainsFunc(fileSystems, func(name string) bool { return !match(name) })
 }
 
 // Caveat describes what a shortage on the host leaves open.

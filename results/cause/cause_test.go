@@ -8,19 +8,19 @@ import (
 	"storebench/results/measure"
 )
 
-// observed is what a table case says was seen beside a latency.
+// observed holds the system statistics of a test case.
 type observed struct {
 	io, cpuPressure, memory float64 // PSI some
 	busy, steal, throttled  float64 // CPUs
-	device, request         float64 // share busy, seconds of a flush
+	device, request         float64 // utilization, flush latency in seconds
 	noPressure, noCPU       bool
 	noDevice, hidden        bool
-	noMoments               bool // nobody saw when CPUs were missing
+	untimed                 bool // CPU waits were not timed
 }
 
 func (o observed) context() measure.Context {
 	var c measure.Context
-	if !o.noMoments {
+	if !o.untimed {
 		c.CPUWait = &measure.CPUWait{Width: .1}
 	}
 	if !o.noPressure {
@@ -35,9 +35,7 @@ func (o observed) context() measure.Context {
 	return c
 }
 
-// TestFind holds the rules against what known loads show (the volumes were made
-// slow on purpose, so what is to blame is known) and against the values to both
-// sides of each threshold.
+// The cases are statistics recorded with known faults, and values on both sides of each threshold.
 func TestFind(t *testing.T) {
 	tests := []struct {
 		name        string
@@ -47,10 +45,10 @@ func TestFind(t *testing.T) {
 		want        Name
 		evidence    string // a part of it
 	}{
-		// One writer that calls fdatasync again and again.
-		{"a healthy virtual disk, beyond a bound by something else", "ext4", 0.012, observed{io: .46, device: .68, request: 90e-6}, Unknown, "vdb was at 68% utilization"},
+		// One writer that calls fdatasync in a loop.
+		{"a healthy virtual disk, slow for another reason", "ext4", 0.012, observed{io: .46, device: .68, request: 90e-6}, Unknown, "vdb was at 68% utilization"},
 		{"each flush of a block volume takes 10 ms", "ext4", 0.0102, observed{io: .52, device: .99, request: .0102}, Device, "mean device flush latency 10.2 ms"},
-		{"a cgroup lets 100 operations a second through", "ext4", 0.1, observed{io: .59, device: 0, request: 60e-6}, Throttle, "vdb was at 0% utilization"},
+		{"a cgroup limit of 100 IOPS", "ext4", 0.1, observed{io: .59, device: 0, request: 60e-6}, Throttle, "vdb was at 0% utilization"},
 		{"a cgroup's throttle, and a rate that is not reached", "ext4", 0, observed{io: .59, device: 0, request: 60e-6}, Throttle, "tasks waited for I/O 59%"},
 		{"a FUSE volume delays each call by 10 ms", "fuse.slow", 0.01, observed{noDevice: true}, FileSystem, "the file system is fuse.slow"},
 		{"a debugger delays each call by 10 ms", "ext4", 0.01, observed{io: .01, device: .03, request: 90e-6}, Unknown, "the wait is not in a block device"},
@@ -71,12 +69,12 @@ func TestFind(t *testing.T) {
 		{"tasks wait for processors that others hardly use", "ext4", 0.05, observed{busy: .2, cpuPressure: .8}, Unknown, ""},
 		{"the hypervisor takes as much as the shortfall needs", "ext4", 0.05, observed{steal: .2}, CPU, "the hypervisor took 20%"},
 		{"the hypervisor takes less than the shortfall needs", "ext4", 0.05, observed{steal: .19}, Unknown, ""},
-		{"the same where nobody saw when", "ext4", 0.05, observed{steal: .19, noMoments: true}, CPU, "the hypervisor took 19%"},
-		{"little, where nobody saw when", "ext4", 0.05, observed{steal: .09, noMoments: true}, Unknown, ""},
-		{"a quota holds the process back", "ext4", 0.05, observed{throttled: .3}, CPU, "a CPU quota throttled this process 30%"},
-		{"a quota hardly holds it back", "ext4", 0.05, observed{throttled: .19}, Unknown, ""},
-		{"a quota holds back tasks that wait for I/O", "ext4", 0.1, observed{throttled: .19, io: .37, request: 60e-6}, Unknown, ""},
-		{"a throttle under a quota that holds back less", "ext4", 0.1, observed{throttled: .19, io: .39, request: 60e-6}, Throttle, ""},
+		{"the same with untimed CPU waits", "ext4", 0.05, observed{steal: .19, untimed: true}, CPU, "the hypervisor took 19%"},
+		{"little steal with untimed CPU waits", "ext4", 0.05, observed{steal: .09, untimed: true}, Unknown, ""},
+		{"a quota throttles the process", "ext4", 0.05, observed{throttled: .3}, CPU, "a CPU quota throttled this process 30%"},
+		{"a quota barely throttles it", "ext4", 0.05, observed{throttled: .19}, Unknown, ""},
+		{"a quota throttles tasks that wait for I/O", "ext4", 0.1, observed{throttled: .19, io: .37, request: 60e-6}, Unknown, ""},
+		{"an I/O throttle that outweighs a CPU quota", "ext4", 0.1, observed{throttled: .19, io: .39, request: 60e-6}, Throttle, ""},
 		{"CPU before a device that is busy too", "ext4", 0.01, observed{steal: .4, io: .5, device: .99, request: .0004}, CPU, ""},
 		{"tasks wait for memory", "ext4", 0.05, observed{memory: .2}, Memory, "tasks waited for memory 20%"},
 		{"tasks hardly wait for memory", "ext4", 0.05, observed{memory: .19}, Unknown, ""},
@@ -86,10 +84,10 @@ func TestFind(t *testing.T) {
 		{"NFS, whose waits the kernel counts as I/O", "nfs4", 0.05, observed{io: .8, noDevice: true}, Network, "tasks waited for I/O 80%"},
 		{"NFS where pressure is unknown", "nfs4", 0.05, observed{noPressure: true, noDevice: true}, Network, ""},
 		{"a network file system in FUSE", "fuse.glusterfs", 0.05, observed{noDevice: true}, Network, ""},
-		{"NFS beside a disk that has nothing to do", "ext4 nfs4", 2, observed{io: .8, device: .01, request: .0001}, Unknown, "the file system is ext4 and nfs4"},
+		{"NFS beside an idle disk", "ext4 nfs4", 2, observed{io: .8, device: .01, request: .0001}, Unknown, "the file system is ext4 and nfs4"},
 		{"two of NFS", "nfs4 nfs4", 2, observed{io: .8, noDevice: true}, Network, "the file system is nfs4 and nfs4"},
-		{"a disk that has nothing to do beside one that nobody sees", "ext4 zfs", 2, observed{io: .8, device: .01, request: .0001, hidden: true}, Unknown, ""},
-		{"a disk that has nothing to do beside one that is seen", "ext4 xfs", 2, observed{io: .8, device: .01, request: .0001}, Throttle, ""},
+		{"an idle disk beside a hidden one", "ext4 zfs", 2, observed{io: .8, device: .01, request: .0001, hidden: true}, Unknown, ""},
+		{"an idle disk beside a visible one", "ext4 xfs", 2, observed{io: .8, device: .01, request: .0001}, Throttle, ""},
 		{"NFS beside a disk that is slow", "ext4 nfs4", .05, observed{io: .8, device: .9, request: .02}, Device, "vdb was at 90% utilization"},
 		{"a file system of the host", "virtiofs", 0.05, observed{noDevice: true}, FileSystem, ""},
 		{"FUSE on a device that somebody waits for", "fuse.slow", 0.05, observed{io: .05, noDevice: true}, Unknown, ""},
@@ -119,24 +117,23 @@ func check(t *testing.T, got Cause, want Name, evidence string) {
 	}
 }
 
-// TestFindSemaphore holds the rule for slots against storms of operations that each
-// took a second.
+// Each operation of these storms took one second.
 func TestFindSemaphore(t *testing.T) {
 	tests := []struct {
-		name              string
-		done, unfinished  int64
-		addSemaphoreWaits *measure.SemaphoreWaits
-		want              Name
-		evidence          string
+		name             string
+		done, unfinished int64
+		waits            *measure.SemaphoreWaits
+		want             Name
+		evidence         string
 	}{
-		{"nearly all of the time was spent in line", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
+		{"nearly all of the time was spent queueing", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
 		{"half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 50, Max: 1}, Slots, ""},
 		{"less than half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 49, Max: 1}, Device, ""},
-		{"enough slots", 100, 0, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
-		{"cut while most were in line", 10, 90, &measure.SemaphoreWaits{Size: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Slots, "86 operations were still waiting"},
-		{"cut before one was done", 0, 90, &measure.SemaphoreWaits{Size: 4, Waiters: 86}, Slots, "86 operations were still waiting"},
-		{"cut with all of them at the device", 10, 90, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
-		{"no counters of slots", 100, 0, nil, Device, ""},
+		{"a large semaphore", 100, 0, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
+		{"timed out with most queued", 10, 90, &measure.SemaphoreWaits{Size: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Slots, "86 operations were still waiting"},
+		{"timed out before any completed", 0, 90, &measure.SemaphoreWaits{Size: 4, Waiters: 86}, Slots, "86 operations were still waiting"},
+		{"timed out with all of them at the device", 10, 90, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
+		{"no semaphore counters", 100, 0, nil, Device, ""},
 		{"failed without a latency", 0, 0, &measure.SemaphoreWaits{Size: 4}, Device, ""},
 	}
 	slow := observed{io: .9, device: .99, request: .5}
@@ -148,42 +145,42 @@ func TestFindSemaphore(t *testing.T) {
 			}
 			d := recorder.Distribution()
 			d.Unfinished = tt.unfinished
-			around := slow.context()
-			around.Semaphore = tt.addSemaphoreWaits
-			round := measure.Round{Elapsed: 1, Context: around, Distribution: d}
+			stats := slow.context()
+			stats.Semaphore = tt.waits
+			round := measure.Round{Elapsed: 1, Context: stats, Distribution: d}
 			check(t, Find(Case{FileSystems: []string{"ext4"}, Seconds: 1, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
 	}
 }
 
-// TestStormOnABusyMachine: behind few slots a storm spends its time in line whatever
-// made it long, so lost CPUs are asked first.
+// With a small semaphore a storm spends its time queueing whatever the cause, so CPU contention is
+// checked first.
 func TestStormOnABusyMachine(t *testing.T) {
 	recorder := measure.NewRecorder(1, time.Second)
 	recorder.Shard(0).Record(time.Second, time.Second)
 	d := recorder.Distribution()
 	d.Unfinished = 90
 	for steal, want := range map[float64]Name{.7: CPU, .2: Slots} {
-		around := observed{steal: steal}.context()
-		around.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 84}
-		round := measure.Round{Elapsed: 4, Context: around, Distribution: d}
+		stats := observed{steal: steal}.context()
+		stats.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 84}
+		round := measure.Round{Elapsed: 4, Context: stats, Distribution: d}
 		check(t, Find(Case{FileSystems: []string{"ext4"}, Excess: 3, Rounds: []measure.Round{round}}), want, "")
 	}
 }
 
-// TestStormSlowedByOthers: 2,000 groups on a volume that elects them in 2.3 s took 14 s while
-// others had 63 % of the CPUs. A storm that would take longer by itself is the volume's.
+// 2,000 groups that normally elect in 2.3 s took 14 s while other processes used 63% of the CPUs. A
+// storm that would be slow anyway is attributed to the device.
 func TestStormSlowedByOthers(t *testing.T) {
-	around := observed{busy: .98, cpuPressure: .92, io: .91, device: .96, request: .02}.context()
-	around.CPU.Own = .29
+	stats := observed{busy: .98, cpuPressure: .92, io: .91, device: .96, request: .02}.context()
+	stats.CPU.Own = .29
 	for drain, want := range map[float64]Name{3.58: CPU, 8: Device} {
-		c := Case{FileSystems: []string{"ext4"}, Seconds: 4, Excess: drain, Rounds: []measure.Round{{Elapsed: 4, Context: around}}}
+		c := Case{FileSystems: []string{"ext4"}, Seconds: 4, Excess: drain, Rounds: []measure.Round{{Elapsed: 4, Context: stats}}}
 		check(t, Find(c), want, "")
 	}
 }
 
-// TestStormEndsInStall: a storm on a device that answers no more from some moment on is the
-// device's; one that goes on until it is cut is not, as far as anybody knows.
+// A storm is attributed to the device if operations stop completing, but not if they continue until
+// the timeout.
 func TestStormEndsInStall(t *testing.T) {
 	for last, want := range map[time.Duration]Name{3 * time.Second: Device, 3900 * time.Millisecond: Unknown} {
 		recorder := measure.NewRecorder(1, 4*time.Second)
@@ -197,10 +194,9 @@ func TestStormEndsInStall(t *testing.T) {
 	}
 }
 
-// TestFindOverRounds shows that a cause has to hold over the rounds together,
-// as far as they could be observed.
+// A cause must hold on average over the rounds in which it was observable.
 func TestFindOverRounds(t *testing.T) {
-	stolen, quiet, blind := observed{steal: .36}, observed{}, observed{noCPU: true, noPressure: true, noDevice: true}
+	stolen, quiet, unobserved := observed{steal: .36}, observed{}, observed{noCPU: true, noPressure: true, noDevice: true}
 	tests := []struct {
 		name   string
 		rounds []observed
@@ -208,7 +204,7 @@ func TestFindOverRounds(t *testing.T) {
 	}{
 		{"in one of two, and little", []observed{stolen, quiet}, Unknown},
 		{"in two of three", []observed{stolen, stolen, quiet}, CPU},
-		{"in the one that was observed", []observed{stolen, blind}, CPU},
+		{"in the one that was observed", []observed{stolen, unobserved}, CPU},
 		{"no rounds", nil, Unknown},
 	}
 	for _, tt := range tests {
@@ -222,14 +218,14 @@ func TestFindOverRounds(t *testing.T) {
 	}
 }
 
-// TestCPUMustExplain shows that lost CPUs are to blame only where much was lost, and either
-// nothing else was seen, or what happened comes of that whatever the volume does.
+// Contention is the cause only if it is high, and either nothing else was observed or it explains
+// the result on any volume.
 func TestCPUMustExplain(t *testing.T) {
 	busy := &measure.Device{Name: "vdb", Busy: .95, FlushSeconds: .0004}
 	full := &measure.Device{Name: "vdb", Busy: .95, FlushSeconds: 1}
 	tests := []struct {
 		name   string
-		of     Case
+		c      Case
 		device *measure.Device
 		steal  float64
 		want   Name
@@ -242,24 +238,24 @@ func TestCPUMustExplain(t *testing.T) {
 		{"a stall of a busy device, and much is lost", Case{Max: true}, busy, .5, Device},
 		{"a leader was lost, and little time with it", Case{Kind: measure.Event}, busy, .19, Device},
 		{"a leader was lost, and much of the time with it", Case{Kind: measure.Event}, busy, .2, CPU},
-		{"writes that would have kept their bound, with much lost", Case{Excess: 1.3}, busy, .2, CPU},
-		{"writes that would have kept their bound, with little lost", Case{Excess: 1.01}, busy, .04, Device},
+		{"writes that would have met their threshold, with much lost", Case{Excess: 1.3}, busy, .2, CPU},
+		{"writes that would have met their threshold, with little lost", Case{Excess: 1.01}, busy, .04, Device},
 		{"a storm that would have drained in time", Case{Excess: 3}, busy, .5, CPU},
 		{"a storm that would not have", Case{Excess: 3}, busy, .2, Device},
 		{"a storm that would have, on a device that is full", Case{Excess: 3}, full, .5, Device},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			around := observed{steal: tt.steal}.context()
-			around.Device = tt.device
-			tt.of.FileSystems, tt.of.Seconds, tt.of.Rounds = []string{"ext4"}, 4, []measure.Round{{Elapsed: 4, Context: around}}
-			check(t, Find(tt.of), tt.want, "")
+			stats := observed{steal: tt.steal}.context()
+			stats.Device = tt.device
+			tt.c.FileSystems, tt.c.Seconds, tt.c.Rounds = []string{"ext4"}, 4, []measure.Round{{Elapsed: 4, Context: stats}}
+			check(t, Find(tt.c), tt.want, "")
 		})
 	}
 }
 
-// TestLost: whatever else was going on, it is not why messages are gone.
-func TestLost(t *testing.T) {
+// No load excuses data loss.
+func TestDataLoss(t *testing.T) {
 	busy := observed{io: .9, memory: .5, steal: .9, busy: 1}
 	for _, tt := range []struct {
 		name   string
@@ -284,8 +280,8 @@ func TestOfHost(t *testing.T) {
 	}
 }
 
-// A device that is slow for a fifth of the time is mostly idle and fast on average. It is the cause where
-// operations were slow just then.
+// A device that is slow for a fifth of the time looks idle and fast on average. It is the cause if
+// the slow operations coincide with those periods.
 func TestSlowPeriods(t *testing.T) {
 	const tenth = 100 * time.Millisecond
 	recorder := measure.NewRecorder(1, time.Second)
@@ -299,14 +295,14 @@ func TestSlowPeriods(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		at            int     // the first of two slices
-		request, mean float64 // in these, and in all
+		request, mean float64 // latency in those slices, and overall
 		want          Name
 		evidence      string
 	}{
 		{"slow just then", 6, .005, .0008, Device, "while operations were slow its requests took 5 ms"},
 		{"slow at another time", 1, .005, .0008, Unknown, ""},
 		{"as slow as always", 6, .005, .003, Unknown, ""},
-		{"slower, and little of the bound", 6, .0019, .0002, Unknown, ""},
+		{"slower, and a small part of the threshold", 6, .0019, .0002, Unknown, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			round := measure.Round{Elapsed: 1, Distribution: recorder.Distribution(), Context: observed{io: .3, device: .2, request: tt.mean}.context()}
@@ -316,7 +312,7 @@ func TestSlowPeriods(t *testing.T) {
 	}
 }
 
-// TestDeviceStall: a stall of the device is its own, however quick it is on average; one that is too short explains nothing.
+// A device stall is the cause even if the mean latency is low, unless it is too short.
 func TestDeviceStall(t *testing.T) {
 	for worstRequest, want := range map[float64]Name{0.3: Device, 0.11: Unknown, 0.001: Unknown} {
 		round := measure.Round{Elapsed: 6, Context: measure.Context{
@@ -329,21 +325,21 @@ func TestDeviceStall(t *testing.T) {
 	}
 }
 
-// TestBlocked: a write that stood still beside an idle device is put down to neither, unless it was seen that nothing waited for one.
+// A stalled write on an idle device is Blocked only if no task was seen waiting for I/O.
 func TestBlocked(t *testing.T) {
 	idle := &measure.Device{Name: "sda", Busy: 0.01, WriteSeconds: 0.0007}
 	for name, test := range map[string]struct {
-		around measure.Context
-		want   Name
+		stats measure.Context
+		want  Name
 	}{
 		"nothing waits":       {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
-		"a request stood":     {measure.Context{Device: idle, Pressure: &measure.Pressure{}, CPUWait: &measure.CPUWait{Slices: []measure.CPUWaitSlice{{Request: 2.9}}}}, Device},
+		"a stalled request":   {measure.Context{Device: idle, Pressure: &measure.Pressure{}, CPUWait: &measure.CPUWait{Slices: []measure.CPUWaitSlice{{Request: 2.9}}}}, Device},
 		"a step wrote before": {measure.Context{Device: &measure.Device{Name: "sda", Busy: 0.13}, Pressure: &measure.Pressure{IO: 0.17}}, Blocked},
 		"tasks wait":          {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
-		"nobody saw if":       {measure.Context{Device: idle}, Unknown},
+		"no PSI":              {measure.Context{Device: idle}, Unknown},
 		"no device is seen":   {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
 	} {
-		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.around}}, Kind: measure.Watch, Max: true, Seconds: 3}
+		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.stats}}, Kind: measure.Watch, Max: true, Seconds: 3}
 		if got := Find(c); got.Name != test.want {
 			t.Errorf("%s: %+v, want %s", name, got, test.want)
 		}

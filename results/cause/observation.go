@@ -24,9 +24,9 @@ type observation struct {
 	softwareDevice     bool    // a local process serves the device, and waits for CPUs itself
 
 	// Waits for the I/O semaphore. total is the latency of all operations, in seconds like the waits.
-	slots                  int
-	stillWaiting           int64
-	waited, longest, total float64
+	semaphoreSize          int
+	pendingWaits           int64
+	waited, maxWait, total float64
 }
 
 func observe(rounds []measure.Round) observation {
@@ -73,7 +73,7 @@ func (s *observation) addSemaphoreWaits(r measure.Round) {
 	if w == nil || d == nil {
 		return
 	}
-	s.slots, s.stillWaiting, s.longest = w.Size, s.stillWaiting+w.Waiters, max(s.longest, w.Max)
+	s.semaphoreSize, s.pendingWaits, s.maxWait = w.Size, s.pendingWaits+w.Waiters, max(s.maxWait, w.Max)
 	s.waited += w.Seconds + float64(w.Waiters)*r.Elapsed
 	s.total += float64(d.Unfinished) * r.Elapsed
 	if d.Count() > 0 {
@@ -108,8 +108,8 @@ func (s observation) cause(name Name, c Case) Cause {
 	add(c.Kind == measure.Integrity, "acknowledged messages were not there when the store was read again")
 	add(name == Throttle && c.IOLimit != "", "%s", c.IOLimit)
 	if name == Slots {
-		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.slots, seconds(s.longest))
-		add(s.stillWaiting > 0, "%d operations were still waiting for the semaphore when the round timed out", s.stillWaiting)
+		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.semaphoreSize, seconds(s.maxWait))
+		add(s.pendingWaits > 0, "%d operations were still waiting for the semaphore when the round timed out", s.pendingWaits)
 	}
 	add(name == Memory, "tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)
 	if name == CPU || unknown && s.lost >= measure.CPUContentionLow {
@@ -120,13 +120,13 @@ func (s observation) cause(name Name, c Case) Cause {
 	remote := name == Network || name == FileSystem && c.Kind != measure.Integrity
 	add(remote || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
 	add(s.pressure && (remote || above || unknown), "tasks waited for I/O %.0f%% of the time (PSI)", 100*s.io)
-	add(s.pressure && s.io < ioSilent && (remote || unknown), "the wait is not in a block device")
+	add(s.pressure && s.io < ioIdle && (remote || unknown), "the wait is not in a block device")
 	if s.device != "" && (name == Device || above || unknown) {
 		add(true, "%s was at %.0f%% utilization", s.device, 100*s.busy)
 		add(s.slowPeriodLatency(c) > 0 && !s.slow(c), "while operations were slow its requests took %s", seconds(s.slowPeriodLatency(c)))
 		add(s.deviceStalled(c) && !s.slow(c) && c.Seconds > 0, "at one moment its requests took %s", seconds(s.worstRequest))
 		took := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
-		requests := []string{"flush", "write", "read"} // the slowest first: a short report has room for one
+		requests := []string{"flush", "write", "read"} // sorted slowest first, since a short report shows only one
 		slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(took[b], took[a]) })
 		for _, request := range requests {
 			add(took[request] > 0, "mean device %s latency %s", request, seconds(took[request]))

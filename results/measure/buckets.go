@@ -2,10 +2,9 @@ package measure
 
 import "math/bits"
 
-// The histogram of a slice is coarse, 8 buckets an octave: it tells latencies 6
-// to 12 % apart. That of a whole shard is fine, 1024 an octave: it has the bins of
-// an HDR histogram with 3 significant figures, which is made of it at the end.
-// Both are log-linear: below two octaves' first bucket one is a nanosecond wide.
+// Both histograms are log-linear, with 1 ns buckets in the first two octaves. The coarse one of a
+// time slice has 8 buckets per octave, a resolution of 6 to 12%. The fine one of a shard has 1024,
+// which are the bins of an HDR histogram with 3 significant figures.
 const (
 	coarseBits    = 3
 	coarseBuckets = 320

@@ -6,38 +6,37 @@ import (
 	"strings"
 )
 
-// Censored is operations that were given up while they were under way: nothing more is
-// known of them than that each took longer than Seconds.
+// Censored counts operations that were abandoned in flight. Each took at least Seconds.
 type Censored struct {
 	Seconds float64 `json:"seconds"`
 	Count   int64   `json:"count"`
 }
 
-// MaxGivenUp is how many different times a Distribution keeps. Where there are more,
-// the shortest are joined as the shorter one: that claims less.
-const MaxGivenUp = 64
+// maxCensored is the number of distinct durations that a Distribution keeps. Beyond it the shortest
+// are rounded down, so that they remain lower bounds.
+const maxCensored = 64
 
-// Censor counts n operations that had been under way for took seconds when they were
-// given up at at, both in seconds, as unfinished. As a stall they have their time.
+// Censor counts n unfinished operations that were abandoned at time at after running for took, both
+// in seconds. They may also count as a stall.
 func (d *Distribution) Censor(at, took float64, n int64) {
 	if n <= 0 {
 		return
 	}
 	d.Unfinished += n
-	d.Censored = joinGivenUp(append(d.Censored, Censored{Seconds: max(0, took), Count: n}))
+	d.Censored = mergeCensored(append(d.Censored, Censored{Seconds: max(0, took), Count: n}))
 	d.AddStall(at, took)
 }
 
-// AddLost adds the operations of other that have no latency. Their stalls stay behind:
-// those that ended have been recorded by whoever asks.
+// AddLost adds the operations of other that have no latency. It does not copy the stalls: the
+// caller has already recorded those that completed.
 func (d *Distribution) AddLost(other *Distribution) {
 	d.Failed += other.Failed
 	d.Missed += other.Missed
 	d.Unfinished += other.Unfinished
-	d.Censored = joinGivenUp(slices.Concat(d.Censored, other.Censored))
+	d.Censored = mergeCensored(slices.Concat(d.Censored, other.Censored))
 }
 
-// LostIn returns the operations of some rounds that have no latency, or none that could be recorded.
+// LostIn returns the failed, missed, unfinished and clamped operations of rounds.
 func LostIn(rounds []Round) *Distribution {
 	lost := &Distribution{}
 	for _, r := range rounds {
@@ -49,60 +48,58 @@ func LostIn(rounds []Round) *Distribution {
 	return lost
 }
 
-// joinGivenUp sorts in place, shortest first, and joins equal times.
-func joinGivenUp(all []Censored) []Censored {
+// mergeCensored sorts in place, shortest first, and merges equal durations.
+func mergeCensored(all []Censored) []Censored {
 	slices.SortFunc(all, func(a, b Censored) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	joined := all[:0]
-	for _, g := range all {
-		if last := len(joined) - 1; last >= 0 && joined[last].Seconds == g.Seconds {
-			joined[last].Count += g.Count
+	merged := all[:0]
+	for _, c := range all {
+		if last := len(merged) - 1; last >= 0 && merged[last].Seconds == c.Seconds {
+			merged[last].Count += c.Count
 			continue
 		}
-		joined = append(joined, g)
+		merged = append(merged, c)
 	}
-	for len(joined) > MaxGivenUp {
-		joined[1].Seconds, joined[1].Count = joined[0].Seconds, joined[0].Count+joined[1].Count
-		joined = joined[1:]
+	for len(merged) > maxCensored {
+		merged[1].Seconds, merged[1].Count = merged[0].Seconds, merged[0].Count+merged[1].Count
+		merged = merged[1:]
 	}
-	return joined
+	return merged
 }
 
-// Exceeding returns how many operations took longer than bound seconds: those that
-// certainly did, and those that possibly did. One that failed, or could not be sent, is
-// beyond every bound. One that was given up before the bound may have ended in time.
-func (d *Distribution) Exceeding(bound float64) (certain, possible int64) {
-	certain = d.CountAbove(bound) + d.Failed + d.Missed
-	return certain + d.outlived(bound), certain + d.Unfinished
+// Exceeding returns how many operations certainly and possibly took longer than threshold seconds.
+// Failed and missed operations exceed every threshold. One that was abandoned before the threshold
+// might still have met it.
+func (d *Distribution) Exceeding(threshold float64) (certain, possible int64) {
+	certain = d.CountAbove(threshold) + d.Failed + d.Missed
+	return certain + d.censoredAtLeast(threshold), certain + d.Unfinished
 }
 
-// outlived counts the unfinished operations that were under way for bound seconds or
-// longer.
-func (d *Distribution) outlived(bound float64) (n int64) {
-	for _, g := range d.Censored {
-		if g.Seconds >= bound {
-			n += g.Count
+// censoredAtLeast counts the unfinished operations that ran for at least threshold seconds.
+func (d *Distribution) censoredAtLeast(threshold float64) (n int64) {
+	for _, c := range d.Censored {
+		if c.Seconds >= threshold {
+			n += c.Count
 		}
 	}
 	return n
 }
 
-// AtLeast returns the operations with those that were given up as if they had ended then:
-// none of them took less. Nothing else can be said of their time.
+// AtLeast returns the distribution with each censored operation recorded at its lower bound.
 func (d *Distribution) AtLeast() *Distribution {
 	if len(d.Censored) == 0 {
 		return d
 	}
 	all := Merged([]*Distribution{d})
 	all.slices, all.width, all.Censored = d.slices, d.width, nil
-	for _, g := range d.Censored {
-		all.record(min(int64(g.Seconds*1e9), maxLatency), g.Count)
-		all.Unfinished -= g.Count
+	for _, c := range d.Censored {
+		all.record(min(int64(c.Seconds*1e9), maxLatency), c.Count)
+		all.Unfinished -= c.Count
 	}
 	return all
 }
 
-// QuantileOfAll is the quantile q (0 to 1) in seconds with the lost operations as the slowest.
-// Where it falls among them, it is at least the longest time that is known.
+// QuantileOfAll returns the q-quantile (0 to 1) in seconds, ranking lost operations as the slowest.
+// If it falls among them, the value is the longest known latency and atLeast is true.
 func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 	rank := q * float64(d.Count()+d.Lost())
 	if rank > float64(d.Count()) {
@@ -111,21 +108,21 @@ func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 	return d.Quantile(rank / float64(d.Count())), false
 }
 
-// DescribeLost says what became of the operations that have no latency, or none that could be
-// recorded: "3 operations failed, 2 did not finish". It is empty where there are none.
+// DescribeLost describes the lost and clamped operations, such as "3 operations failed, 2 did not
+// finish". It returns "" if there are none.
 func (d *Distribution) DescribeLost() string {
-	var words []string
+	var parts []string
 	for _, lost := range []struct {
 		n    int64
 		what string
 	}{{d.Failed, "failed"}, {d.Missed, "could not be sent"}, {d.Unfinished, "did not finish"}, {d.Clamped, "took longer than can be recorded"}} {
 		switch {
 		case lost.n == 0:
-		case len(words) == 0:
-			words = append(words, Plural(lost.n, "operation")+" "+lost.what)
+		case len(parts) == 0:
+			parts = append(parts, Plural(lost.n, "operation")+" "+lost.what)
 		default:
-			words = append(words, Comma(lost.n)+" "+lost.what)
+			parts = append(parts, Comma(lost.n)+" "+lost.what)
 		}
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What was given up is beyond the bounds that it outlived, and possibly beyond others.
+// A censored operation certainly exceeds the thresholds that it outlived, and possibly the others.
 func TestExceeding(t *testing.T) {
 	r := NewRecorder(1, 0)
 	for _, took := range []float64{0.001, 0.002, 3} {
@@ -17,32 +17,32 @@ func TestExceeding(t *testing.T) {
 	d := r.Distribution()
 	d.Censor(4, 4, 10)
 	d.Censor(4, 1, 2)
-	d.Unfinished++ // of one nothing is known
+	d.Unfinished++ // with unknown duration
 	d.Failed, d.Missed = 1, 1
 	for _, tt := range []struct {
-		bound             float64
+		threshold         float64
 		certain, possible int64
 	}{{0.0015, 16, 17}, {1, 15, 16}, {2, 13, 16}, {4, 12, 15}, {5, 2, 15}} {
-		if certain, possible := d.Exceeding(tt.bound); certain != tt.certain || possible != tt.possible {
-			t.Errorf("beyond %v s are %d to %d, want %d to %d", tt.bound, certain, possible, tt.certain, tt.possible)
+		if certain, possible := d.Exceeding(tt.threshold); certain != tt.certain || possible != tt.possible {
+			t.Errorf("Exceeding(%v) = %d, %d, want %d to %d", tt.threshold, certain, possible, tt.certain, tt.possible)
 		}
 	}
-	// Of 15 lost ones 12 have a time, and count as if they had ended then.
+	// 12 of the 15 lost operations have a lower bound.
 	if all := d.AtLeast(); all.Count() != d.Count()+12 || all.Lost() != 3 || all.Max() != 4 || d.Lost() != 15 {
-		t.Errorf("%d of at least %v s, and %d lost", all.Count(), all.Max(), all.Lost())
+		t.Errorf("AtLeast has count %d, max %v s, %d lost", all.Count(), all.Max(), all.Lost())
 	}
 }
 
-func TestGivenUpIsBoundedAndRead(t *testing.T) {
+func TestCensoredIsBoundedAndRoundTrips(t *testing.T) {
 	d := &Distribution{}
-	for i := range 3 * MaxGivenUp {
-		d.Censor(10, float64(i%(2*MaxGivenUp)), 1)
+	for i := range 3 * maxCensored {
+		d.Censor(10, float64(i%(2*maxCensored)), 1)
 	}
-	if len(d.Censored) != MaxGivenUp || d.Censored[MaxGivenUp-1].Seconds != 2*MaxGivenUp-1 {
-		t.Fatalf("%d times are kept: %v", len(d.Censored), d.Censored)
+	if len(d.Censored) != maxCensored || d.Censored[maxCensored-1].Seconds != 2*maxCensored-1 {
+		t.Fatalf("%d censored entries: %v", len(d.Censored), d.Censored)
 	}
-	if certain, possible := d.Exceeding(0); certain != 3*MaxGivenUp || possible != certain {
-		t.Errorf("%d to %d of %d are counted", certain, possible, 3*MaxGivenUp)
+	if certain, possible := d.Exceeding(0); certain != 3*maxCensored || possible != certain {
+		t.Errorf("%d to %d of %d are counted", certain, possible, 3*maxCensored)
 	}
 	text, err := json.Marshal(d)
 	if err != nil {
@@ -63,11 +63,11 @@ func TestGivenUpIsBoundedAndRead(t *testing.T) {
 	for name, text := range map[string]string{
 		"more than unfinished": `{"count":0,"unfinished":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":2}]}`,
 		"out of order":         `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":1},{"seconds":3,"count":1}]}`,
-		"before the begin":     `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":-4,"count":1}]}`,
-		"of nothing":           `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":0}]}`,
+		"negative duration":    `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":-4,"count":1}]}`,
+		"zero count":           `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":0}]}`,
 	} {
 		if err := new(Distribution).UnmarshalJSON([]byte(text)); err == nil {
-			t.Errorf("%s was read", name)
+			t.Errorf("%s: no error", name)
 		}
 	}
 }

@@ -8,30 +8,26 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// Confidence is how sure one wants to be on each side of an interval, 0 to 1.
+// Confidence is the one-sided confidence level of an interval, 0 to 1.
 type Confidence float64
 
 const (
-	// Final is that of a verdict: 97.5 % a side, so that an interval has 95 %.
+	// Final is the level of a verdict: 97.5% per side, or a 95% interval.
 	Final Confidence = 0.975
-	// Early is that of a look at a run which ends when all of its limits are decided. A
-	// run that is looked at again and again ends by chance at some time; at 99.9 % a side
-	// even twenty such looks add so little to the error of the final one that this need
-	// not be corrected (Haybittle, British Journal of Radiology 44, 1971; Peto and others,
-	// British Journal of Cancer 34, 1976).
+	// Early is the level of an interim analysis, after which a run may stop. At 99.9% per side,
+	// even twenty of them add so little error that the final analysis needs no correction
+	// (Haybittle, British Journal of Radiology 44, 1971; Peto and others, British Journal of Cancer
+	// 34, 1976).
 	Early Confidence = 0.999
 )
 
-// Interval is what a figure lies in with 95 % confidence (97.5 % on each side).
-// An end that is not known is infinite. Its unit is the figure's.
+// Interval is a confidence interval in the unit of its statistic. An unknown end is infinite.
 type Interval struct{ Low, High float64 }
 
-// unbounded is the interval of a figure that nothing is known of.
 var unbounded = Interval{math.Inf(-1), math.Inf(1)}
 
-// MinSamples returns how many independent operations, none of them beyond,
-// show that at most the share 1-q lies beyond a bound: the least n with
-// qⁿ ≤ 0.025. It is 368 for p99 and 3688 for p99.9, and 1 for q ≤ 0.025.
+// MinSamples returns how many independent operations, all within a threshold, show that the
+// q-quantile is within it: the smallest n with qⁿ ≤ 0.025. It is 368 for p99 and 3688 for p99.9.
 func MinSamples(q float64) int {
 	switch {
 	case q >= 1 || math.IsNaN(q):
@@ -42,88 +38,84 @@ func MinSamples(q float64) int {
 	return max(1, int(math.Ceil(math.Log(1-float64(Final))/math.Log(q))))
 }
 
-// FractionAbove returns what share of operations takes longer than bound seconds:
-// the interval (Clopper and Pearson, Biometrika 26, 1934, on the effective
-// number of operations), that number, and the share observed. Failed and missed
-// operations count as beyond, and those that were given up as Exceeding has it: its low
-// end counts what certainly is beyond, its high end and the share what possibly is.
-// Without any operation the interval is 0 to 1, the effective number 0 and the observed
-// share NaN.
+// FractionAbove estimates the fraction of operations that take longer than threshold seconds. It
+// returns the Clopper-Pearson interval (Biometrika 26, 1934) on the effective sample size, that
+// size, and the observed fraction. The low end counts the operations that certainly exceed the
+// threshold; the high end and observed count those that possibly do (see Exceeding). Without
+// operations it returns the interval 0 to 1, size 0 and NaN.
 //
-// The interval speaks for what the rounds met. Of slow operations that come in bursts so
-// rare that no round met one it knows nothing, whatever their share: docs/statistics.md says
-// how often that is.
-func FractionAbove(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
-	beyond, total := tally(rounds, bound)
+// The interval cannot account for bursts so rare that no round saw one. docs/statistics.md
+// quantifies that.
+func FractionAbove(rounds []*Distribution, threshold float64, level Confidence) (fraction Interval, effective, observed float64) {
+	above, total := countAbove(rounds, threshold)
 	if total == 0 {
 		return Interval{0, 1}, 0, math.NaN()
 	}
-	observed = beyond / total
-	effective, burst := evidence(rounds, bound)
+	observed = above / total
+	effective, burst := effectiveSize(rounds, threshold)
 	certain := 0.0
 	for _, d := range rounds {
 		if d != nil {
-			n, _ := d.Exceeding(bound)
+			n, _ := d.Exceeding(threshold)
 			certain += float64(n)
 		}
 	}
-	return shareInterval(min(certain, beyond)/total, observed, burst/total, effective, sure), effective, observed
+	return fractionInterval(min(certain, above)/total, observed, burst/total, effective, level), effective, observed
 }
 
-// FractionOfTime is FractionAbove of operations that follow each other all of the time, so that no burst is
-// missed between them. Only how the share changes from one slice to the next leaves it open then (von
-// Neumann and others, Annals of Mathematical Statistics 12, 1941).
-func FractionOfTime(rounds []*Distribution, bound float64, sure Confidence) (share Interval, effective, observed float64) {
-	beyond, total := tally(rounds, bound)
+// FractionOfTime is FractionAbove for operations that cover the whole time, so that no burst is
+// missed. The variance then comes from the differences between successive slices (von Neumann and
+// others, Annals of Mathematical Statistics 12, 1941).
+func FractionOfTime(rounds []*Distribution, threshold float64, level Confidence) (fraction Interval, effective, observed float64) {
+	above, total := countAbove(rounds, threshold)
 	if total == 0 {
 		return Interval{0, 1}, 0, math.NaN()
 	}
-	observed = beyond / total
-	all, changes := clusters(rounds, nearestEdge(rounds, bound), 1), 0.0
-	n, before := 0.0, math.NaN()
+	observed = above / total
+	all, squares := clusters(rounds, nearestEdge(rounds, threshold), 1), 0.0
+	n, prev := 0.0, math.NaN()
 	for _, c := range all {
 		if c.total == 0 {
 			continue
 		}
 		n++
-		if now := c.beyond / c.total; math.IsNaN(before) {
-			before = now
+		if cur := c.above / c.total; math.IsNaN(prev) {
+			prev = cur
 		} else {
-			changes, before = changes+(now-before)*(now-before), now
+			squares, prev = squares+(cur-prev)*(cur-prev), cur
 		}
 	}
 	effective = n
-	if spread := changes / 2 / n / n; observed > 0 && observed < 1 && spread > 0 {
-		effective = observed * (1 - observed) / spread
+	if variance := squares / 2 / n / n; observed > 0 && observed < 1 && variance > 0 {
+		effective = observed * (1 - observed) / variance
 	}
-	return shareInterval(observed, observed, 0, effective, sure), effective, observed
+	return fractionInterval(observed, observed, 0, effective, level), effective, observed
 }
 
-// shareInterval is the interval of a share that lies between two observed ones. Its high end
-// allows for one more burst like the largest that was met, which is as much of all operations.
-func shareInterval(least, most, burst, effective float64, sure Confidence) Interval {
+// fractionInterval returns the interval of a fraction observed between low and high. The upper end
+// allows for one more burst, given as a fraction of all operations.
+func fractionInterval(low, high, burst, effective float64, level Confidence) Interval {
 	return Interval{
-		BinomialInterval(least*effective, effective, sure).Low,
-		BinomialInterval(min(most+burst, 1)*effective, effective, sure).High,
+		BinomialInterval(low*effective, effective, level).Low,
+		BinomialInterval(min(high+burst, 1)*effective, effective, level).High,
 	}
 }
 
-// BinomialInterval is Clopper and Pearson's interval of a share of which k of n
-// were seen; they need not be whole.
-func BinomialInterval(k, n float64, sure Confidence) Interval {
+// BinomialInterval returns the Clopper-Pearson interval for k of n, which need not be integers.
+func BinomialInterval(k, n float64, level Confidence) Interval {
 	i := Interval{0, 1}
 	if k > 0 {
-		i.Low = distuv.Beta{Alpha: k, Beta: n - k + 1}.Quantile(1 - float64(sure))
+		i.Low = distuv.Beta{Alpha: k, Beta: n - k + 1}.Quantile(1 - float64(level))
 	}
 	if k < n {
-		i.High = distuv.Beta{Alpha: k + 1, Beta: n - k}.Quantile(float64(sure))
+		i.High = distuv.Beta{Alpha: k + 1, Beta: n - k}.Quantile(float64(level))
 	}
 	return i
 }
 
-// QuantileInterval returns the interval of the quantile q (0 to 1) in seconds,
-// for display. It is read off the observed quantiles at the ends of the
-// interval of the share; an end that too few operations support is infinite.
+// QuantileInterval returns the interval of the q-quantile (0 to 1) in seconds, for display. Its
+// ends are the observed quantiles at the ends of the fraction's interval. An end with too few
+// samples is unbounded.
 func QuantileInterval(rounds []*Distribution, q float64) Interval {
 	all := Merged(rounds)
 	total := float64(all.Count() + all.Lost())
@@ -137,26 +129,26 @@ func QuantileInterval(rounds []*Distribution, q float64) Interval {
 		}
 		return value
 	}
-	effective, burst := evidence(rounds, quantile(q))
-	share := shareInterval(1-q, 1-q, burst/total, effective, Final)
-	i := Interval{quantile(1 - share.High), quantile(1 - share.Low)}
+	effective, burst := effectiveSize(rounds, quantile(q))
+	fraction := fractionInterval(1-q, 1-q, burst/total, effective, Final)
+	i := Interval{quantile(1 - fraction.High), quantile(1 - fraction.Low)}
 	if effective < float64(MinSamples(q)) {
 		i.High = unbounded.High
 	}
 	if effective < float64(MinSamples(1-q)) {
-		i.Low = 0 // no operation takes less
+		i.Low = 0 // latencies are not negative
 	}
 	return i
 }
 
-// usualSpread is the standard deviation of the logarithm of rates from round to round, which is taken where few rounds
-// show less: a factor of 3, as on machines that others use as well (recorded runs).
-var usualSpread = math.Log(3)
+// minLogStdDev is the minimum assumed standard deviation of the log rate between rounds: a factor
+// of 3, as recorded on shared machines.
+var minLogStdDev = math.Log(3)
 
-// MeanLowerBound is below the mean of rates, one a round, as sure as it is to be. Rates differ by factors, so it goes by their
-// logarithms: a plain interval of few rounds reaches down to 0, however large all of them are. It is 0 for less than two
-// values, and where one of them is.
-func MeanLowerBound(rates []float64, sure Confidence) float64 {
+// MeanLowerBound returns a lower confidence bound on the mean of per-round rates. It works on
+// logarithms, because rates vary by factors and a linear interval of a few rounds would reach 0. It
+// returns 0 for fewer than two rates, or if one is 0.
+func MeanLowerBound(rates []float64, level Confidence) float64 {
 	logarithms := make([]float64, len(rates))
 	for i, x := range rates {
 		logarithms[i] = math.Log(x)
@@ -165,26 +157,24 @@ func MeanLowerBound(rates []float64, sure Confidence) float64 {
 	if err != nil || len(rates) < 2 || slices.Min(rates) <= 0 {
 		return 0
 	}
-	return math.Exp(Mean(logarithms) - distuv.UnitNormal.Quantile(float64(sure))*max(deviation, usualSpread)/math.Sqrt(float64(len(rates))))
+	return math.Exp(Mean(logarithms) - distuv.UnitNormal.Quantile(float64(level))*max(deviation, minLogStdDev)/math.Sqrt(float64(len(rates))))
 }
 
-// MeanInterval returns the interval of the mean of values, one a round, by
-// Student's t. A single value says nothing of the spread: its interval is
-// infinite.
-func MeanInterval(values []float64, sure Confidence) Interval {
+// MeanInterval returns Student's t interval for the mean of per-round values. It is unbounded for
+// fewer than two.
+func MeanInterval(values []float64, level Confidence) Interval {
 	deviation, err := stats.StandardDeviationSample(values)
 	if err != nil || len(values) < 2 {
 		return unbounded
 	}
 	mean, n := Mean(values), float64(len(values))
-	half := studentT(n-1, sure) * deviation / math.Sqrt(n)
+	half := studentT(n-1, level) * deviation / math.Sqrt(n)
 	return Interval{mean - half, mean + half}
 }
 
-// NextInterval is where one more of such values lies, with 99.9 % confidence a
-// side: many measurements of a run are asked at once, and few may be wrong. It is
-// infinite for less than two values. It is the prediction interval of a normal
-// distribution (Hahn and Meeker, Statistical Intervals, 1991).
+// NextInterval returns the normal prediction interval for one more value (Hahn and Meeker,
+// Statistical Intervals, 1991). The level is 99.9% per side, because a run tests many measurements
+// at once. It is unbounded for fewer than two values.
 func NextInterval(values []float64) Interval {
 	deviation, err := stats.StandardDeviationSample(values)
 	if err != nil || len(values) < 2 {
@@ -195,6 +185,6 @@ func NextInterval(values []float64) Interval {
 	return Interval{mean - half, mean + half}
 }
 
-func studentT(freedom float64, sure Confidence) float64 {
-	return distuv.StudentsT{Mu: 0, Sigma: 1, Nu: freedom}.Quantile(float64(sure))
+func studentT(df float64, level Confidence) float64 {
+	return distuv.StudentsT{Mu: 0, Sigma: 1, Nu: df}.Quantile(float64(level))
 }

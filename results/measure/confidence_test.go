@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The rounds that are simulated: 1000 operations a second for 1.5 s.
+// A simulated round has 1000 operations per second for 1.5 s.
 const roundOperations = 1500
 
 // simulate records rounds of operations a millisecond apart.
@@ -23,12 +23,12 @@ func simulate(rounds int, latency func(round, i int) time.Duration) []*Distribut
 	return all
 }
 
-// body is the latency of a healthy operation: about a millisecond.
-func body(random *rand.Rand) time.Duration {
+// healthyLatency draws a latency of about 1 ms.
+func healthyLatency(random *rand.Rand) time.Duration {
 	return time.Duration(math.Exp(0.3*random.NormFloat64()) * 1e6)
 }
 
-func TestEffectiveNeeded(t *testing.T) {
+func TestMinSamples(t *testing.T) {
 	for q, want := range map[float64]int{0.99: 368, 0.999: 3688, 0.5: 6, 0.01: 1, 0: 1, 1: math.MaxInt} {
 		if got := MinSamples(q); got != want {
 			t.Errorf("%v needs %d, want %d", q, got, want)
@@ -36,7 +36,7 @@ func TestEffectiveNeeded(t *testing.T) {
 	}
 }
 
-// The figures are those of the usual tables of Clopper and Pearson's interval.
+// The expected values are from the standard Clopper-Pearson tables.
 func TestBinomialInterval(t *testing.T) {
 	for _, c := range []struct {
 		k, n      float64
@@ -52,9 +52,8 @@ func TestBinomialInterval(t *testing.T) {
 	}
 }
 
-// A healthy machine is not a quiet one: each round has a speed of its own, the
-// speed drifts within it, and now and then it pauses. None of it comes
-// to the bound, and that must do for a p99.
+// A healthy machine is noisy: its speed differs by round and drifts, and it sometimes pauses. As
+// long as that stays below the threshold, the rounds must suffice for a p99.
 func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
 	const runs = 100
 	for _, rounds := range []int{3, 5} {
@@ -71,7 +70,7 @@ func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
 				if hiccup--; random.Float64() < 0.0005 {
 					hiccup = 20 // a pause of 20 ms, and the queue behind it
 				}
-				d := float64(body(random)) * speed[r] * math.Exp(drift)
+				d := float64(healthyLatency(random)) * speed[r] * math.Exp(drift)
 				return max(time.Duration(d), time.Duration(hiccup)*time.Millisecond)
 			})
 			if share, effective, _ := FractionAbove(all, 0.1, Final); effective >= 368 && share.High <= 0.01 {
@@ -89,9 +88,9 @@ func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 		slow  time.Duration
 		round int // -1: half of round 2; else all of that round
 	}{
-		"half a round, beyond the bound": {200 * time.Millisecond, -1},
-		"half a round, below the bound":  {20 * time.Millisecond, -1},
-		"a whole round, near the bound":  {50 * time.Millisecond, 3},
+		"half a round, above the threshold": {200 * time.Millisecond, -1},
+		"half a round, below the threshold": {20 * time.Millisecond, -1},
+		"a whole round, near the threshold": {50 * time.Millisecond, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(3, 3))
@@ -99,7 +98,7 @@ func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 				if r == c.round || c.round < 0 && r == 2 && i < roundOperations/2 {
 					return c.slow
 				}
-				return body(random)
+				return healthyLatency(random)
 			})
 			share, effective, _ := FractionAbove(all, 0.1, Final)
 			if effective > 100 || share.High < 0.01 || share.Low > 0.01 {
@@ -109,21 +108,21 @@ func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 	}
 }
 
-func TestLostOperationsAreBeyondEveryBound(t *testing.T) {
+func TestLostOperationsExceedEveryThreshold(t *testing.T) {
 	random := rand.New(rand.NewPCG(4, 4))
 	for name, lose := range map[string]func(*Distribution){
 		"failed":   func(d *Distribution) { d.Failed = 300 },
 		"missed":   func(d *Distribution) { d.Missed = 300 },
-		"given up": func(d *Distribution) { d.Censor(2, 1, 300) },
+		"censored": func(d *Distribution) { d.Censor(2, 1, 300) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			all := simulate(5, func(int, int) time.Duration { return body(random) })
+			all := simulate(5, func(int, int) time.Duration { return healthyLatency(random) })
 			for _, d := range all {
 				lose(d)
 			}
 			share, _, observed := FractionAbove(all, 1, Final)
 			if observed != 300.0/1800 || share.Low < 0.01 {
-				t.Errorf("observed %v in %v, want a sixth and surely above 1 %%", observed, share)
+				t.Errorf("observed %v in %v, want 1/6 with a low end above 1%%", observed, share)
 			}
 			if i := QuantileInterval(all, 0.99); !math.IsInf(i.High, 1) {
 				t.Errorf("p99 is in %v, want no upper end", i)
@@ -132,20 +131,20 @@ func TestLostOperationsAreBeyondEveryBound(t *testing.T) {
 	}
 }
 
-// What was given up before a bound may have kept it: the share beyond has an end for each.
-func TestGivenUpBeforeTheBoundMayHaveKeptIt(t *testing.T) {
+// An operation abandoned before the threshold counts only toward the high end of the interval.
+func TestCensoredBelowThreshold(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 5))
-	all := simulate(5, func(int, int) time.Duration { return body(random) })
+	all := simulate(5, func(int, int) time.Duration { return healthyLatency(random) })
 	for i, d := range all {
 		if i%2 == 0 {
 			d.Censor(2, 0.9, 300)
 		} else {
-			d.Unfinished += 300 // of these no time is known
+			d.Unfinished += 300 // with unknown duration
 		}
 	}
 	share, _, observed := FractionAbove(all, 1, Final)
 	if observed != 300.0/1800 || share.Low != 0 || share.High < 300.0/1800 {
-		t.Errorf("observed %v in %v, want a sixth at most and none at least", observed, share)
+		t.Errorf("observed %v in %v, want an interval from 0 to at least 1/6", observed, share)
 	}
 }
 
@@ -165,7 +164,7 @@ func TestNoDataDecidesNothing(t *testing.T) {
 
 func TestQuantileInterval(t *testing.T) {
 	random := rand.New(rand.NewPCG(6, 6))
-	all := simulate(5, func(int, int) time.Duration { return body(random) })
+	all := simulate(5, func(int, int) time.Duration { return healthyLatency(random) })
 	trueP99 := 1e-3 * math.Exp(0.3*2.3263)
 	i := QuantileInterval(all, 0.99)
 	if i.Low > trueP99 || i.High < trueP99 || i.High-i.Low > 0.5e-3 {
@@ -185,34 +184,32 @@ func TestMeanInterval(t *testing.T) {
 	}
 	for _, values := range [][]float64{nil, {1}} {
 		if got := MeanInterval(values, Final); !math.IsInf(got.Low, -1) || !math.IsInf(got.High, 1) {
-			t.Errorf("mean of %v is in %v, want anywhere", values, got)
+			t.Errorf("mean of %v is in %v, want unbounded", values, got)
 		}
 	}
 }
 
-// A run that is looked at after each set of rounds, and ends at the first answer, is wrong
-// hardly more often than one that has its two looks: the first and the last are as sure as
-// a verdict, those in between surer. Of a volume whose share is just what a limit allows
-// every pass is wrong.
-func TestLookingOftenAddsLittleError(t *testing.T) {
-	const share, looks, more, runs = 0.01, 20, 400, 3000
-	wrong := func(between Confidence) float64 {
+// Interim analyses at the Early level add little error to a first and a last one at the Final
+// level. The true fraction equals the threshold, so every pass is wrong.
+func TestInterimAnalysesAddLittleError(t *testing.T) {
+	const share, analyses, batch, runs = 0.01, 20, 400, 3000
+	falsePassRate := func(interim Confidence) float64 {
 		random := rand.New(rand.NewPCG(5, 5))
 		passed := 0
 		for range runs {
-			beyond, n := 0.0, 0.0
-			for look := 1; look <= looks; look++ {
-				sure := between
-				if look == 1 || look == looks {
-					sure = Final
+			above, n := 0.0, 0.0
+			for analysis := 1; analysis <= analyses; analysis++ {
+				level := interim
+				if analysis == 1 || analysis == analyses {
+					level = Final
 				}
-				n += more
-				for range more {
+				n += batch
+				for range batch {
 					if random.Float64() < share {
-						beyond++
+						above++
 					}
 				}
-				if BinomialInterval(beyond, n, sure).High <= share {
+				if BinomialInterval(above, n, level).High <= share {
 					passed++
 					break
 				}
@@ -220,15 +217,15 @@ func TestLookingOftenAddsLittleError(t *testing.T) {
 		}
 		return float64(passed) / runs
 	}
-	two, early, careless := wrong(1), wrong(Early), wrong(Final)
-	t.Logf("wrong passes: %.3f with two looks, %.3f with %d, %.3f were each as sure as a verdict", two, early, looks, careless)
-	if early > two+0.01 || careless < two+0.02 {
-		t.Errorf("%.3f and %.3f of the passes are wrong; with two looks it is %.3f", early, careless, two)
+	two, early, uncorrected := falsePassRate(1), falsePassRate(Early), falsePassRate(Final)
+	t.Logf("false passes: %.3f with two analyses, %.3f with %d, %.3f without the Early level", two, early, analyses, uncorrected)
+	if early > two+0.01 || uncorrected < two+0.02 {
+		t.Errorf("false pass rates %.3f (Early) and %.3f (Final); two analyses give %.3f", early, uncorrected, two)
 	}
 }
 
-// TestLeastMean: rates that are all far above a limit are over it, with few rounds, too. One slow round in three leaves it open.
-func TestLeastMean(t *testing.T) {
+// Two rounds far above a threshold suffice. One slow round in three does not.
+func TestMeanLowerBound(t *testing.T) {
 	for _, tt := range []struct {
 		rates []float64
 		over  bool
@@ -241,8 +238,8 @@ func TestLeastMean(t *testing.T) {
 		{[]float64{538, 0}, false},
 		{nil, false},
 	} {
-		if least := MeanLowerBound(tt.rates, Final); (least > 10) != tt.over {
-			t.Errorf("%v: at least %v", tt.rates, least)
+		if low := MeanLowerBound(tt.rates, Final); (low > 10) != tt.over {
+			t.Errorf("MeanLowerBound(%v) = %v", tt.rates, low)
 		}
 	}
 }

@@ -7,92 +7,87 @@ import (
 	"time"
 )
 
-// CPUWait is the time that this machine withheld from the threads of a round, by
-// slices of its clock time: so a slow operation can be held against what was withheld
-// at the same moment. Where nothing could be observed it is nil.
+// CPUWait records, in time slices, how long the threads of a round waited for a CPU, so that slow
+// operations can be correlated with CPU contention. It is nil if that was not observable.
 type CPUWait struct {
 	Start time.Time `json:"start"`
 	Width float64   `json:"slice_width_seconds"`
-	// Slices are those in which something was withheld or the device's requests took a millisecond, in order of time.
+	// Slices are those with at least 1 ms of CPU wait or device latency, in time order.
 	Slices []CPUWaitSlice `json:"slices,omitempty"`
-	// Seen is what was observed: some of steal, quota, threads, sentinel.
+	// Seen lists the available sources: steal, quota, threads and sentinel (the jitter monitor).
 	Seen []string `json:"observed"`
-	// Served says that a program on this machine does the work of the volume's device (a loop device,
-	// dm-crypt, FUSE): its requests are slow, too, while that program waits for a CPU.
+	// Served reports whether the volume's device is implemented in software on this machine (loop
+	// device, dm-crypt, FUSE), so that CPU contention slows its requests too.
 	Served bool `json:"device_served_here,omitempty"`
-	// Single is the longest delay of a thread that only sleeps in all of the run, in seconds: what a machine
-	// does to a thread once in some seconds, a round need not show. 0 where only the round counts.
+	// Single is the jitter monitor's max delay over the whole run, in seconds. One round may be too
+	// short to see a rare delay. It is 0 if only the round counts.
 	Single float64 `json:"-"`
 }
 
-// CPUWaitSlice is one slice, in seconds. What was withheld in several ways at the same
-// moment stands in each of them, so the ways must not be added up.
+// CPUWaitSlice is one time slice, with times in seconds. The sources overlap, so they must not be
+// added up.
 type CPUWaitSlice struct {
 	Index int `json:"index"` // it starts at Start + Index × Width
-	// Steal is what the hypervisor took, a CPU.
+	// Steal is the steal time per CPU.
 	Steal float64 `json:"steal_seconds,omitempty"`
-	// Quota is how long a cgroup's CPU quota held its tasks back.
+	// Quota is how long a cgroup's CPU quota throttled its tasks.
 	Quota float64 `json:"quota_seconds,omitempty"`
-	// Threads is how long that thread of the process which waited most could run and
-	// did not (schedstat).
+	// Threads is the largest run-queue delay of a thread of this process (schedstat).
 	Threads float64 `json:"threads_seconds,omitempty"`
-	// Late is how late a thread that only sleeps was woken, added up; Latest is the
-	// longest of these delays.
+	// Late is the sum of the jitter monitor's wakeup delays, and Latest the largest.
 	Late   float64 `json:"late_seconds,omitempty"`
 	Latest float64 `json:"latest_seconds,omitempty"`
-	// Volume is the share (0 to 1) of all CPU time used in the slice that the volume's own
-	// servers used.
+	// Volume is the share (0 to 1) of the used CPU time that went to serving the volume.
 	Volume float64 `json:"volume_ratio,omitempty"`
-	// Request is how long the volume's device took for a request, on average of the slowest kind. Where
-	// some were in flight and none ended, it is how long that had been so.
+	// Request is the device's mean latency for the slowest kind of request. If requests were in
+	// flight and none completed, it is the duration of that stall so far.
 	Request float64 `json:"device_request_seconds,omitempty"`
 }
 
 const (
-	// maxWithheld bounds the memory of a process that runs for long: an hour of
-	// slices. Older ones are dropped.
-	maxWithheld = 36000
-	// leastWithheld is what is told: less happens in any slice of any machine.
-	leastWithheld = 1e-3
-	// singleDelays is how many times the longest delay of a thread an operation can lose: the recorded
-	// runs get no wrong verdict with 3 to 10 (docs/statistics.md).
-	singleDelays = 4
-	// leastRequests are those of a durable operation, one after the other: a write and a flush.
-	leastRequests = 2
+	// maxMonitorSlices bounds the monitor's memory to an hour of slices.
+	maxMonitorSlices = 36000
+	// minCPUWait is the smallest wait that is recorded, in seconds. Any machine has less in every
+	// slice.
+	minCPUWait = 1e-3
+	// maxDelaysPerOp is how many times the monitor's max delay one operation can lose. Values from
+	// 3 to 10 give no wrong verdict on the recorded runs (docs/statistics.md).
+	maxDelaysPerOp = 4
+	// requestsPerCommit is the minimum for a durable operation: a write, then a flush.
+	requestsPerCommit = 2
 )
 
-// theSentinel is the one of this process; nil until StartJitterMonitor.
-var theSentinel atomic.Pointer[jitterMonitor]
+// activeMonitor is nil unless StartJitterMonitor is in effect.
+var activeMonitor atomic.Pointer[jitterMonitor]
 
-// StartJitterMonitor begins to watch what is withheld from this process, what the servers of its
-// volumes use, and how long the volumes' devices take, for all contexts that are sampled from now on.
-// It returns a function that ends it. It costs about 3 % of a CPU. A second call
-// while one watches does nothing.
-func StartJitterMonitor(of Servers, devices []string) (stop func()) {
-	source := thisMachine()
+// StartJitterMonitor starts recording this process's CPU waits, the CPU time of the volumes'
+// servers and the latency of their devices, for all contexts sampled until stop is called. It costs
+// about 3% of a CPU. A second call while it runs does nothing.
+func StartJitterMonitor(servers Servers, devices []string) (stop func()) {
+	source := localMachine()
 	source.devices = devices
 	s := newJitterMonitor(source, time.Now())
-	s.serving, s.served = newServing(of), len(of.Processes) > 0 || source.software()
-	if !theSentinel.CompareAndSwap(nil, s) {
+	s.volumeCPU, s.served = newVolumeCPU(servers), len(servers.Processes) > 0 || source.hasSoftwareDevice()
+	if !activeMonitor.CompareAndSwap(nil, s) {
 		return func() {}
 	}
 	stopped := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.watch(stopped)
+		s.run(stopped)
 	}()
 	return func() {
 		close(stopped)
 		<-done
-		theSentinel.Store(nil)
+		activeMonitor.Store(nil)
 	}
 }
 
-// withheldBetween cuts what was withheld between two moments out of what the sentinel
-// saw; nil without one, and where nothing can be observed.
-func withheldBetween(from, to time.Time) *CPUWait {
-	s := theSentinel.Load()
+// cpuWaitBetween returns the CPU waits in an interval, or nil if no monitor runs or nothing is
+// observable.
+func cpuWaitBetween(from, to time.Time) *CPUWait {
+	s := activeMonitor.Load()
 	if s == nil {
 		return nil
 	}
@@ -109,89 +104,90 @@ func (s *jitterMonitor) between(from, to time.Time) *CPUWait {
 	w := &CPUWait{
 		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Seen: slices.Clone(s.seen), Served: s.served,
 	}
-	s.slice(last) // there may have been no delay in it yet
-	for _, one := range s.slices {
-		if one.Index == last && last == s.ended.Index+1 {
-			one = s.underWay(one)
+	s.slice(last) // create it if it had no delay yet
+	for _, slice := range s.slices {
+		if slice.Index == last && last == s.ended.Index+1 {
+			slice = s.estimateCurrent(slice)
 		}
-		if one.Index >= first && one.Index <= last && max(one.most(), one.Request) >= leastWithheld {
-			one.Index -= first
-			w.Slices = append(w.Slices, one)
+		if slice.Index >= first && slice.Index <= last && max(slice.wait(), slice.Request) >= minCPUWait {
+			slice.Index -= first
+			w.Slices = append(w.Slices, slice)
 		}
 	}
 	return w
 }
 
-// most is the longest that was withheld in one of the ways. While a thread waits for a CPU
-// everybody who runs keeps it waiting, the volume's own servers as well: their share is none
-// of the machine's.
-func (s CPUWaitSlice) most() float64 {
+// wait returns the largest wait of any source. The share of a run-queue delay that the volume's own
+// servers caused is not contention, and is left out.
+func (s CPUWaitSlice) wait() float64 {
 	return max(s.Steal, s.Quota, max(s.Threads, s.Late)*(1-s.Volume))
 }
 
-// Between returns how many seconds were withheld between two moments in seconds after
-// start, in each slice in the way that took most, and in how many slices. A slice that the
-// span meets in part counts whole: nobody knows when in it the time was withheld.
+// Between returns the CPU wait in seconds, and the number of slices, in an interval given in
+// seconds after start. A partly covered slice counts in full.
 func (w *CPUWait) Between(start time.Time, from, to float64) (seconds float64, slices int) {
-	return w.sum(start, from, to, CPUWaitSlice.most)
+	return w.sum(start, from, to, CPUWaitSlice.wait)
 }
 
-// often says whether a tenth of the time or more was withheld, up to the last slice in which
-// something was. Where nobody could observe it, it may have been.
-func (w *CPUWait) often() bool {
+// frequent reports whether the waits took at least frequentWaitShare of the time up to the last
+// one. It is true if they were not observed.
+func (w *CPUWait) frequent() bool {
 	if w == nil {
 		return true
 	}
-	held, until := 0.0, 0
+	total, until := 0.0, 0
 	for _, s := range w.Slices {
-		if s.most() >= leastWithheld {
-			held, until = held+min(w.Width, s.most()), s.Index+1
+		if s.wait() >= minCPUWait {
+			total, until = total+min(w.Width, s.wait()), s.Index+1
 		}
 	}
-	return until > 0 && held >= waitsOften*w.Width*float64(until)
+	return until > 0 && total >= frequentWaitShare*w.Width*float64(until)
 }
 
-// lost is how long an operation that was under way between two moments waited for a CPU, in seconds:
-// as a thread that only sleeps did at the same time, and at most. One that sleeps on the disk needs a
-// CPU only a few times, so it can lose singleDelays times the longest single delay, and not what
-// all threads waited together. What the hypervisor took and a quota held back met it in any case. A slice in
-// which the device's own requests alone take up the bound, in seconds, only the hypervisor explains: it delays their ends, too.
-func (w *CPUWait) lost(start time.Time, from, to, bound float64) (likely, most float64) {
-	taken, late, waited, longest := 0.0, 0.0, 0.0, w.Longest()
+// lost estimates how long an operation in flight during an interval waited for a CPU, in seconds:
+// as long as the jitter monitor did (likely), and at most (upper).
+//
+// An operation that sleeps on the disk needs a CPU only a few times, so it can lose maxDelaysPerOp
+// times the max delay, not the sum of all waits. Steal and throttling always affect it. In a slice
+// where the device alone exceeds the threshold only steal counts, since it also delays the device's
+// completions.
+func (w *CPUWait) lost(start time.Time, from, to, threshold float64) (likely, upper float64) {
+	forced, delay, waited, maxDelay := 0.0, 0.0, 0.0, w.Longest()
 	for s := range w.during(start, from, to) {
-		if w.deviceAlone(s, bound) {
-			taken += min(w.Width, s.Steal)
+		if w.deviceBound(s, threshold) {
+			forced += min(w.Width, s.Steal)
 			continue
 		}
-		taken += min(w.Width, max(s.Steal, s.Quota))
-		late += min(w.Width, s.Late*(1-s.Volume))
-		waited += min(w.Width, s.most())
+		forced += min(w.Width, max(s.Steal, s.Quota))
+		delay += min(w.Width, s.Late*(1-s.Volume))
+		waited += min(w.Width, s.wait())
 	}
-	return max(taken, min(late, singleDelays*longest)), max(taken, min(waited, singleDelays*longest))
+	return max(forced, min(delay, maxDelaysPerOp*maxDelay)), max(forced, min(waited, maxDelaysPerOp*maxDelay))
 }
 
-// deviceAlone says whether the requests of a device that needs no CPU took up a bound in seconds in a slice.
-func (w *CPUWait) deviceAlone(s CPUWaitSlice, bound float64) bool {
-	return !w.Served && s.Request > 0 && leastRequests*s.Request >= bound
+// deviceBound reports whether a hardware device's requests alone took threshold seconds in a slice.
+func (w *CPUWait) deviceBound(s CPUWaitSlice, threshold float64) bool {
+	return !w.Served && s.Request > 0 && requestsPerCommit*s.Request >= threshold
 }
 
-// backlog is how long an operation that is due at a moment waits for earlier ones that lacked a CPU, in seconds. A queue
-// grows by what is withheld, and shrinks by the rest of the time: that is so where the volume is half used.
-func (w *CPUWait) backlog(start time.Time, at, bound float64) (seconds float64) {
+// backlog estimates how long an operation due at a given time queues behind earlier ones that
+// waited for a CPU, in seconds. The queue grows by the CPU wait and drains for the rest of the
+// time, which assumes 50% utilization.
+func (w *CPUWait) backlog(start time.Time, at, threshold float64) (seconds float64) {
 	next, offset := 0, start.Sub(w.Start).Seconds()
-	for s := range w.during(start, 0, at-w.Width) { // lost has the slices from then on
-		held := min(w.Width, s.most())
-		if w.deviceAlone(s, bound) {
-			held = min(w.Width, s.Steal)
+	for s := range w.during(start, 0, at-w.Width) { // lost covers the later slices
+		wait := min(w.Width, s.wait())
+		if w.deviceBound(s, threshold) {
+			wait = min(w.Width, s.Steal)
 		}
 		seconds = max(0, seconds-float64(s.Index-next)*w.Width)
-		seconds, next = max(0, seconds+held-(w.Width-held)), s.Index+1
+		seconds, next = max(0, seconds+wait-(w.Width-wait)), s.Index+1
 	}
-	calm := max(0, at-w.Width+offset-float64(next)*w.Width)
-	return min(max(0, seconds-calm), singleDelays*w.Longest())
+	drained := max(0, at-w.Width+offset-float64(next)*w.Width)
+	return min(max(0, seconds-drained), maxDelaysPerOp*w.Longest())
 }
 
-// Longest is the longest delay of a thread that only sleeps, in seconds.
+// Longest returns the jitter monitor's max delay in seconds.
 func (w *CPUWait) Longest() (longest float64) {
 	if w == nil {
 		return 0
@@ -203,22 +199,22 @@ func (w *CPUWait) Longest() (longest float64) {
 	return longest
 }
 
-// slow says whether the volume's device itself took long for its requests, against a bound in seconds.
-func (s CPUWaitSlice) slow(bound float64) bool {
-	return s.Request > 0 && s.Request >= disturbing*bound
+// deviceSlow reports whether the device's latency was a significant share of threshold seconds.
+func (s CPUWaitSlice) deviceSlow(threshold float64) bool {
+	return s.Request > 0 && s.Request >= contentionShare*threshold
 }
 
-// sum adds up a figure of the slices that a span meets, which is at most their width, and
+// sum adds up a value of the slices that overlap an interval, each capped at the slice width, and
 // counts them.
-func (w *CPUWait) sum(start time.Time, from, to float64, figure func(CPUWaitSlice) float64) (seconds float64, slices int) {
+func (w *CPUWait) sum(start time.Time, from, to float64, value func(CPUWaitSlice) float64) (seconds float64, slices int) {
 	for s := range w.during(start, from, to) {
-		seconds += min(w.Width, figure(s))
+		seconds += min(w.Width, value(s))
 		slices++
 	}
 	return seconds, slices
 }
 
-// during are the slices that a span meets, in seconds after start.
+// during yields the slices that overlap an interval, given in seconds after start.
 func (w *CPUWait) during(start time.Time, from, to float64) iter.Seq[CPUWaitSlice] {
 	return func(yield func(CPUWaitSlice) bool) {
 		if w == nil {
@@ -233,26 +229,27 @@ func (w *CPUWait) during(start time.Time, from, to float64) iter.Seq[CPUWaitSlic
 	}
 }
 
-// any says whether something is known to have been withheld.
-func (w *CPUWait) any() bool {
-	return w != nil && slices.ContainsFunc(w.Slices, func(s CPUWaitSlice) bool { return s.most() >= leastWithheld })
+// hasWaits reports whether any CPU wait was observed.
+func (w *CPUWait) hasWaits() bool {
+	return w != nil && slices.ContainsFunc(w.Slices, func(s CPUWaitSlice) bool { return s.wait() >= minCPUWait })
 }
 
-// DeviceLatenciesDuring returns how long the device's requests took in each slice of a round in which an operation ended
-// that took over bound seconds: the most of the time in which it was under way, and 0 where that was not noted.
-func (r Round) DeviceLatenciesDuring(bound float64) (seconds []float64) {
+// DeviceLatenciesDuring returns a device latency for each slice of the round that has an operation
+// slower than threshold seconds: the highest while that operation was in flight, or 0 if none was
+// recorded.
+func (r Round) DeviceLatenciesDuring(threshold float64) (seconds []float64) {
 	if r.Distribution == nil {
 		return nil
 	}
 	for _, s := range r.Distribution.Slices() {
-		if s.Max <= bound {
+		if s.Max <= threshold {
 			continue
 		}
-		longest := 0.0
-		for beside := range r.Context.CPUWait.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
-			longest = max(longest, beside.Request)
+		highest := 0.0
+		for w := range r.Context.CPUWait.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
+			highest = max(highest, w.Request)
 		}
-		seconds = append(seconds, longest)
+		seconds = append(seconds, highest)
 	}
 	return seconds
 }

@@ -6,57 +6,56 @@ import (
 	"github.com/montanaflynn/stats"
 )
 
-// fewExceed is below how many slow operations these say too little themselves about how
-// they come in bursts.
-const fewExceed = 10
+// minExceedances is the number of slow operations needed to estimate how they cluster.
+const minExceedances = 10
 
-// evidence returns what rounds say of the share of operations beyond bound seconds: how many
-// independent operations they are worth (Kish, Survey Sampling, 1965), and the largest burst
-// that they met, in operations beyond the mean share.
+// effectiveSize returns the effective sample size (Kish, Survey Sampling, 1965) for the fraction of
+// operations above threshold seconds, and the largest burst as a number of operations in excess of
+// the mean.
 //
-// Nobody knows how long a burst lasts. So slices, runs of 2, 4, 8 … slices and whole rounds are
-// each taken as the units that are independent, and those count of which the variance is greatest.
+// The length of bursts is unknown, so it tries clusters of 1, 2, 4 … slices up to whole rounds, and
+// uses the size with the largest variance.
 //
-// Where fewer than 10 operations exceed, those that came halfway to the bound tell how slow
-// operations come in bursts: halfway from the p90 of the middle round, by their geometric mean.
-func evidence(rounds []*Distribution, bound float64) (effective, burst float64) {
-	beyond, total := tally(rounds, bound)
-	effect, edge := 1.0, nearestEdge(rounds, bound)
+// With fewer than minExceedances slow operations, it also estimates the clustering halfway to the
+// threshold: at the geometric mean of the threshold and the median p90.
+func effectiveSize(rounds []*Distribution, threshold float64) (effective, burst float64) {
+	above, total := countAbove(rounds, threshold)
+	effect, edge := 1.0, nearestEdge(rounds, threshold)
 	for span := 1; span <= maxSlices; span *= 2 {
 		if e, largest := designEffect(clusters(rounds, edge, span), 1); e > effect {
 			effect, burst = e, largest
 		}
 	}
-	if beyond < fewExceed {
-		halfway := math.Sqrt(typicalP90(rounds) * bound)
+	if above < minExceedances {
+		halfway := math.Sqrt(typicalP90(rounds) * threshold)
 		e, _ := designEffect(clusters(rounds, nearestEdge(rounds, halfway), 1), 0)
 		effect = max(effect, e)
 	}
 	return max(total/effect, min(total, 1)), burst
 }
 
-// designEffect returns by how much the variance of the share that exceeds is greater than that
-// of independent operations, and by how many operations the worst cluster exceeds the mean share.
-// The variance is the ratio estimator's (Cochran, Sampling Techniques, 1977, chapter 6). From a
-// few bursts it is too small by chance, so the worst cluster counts again, as in the interval of
-// Fay and Feuer (Statistics in Medicine 16, 1997). Both are 0 where none or all exceed.
-func designEffect(all []cluster, again float64) (effect, worst float64) {
+// designEffect returns the variance of the slow fraction relative to independent operations, and
+// the excess of the worst cluster over the mean. The variance is that of the ratio estimator
+// (Cochran, Sampling Techniques, 1977, chapter 6). A few bursts underestimate it, so the worst
+// cluster is added again with worstWeight, as in Fay and Feuer (Statistics in Medicine 16, 1997).
+// Both results are 0 if no or all operations are slow.
+func designEffect(all []cluster, worstWeight float64) (effect, worst float64) {
 	sum := sumOf(all)
-	if len(all) < 2 || sum.beyond == 0 || sum.beyond == sum.total {
+	if len(all) < 2 || sum.above == 0 || sum.above == sum.total {
 		return 0, 0
 	}
-	share, squares := sum.beyond/sum.total, 0.0
+	share, squares := sum.above/sum.total, 0.0
 	for _, c := range all {
-		e := c.beyond - share*c.total
+		e := c.above - share*c.total
 		squares += e * e
 		worst = max(worst, e)
 	}
 	n := float64(len(all))
-	return (squares*n/(n-1) + again*worst*worst) / (sum.beyond * (1 - share)), worst
+	return (squares*n/(n-1) + worstWeight*worst*worst) / (sum.above * (1 - share)), worst
 }
 
-// typicalP90 is the median of the rounds' own p90, so that one slow round does
-// not hide behind its own slowness. It is 0 without any operation.
+// typicalP90 returns the median of the rounds' p90, which one slow round cannot raise. It returns 0
+// without operations.
 func typicalP90(rounds []*Distribution) float64 {
 	var all []float64
 	for _, d := range rounds {
@@ -71,12 +70,12 @@ func typicalP90(rounds []*Distribution) float64 {
 	return median
 }
 
-// cluster is operations that were measured close together.
-type cluster struct{ total, beyond float64 }
+// cluster counts the operations of adjacent slices.
+type cluster struct{ total, above float64 }
 
-// clusters returns the runs of span slices of every round. Operations without a latency have
-// no time either; they count to the last run of their round, since a volume that hangs
-// loses them together.
+// clusters groups the slices of each round, span at a time, and counts the operations in bucket
+// edge or above. Lost operations have no timestamp. They go to the last cluster of their round,
+// since a hang loses them together.
 func clusters(rounds []*Distribution, edge, span int) []cluster {
 	var all []cluster
 	for _, d := range rounds {
@@ -92,41 +91,40 @@ func clusters(rounds []*Distribution, edge, span int) []cluster {
 				run, c = next, cluster{}
 			}
 			c.total += float64(s.count)
-			c.beyond += float64(s.beyond(edge))
+			c.above += float64(s.above(edge))
 		}
 		lost := float64(d.Lost())
-		all = append(all, cluster{c.total + lost, c.beyond + lost})
+		all = append(all, cluster{c.total + lost, c.above + lost})
 	}
 	return all
 }
 
-// tally counts the operations beyond bound and all.
-func tally(rounds []*Distribution, bound float64) (beyond, total float64) {
+// countAbove returns the number of operations above threshold seconds, and the total.
+func countAbove(rounds []*Distribution, threshold float64) (above, total float64) {
 	for _, d := range rounds {
 		if d != nil {
-			beyond += float64(d.CountAbove(bound) + d.Lost())
+			above += float64(d.CountAbove(threshold) + d.Lost())
 			total += float64(d.Count() + d.Lost())
 		}
 	}
-	return beyond, total
+	return above, total
 }
 
-// nearestEdge returns the edge of the coarse histogram's bucket about a latency
-// beyond which the share of operations is nearest to the share beyond the
-// latency itself. An edge that parts none from none is avoided.
-func nearestEdge(rounds []*Distribution, bound float64) int {
-	nanos := int64(min(max(bound*1e9, 0), float64(maxLatency)))
+// nearestEdge returns the edge of the coarse bucket containing threshold that best reproduces the
+// count above threshold. It avoids an edge with all operations on one side.
+func nearestEdge(rounds []*Distribution, threshold float64) int {
+	nanos := int64(min(max(threshold*1e9, 0), float64(maxLatency)))
 	below := coarseIndex(nanos)
-	beyond, total := tally(rounds, bound)
+	above, total := countAbove(rounds, threshold)
 	best, distance := below, math.Inf(1)
 	for _, edge := range []int{below, below + 1} {
 		s := sumOf(clusters(rounds, edge, 1))
-		apart := math.Abs(s.beyond - beyond)
-		if s.beyond == 0 || s.beyond == s.total {
-			apart += total
+		diff := math.Abs(s.above - above)
+		if s.above == 0 || s.above == s.total {
+			diff += total
 		}
-		if apart < distance {
-			best, distance = edge, apart
+		if diff < distance {
+			best, distance = edge, diff
 		}
 	}
 	return best
@@ -135,7 +133,7 @@ func nearestEdge(rounds []*Distribution, bound float64) int {
 func sumOf(all []cluster) (sum cluster) {
 	for _, c := range all {
 		sum.total += c.total
-		sum.beyond += c.beyond
+		sum.above += c.above
 	}
 	return sum
 }

@@ -10,38 +10,36 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// What a Distribution can hold. Latencies are kept in nanoseconds, from 0 to
-// maxLatency, with 3 significant figures.
+// Latencies are stored in nanoseconds, from 0 to maxLatency, with 3 significant figures.
 const (
 	maxLatency        = int64(time.Hour)
 	significantDigits = 3
-	// sliceWidth is how long a slice lasts before slices are first merged.
+	// sliceWidth is the initial width of a time slice.
 	sliceWidth = int64(100 * time.Millisecond)
 	// maxSlices bounds the memory of a round, however long it lasts.
 	maxSlices = 256
-	// StallSeconds is from when on an operation is kept as a Stall: short of
-	// the 2 s at which nats-server warns, so that a reader sees it coming.
+	// StallSeconds is the minimum latency of a Stall. It is well below the 2 s at which nats-server
+	// warns.
 	StallSeconds = 0.5
 	// MaxStalls is how many stalls a Distribution keeps: the longest ones.
 	MaxStalls = 32
 )
 
-// Distribution is how long operations took, and when. The zero value is empty
-// and ready to use. It is not safe for concurrent use.
+// Distribution is a latency histogram over time. The zero value is empty and ready to use. It is
+// not safe for concurrent use.
 //
-// Besides the latencies of the whole round it keeps slices of 100 ms or a
-// power-of-two multiple of that, each with a coarse histogram, so that one can
-// tell slow operations that come in a bunch from ones that are spread.
+// It also keeps a coarse histogram for each time slice of 100 ms (or a power-of-two multiple), to
+// distinguish bursts of slow operations from isolated ones.
 type Distribution struct {
-	Failed     int64 // ended with an error; their time is not among the latencies
+	Failed     int64 // returned an error; not in the histogram
 	Missed     int64 // were due and could not be sent
-	Unfinished int64 // still under way when the round was given up
+	Unfinished int64 // in flight when the round timed out
 	Clamped    int64 // out of range: recorded at the end of the range
 	// Stalls are the longest operations of at least StallSeconds, longest
 	// first. Unfinished operations are among them.
 	Stalls []Stall
-	// Censored is how long the unfinished operations had been under way, shortest first.
-	// Where the counts add up to less than Unfinished, of the rest nothing is known.
+	// Censored holds the durations of unfinished operations, shortest first. Its counts may add up
+	// to less than Unfinished.
 	Censored []Censored
 
 	hist     *hdrhistogram.PackedHistogram // nil while empty
@@ -51,13 +49,12 @@ type Distribution struct {
 	slices   []slice                       // ascending by index, none empty
 }
 
-// Slice is a part of a round.
+// Slice summarizes a time slice of a round.
 type Slice struct {
 	Start float64 // seconds since the start of the round
 	Width float64 // seconds
 	Count int64   // operations that ended in it
-	// Median is what half of them did not exceed, in seconds, to within 12 %
-	// below: the lower edge of its bucket.
+	// Median is the lower edge of the median's bucket, in seconds: up to 12% too low.
 	Median float64
 	Max    float64 // seconds, exact
 }
@@ -68,7 +65,7 @@ type slice struct {
 	buckets    []bucket // ascending by index, none empty
 }
 
-// bucket is one of a slice's coarse histogram.
+// bucket is an entry of a slice's coarse histogram.
 type bucket struct {
 	index int
 	count int64
@@ -87,9 +84,8 @@ func (d *Distribution) Count() int64 {
 // failed, could not be sent, or did not finish.
 func (d *Distribution) Lost() int64 { return d.Failed + d.Missed + d.Unfinished }
 
-// Quantile returns the latency in seconds that the share q (0 to 1) of the
-// operations did not exceed, to 3 significant figures, rounded up. It is NaN
-// when there are none.
+// Quantile returns the q-quantile (0 to 1) in seconds, rounded up to 3 significant figures. It
+// returns NaN if there are no operations.
 func (d *Distribution) Quantile(q float64) float64 {
 	switch {
 	case d.Count() == 0 || math.IsNaN(q):
@@ -127,28 +123,26 @@ func (d *Distribution) Max() float64 {
 	return seconds(d.max)
 }
 
-// CountAbove returns how many operations took longer than bound seconds. Latencies
-// within 0.1 % of the bound are distinguished only as far as 3 significant figures
-// allow: those that share the bound's bin are not counted.
-func (d *Distribution) CountAbove(bound float64) int64 {
-	nanos := math.Round(bound * 1e9)
+// CountAbove returns the number of operations that took longer than threshold seconds. Those in the
+// threshold's own bin, within 0.1% of it, are not counted.
+func (d *Distribution) CountAbove(threshold float64) int64 {
+	nanos := math.Round(threshold * 1e9)
 	switch {
 	case d.Count() == 0 || nanos >= float64(d.max):
 		return 0
 	case math.IsNaN(nanos) || nanos < float64(d.min):
 		return d.Count()
 	}
-	limit, beyond := int64(nanos), int64(0)
+	limit, above := int64(nanos), int64(0)
 	for value, count := range d.hist.ForEachBucket {
 		if value > limit {
-			beyond += count
+			above += count
 		}
 	}
-	return beyond
+	return above
 }
 
-// Rate returns operations a second over elapsed seconds, NaN when no time
-// went by.
+// Rate returns operations per second, or NaN if elapsed is not positive.
 func (d *Distribution) Rate(elapsed float64) float64 {
 	if !(elapsed > 0) {
 		return math.NaN()
@@ -171,10 +165,9 @@ func (d *Distribution) Slices() []Slice {
 	return all
 }
 
-// Merge adds the operations of other, which stays as it is. Slices are joined
-// by their time since the start of the round: after merging different rounds
-// the quantiles are those of all, and the slices mean little. It fails, and
-// leaves d as it was, when a count would overflow.
+// Merge adds the operations of other. Slices are aligned by their time since the start of the
+// round, so they mean little after merging different rounds. If a count would overflow, it returns
+// an error and leaves d unchanged.
 func (d *Distribution) Merge(other *Distribution) error {
 	if err := d.MergeTotals(other); err != nil || other == nil {
 		return err
@@ -183,7 +176,7 @@ func (d *Distribution) Merge(other *Distribution) error {
 	return nil
 }
 
-// MergeTotals is Merge without the slices, for who asks only what holds of all operations.
+// MergeTotals is Merge without the slices.
 func (d *Distribution) MergeTotals(other *Distribution) error {
 	if other == nil {
 		return nil
@@ -197,15 +190,15 @@ func (d *Distribution) MergeTotals(other *Distribution) error {
 	d.Unfinished += other.Unfinished
 	d.Clamped += other.Clamped
 	d.Stalls = longestStalls(append(slices.Clone(d.Stalls), other.Stalls...))
-	d.Censored = joinGivenUp(slices.Concat(d.Censored, other.Censored))
+	d.Censored = mergeCensored(slices.Concat(d.Censored, other.Censored))
 	return nil
 }
 
-// Merged returns the operations of some distributions together, without the slices.
+// Merged returns the union of distributions, without the slices.
 func Merged(all []*Distribution) *Distribution {
 	whole := &Distribution{}
 	for _, d := range all {
-		_ = whole.MergeTotals(d) // fails only when counts overflow, which is refused on reading
+		_ = whole.MergeTotals(d) // counts that could overflow are rejected when decoding
 	}
 	return whole
 }
@@ -222,7 +215,7 @@ func (d *Distribution) Equal(other *Distribution) bool {
 		slices.EqualFunc(d.slices, other.slices, slice.equal)
 }
 
-// counters is all of d that can be compared with ==.
+// counters returns the fields that are comparable with ==.
 func (d *Distribution) counters() [8]int64 {
 	return [8]int64{d.Failed, d.Missed, d.Unfinished, d.Clamped, d.min, d.max, d.sum, d.width}
 }
@@ -258,8 +251,7 @@ func (d *Distribution) canAdd(other *Distribution) error {
 	return nil
 }
 
-// record adds n operations that took so many nanoseconds, at most maxLatency. Slices stay as
-// they are.
+// record adds n operations of took nanoseconds, at most maxLatency, without updating the slices.
 func (d *Distribution) record(took, n int64) {
 	if d.hist == nil {
 		d.hist, d.min = newPacked(), took
@@ -276,7 +268,7 @@ func (d *Distribution) mergeHistogram(other *Distribution) {
 		d.hist = newPacked()
 		d.min = other.min
 	}
-	d.hist.Merge(other.hist) // canAdd saw to it that nothing is dropped
+	d.hist.Merge(other.hist) // canAdd has ruled out an overflow
 	d.min = min(d.min, other.min)
 	d.max = max(d.max, other.max)
 	d.sum += other.sum
@@ -287,15 +279,14 @@ func (d *Distribution) mergeSlices(other *Distribution) {
 		return
 	}
 	width := max(d.width, other.width)
-	mine := widen(d.slices, d.width, width)
-	theirs := widen(other.slices, other.width, width)
-	all := slices.Concat(mine, theirs)
+	a := widen(d.slices, d.width, width)
+	b := widen(other.slices, other.width, width)
+	all := slices.Concat(a, b)
 	slices.SortStableFunc(all, func(a, b slice) int { return a.index - b.index })
 	d.slices, d.width = joinEqual(all), width
 }
 
-// widen returns slices of the given width in place of slices of another, whose
-// multiple it is. It does not change its argument.
+// widen converts slices from one width to a multiple of it, without modifying its argument.
 func widen(all []slice, from, to int64) []slice {
 	if from == to || len(all) == 0 {
 		return all
@@ -307,8 +298,7 @@ func widen(all []slice, from, to int64) []slice {
 	return joinEqual(wide)
 }
 
-// joinEqual joins neighbours with the same index. It may reuse the outer slice
-// of its argument, never the buckets.
+// joinEqual merges adjacent slices with the same index. It reuses all, but not the buckets.
 func joinEqual(all []slice) []slice {
 	joined := all[:0]
 	for _, s := range all {
@@ -340,9 +330,8 @@ func joinBuckets(a, b []bucket) []bucket {
 	return append(append(joined, a...), b...)
 }
 
-// beyond returns how many operations of the slice lie in the bucket edge or
-// above.
-func (s slice) beyond(edge int) int64 {
+// above returns the number of operations in bucket edge or higher.
+func (s slice) above(edge int) int64 {
 	var n int64
 	for _, b := range s.buckets {
 		if b.index >= edge {
@@ -352,8 +341,7 @@ func (s slice) beyond(edge int) int64 {
 	return n
 }
 
-// median returns the lower edge of the bucket that half of the operations lie
-// in or below, in nanoseconds.
+// median returns the lower edge of the median's bucket, in nanoseconds.
 func (s slice) median() int64 {
 	var n int64
 	for _, b := range s.buckets {

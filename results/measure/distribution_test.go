@@ -34,7 +34,7 @@ func noisy(seed uint64, n int) (*Distribution, []float64) {
 	return recorded(latencies...), exact
 }
 
-func TestDistributionTellsWhatWasRecorded(t *testing.T) {
+func TestDistributionStatistics(t *testing.T) {
 	d, exact := noisy(1, 10_000)
 	sum := 0.0
 	for _, v := range exact {
@@ -54,32 +54,32 @@ func TestDistributionTellsWhatWasRecorded(t *testing.T) {
 		close("quantile", d.Quantile(q), exact[int(q*10_000)-1], 0.0011)
 	}
 	for _, at := range []int{0, 5000, 9000, 9900, 9999} {
-		close("beyond", float64(d.CountAbove(exact[at]*1.002)+1), float64(10_000-at), 0.02)
+		close("count above", float64(d.CountAbove(exact[at]*1.002)+1), float64(10_000-at), 0.02)
 	}
 }
 
-func TestBeyondIsExactAboutTheEnds(t *testing.T) {
+func TestCountAboveAtMinAndMax(t *testing.T) {
 	d := recorded(100*time.Millisecond, 100*time.Millisecond, 23*time.Millisecond)
-	for bound, want := range map[float64]int64{
+	for threshold, want := range map[float64]int64{
 		0.1: 0, 0.0999: 2, 0.023: 2, 0.0229: 3, 0: 3, -1: 3, 1e300: 0, math.Inf(1): 0, math.NaN(): 3,
 	} {
-		if got := d.CountAbove(bound); got != want {
-			t.Errorf("beyond %v s are %d, want %d", bound, got, want)
+		if got := d.CountAbove(threshold); got != want {
+			t.Errorf("CountAbove(%v) = %d, want %d", threshold, got, want)
 		}
 	}
 }
 
-func TestEmptyDistributionHasNoFigures(t *testing.T) {
+func TestEmptyDistribution(t *testing.T) {
 	d := &Distribution{}
 	for name, got := range map[string]float64{
 		"quantile": d.Quantile(0.5), "mean": d.Mean(), "min": d.Min(), "max": d.Max(), "rate": d.Rate(0),
 	} {
 		if !math.IsNaN(got) {
-			t.Errorf("%s is %v, want NaN: nothing must pass a limit", name, got)
+			t.Errorf("%s is %v, want NaN: no data must not pass a threshold", name, got)
 		}
 	}
 	if d.Count() != 0 || d.CountAbove(0) != 0 || len(d.Slices()) != 0 {
-		t.Error("an empty distribution holds something")
+		t.Error("an empty distribution has operations")
 	}
 }
 
@@ -90,7 +90,7 @@ func TestOutOfRangeIsClampedAndCounted(t *testing.T) {
 	}
 }
 
-func TestSlicesShowWhenAStallWas(t *testing.T) {
+func TestSlicesLocateAStall(t *testing.T) {
 	r := NewRecorder(1, time.Second)
 	for i := range 100 {
 		took := time.Millisecond
@@ -110,30 +110,30 @@ func TestSlicesShowWhenAStallWas(t *testing.T) {
 	}
 }
 
-// A stall that a waiting writer met once counts for all of its time.
+// A stall that a closed-loop writer sees once is weighted by its duration.
 func TestRecordSpan(t *testing.T) {
-	const every, stood = 50 * time.Millisecond, 2300 * time.Millisecond
+	const every, stall = 50 * time.Millisecond, 2300 * time.Millisecond
 	recorder := NewRecorder(1, 10*time.Second)
 	shard, at := recorder.Shard(0), time.Duration(0)
 	for range 100 {
 		shard.RecordSpan(at+every+time.Millisecond, time.Millisecond, every)
 		at += every + time.Millisecond
 	}
-	shard.RecordSpan(at+stood, stood, every)
+	shard.RecordSpan(at+stall, stall, every)
 	d := recorder.Distribution()
 	if d.Count() != 146 || d.CountAbove(1) != 46 {
 		t.Errorf("%d operations, %d of them over 1 s; want 146 and 46", d.Count(), d.CountAbove(1))
 	}
-	// What happened before it began must not be held against a part of it.
+	// All samples belong to the slice in which the operation ended.
 	if all := d.Slices(); all[len(all)-1].Count != 46 {
-		t.Errorf("%d of its parts end when it does, want all 46", all[len(all)-1].Count)
+		t.Errorf("%d samples in the last slice, want 46", all[len(all)-1].Count)
 	}
-	if len(d.Stalls) != 1 || d.Stalls[0].Seconds != stood.Seconds() {
+	if len(d.Stalls) != 1 || d.Stalls[0].Seconds != stall.Seconds() {
 		t.Errorf("stalls %v, want the one", d.Stalls)
 	}
 }
 
-func TestSlicesStayBoundedHoweverLongARoundLasts(t *testing.T) {
+func TestSlicesAreBounded(t *testing.T) {
 	r := NewRecorder(2, time.Second)
 	for i := range 10_000 {
 		r.Shard(0).Record(time.Duration(i)*time.Second, time.Duration(i)*time.Microsecond)
@@ -160,7 +160,7 @@ func TestSlicesStayBoundedHoweverLongARoundLasts(t *testing.T) {
 	newShard(math.MaxInt64)
 }
 
-func TestTheLongestStallsAreKept(t *testing.T) {
+func TestLongestStallsAreKept(t *testing.T) {
 	r := NewRecorder(2, time.Second)
 	for i := range 200 {
 		r.Shard(i%2).Record(time.Duration(i)*time.Second, time.Duration((i*37)%200)*time.Second)
@@ -189,14 +189,14 @@ func TestShardsMergeToTheSameAsOne(t *testing.T) {
 	}
 }
 
-func TestMergeRefusesAnOverflow(t *testing.T) {
+func TestMergeOverflow(t *testing.T) {
 	d, before := recorded(time.Second), recorded(time.Second)
 	d.Failed, before.Failed = 1, 1
 	if err := d.Merge(&Distribution{Failed: math.MaxInt64}); err == nil {
 		t.Error("no error")
 	}
 	if !d.Equal(before) {
-		t.Error("a merge that failed left something")
+		t.Error("a failed merge modified the receiver")
 	}
 }
 
@@ -205,7 +205,7 @@ func TestDistributionRoundTrip(t *testing.T) {
 	big.Failed, big.Missed, big.Unfinished = 1, 2, 3
 	cases := map[string]*Distribution{
 		"empty": {}, "lost alone": {Missed: 5}, "noisy": big,
-		"ends": recorded(0, 1, time.Hour, time.Hour+1), "stall given up": {Unfinished: 1, Stalls: []Stall{{3, 2}}},
+		"ends": recorded(0, 1, time.Hour, time.Hour+1), "unfinished stall": {Unfinished: 1, Stalls: []Stall{{3, 2}}},
 	}
 	for name, d := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestDistributionRoundTrip(t *testing.T) {
 	}
 }
 
-func TestDamagedDistributionsAreRefused(t *testing.T) {
+func TestInvalidDistributionsAreRejected(t *testing.T) {
 	text, err := json.Marshal(recorded(5000, 6000, 600*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -251,7 +251,7 @@ func TestDamagedDistributionsAreRefused(t *testing.T) {
 			}
 			d := recorded(time.Second)
 			if err := json.Unmarshal([]byte(bad), d); err == nil {
-				t.Errorf("%s was taken", bad)
+				t.Errorf("%s was accepted", bad)
 			}
 			if !d.Equal(recorded(time.Second)) {
 				t.Error("the receiver was changed")
@@ -310,9 +310,8 @@ func TestBucketsAreContiguous(t *testing.T) {
 	}
 }
 
-// A shard's bins are those of an HDR histogram with 3 significant figures, so
-// nothing is lost when one is made of the other.
-func TestBinsAreThoseOfAnHDRHistogram(t *testing.T) {
+// A shard's bins must match the HDR histogram's, so that the conversion is lossless.
+func TestBinsMatchHDRHistogram(t *testing.T) {
 	hist := hdrhistogram.New(1, maxLatency, significantDigits)
 	for bin := range fineBuckets {
 		floor := fineFloor(bin)

@@ -5,28 +5,26 @@ import (
 	"time"
 )
 
-// keptBits is how finely a coarsened distribution tells latencies: 32 buckets an octave, so
-// to within 3 %.
-const keptBits = 5
+// downsampleBits gives a downsampled histogram 32 buckets per octave, a resolution of 3%.
+const downsampleBits = 5
 
-// Downsample makes measurements smaller for a run of hours: slices last at least width, also
-// those of the time without CPU, and latencies are rounded up by at most 3 %. Counts, the
-// shortest and the longest latency and the mean stay exact.
+// Downsample shrinks the measurements of a long run. Latency and CPU wait slices become at least
+// width long, and latencies are rounded up by at most 3%. Count, min, max and mean stay exact.
 func Downsample(all []Measurement, width time.Duration) {
 	for _, m := range all {
 		for i := range m.Rounds {
 			r := &m.Rounds[i]
 			if r.Distribution != nil {
-				r.Distribution.coarsen(int64(width))
+				r.Distribution.downsample(int64(width))
 			}
 			if r.Context.CPUWait != nil {
-				r.Context.CPUWait = r.Context.CPUWait.widened(width.Seconds())
+				r.Context.CPUWait = r.Context.CPUWait.downsample(width.Seconds())
 			}
 		}
 	}
 }
 
-func (d *Distribution) coarsen(width int64) {
+func (d *Distribution) downsample(width int64) {
 	if d.Count() == 0 {
 		return
 	}
@@ -37,9 +35,9 @@ func (d *Distribution) coarsen(width int64) {
 	d.slices, d.width = widen(d.slices, d.width, wide), wide
 	coarse := newPacked() // in range, so that recording cannot fail
 	_ = coarse.RecordValue(d.min)
-	first := int64(1) // the shortest is told exactly, as the longest is
+	first := int64(1) // the minimum is already recorded, exactly
 	for value, count := range d.hist.ForEachBucket {
-		end := logLinearFloor(logLinear(value, keptBits)+1, keptBits) - 1
+		end := logLinearFloor(logLinear(value, downsampleBits)+1, downsampleBits) - 1
 		if count > first {
 			_ = coarse.RecordValues(min(max(end, d.min), d.max), count-first)
 		}
@@ -48,8 +46,8 @@ func (d *Distribution) coarsen(width int64) {
 	d.hist = coarse
 }
 
-// widened are slices that last at least width seconds.
-func (w *CPUWait) widened(width float64) *CPUWait {
+// downsample returns w with slices of at least width seconds.
+func (w *CPUWait) downsample(width float64) *CPUWait {
 	n := int(math.Ceil(width/w.Width - 1e-9))
 	if n <= 1 {
 		return w
@@ -63,7 +61,7 @@ func (w *CPUWait) widened(width float64) *CPUWait {
 			continue
 		}
 		into := &wide.Slices[last]
-		if late := into.Late + s.Late; late > 0 { // what counts is how late it was but for the volume's servers
+		if late := into.Late + s.Late; late > 0 { // preserves Late × (1 - Volume)
 			into.Volume = (into.Volume*into.Late + s.Volume*s.Late) / late
 		}
 		into.Steal, into.Quota, into.Threads, into.Late = into.Steal+s.Steal, into.Quota+s.Quota, into.Threads+s.Threads, into.Late+s.Late

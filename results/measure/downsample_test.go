@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// A coarsened measurement tells the same within 3 %, is read back, and is several times
-// smaller.
-func TestCoarsen(t *testing.T) {
+// A downsampled measurement is accurate to 3%, round-trips, and is several times smaller.
+func TestDownsample(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	recorder := NewRecorder(1, 45*time.Second)
 	for i := range 45_000 {
@@ -21,8 +20,8 @@ func TestCoarsen(t *testing.T) {
 		recorder.Shard(0).Record(time.Duration(i)*time.Millisecond, took)
 	}
 	fine, coarse := recorder.Distribution(), recorder.Distribution()
-	withheld := &CPUWait{Width: 0.1, Slices: []CPUWaitSlice{{Index: 3, Late: 0.01}, {Index: 4, Late: 0.03, Volume: 1, Latest: 0.02}, {Index: 40, Steal: 0.1}}}
-	all := []Measurement{{Rounds: []Round{{Distribution: coarse, Context: Context{CPUWait: withheld}}, {}}}}
+	cpuWait := &CPUWait{Width: 0.1, Slices: []CPUWaitSlice{{Index: 3, Late: 0.01}, {Index: 4, Late: 0.03, Volume: 1, Latest: 0.02}, {Index: 40, Steal: 0.1}}}
+	all := []Measurement{{Rounds: []Round{{Distribution: coarse, Context: Context{CPUWait: cpuWait}}, {}}}}
 	Downsample(all, 750*time.Millisecond)
 
 	if coarse.Count() != fine.Count() || coarse.Min() != fine.Min() || coarse.Max() != fine.Max() || coarse.Mean() != fine.Mean() {
@@ -42,19 +41,19 @@ func TestCoarsen(t *testing.T) {
 	}
 	back := &Distribution{}
 	if err := json.Unmarshal(text, back); err != nil || !back.Equal(coarse) {
-		t.Errorf("it is not read back: %v", err)
+		t.Errorf("round trip failed: %v", err)
 	}
 	if before, _ := json.Marshal(fine); 3*len(text) > len(before) {
 		t.Errorf("%d bytes of %d are left", len(text), len(before))
 	}
 	wide := all[0].Rounds[0].Context.CPUWait
 	if len(wide.Slices) != 2 || wide.Slices[0].Late != 0.04 || wide.Slices[0].Volume != 0.75 || wide.Slices[0].Latest != 0.02 || wide.Slices[1].Index != 5 {
-		t.Errorf("withheld: %+v", wide)
+		t.Errorf("CPU wait: %+v", wide)
 	}
 	one := NewRecorder(1, time.Second)
 	one.Shard(0).Record(0, 12345)
 	single := one.Distribution()
-	single.coarsen(1)
+	single.downsample(1)
 	if text, err = json.Marshal(single); err != nil || json.Unmarshal(text, back) != nil {
 		t.Errorf("one operation: %s, %v", text, err)
 	}

@@ -12,10 +12,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// wire is a Distribution in JSON. Latencies stand as whole nanoseconds, which
-// is what they are: a fraction of a second in decimal would not come back
-// exactly.
-type wire struct {
+// distributionJSON is the encoded form of a Distribution. Latencies are integer nanoseconds,
+// because decimal seconds would not round-trip exactly.
+type distributionJSON struct {
 	Count      int64 `json:"count"`
 	Failed     int64 `json:"failed,omitempty"`
 	Missed     int64 `json:"missed,omitempty"`
@@ -24,21 +23,21 @@ type wire struct {
 	Min        int64 `json:"min_nanoseconds"`
 	Max        int64 `json:"max_nanoseconds"`
 	Sum        int64 `json:"sum_nanoseconds"`
-	// Bins is lowest latency, count, lowest latency, count and so on.
-	Bins numbers `json:"bins_nanoseconds,omitempty"`
-	// SliceWidth is how long a slice lasts.
-	SliceWidth int64 `json:"slice_width_nanoseconds,omitempty"`
-	// Slices hold index, longest latency, then bucket, count, bucket, count.
-	Slices  []numbers  `json:"slices,omitempty"`
-	Stalls  []Stall    `json:"stalls,omitempty"`
-	GivenUp []Censored `json:"given_up,omitempty"`
+	// Bins holds pairs of a bin's lowest latency and its count.
+	Bins       int64List `json:"bins_nanoseconds,omitempty"`
+	SliceWidth int64     `json:"slice_width_nanoseconds,omitempty"`
+	// Each of Slices holds its index, its max latency, and pairs of bucket and count.
+	Slices   []int64List `json:"slices,omitempty"`
+	Stalls   []Stall     `json:"stalls,omitempty"`
+	Censored []Censored  `json:"given_up,omitempty"`
 }
 
-// numbers are whole numbers. Most of a document is such lists, and they are read in one go.
-type numbers []int64
+// int64List is a list with a fast decoder. Most of a result file consists of these.
+type int64List []int64
 
-// UnmarshalJSONFrom reads a list of numbers with at most 18 digits: no count or latency has more.
-func (n *numbers) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+// UnmarshalJSONFrom decodes non-negative integers of up to 18 digits, enough for any count or
+// latency.
+func (n *int64List) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	text, err := in.ReadValue()
 	if err != nil {
 		return err
@@ -47,7 +46,7 @@ func (n *numbers) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	if text.Kind() != '[' || length > 2*fineBuckets {
 		return fmt.Errorf("%.20s is no list of at most %d numbers", text, 2*fineBuckets)
 	}
-	*n = make(numbers, 0, length)
+	*n = make(int64List, 0, length)
 	x, digits := int64(0), 0
 	for _, c := range text[1:] {
 		switch {
@@ -62,13 +61,12 @@ func (n *numbers) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	return nil
 }
 
-// MarshalJSON writes the distribution so that UnmarshalJSON gives back an equal
-// one.
+// MarshalJSON encodes the distribution without loss.
 func (d *Distribution) MarshalJSON() ([]byte, error) {
-	w := wire{
+	w := distributionJSON{
 		Count: d.Count(), Failed: d.Failed, Missed: d.Missed, Unfinished: d.Unfinished, Clamped: d.Clamped,
 		Min: d.min, Max: d.max, Sum: d.sum,
-		Bins: d.bins(), SliceWidth: d.width, Stalls: d.Stalls, GivenUp: d.Censored,
+		Bins: d.bins(), SliceWidth: d.width, Stalls: d.Stalls, Censored: d.Censored,
 	}
 	for _, s := range d.slices {
 		flat := []int64{int64(s.index), s.max}
@@ -80,15 +78,14 @@ func (d *Distribution) MarshalJSON() ([]byte, error) {
 	return json.Marshal(w)
 }
 
-// UnmarshalJSON is UnmarshalJSONFrom for encoding/json, which looks for no such method before
-// Go 1.27.
+// UnmarshalJSON adapts UnmarshalJSONFrom to encoding/json, which ignores that method before Go
+// 1.27.
 func (d *Distribution) UnmarshalJSON(text []byte) error { return jsonv2.Unmarshal(text, d) }
 
-// UnmarshalJSONFrom reads what MarshalJSON wrote. The text is not trusted: unknown
-// keys, counts that contradict each other, and anything out of range are
-// refused, and d then stays as it was.
+// UnmarshalJSONFrom decodes untrusted input. It rejects unknown keys, inconsistent counts and
+// values out of range, and then leaves d unchanged.
 func (d *Distribution) UnmarshalJSONFrom(in *jsontext.Decoder) error {
-	var w wire
+	var w distributionJSON
 	if err := jsonv2.UnmarshalDecode(in, &w, jsonv2.RejectUnknownMembers(true)); err != nil {
 		return fmt.Errorf("read distribution: %w", err)
 	}
@@ -100,9 +97,9 @@ func (d *Distribution) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	return nil
 }
 
-func (w *wire) distribution() (*Distribution, error) {
+func (w *distributionJSON) distribution() (*Distribution, error) {
 	d := &Distribution{Failed: w.Failed, Missed: w.Missed, Unfinished: w.Unfinished, Clamped: w.Clamped}
-	for _, read := range []func(*Distribution) error{w.readCounters, w.readBins, w.readSlices, w.readStalls, w.readGivenUp} {
+	for _, read := range []func(*Distribution) error{w.readCounters, w.readBins, w.readSlices, w.readStalls, w.readCensored} {
 		if err := read(d); err != nil {
 			return nil, err
 		}
@@ -110,10 +107,10 @@ func (w *wire) distribution() (*Distribution, error) {
 	return d, nil
 }
 
-// maxCount leaves room to add up counts of many rounds.
+// maxCount is low enough that the counts of many rounds can be summed.
 const maxCount = int64(1) << 53
 
-func (w *wire) readCounters(d *Distribution) error {
+func (w *distributionJSON) readCounters(d *Distribution) error {
 	for name, n := range map[string]int64{
 		"count": w.Count, "failed": w.Failed, "missed": w.Missed, "unfinished": w.Unfinished, "clamped": w.Clamped,
 	} {
@@ -133,15 +130,15 @@ func (w *wire) readCounters(d *Distribution) error {
 	if w.Min < 0 || w.Max < w.Min || w.Max > maxLatency {
 		return fmt.Errorf("latencies from %d to %d ns are out of range", w.Min, w.Max)
 	}
-	if !w.sumFits() {
+	if !w.sumInRange() {
 		return fmt.Errorf("sum %d ns does not fit count, min and max", w.Sum)
 	}
 	d.min, d.max, d.sum = w.Min, w.Max, w.Sum
 	return nil
 }
 
-// sumFits reports whether count × min ≤ sum ≤ count × max.
-func (w *wire) sumFits() bool {
+// sumInRange reports whether count × min ≤ sum ≤ count × max.
+func (w *distributionJSON) sumInRange() bool {
 	if w.Sum < 0 {
 		return false
 	}
@@ -153,7 +150,7 @@ func (w *wire) sumFits() bool {
 	return high > 0 || low >= uint64(w.Sum)
 }
 
-func (w *wire) readBins(d *Distribution) error {
+func (w *distributionJSON) readBins(d *Distribution) error {
 	if len(w.Bins)%2 != 0 {
 		return errors.New("a bin without a count")
 	}
@@ -178,9 +175,9 @@ func (w *wire) readBins(d *Distribution) error {
 	return w.checkBins(d)
 }
 
-// checkBins makes sure that the bins are bins, and that the first holds the
-// least and the last the greatest latency.
-func (w *wire) checkBins(d *Distribution) error {
+// checkBins verifies that each bin starts at a bin boundary, and that the first and last contain
+// the minimum and maximum.
+func (w *distributionJSON) checkBins(d *Distribution) error {
 	if d.Count() != w.Count {
 		return fmt.Errorf("bins hold %d operations, not %d", d.Count(), w.Count)
 	}
@@ -203,7 +200,7 @@ func (w *wire) checkBins(d *Distribution) error {
 	return nil
 }
 
-// binOf returns the lowest latency of the bin that a latency in range falls in.
+// binOf returns the lower edge of the bin that contains nanos.
 func binOf(nanos int64) int64 {
 	one := newPacked()
 	_ = one.RecordValue(nanos)
@@ -213,7 +210,7 @@ func binOf(nanos int64) int64 {
 	return 0
 }
 
-func (w *wire) readSlices(d *Distribution) error {
+func (w *distributionJSON) readSlices(d *Distribution) error {
 	if len(w.Slices) > maxSlices {
 		return fmt.Errorf("%d slices, at most %d are possible", len(w.Slices), maxSlices)
 	}
@@ -244,8 +241,7 @@ func validWidth(width int64) bool {
 	return width%sliceWidth == 0 && n > 0 && n&(n-1) == 0 && width <= math.MaxInt64/maxSlices
 }
 
-// readSlice reads a slice that holds at most the given count of operations of
-// at most longest nanoseconds.
+// readSlice decodes a slice of at most count operations of at most longest nanoseconds.
 func readSlice(flat []int64, longest, count int64) (slice, error) {
 	if len(flat) < 4 || len(flat)%2 != 0 || len(flat) > 2+2*coarseBuckets {
 		return slice{}, fmt.Errorf("a slice of %d numbers", len(flat))
@@ -270,7 +266,7 @@ func readSlice(flat []int64, longest, count int64) (slice, error) {
 	return s, nil
 }
 
-func (w *wire) readStalls(d *Distribution) error {
+func (w *distributionJSON) readStalls(d *Distribution) error {
 	if len(w.Stalls) > MaxStalls {
 		return fmt.Errorf("%d stalls, at most %d are kept", len(w.Stalls), MaxStalls)
 	}
@@ -279,25 +275,25 @@ func (w *wire) readStalls(d *Distribution) error {
 			return fmt.Errorf("stall of %v s at %v s is out of order or range", s.Seconds, s.At)
 		}
 	}
-	if len(w.Stalls) > 0 { // an empty list and none are the same
+	if len(w.Stalls) > 0 { // an empty list decodes as nil
 		d.Stalls = longestStalls(w.Stalls)
 	}
 	return nil
 }
 
-func (w *wire) readGivenUp(d *Distribution) error {
-	if len(w.GivenUp) > MaxGivenUp {
-		return fmt.Errorf("%d times of operations that were given up, at most %d are kept", len(w.GivenUp), MaxGivenUp)
+func (w *distributionJSON) readCensored(d *Distribution) error {
+	if len(w.Censored) > maxCensored {
+		return fmt.Errorf("%d times of operations that were given up, at most %d are kept", len(w.Censored), maxCensored)
 	}
 	known := int64(0)
-	for i, g := range w.GivenUp {
-		if g.Seconds < 0 || g.Count < 1 || g.Count > w.Unfinished-known || i > 0 && g.Seconds <= w.GivenUp[i-1].Seconds {
+	for i, g := range w.Censored {
+		if g.Seconds < 0 || g.Count < 1 || g.Count > w.Unfinished-known || i > 0 && g.Seconds <= w.Censored[i-1].Seconds {
 			return fmt.Errorf("%d operations given up after %v s are out of order or range", g.Count, g.Seconds)
 		}
 		known += g.Count
 	}
 	if known > 0 {
-		d.Censored = w.GivenUp
+		d.Censored = w.Censored
 	}
 	return nil
 }

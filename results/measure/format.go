@@ -8,8 +8,7 @@ import (
 	"unicode"
 )
 
-// FormatValue writes a value of a unit for a person: at most three significant figures and a scaled
-// unit, such as 4 s.
+// FormatValue formats a value with up to three significant figures and a scaled unit, such as 4 s.
 func FormatValue(x float64, unit Unit) string {
 	number, scaled, found := strings.Cut(FormatFixed(x, unit), " ")
 	if strings.Contains(number, ".") {
@@ -21,11 +20,11 @@ func FormatValue(x float64, unit Unit) string {
 	return number
 }
 
-// FormatFixed is Amount with three significant figures throughout, such as 4.00 s, for tables.
+// FormatFixed is FormatValue with trailing zeros, such as 4.00 s, for tables.
 func FormatFixed(x float64, unit Unit) string {
 	switch unit {
 	case Seconds:
-		return duration(x)
+		return formatSeconds(x)
 	case Bytes, BytesPerSecond:
 		text := Size(min(max(x, 0), maxBytes)).Human()
 		if unit == BytesPerSecond {
@@ -38,8 +37,8 @@ func FormatFixed(x float64, unit Unit) string {
 	return Number(x)
 }
 
-// duration writes a duration: 0, 950 ns, 12.3 µs, 4.56 ms, 1.23 s, 12 min.
-func duration(s float64) string {
+// formatSeconds formats a duration: 0, 950 ns, 12.3 µs, 4.56 ms, 1.23 s, 12 min.
+func formatSeconds(s float64) string {
 	switch a := math.Abs(s); {
 	case a == 0:
 		return "0"
@@ -55,28 +54,26 @@ func duration(s float64) string {
 	return Number(s/60) + " min"
 }
 
-// maxBytes is about the largest size that there is; a document from elsewhere
-// may claim more.
+// maxBytes keeps a size from an untrusted file within int64.
 const maxBytes = 1 << 62
 
-// Significant writes three significant figures without an exponent.
+// Significant formats x with three significant figures and no exponent.
 func Significant(x float64) string {
 	if x == 0 || math.IsNaN(x) || math.IsInf(x, 0) {
 		return "0"
 	}
-	// Rounding first: 99.96 has as many digits as 100.
+	// Round first, so that 99.96 has as many digits as 100.
 	rounded, err := strconv.ParseFloat(strconv.FormatFloat(x, 'e', 2, 64), 64)
 	if err != nil {
 		return "0"
 	}
 	digits := 2 - int(math.Floor(math.Log10(math.Abs(rounded))))
-	return strconv.FormatFloat(x, 'f', max(0, min(maxDigits, digits)), 64)
+	return strconv.FormatFloat(x, 'f', max(0, min(maxDecimals, digits)), 64)
 }
 
-// maxDigits is how many digits follow the dot at most.
-const maxDigits = 6
+const maxDecimals = 6
 
-// Number writes a number with commas between thousands: whole from 100 on.
+// Number formats x with thousands separators, rounded to an integer from 100 on.
 func Number(x float64) string {
 	if math.Abs(x) < 99.5 {
 		text := Significant(x)
@@ -88,15 +85,15 @@ func Number(x float64) string {
 	return Comma(int64(math.Round(x)))
 }
 
-// Plural writes how many of a thing there are: 1 round, 2,000 rounds.
-func Plural[N int | int64](n N, thing string) string {
+// Plural formats a count with its noun: 1 round, 2,000 rounds.
+func Plural[N int | int64](n N, noun string) string {
 	if n != 1 {
-		thing += "s"
+		noun += "s"
 	}
-	return Comma(int64(n)) + " " + thing
+	return Comma(int64(n)) + " " + noun
 }
 
-// Comma writes a whole number with commas between thousands: 2,000.
+// Comma formats an integer with thousands separators: 2,000.
 func Comma(n int64) string {
 	text := strconv.FormatInt(n, 10)
 	first := 0
@@ -109,8 +106,8 @@ func Comma(n int64) string {
 	return text
 }
 
-// FormatParameter writes a parameter's value for a person: 2,000, 4 s and 1 KiB instead of 2000, 4s
-// and 1KiB. What is no whole number, size or duration of one unit stays as it is.
+// FormatParameter formats a parameter value for display: 2000, 4s and 1KiB become 2,000, 4 s and 1
+// KiB. Anything but an integer, a size or a single-unit duration is returned unchanged.
 func FormatParameter(value string) string {
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return Comma(n)

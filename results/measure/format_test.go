@@ -2,11 +2,11 @@ package measure
 
 import "testing"
 
-func TestAmount(t *testing.T) {
+func TestFormatValue(t *testing.T) {
 	tests := []struct {
-		x              float64
-		unit           Unit
-		figure, amount string
+		x            float64
+		unit         Unit
+		fixed, value string
 	}{
 		{0, Seconds, "0", "0"},
 		{1e-9, Seconds, "1.00 ns", "1 ns"},
@@ -25,8 +25,8 @@ func TestAmount(t *testing.T) {
 		{-1234567, Count, "-1,234,567", "-1,234,567"},
 	}
 	for _, tt := range tests {
-		if figure, amount := FormatFixed(tt.x, tt.unit), FormatValue(tt.x, tt.unit); figure != tt.figure || amount != tt.amount {
-			t.Errorf("%g %s is written %q and %q, want %q and %q", tt.x, tt.unit, figure, amount, tt.figure, tt.amount)
+		if fixed, value := FormatFixed(tt.x, tt.unit), FormatValue(tt.x, tt.unit); fixed != tt.fixed || value != tt.value {
+			t.Errorf("%g %s formats as %q and %q, want %q and %q", tt.x, tt.unit, fixed, value, tt.fixed, tt.value)
 		}
 	}
 	if one, many := Plural(1, "round"), Plural(2000, "round"); one != "1 round" || many != "2,000 rounds" {
@@ -34,7 +34,7 @@ func TestAmount(t *testing.T) {
 	}
 }
 
-func TestReadable(t *testing.T) {
+func TestFormatParameter(t *testing.T) {
 	for value, want := range map[string]string{
 		"2000": "2,000", "-1234567": "-1,234,567", "1KiB": "1 KiB", "2300B": "2,300 B", "1.5GiB": "1.5 GiB",
 		"4s": "4 s", "150ms": "150 ms", "1m30s": "1m30s", "open": "open", "1,4": "1,4", "": "",

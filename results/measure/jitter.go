@@ -6,47 +6,46 @@ import (
 	"time"
 )
 
-// jitterMonitor is a thread that sleeps and notes how late it is woken, and once a slice
-// what the kernel says was withheld. What it notes may be read at any time.
+// jitterMonitor sleeps in a loop and records how late it wakes up. Once per slice it also samples
+// the kernel's counters. It is safe for concurrent use.
 type jitterMonitor struct {
-	source  machine
-	serving *serving // the round's volumes; nil for none
-	served  bool     // a program here does the work of their devices
-	start   time.Time
-	width   time.Duration
+	source    machine
+	volumeCPU *volumeCPU // nil if there are no volumes
+	served    bool       // a device is implemented in software
+	start     time.Time
+	width     time.Duration
 
 	mu     sync.Mutex
 	slices []CPUWaitSlice // ascending by index
 	seen   []string
-	last   withheldCounters
+	last   waitCounters
 	// ended is the last slice whose counters were read.
-	ended CPUWaitSlice
-	stood time.Duration // the longest stop of this process
+	ended    CPUWaitSlice
+	maxPause time.Duration // of this process
 }
 
-// withheldCounters are seconds since boot or since a thread began; a negative one
-// cannot be read here.
-type withheldCounters struct {
+// waitCounters are cumulative times in seconds. A negative value is unavailable.
+type waitCounters struct {
 	at           time.Time
-	own          float64 // that this process computed
+	own          float64 // CPU time of this process
 	steal, quota float64
-	busy, served float64            // of all CPUs together; served by the volumes' servers
-	threads      map[string]float64 // by the thread's number; nil where it cannot be read
+	busy, served float64            // CPU time of all tasks, and of the volumes' servers
+	threads      map[string]float64 // run-queue delay by thread ID; nil if unavailable
 	devices      []*deviceCounters
 }
 
 const (
-	// napping is how long the sentinel sleeps at a time.
-	napping = 5 * time.Millisecond
-	// punctual is how late it is woken on an idle machine, at most.
-	punctual = 500 * time.Microsecond
-	// leastStop is the shortest one that is told: from then on nats-server warns of a stall.
-	leastStop = 2 * time.Second
+	// monitorInterval is how long the monitor sleeps at a time.
+	monitorInterval = 5 * time.Millisecond
+	// idleDelay is the max wakeup delay on an idle machine.
+	idleDelay = 500 * time.Microsecond
+	// minPause is the shortest pause that is reported. nats-server warns of a stall from 2 s on.
+	minPause = 2 * time.Second
 )
 
 func newJitterMonitor(source machine, start time.Time) *jitterMonitor {
 	s := &jitterMonitor{source: source, start: start, width: time.Duration(sliceWidth)}
-	s.last = source.withheld()
+	s.last = source.readWaits()
 	if s.last.steal >= 0 {
 		s.seen = append(s.seen, "steal")
 	}
@@ -56,7 +55,7 @@ func newJitterMonitor(source machine, start time.Time) *jitterMonitor {
 	if s.last.threads != nil {
 		s.seen = append(s.seen, "threads")
 	}
-	if len(s.seen) > 0 { // else nothing tells the machine's delays from the program's own
+	if len(s.seen) > 0 { // without kernel counters, a delay could be this process's own fault
 		s.seen = append(s.seen, "sentinel")
 	}
 	return s
@@ -64,8 +63,8 @@ func newJitterMonitor(source machine, start time.Time) *jitterMonitor {
 
 func (s *jitterMonitor) indexOf(at time.Time) int { return int(at.Sub(s.start) / s.width) }
 
-// watch sleeps and notes until stop is closed.
-func (s *jitterMonitor) watch(stop <-chan struct{}) {
+// run samples until stop is closed.
+func (s *jitterMonitor) run(stop <-chan struct{}) {
 	current := s.indexOf(time.Now())
 	for {
 		select {
@@ -73,21 +72,21 @@ func (s *jitterMonitor) watch(stop <-chan struct{}) {
 			return
 		default:
 		}
-		due := time.Now().Add(napping)
-		nap(napping)
+		due := time.Now().Add(monitorInterval)
+		nanosleep(monitorInterval)
 		woken := time.Now()
-		s.late(due, woken)
+		s.addDelay(due, woken)
 		if index := s.indexOf(woken); index != current {
-			s.read(current)
+			s.sampleCounters(current)
 			current = index
 		}
 	}
 }
 
-// late adds a delay to the slices that it lies in.
-func (s *jitterMonitor) late(due, woken time.Time) {
+// addDelay distributes a wakeup delay over the slices that it overlaps.
+func (s *jitterMonitor) addDelay(due, woken time.Time) {
 	took := woken.Sub(due)
-	if took < punctual {
+	if took < idleDelay {
 		return
 	}
 	s.mu.Lock()
@@ -98,85 +97,88 @@ func (s *jitterMonitor) late(due, woken time.Time) {
 		if woken.Before(end) {
 			end = woken
 		}
-		one := s.slice(index)
-		one.Late += end.Sub(begin).Seconds()
-		one.Latest = max(one.Latest, took.Seconds())
+		slice := s.slice(index)
+		slice.Late += end.Sub(begin).Seconds()
+		slice.Latest = max(slice.Latest, took.Seconds())
 		begin = end
 	}
 }
 
-// read adds what the kernel's counters grew by since the last call to a slice. A delay
-// of the sentinel may lie between: then it was withheld in the slices of that delay.
-func (s *jitterMonitor) read(index int) {
-	now := s.source.withheld()
-	now.served = s.serving.seconds()
+// sampleCounters adds the growth of the kernel's counters since the last call to a slice. If the
+// monitor itself was delayed, the rates also apply to the later slices.
+func (s *jitterMonitor) sampleCounters(index int) {
+	now := s.source.readWaits()
+	now.served = s.volumeCPU.seconds()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	one := s.slice(index)
-	one.Steal += grown(s.last.steal, now.steal)
-	one.Quota += grown(s.last.quota, now.quota)
-	one.Threads = max(one.Threads, s.waited(now))
-	s.stood = s.stopped(now)
-	volume := ratio(grown(s.last.served, now.served), grown(s.last.busy, now.busy))
-	request := slowest(s.last.devices, now.devices, s.ended.Request+s.width.Seconds())
-	for i := len(s.slices) - 1; i >= 0 && s.slices[i].Index >= index; i-- { // a delay may reach over several
+	slice := s.slice(index)
+	slice.Steal += increase(s.last.steal, now.steal)
+	slice.Quota += increase(s.last.quota, now.quota)
+	slice.Threads = max(slice.Threads, s.maxRunQueueDelay(now))
+	s.maxPause = s.maxPauseUntil(now)
+	volume := ratio(increase(s.last.served, now.served), increase(s.last.busy, now.busy))
+	request := maxRequestLatency(s.last.devices, now.devices, s.ended.Request+s.width.Seconds())
+	for i := len(s.slices) - 1; i >= 0 && s.slices[i].Index >= index; i-- { // a delay may span several
 		s.slices[i].Volume, s.slices[i].Request = volume, request
 	}
-	s.last, s.ended = now, *one
-	s.forget()
+	s.last, s.ended = now, *slice
+	s.trim()
 }
 
-// waited is how long that thread which waited most could run and did not since the last reading, in seconds.
-func (s *jitterMonitor) waited(now withheldCounters) (most float64) {
+// maxRunQueueDelay returns the largest run-queue delay of a thread since the last sample, in
+// seconds.
+func (s *jitterMonitor) maxRunQueueDelay(now waitCounters) (longest float64) {
 	for thread, waited := range now.threads {
 		if before, known := s.last.threads[thread]; known {
-			most = max(most, grown(before, waited))
+			longest = max(longest, increase(before, waited))
 		}
 	}
-	return most
+	return longest
 }
 
-// stopped is the longest stop up to a reading: a long time since the one before, in most of which the process neither
-// computed nor waited for a CPU. A wait in the middle of a reading may be counted in the slice before.
-func (s *jitterMonitor) stopped(now withheldCounters) time.Duration {
+// maxPauseUntil returns the longest pause up to a sample. A pause is a long gap between samples
+// during most of which the process neither ran nor waited for a CPU. A wait during the previous
+// sample may have been counted in the previous slice.
+func (s *jitterMonitor) maxPauseUntil(now waitCounters) time.Duration {
 	gap := now.at.Sub(s.last.at)
-	if gap < leastStop || now.threads == nil || s.last.threads == nil || grown(s.last.own, now.own)+s.waited(now)+s.ended.Threads > gap.Seconds()/2 {
-		return s.stood
+	if gap < minPause || now.threads == nil || s.last.threads == nil || increase(s.last.own, now.own)+s.maxRunQueueDelay(now)+s.ended.Threads > gap.Seconds()/2 {
+		return s.maxPause
 	}
-	return max(s.stood, gap)
+	return max(s.maxPause, gap)
 }
 
-// LongestPause is the longest time for which this process was stopped since StartJitterMonitor, as in a container or a virtual machine
-// that was paused; 0 where it was not for 2 s, or nobody can tell. Operations took that long whatever the volume did.
+// LongestPause returns the longest time for which this process was suspended since
+// StartJitterMonitor, as in a paused container or virtual machine. Operations took that long
+// whatever the volume did. It returns 0 if no pause reached 2 s, or if pauses are not observable.
 func LongestPause() time.Duration {
-	s := theSentinel.Load()
+	s := activeMonitor.Load()
 	if s == nil {
 		return 0
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.last.at) < leastStop {
-		return s.stood
+	if time.Since(s.last.at) < minPause {
+		return s.maxPause
 	}
-	return s.stopped(s.source.withheld()) // the sentinel has not run again yet
+	return s.maxPauseUntil(s.source.readWaits()) // the monitor has not woken up yet
 }
 
-// underWay is a slice that has not ended, so that its counters are not read yet: they are taken to be as in the one
-// before. Else the end of each round would look like a quiet moment, in which only the volume can be slow.
-func (s *jitterMonitor) underWay(one CPUWaitSlice) CPUWaitSlice {
-	going := s.ended
-	going.Index, going.Late, going.Latest = one.Index, one.Late, one.Latest
-	return going
+// estimateCurrent fills in the unsampled counters of the current slice from the previous one.
+// Otherwise the end of each round would appear free of contention.
+func (s *jitterMonitor) estimateCurrent(current CPUWaitSlice) CPUWaitSlice {
+	estimate := s.ended
+	estimate.Index, estimate.Late, estimate.Latest = current.Index, current.Late, current.Latest
+	return estimate
 }
 
-// slowest is how long the slowest device took for a request between two readings, on average; one
-// that had some in flight at both and ended none has been at it for standing seconds.
-func slowest(before, now []*deviceCounters, standing float64) (longest float64) {
+// maxRequestLatency returns the highest mean request latency of any device between two samples. A
+// device that had requests in flight at both and completed none counts as stallSeconds.
+func maxRequestLatency(before, now []*deviceCounters, stallSeconds float64) (longest float64) {
 	for i := range min(len(before), len(now)) {
 		if d := deviceBetween("", before[i], now[i], 0); d == nil {
 			continue
 		} else if d.Reads+d.Writes+d.Flushes == 0 && before[i].inFlight > 0 && now[i].inFlight > 0 {
-			longest = max(longest, standing)
+			longest = max(longest, stallSeconds)
 		} else {
 			longest = max(longest, d.ReadSeconds, d.WriteSeconds, d.FlushSeconds)
 		}
@@ -184,26 +186,26 @@ func slowest(before, now []*deviceCounters, standing float64) (longest float64) 
 	return longest
 }
 
-// grown is how much a counter grew; 0 of one that cannot be read or was reset.
-func grown(before, now float64) float64 {
+// increase returns the growth of a counter, or 0 if it is unavailable or was reset.
+func increase(before, now float64) float64 {
 	if before < 0 || now < before {
 		return 0
 	}
 	return now - before
 }
 
-// slice is the one with an index, which is made where there is none.
+// slice returns the slice with the given index, creating it if needed.
 func (s *jitterMonitor) slice(index int) *CPUWaitSlice {
-	at, found := slices.BinarySearchFunc(s.slices, index, func(one CPUWaitSlice, index int) int { return one.Index - index })
+	at, found := slices.BinarySearchFunc(s.slices, index, func(s CPUWaitSlice, index int) int { return s.Index - index })
 	if !found {
 		s.slices = slices.Insert(s.slices, at, CPUWaitSlice{Index: index})
 	}
 	return &s.slices[at]
 }
 
-// forget drops the older half of the slices when there are too many.
-func (s *jitterMonitor) forget() {
-	if len(s.slices) >= maxWithheld {
-		s.slices = slices.Delete(s.slices, 0, maxWithheld/2)
+// trim drops the older half of the slices when there are too many.
+func (s *jitterMonitor) trim() {
+	if len(s.slices) >= maxMonitorSlices {
+		s.slices = slices.Delete(s.slices, 0, maxMonitorSlices/2)
 	}
 }

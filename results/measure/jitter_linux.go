@@ -10,44 +10,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxThreads is how many threads' figures are read a slice: more would take longer than
-// they are worth, and a process with so many makes its own queue.
+// maxThreads bounds the cost of reading schedstat. With more threads, the process causes its own
+// run-queue delay anyway.
 const maxThreads = 256
 
-// nap sleeps in the kernel: Go's own timers are too coarse.
-func nap(d time.Duration) {
+// nanosleep sleeps in the kernel, because Go's timers are too coarse.
+func nanosleep(d time.Duration) {
 	span := unix.NsecToTimespec(int64(d))
 	_ = unix.Nanosleep(&span, nil)
 }
 
-// withheld reads the counters; what cannot be read is negative, or nil.
-func (m machine) withheld() withheldCounters {
-	w := withheldCounters{at: time.Now(), own: m.secondsOf([]int{os.Getpid()}), quota: m.throttled(), threads: m.runnable(), devices: m.readDevices(m.devices)}
-	w.steal, w.busy = m.stolen()
+func (m machine) readWaits() waitCounters {
+	w := waitCounters{at: time.Now(), own: m.cpuSecondsOf([]int{os.Getpid()}), quota: m.throttled(), threads: m.runQueueDelays(), devices: m.readDevices(m.devices)}
+	w.steal, w.busy = m.readSteal()
 	return w
 }
 
-// stolen is how long the hypervisor took a CPU, in seconds, on average of all, and how long
-// all together worked.
-func (m machine) stolen() (steal, busy float64) {
+// readSteal returns the mean steal time per CPU and the total busy time, in seconds, or -1.
+func (m machine) readSteal() (steal, busy float64) {
 	text, err := os.ReadFile(filepath.Join(m.Proc, "stat"))
 	if err != nil {
 		return -1, -1
 	}
-	const ticks = 100.0 // USER_HZ, which is 100 on all of Linux's systems
-	const idle, waiting, stolen = 4, 5, 8
+	const ticks = 100.0 // USER_HZ
+	const idleField, iowaitField, stealField = 4, 5, 8
 	first, _, _ := bytes.Cut(text, []byte("\n"))
 	fields := bytes.Fields(first)
-	if len(fields) <= stolen || string(fields[0]) != "cpu" {
+	if len(fields) <= stealField || string(fields[0]) != "cpu" {
 		return -1, -1
 	}
-	for i, field := range fields[:stolen+1] {
+	for i, field := range fields[:stealField+1] {
 		n, err := strconv.ParseUint(string(field), 10, 64)
 		switch {
-		case i == 0, i == idle, i == waiting:
+		case i == 0, i == idleField, i == iowaitField:
 		case err != nil:
 			return -1, -1
-		case i == stolen:
+		case i == stealField:
 			steal = float64(n) / ticks
 		default:
 			busy += float64(n) / ticks
@@ -57,8 +55,8 @@ func (m machine) stolen() (steal, busy float64) {
 	return steal / float64(max(1, processors)), busy
 }
 
-// runnable is how long each thread of this process could run and did not, in seconds.
-func (m machine) runnable() map[string]float64 {
+// runQueueDelays returns the cumulative run-queue delay of each thread of this process, in seconds.
+func (m machine) runQueueDelays() map[string]float64 {
 	dir := filepath.Join(m.Proc, "self", "task")
 	tasks, err := os.ReadDir(dir)
 	if err != nil || len(tasks) > maxThreads {
@@ -80,7 +78,7 @@ func (m machine) runnable() map[string]float64 {
 	return waited
 }
 
-// runDelay reads from a thread's schedstat for how many nanoseconds it could run and had no CPU.
+// runDelay parses the run-queue delay from a thread's schedstat.
 func runDelay(schedstat []byte) (nanos int64, ok bool) {
 	fields := bytes.Fields(schedstat)
 	if len(fields) < 2 {
@@ -90,8 +88,8 @@ func runDelay(schedstat []byte) (nanos int64, ok bool) {
 	return nanos, err == nil
 }
 
-// ThreadCPUWait is for how long the calling thread could run and had no CPU since it began; 0 where the kernel
-// does not tell.
+// ThreadCPUWait returns the cumulative run-queue delay of the calling thread, or 0 if it is
+// unavailable.
 func ThreadCPUWait() time.Duration {
 	text, _ := os.ReadFile("/proc/thread-self/schedstat")
 	nanos, _ := runDelay(text)

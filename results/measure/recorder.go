@@ -8,9 +8,8 @@ type Recorder struct {
 	shards []*Shard
 }
 
-// NewRecorder returns a recorder with the given number of shards for a round
-// that is expected to last about expected. A longer round is recorded all the
-// same, in wider slices. A shard takes about 0.5 MB.
+// NewRecorder returns a recorder for a round of about the expected duration. A longer round is
+// recorded in wider slices. Each shard takes about 0.5 MB.
 func NewRecorder(shards int, expected time.Duration) *Recorder {
 	r := &Recorder{shards: make([]*Shard, max(shards, 1))}
 	for i := range r.shards {
@@ -22,8 +21,7 @@ func NewRecorder(shards int, expected time.Duration) *Recorder {
 // Shard returns the shard of worker i, 0 to shards-1.
 func (r *Recorder) Shard(i int) *Shard { return r.shards[i] }
 
-// Distribution returns what all shards have recorded. No shard may be written
-// to meanwhile.
+// Distribution merges all shards. It must not run concurrently with recording.
 func (r *Recorder) Distribution() *Distribution {
 	all := &Distribution{}
 	for _, s := range r.shards {
@@ -36,24 +34,24 @@ func (r *Recorder) Distribution() *Distribution {
 // Shard records the latencies of one worker. It needs no lock and allocates
 // nothing, and must not be used by two goroutines at once.
 type Shard struct {
-	// What every operation touches lies side by side, for the caches.
+	// The fields of the hot path are adjacent, to share a cache line.
 	min, max, sum int64
 	width         int64 // of a slice, nanoseconds
 	currentStart  int64
 	current       int // the slice of the last operation
-	latest        int // no later slice is used
+	latest        int // the highest slice in use
 	clamped       int64
 
 	bins   [fineBuckets]uint32
 	slices [maxSlices]denseSlice
 
-	stalls       [MaxStalls]stall
-	stalled      int // how many of stalls are used
-	shortestKept int // index of the shortest of them
+	stalls    [MaxStalls]stall
+	numStalls int // entries of stalls in use
+	minStall  int // index of the shortest
 }
 
-// denseSlice counts in 32 bits, as the bins do: 4 billion operations of one
-// worker would take it longer than a round can last.
+// denseSlice has 32-bit counts, like the bins. No round is long enough for one worker to overflow
+// them.
 type denseSlice struct {
 	max     int64
 	buckets [coarseBuckets]uint32
@@ -63,35 +61,33 @@ type stall struct{ at, took int64 } // nanoseconds
 
 func newShard(expected time.Duration) *Shard {
 	s := &Shard{min: maxLatency, width: sliceWidth}
-	// Slices that are wide enough from the start need not be merged while
-	// operations are being timed.
+	// Start wide enough to avoid merging slices while operations are timed.
 	for s.width*maxSlices < int64(expected) && s.width < int64(1)<<52 {
 		s.width *= 2
 	}
 	return s
 }
 
-// Record counts an operation that took d and ended at end, counted from the
-// start of the round. A latency below 0 or above an hour is clamped and counted
-// as such. When end lies beyond all slices, neighbours are merged, which takes
-// some 0.1 ms at each doubling of the round's length.
+// Record counts an operation of latency d that completed at end, relative to the start of the
+// round. A latency outside 0 to 1 h is clamped. Each time the round outgrows its slices they are
+// merged, which takes about 0.1 ms.
 func (s *Shard) Record(end, d time.Duration) {
 	if took := s.count(end, d); took >= int64(StallSeconds*1e9) {
-		s.stall(max(int64(end), 0), took)
+		s.addStall(max(int64(end), 0), took)
 	}
 }
 
-// RecordSpan counts an operation that took d and ended at end for all of its time: once for
-// each of its parts that are every long. So a writer that waits does not hide a stall.
-func (s *Shard) RecordSpan(end, d, every time.Duration) {
+// RecordSpan is Record with a correction for coordinated omission: it counts the operation once for
+// each interval that it lasted.
+func (s *Shard) RecordSpan(end, d, interval time.Duration) {
 	s.Record(end, d)
-	for left := d - every; left >= every/2; left -= every {
+	for left := d - interval; left >= interval/2; left -= interval {
 		s.count(end, d)
 	}
 }
 
-// count counts an operation in the bins and in its slice, and returns its latency in nanoseconds
-// as it was counted.
+// count adds an operation to the bins and its slice, and returns its clamped latency in
+// nanoseconds.
 func (s *Shard) count(end, d time.Duration) int64 {
 	took := int64(d)
 	if took < 0 || took > maxLatency {
@@ -108,12 +104,12 @@ func (s *Shard) count(end, d time.Duration) int64 {
 	return took
 }
 
-// slice returns the slice of a moment. Operations mostly end in the slice of
-// the one before, so that no division is needed.
+// slice returns the slice that contains end. The common case, the same slice as before, needs no
+// division.
 func (s *Shard) slice(end int64) *denseSlice {
 	if since := end - s.currentStart; since < 0 || since >= s.width {
 		for end/s.width >= maxSlices {
-			s.fold()
+			s.halveResolution()
 		}
 		s.current = int(end / s.width)
 		s.currentStart, s.latest = int64(s.current)*s.width, max(s.latest, s.current)
@@ -121,8 +117,8 @@ func (s *Shard) slice(end int64) *denseSlice {
 	return &s.slices[s.current]
 }
 
-// fold merges neighbouring slices and doubles the width.
-func (s *Shard) fold() {
+// halveResolution merges adjacent slices and doubles the width.
+func (s *Shard) halveResolution() {
 	for i := range s.slices {
 		from := s.slices[i] // a copy: slice 0 folds into itself
 		s.slices[i] = denseSlice{}
@@ -135,19 +131,19 @@ func (s *Shard) fold() {
 	s.width *= 2
 }
 
-// stall keeps an operation if it is among the longest.
-func (s *Shard) stall(at, took int64) {
-	if s.stalled < len(s.stalls) {
-		s.stalls[s.stalled] = stall{at, took}
-		s.stalled++
-	} else if took > s.stalls[s.shortestKept].took {
-		s.stalls[s.shortestKept] = stall{at, took}
+// addStall keeps an operation if it is among the longest.
+func (s *Shard) addStall(at, took int64) {
+	if s.numStalls < len(s.stalls) {
+		s.stalls[s.numStalls] = stall{at, took}
+		s.numStalls++
+	} else if took > s.stalls[s.minStall].took {
+		s.stalls[s.minStall] = stall{at, took}
 	} else {
 		return
 	}
-	for i := range s.stalled {
-		if s.stalls[i].took < s.stalls[s.shortestKept].took {
-			s.shortestKept = i
+	for i := range s.numStalls {
+		if s.stalls[i].took < s.stalls[s.minStall].took {
+			s.minStall = i
 		}
 	}
 }
@@ -170,7 +166,7 @@ func (s *Shard) distribution() *Distribution {
 			d.slices = append(d.slices, sparse)
 		}
 	}
-	for _, st := range s.stalls[:s.stalled] {
+	for _, st := range s.stalls[:s.numStalls] {
 		d.AddStall(seconds(st.at), seconds(st.took))
 	}
 	return d

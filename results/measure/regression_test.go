@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestLine: what lies on a line is found again, and one more of points that scatter about one
-// by 10 % of their y lies within the interval about as often as it says, also far beyond them.
+// Points on a line are fitted exactly. With 10% noise, the prediction interval has its nominal
+// coverage, even far outside the points.
 func TestLine(t *testing.T) {
 	x := []float64{1, 1, 1, 2, 2, 2, 4, 4, 4}
 	line := func(x float64) float64 { return 3 + 2*x }
@@ -32,6 +32,6 @@ func TestLine(t *testing.T) {
 		t.Errorf("%.3f of the points lie within, want 0.95", share)
 	}
 	if _, next := FitLine([]float64{1, 2}, []float64{5, 6}).At(3, Final); !math.IsInf(next.High, 1) {
-		t.Errorf("two points say nothing of the scatter, and the interval is %v", next)
+		t.Errorf("interval from two points is %v, want unbounded", next)
 	}
 }

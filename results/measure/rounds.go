@@ -8,9 +8,7 @@ import (
 	"github.com/montanaflynn/stats"
 )
 
-// What several rounds show together.
-
-// Distributions are those of the rounds that have operations.
+// Distributions returns the non-empty distributions of rounds.
 func Distributions(rounds []Round) []*Distribution {
 	var ds []*Distribution
 	for _, r := range rounds {
@@ -21,10 +19,10 @@ func Distributions(rounds []Round) []*Distribution {
 	return ds
 }
 
-// MergedRounds are all operations of some rounds together, without the slices.
+// MergedRounds returns the union of the rounds' distributions, without the slices.
 func MergedRounds(rounds []Round) *Distribution { return Merged(Distributions(rounds)) }
 
-// Elapsed is how long rounds measured in all, in seconds.
+// Elapsed returns the total measured time of rounds, in seconds.
 func Elapsed(rounds []Round) (all float64) {
 	for _, r := range rounds {
 		all += r.Elapsed
@@ -32,13 +30,13 @@ func Elapsed(rounds []Round) (all float64) {
 	return all
 }
 
-// Mean is the mean of values; NaN where there are none.
+// Mean returns the arithmetic mean, or NaN for no values.
 func Mean(values []float64) float64 {
 	mean, _ := stats.Mean(values)
 	return mean
 }
 
-// MeanCPULost is the mean CPULost of the rounds in which it was observed.
+// MeanCPULost returns the mean CPULost of the rounds in which it was observed.
 func MeanCPULost(rounds []Round) float64 {
 	sum, n := 0.0, 0.0
 	for _, r := range rounds {
@@ -49,13 +47,13 @@ func MeanCPULost(rounds []Round) float64 {
 	return sum / max(1, n)
 }
 
-// StallPeriod is a time in which operations of a round waited, at least one at any moment.
+// StallPeriod is an interval throughout which at least one operation was stalled.
 type StallPeriod struct {
 	Begin   time.Time
 	Seconds float64
 }
 
-// StallPeriods are the standstills of rounds, the longest first.
+// StallPeriods returns the stall periods of rounds, longest first.
 func StallPeriods(rounds []Round) (all []StallPeriod) {
 	for _, r := range rounds {
 		if r.Distribution != nil {
@@ -68,10 +66,9 @@ func StallPeriods(rounds []Round) (all []StallPeriod) {
 	return all
 }
 
-// TopLogLines are the gravest lines that nats-servers logged in some rounds, at most so many. Each
-// round has its own in that order; among those in the same place the longest time that a line
-// tells comes first.
-func TopLogLines(rounds []Round, most int) (lines []string) {
+// TopLogLines returns up to limit log lines: the most severe of each round, then the second, and so
+// on. Lines of the same rank are ordered by the duration that they report, longest first.
+func TopLogLines(rounds []Round, limit int) (lines []string) {
 	for rank := range MaxLog {
 		var same []LogLine
 		for _, r := range rounds {
@@ -84,8 +81,8 @@ func TopLogLines(rounds []Round, most int) (lines []string) {
 			lines = append(lines, l.Text)
 		}
 	}
-	return lines[:min(most, len(lines))]
+	return lines[:min(limit, len(lines))]
 }
 
-// Median is the middle one of some values, of two the greater. There must be one.
+// Median returns the upper median of a non-empty slice.
 func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

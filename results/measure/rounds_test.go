@@ -6,9 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestGravest: the evidence is the gravest line of each round before the second of
-// any, and of those the one that tells of the longest time.
-func TestGravest(t *testing.T) {
+// Lines are ordered by their rank within a round, then by duration.
+func TestTopLogLines(t *testing.T) {
 	logged := func(lines ...LogLine) Round {
 		return Round{Context: Context{Log: lines}}
 	}

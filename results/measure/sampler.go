@@ -6,33 +6,32 @@ import (
 	"time"
 )
 
-// ContextSampler notes what happens on the machine between StartContext and
-// Stop. It reads the kernel's own figures alone and makes no system call on the
-// volume under test.
+// ContextSampler samples system statistics between StartContext and Stop. It reads only the
+// kernel's counters and makes no system call on the volume under test.
 type ContextSampler struct {
-	devices []string
-	ours    []int
-	left    float64 // seconds of CPUs that those used who are ours no more
-	source  machine
-	start   sample
-	stopped func() // nil for nothing
+	devices   []string
+	pids      []int
+	exitedCPU float64 // CPU seconds of processes that were removed from pids
+	source    machine
+	start     sample
+	onStop    func() // may be nil
 }
 
-// sample is the counters of one moment. A nil part could not be read.
+// sample is a snapshot of the counters. A nil field was unavailable.
 type sample struct {
-	at       time.Time
-	gc       debug.GCStats
-	devices  []*deviceCounters // those of ContextSampler.devices, in order
-	pressure *pressureCounters
-	cpu      *cpuCounters
-	onward   *uint64
+	at         time.Time
+	gc         debug.GCStats
+	devices    []*deviceCounters // those of ContextSampler.devices, in order
+	pressure   *pressureCounters
+	cpu        *cpuCounters
+	downstream *uint64
 }
 
 type deviceCounters struct {
 	reads, writes, flushes           uint64
 	readSectors, writtenSectors      uint64
 	busyMs, readMs, writeMs, flushMs uint64
-	inFlight                         uint64 // at that moment
+	inFlight                         uint64 // a gauge
 }
 
 // pressureCounters are microseconds stalled since boot.
@@ -47,86 +46,84 @@ type cpuCounters struct {
 	throttled          float64
 }
 
-// StartContext begins a sample. devices are the block devices of the volumes under
-// test as /proc/diskstats names them, empty where one is not known. The CPUs
-// that the processes ours use count as our own, as this one's do.
-func StartContext(devices []string, ours ...int) *ContextSampler {
-	c := &ContextSampler{devices: devices, ours: ours, source: thisMachine()}
+// StartContext starts sampling. devices are the /proc/diskstats names of the volumes' block
+// devices, "" if unknown. The CPU time of the processes in pids counts as this process's own.
+func StartContext(devices []string, pids ...int) *ContextSampler {
+	c := &ContextSampler{devices: devices, pids: pids, source: localMachine()}
 	c.start = c.sample()
 	return c
 }
 
-// Stop returns what happened since StartContext, or the last Lap. Parts that this machine
-// does not show are nil; so is Slots, which only a server can tell.
+// Stop returns the statistics since StartContext or the last Lap. Fields that this machine does not
+// expose are nil, and so is Semaphore, which only a server knows.
 func (c *ContextSampler) Stop() Context {
-	happened, _ := c.Lap()
-	if c.stopped != nil {
-		c.stopped()
+	stats, _ := c.Lap()
+	if c.onStop != nil {
+		c.onStop()
 	}
-	return happened
+	return stats
 }
 
-// Lap does the same and begins anew. The shares in a Context are of the time that it
-// returns besides.
+// Lap returns the same statistics and the interval that they cover, and starts a new interval.
 func (c *ContextSampler) Lap() (Context, time.Duration) {
 	start, end := c.start, c.sample()
 	c.start = end
 	took := end.at.Sub(start.at)
 	elapsed := took.Seconds()
 	return Context{
-		Device:             busiest(c.devices, start.devices, end.devices, elapsed),
+		Device:             busiestDevice(c.devices, start.devices, end.devices, elapsed),
 		Pressure:           pressureBetween(start.pressure, end.pressure, elapsed),
 		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
 		GC:                 gcBetween(&start.gc, &end.gc),
-		DownstreamRequests: onwardBetween(start.onward, end.onward),
-		CPUWait:            withheldBetween(start.at, end.at),
+		DownstreamRequests: downstreamBetween(start.downstream, end.downstream),
+		CPUWait:            cpuWaitBetween(start.at, end.at),
 	}, took
 }
 
-// Leave is told of a process of ours before it ends: what it used stays ours.
+// Leave removes a process that is about to exit. Its CPU time so far still counts as our own.
 func (c *ContextSampler) Leave(pid int) {
-	c.left += c.source.secondsOf([]int{pid})
-	c.ours = slices.DeleteFunc(c.ours, func(one int) bool { return one == pid })
+	c.exitedCPU += c.source.cpuSecondsOf([]int{pid})
+	c.pids = slices.DeleteFunc(c.pids, func(p int) bool { return p == pid })
 }
 
-// Until is told what to call when the sample is stopped.
-func (c *ContextSampler) Until(stopped func()) { c.stopped = stopped }
+// Until registers a function for Stop to call.
+func (c *ContextSampler) Until(onStop func()) { c.onStop = onStop }
 
-// Join is told of a process of ours that began since StartContext.
-func (c *ContextSampler) Join(pid int) { c.ours = append(c.ours, pid) }
+// Join adds a process that was started after StartContext.
+func (c *ContextSampler) Join(pid int) { c.pids = append(c.pids, pid) }
 
 func (c *ContextSampler) sample() sample {
 	s := sample{at: time.Now()}
 	debug.ReadGCStats(&s.gc)
-	c.source.read(c.devices, c.ours, &s)
-	var servers *serving
-	if watching := theSentinel.Load(); watching != nil {
-		servers = watching.serving
+	c.source.read(c.devices, c.pids, &s)
+	var servers *volumeCPU
+	if monitor := activeMonitor.Load(); monitor != nil {
+		servers = monitor.volumeCPU
 	}
 	if s.cpu != nil {
-		s.cpu.own, s.cpu.served = s.cpu.own+c.left, servers.seconds()
+		s.cpu.own, s.cpu.served = s.cpu.own+c.exitedCPU, servers.seconds()
 	}
 	if slices.Equal(c.devices, []string{""}) {
-		s.onward = c.source.onward(servers)
+		s.downstream = c.source.downstream(servers)
 	}
 	return s
 }
 
-const sectorBytes = 512 // in /proc/diskstats, whatever the device's own are
+const sectorBytes = 512 // the unit of /proc/diskstats, whatever the device's sector size
 
-// busiest is the device with the most to do; nil where none was seen.
-func busiest(names []string, a, b []*deviceCounters, elapsed float64) (most *Device) {
+// busiestDevice returns the device with the highest utilization, or nil if none is visible.
+func busiestDevice(names []string, a, b []*deviceCounters, elapsed float64) (top *Device) {
 	hidden := false
 	for i := range min(len(a), len(b)) {
 		d := deviceBetween(names[i], a[i], b[i], elapsed)
-		if hidden = hidden || d == nil || d.Reads+d.Writes+d.Flushes == 0; d != nil && (most == nil || d.Busy > most.Busy) {
-			most = d
+		if hidden = hidden || d == nil || d.Reads+d.Writes+d.Flushes == 0; d != nil && (top == nil || d.Busy > top.Busy) {
+			top = d
 		}
 	}
-	if most != nil {
-		most.Hidden = hidden && len(names) > 1
+	if top != nil {
+		top.Hidden = hidden && len(names) > 1
 	}
-	return most
+	return top
 }
 
 func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
@@ -136,20 +133,20 @@ func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
 	d := &Device{
 		Name:         name,
 		Busy:         ratio(float64(b.busyMs)-float64(a.busyMs), elapsed*1e3),
-		Reads:        since(a.reads, b.reads),
-		Writes:       since(a.writes, b.writes),
-		Flushes:      since(a.flushes, b.flushes),
-		ReadBytes:    since(a.readSectors, b.readSectors) * sectorBytes,
-		WrittenBytes: since(a.writtenSectors, b.writtenSectors) * sectorBytes,
+		Reads:        delta(a.reads, b.reads),
+		Writes:       delta(a.writes, b.writes),
+		Flushes:      delta(a.flushes, b.flushes),
+		ReadBytes:    delta(a.readSectors, b.readSectors) * sectorBytes,
+		WrittenBytes: delta(a.writtenSectors, b.writtenSectors) * sectorBytes,
 	}
-	d.ReadSeconds = perRequest(since(a.readMs, b.readMs), d.Reads)
-	d.WriteSeconds = perRequest(since(a.writeMs, b.writeMs), d.Writes)
-	d.FlushSeconds = perRequest(since(a.flushMs, b.flushMs), d.Flushes)
+	d.ReadSeconds = perRequest(delta(a.readMs, b.readMs), d.Reads)
+	d.WriteSeconds = perRequest(delta(a.writeMs, b.writeMs), d.Writes)
+	d.FlushSeconds = perRequest(delta(a.flushMs, b.flushMs), d.Flushes)
 	return d
 }
 
-// onwardBetween is nil, too, where a disk or a network has gone, and its count with it.
-func onwardBetween(a, b *uint64) *uint64 {
+// downstreamBetween returns nil if the count fell, as when a disk or interface was removed.
+func downstreamBetween(a, b *uint64) *uint64 {
 	if a == nil || b == nil || *b < *a {
 		return nil
 	}
@@ -160,7 +157,7 @@ func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {
 	if a == nil || b == nil {
 		return nil
 	}
-	share := func(a, b uint64) float64 { return ratio(float64(since(a, b)), elapsed*1e6) }
+	share := func(a, b uint64) float64 { return ratio(float64(delta(a, b)), elapsed*1e6) }
 	return &Pressure{
 		CPU:    share(a.cpu, b.cpu),
 		Memory: share(a.memory, b.memory),
@@ -183,7 +180,7 @@ func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
 	}
 }
 
-// gcBetween looks at the pauses that the runtime remembers, the last 256.
+// gcBetween takes MaxPause from the last 256 pauses, which is all that the runtime keeps.
 func gcBetween(a, b *debug.GCStats) *GC {
 	gc := &GC{
 		Cycles: uint32(b.NumGC - a.NumGC),
@@ -198,17 +195,16 @@ func gcBetween(a, b *debug.GCStats) *GC {
 	return gc
 }
 
-// since is b-a of counters that only grow, 0 if one was reset meanwhile.
-func since(a, b uint64) uint64 {
+// delta returns the growth of a counter from a to b, or 0 if it was reset.
+func delta(a, b uint64) uint64 {
 	if b < a {
 		return 0
 	}
 	return b - a
 }
 
-// ratio is part/whole within 0 and 1. The kernel's figures are not taken at one
-// instant, so that a share may come out a little over 1; and a cgroup's
-// throttled time adds up over its CPUs.
+// ratio returns part/whole, clamped to 0 to 1. It can exceed 1 because the counters are not read at
+// one instant, and because throttled time is summed over CPUs.
 func ratio(part, whole float64) float64 {
 	if !(whole > 0) {
 		return 0
@@ -216,7 +212,7 @@ func ratio(part, whole float64) float64 {
 	return min(max(part/whole, 0), 1)
 }
 
-// perRequest returns the mean seconds of n requests that took ms in all.
+// perRequest returns the mean latency in seconds of n requests that took ms in total.
 func perRequest(ms, n uint64) float64 {
 	if n == 0 {
 		return 0

@@ -15,28 +15,27 @@ import (
 	"storebench/internal/sys/linux"
 )
 
-// machine is where the kernel shows its figures.
+// machine reads statistics from /proc and /sys.
 type machine struct {
 	linux.Kernel
-	// quotas are this process's cgroup and those above it: a quota higher up holds its tasks
-	// back just the same.
+	// quotas are this process's cgroup and its ancestors, any of which can throttle it.
 	quotas []linux.Cgroup
-	// devices are those that a sentinel watches.
+	// devices are those that the jitter monitor samples.
 	devices []string
 }
 
-func thisMachine() machine { return machineAt(linux.Running) }
+func localMachine() machine { return machineAt(linux.Running) }
 
 func machineAt(kernel linux.Kernel) machine {
-	groups, _ := kernel.Cgroups("self") // without any, none holds back
+	groups, _ := kernel.Cgroups("self") // no cgroups, no throttling
 	return machine{Kernel: kernel, quotas: groups.CPU}
 }
 
 // read fills the parts of s that can be read and leaves the others nil.
-func (m machine) read(devices []string, ours []int, s *sample) {
+func (m machine) read(devices []string, pids []int, s *sample) {
 	s.devices = m.readDevices(devices)
 	s.pressure = m.readPressure()
-	s.cpu = m.readCPU(ours)
+	s.cpu = m.readCPU(pids)
 }
 
 // readDevices returns the counters of each device, nil for one that has none.
@@ -62,7 +61,7 @@ func (m machine) readDevices(names []string) []*deviceCounters {
 	return counters
 }
 
-// disks are the counters of all block devices; nil where they cannot be read.
+// disks returns the counters of all block devices, or nil.
 func (m machine) disks() []blockdevice.Diskstats {
 	fs, err := blockdevice.NewFS(m.Proc, m.Sys)
 	if err != nil {
@@ -72,9 +71,9 @@ func (m machine) disks() []blockdevice.Diskstats {
 	return all
 }
 
-// onward counts what Context.Onward is made of, since the machine began. It is nil where no process serves the
-// volume, where its network cannot be seen, and where no disk shows a write, as in a sandbox.
-func (m machine) onward(servers *serving) *uint64 {
+// downstream returns the cumulative counter behind Context.DownstreamRequests. It returns nil if no
+// process serves the volume, its network is not visible, or no disk shows a write, as in a sandbox.
+func (m machine) downstream(servers *volumeCPU) *uint64 {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil || servers == nil || len(servers.Processes) == 0 {
 		return nil
@@ -100,34 +99,36 @@ func (m machine) onward(servers *serving) *uint64 {
 	return &requests
 }
 
-// software says whether a program or the kernel on this machine does the work of one of the devices, such as
-// of a loop device or of one that is encrypted.
-func (m machine) software() bool { return slices.ContainsFunc(m.devices, m.computes) }
+// hasSoftwareDevice reports whether any device is implemented in software on this machine, such as
+// a loop or dm-crypt device.
+func (m machine) hasSoftwareDevice() bool { return slices.ContainsFunc(m.devices, m.isSoftwareDevice) }
 
-// computes is software of one device.
-func (m machine) computes(name string) bool {
-	place, err := filepath.EvalSymlinks(filepath.Join(m.Sys, "class", "block", name))
+func (m machine) isSoftwareDevice(name string) bool {
+	dir, err := filepath.EvalSymlinks(filepath.Join(m.Sys, "class", "block", name))
 	if err != nil {
-		return true // nobody knows
+		return true // unknown
 	}
-	_, whole := os.Stat(filepath.Join(place, "device"))
-	_, part := os.Stat(filepath.Join(filepath.Dir(place), "device")) // of the disk that it is on
-	if whole == nil || part == nil {
+	_, diskErr := os.Stat(filepath.Join(dir, "device"))
+	_, parentErr := os.Stat(filepath.Join(filepath.Dir(dir), "device")) // for a partition
+	if diskErr == nil || parentErr == nil {
 		return false
 	}
-	// A logical volume and several paths to one disk hand requests on; a thin pool looks up where to.
-	uuid, _ := os.ReadFile(filepath.Join(place, "dm", "uuid"))
+	// Linear LVM and multipath only forward requests, but a thin pool has to map them.
+	uuid, _ := os.ReadFile(filepath.Join(dir, "dm", "uuid"))
 	id := strings.TrimSpace(string(uuid))
 	if !strings.HasPrefix(id, "LVM-") && !strings.HasPrefix(id, "mpath-") || strings.HasSuffix(id, "-tpool") {
 		return true
 	}
-	below, _ := os.ReadDir(filepath.Join(place, "slaves"))
-	return len(below) == 0 || slices.ContainsFunc(below, func(entry os.DirEntry) bool { return m.computes(entry.Name()) })
+	slaves, _ := os.ReadDir(filepath.Join(dir, "slaves"))
+	return len(slaves) == 0 || slices.ContainsFunc(slaves, func(entry os.DirEntry) bool { return m.isSoftwareDevice(entry.Name()) })
 }
 
-// Completions returns a function that tells how many requests a device has completed that a write may have waited
-// behind, of all who use it, and whether others are under way; 0 where it is not seen. Reads go on while a file system is frozen,
-// or waits for its journal. So they count only where they took half of the time since the last call, and this process waits for some.
+// Completions returns a function that reports how many requests a write may have queued behind, as
+// a cumulative count for the whole device, and whether more are in flight. The count is 0 if the
+// device is not visible.
+//
+// Reads continue while a file system is frozen or waits for its journal. They therefore count only
+// if they took half of the time since the last call and this process has reads pending.
 func Completions(device string) func() (requests uint64, more bool) {
 	return machine{Kernel: linux.Running}.completions(device)
 }
@@ -135,7 +136,7 @@ func Completions(device string) func() (requests uint64, more bool) {
 func (m machine) completions(device string) func() (uint64, bool) {
 	var last deviceCounters
 	var at time.Time
-	var reads, asked, due uint64 // the last two in bytes, of this process
+	var reads, requested, pending uint64 // the last two in bytes, of this process
 	return func() (uint64, bool) {
 		all, now := m.readDevices([]string{device}), time.Now()
 		if len(all) == 0 || all[0] == nil {
@@ -143,22 +144,22 @@ func (m machine) completions(device string) func() (uint64, bool) {
 		}
 		d := *all[0]
 		own, known := m.bytesRead()
-		due += since(asked, own)
-		reading, ended := time.Duration(since(last.readMs, d.readMs))*time.Millisecond, since(last.reads, d.reads)
-		counts := at.IsZero() || reading >= now.Sub(at)/2 && (due > 0 || !known)
-		if counts {
-			reads += ended
+		pending += delta(requested, own)
+		readTime, completed := time.Duration(delta(last.readMs, d.readMs))*time.Millisecond, delta(last.reads, d.reads)
+		countReads := at.IsZero() || readTime >= now.Sub(at)/2 && (pending > 0 || !known)
+		if countReads {
+			reads += completed
 		}
-		last, at, asked, due = d, now, own, since(sectorBytes*since(last.readSectors, d.readSectors), due)
-		return reads + d.writes + d.flushes, d.inFlight > 0 && (counts || ended == 0)
+		last, at, requested, pending = d, now, own, delta(sectorBytes*delta(last.readSectors, d.readSectors), pending)
+		return reads + d.writes + d.flushes, d.inFlight > 0 && (countReads || completed == 0)
 	}
 }
 
-// bytesRead is how many this process has asked of block devices.
+// bytesRead returns the bytes that this process has requested from block devices.
 func (m machine) bytesRead() (bytes uint64, known bool) {
 	text, _ := os.ReadFile(filepath.Join(m.Proc, "self", "io"))
-	_, figure, _ := strings.Cut(string(text), "\nread_bytes:")
-	_, err := fmt.Sscan(figure, &bytes)
+	_, value, _ := strings.Cut(string(text), "\nread_bytes:")
+	_, err := fmt.Sscan(value, &bytes)
 	return bytes, err == nil
 }
 
@@ -184,7 +185,7 @@ func (m machine) readPressure() *pressureCounters {
 	return p
 }
 
-func (m machine) readCPU(ours []int) *cpuCounters {
+func (m machine) readCPU(pids []int) *cpuCounters {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil {
 		return nil
@@ -200,12 +201,12 @@ func (m machine) readCPU(ours []int) *cpuCounters {
 	return &cpuCounters{
 		total: busy + idle, idle: idle, steal: t.Steal,
 		processors: len(stat.CPU),
-		own:        ownSeconds() + m.secondsOf(ours),
+		own:        ownCPUSeconds() + m.cpuSecondsOf(pids),
 		throttled:  m.throttled(),
 	}
 }
 
-func ownSeconds() float64 {
+func ownCPUSeconds() float64 {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		return 0
@@ -213,8 +214,8 @@ func ownSeconds() float64 {
 	return seconds(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// secondsOf is the CPU time of other processes; one that is gone has none.
-func (m machine) secondsOf(pids []int) (sum float64) {
+// cpuSecondsOf returns the total CPU time of processes, skipping those that have exited.
+func (m machine) cpuSecondsOf(pids []int) (sum float64) {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil {
 		return 0
@@ -229,8 +230,8 @@ func (m machine) secondsOf(pids []int) (sum float64) {
 	return sum
 }
 
-// throttled returns the longest time, in seconds, that one of the cgroups was
-// held back; negative where none tells.
+// throttled returns the longest throttled time of any of the cgroups in seconds, or -1 if it is
+// unavailable.
 func (m machine) throttled() float64 {
 	longest := -1.0
 	for _, group := range m.quotas {

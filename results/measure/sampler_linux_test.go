@@ -35,7 +35,7 @@ func fakeMachine(t *testing.T, files map[string]string) linux.Kernel {
 	return linux.Kernel{Proc: filepath.Join(root, "proc"), Sys: filepath.Join(root, "sys")}
 }
 
-// Of two disks that are looked at the busier one is told of, and others are not.
+// Only the busiest of the sampled disks is reported.
 const (
 	diskBefore = " 8 0 sda 10 0 80 20 100 0 800 50 0 1000 70 0 0 0 0 5 10\n" +
 		" 8 16 sdb 10 0 80 20 100 0 800 50 0 1000 70 0 0 0 0 5 10\n" +
@@ -45,7 +45,7 @@ const (
 		" 259 0 nvme0n1 14 0 112 22 150 0 1600 150 0 1500 180 0 0 0 0 15 210\n"
 )
 
-func TestContextFromTheKernelsFigures(t *testing.T) {
+func TestContextFromKernelCounters(t *testing.T) {
 	psi := func(n string) string {
 		return "some avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\n"
 	}
@@ -83,7 +83,7 @@ func TestContextFromTheKernelsFigures(t *testing.T) {
 		ReadSeconds: 0.0005, WriteSeconds: 0.002, FlushSeconds: 0.02, Hidden: true,
 	}
 	near := cmpopts.EquateApprox(0, 1e-9)
-	if diff := cmp.Diff(wantDevice, busiest(names, start.devices, end.devices, 1), near); diff != "" {
+	if diff := cmp.Diff(wantDevice, busiestDevice(names, start.devices, end.devices, 1), near); diff != "" {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff(&Pressure{IO: 0.5, IOFull: 0.5}, pressureBetween(start.pressure, end.pressure, 1), near); diff != "" {
@@ -114,7 +114,7 @@ func TestThrottledTimeOfCgroupV1(t *testing.T) {
 	}
 }
 
-func TestPartsThatCannotBeReadStayNil(t *testing.T) {
+func TestUnavailableCountersAreNil(t *testing.T) {
 	kernel := fakeMachine(t, nil)
 	s := sample{}
 	machineAt(kernel).read([]string{"sda"}, nil, &s)
@@ -133,15 +133,15 @@ func TestContextOfThisMachine(t *testing.T) {
 		t.Errorf("cpu %+v", got.CPU)
 	}
 	if got.GC == nil || got.Device != nil || got.Semaphore != nil {
-		t.Errorf("context %+v, want GC, no device and no slots", got)
+		t.Errorf("context %+v, want GC, no device and no semaphore", got)
 	}
 	if got := StartContext([]string{"no-such-device"}).Stop(); got.Device != nil {
 		t.Errorf("device %+v out of nowhere", got.Device)
 	}
 }
 
-// TestWhoDoesTheWorkOfADevice: a disk's is done by hardware, also below a logical volume.
-func TestWhoDoesTheWorkOfADevice(t *testing.T) {
+// A disk is hardware, even below a linear logical volume.
+func TestSoftwareDevice(t *testing.T) {
 	kernel := fakeMachine(t, map[string]string{
 		"sys/devices/sda/device/model":       "disk",
 		"sys/devices/sda/sda1/partition":     "1",
@@ -158,10 +158,10 @@ func TestWhoDoesTheWorkOfADevice(t *testing.T) {
 		"sys/devices/dm-4/slaves/sda/x":      "",
 		"sys/class/block/of-all/placeholder": "",
 	})
-	for name, place := range map[string]string{
+	for name, dir := range map[string]string{
 		"sda": "sda", "sda1": "sda/sda1", "loop0": "loop0", "dm-0": "dm-0", "dm-1": "dm-1", "dm-2": "dm-2", "dm-3": "dm-3", "dm-4": "dm-4",
 	} {
-		if err := os.Symlink(filepath.Join(kernel.Sys, "devices", place), filepath.Join(kernel.Sys, "class", "block", name)); err != nil {
+		if err := os.Symlink(filepath.Join(kernel.Sys, "devices", dir), filepath.Join(kernel.Sys, "class", "block", name)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -170,14 +170,14 @@ func TestWhoDoesTheWorkOfADevice(t *testing.T) {
 	} {
 		m := machineAt(kernel)
 		m.devices = []string{device}
-		if got := m.software(); got != want {
+		if got := m.hasSoftwareDevice(); got != want {
 			t.Errorf("%s: %v, want %v", device, got, want)
 		}
 	}
 }
 
-// What stays on the loopback has not left the machine, and a sandbox that shows no disk shows nothing.
-func TestOnward(t *testing.T) {
+// Loopback traffic does not count, and a sandbox without disks yields nil.
+func TestDownstreamRequests(t *testing.T) {
 	const network = "two lines\nof titles\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"
 	for name, tt := range map[string]struct {
 		disks   string
@@ -190,7 +190,7 @@ func TestOnward(t *testing.T) {
 		"a server is gone":    {diskBefore, []int{42, 43}, nil},
 	} {
 		m := machineAt(fakeMachine(t, map[string]string{"proc/diskstats": tt.disks, "proc/42/net/dev": network}))
-		if diff := cmp.Diff(tt.want, m.onward(&serving{Servers: Servers{Processes: tt.servers}})); diff != "" {
+		if diff := cmp.Diff(tt.want, m.downstream(&volumeCPU{Servers: Servers{Processes: tt.servers}})); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
@@ -201,33 +201,33 @@ func TestCompletions(t *testing.T) {
 		kernel := fakeMachine(t, map[string]string{"proc/self/io": ""})
 		completed := machine{Kernel: kernel}.completions("sda")
 		if n, _ := completed(); n != 0 {
-			t.Errorf("%d of a device that is not seen", n)
+			t.Errorf("%d completions for an unknown device", n)
 		}
-		for _, look := range []struct {
+		for _, tt := range []struct {
 			name                  string
 			reads, readMs, writes int
-			own                   string // bytes that this process has asked for; a read has 4096
+			own                   string // bytes requested by this process; 4096 per read
 			want                  uint64
 		}{
 			{"all so far", 10, 5, 100, "", 110},
 			{"quick reads", 13, 6, 100, "", 110},
 			{"a write", 14, 6, 101, "", 111},
 			{"reads that keep it busy", 34, 25, 101, "", 131},
-			{"one that stood still", 35, 3000, 101, "", 132},
+			{"a stalled read", 35, 3000, 101, "", 132},
 			{"a backup", 55, 3020, 101, "0", 132},
 			{"the first of two of its own", 56, 3040, 101, "8192", 133},
 			{"the second", 57, 3060, 101, "8192", 134},
 			{"the backup again", 77, 3080, 101, "8192", 134},
 		} {
-			line := fmt.Sprintf(" 8 0 sda %d 0 %d %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", look.reads, 8*look.reads, look.readMs, look.writes)
-			for name, text := range map[string]string{"diskstats": line, "self/io": "syscw: 1\nread_bytes: " + look.own + "\nwrite_bytes: 0\n"} {
+			line := fmt.Sprintf(" 8 0 sda %d 0 %d %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", tt.reads, 8*tt.reads, tt.readMs, tt.writes)
+			for name, text := range map[string]string{"diskstats": line, "self/io": "syscw: 1\nread_bytes: " + tt.own + "\nwrite_bytes: 0\n"} {
 				if err := os.WriteFile(filepath.Join(kernel.Proc, name), []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			time.Sleep(20 * time.Millisecond)
-			if got, _ := completed(); got != look.want {
-				t.Errorf("%s: %d, want %d", look.name, got, look.want)
+			if got, _ := completed(); got != tt.want {
+				t.Errorf("%s: %d, want %d", tt.name, got, tt.want)
 			}
 		}
 	})

@@ -4,32 +4,32 @@ package measure
 
 import "time"
 
-// machine shows nothing here: only Linux tells these figures without special
-// rights. A Context then holds the garbage collector's alone.
+// machine is a stub: only Linux exposes these statistics without privileges, so a Context holds
+// only GC.
 type machine struct{ devices []string }
 
-func thisMachine() machine { return machine{} }
+func localMachine() machine { return machine{} }
 
-func (machine) software() bool { return true }
+func (machine) hasSoftwareDevice() bool { return true }
 
-func (machine) secondsOf([]int) float64 { return 0 }
+func (machine) cpuSecondsOf([]int) float64 { return 0 }
 
-func (machine) onward(*serving) *uint64 { return nil }
+func (machine) downstream(*volumeCPU) *uint64 { return nil }
 
 func (machine) read([]string, []int, *sample) {}
 
-// Completions tells of none: only Linux shows what a device has completed.
+// Completions returns a function that always reports 0: only Linux has the counters.
 func Completions(string) func() (uint64, bool) { return func() (uint64, bool) { return 0, false } }
 
-// ThreadCPUWait is 0: only Linux tells for how long a thread had no CPU.
+// ThreadCPUWait returns 0: only Linux reports run-queue delay.
 func ThreadCPUWait() time.Duration { return 0 }
 
-func (machine) withheld() withheldCounters { return withheldCounters{steal: -1, quota: -1} }
+func (machine) readWaits() waitCounters { return waitCounters{steal: -1, quota: -1} }
 
-func nap(d time.Duration) { time.Sleep(d) }
+func nanosleep(d time.Duration) { time.Sleep(d) }
 
-type serving struct{}
+type volumeCPU struct{}
 
-func newServing(Servers) *serving { return nil }
+func newVolumeCPU(Servers) *volumeCPU { return nil }
 
-func (*serving) seconds() float64 { return 0 }
+func (*volumeCPU) seconds() float64 { return 0 }

@@ -7,31 +7,27 @@ import (
 	"strings"
 )
 
-// Size is a number of bytes. Its text form carries a unit: 2300B, 64MiB, 9GB.
-// KB, MB, GB and TB are powers of 1000, KiB to TiB powers of 1024. A plain
-// number counts bytes; upper and lower case are the same.
+// Size is a number of bytes. Its text form has a case-insensitive unit: 2300B, 64MiB, 9GB. KB to TB
+// are powers of 1000, and KiB to TiB powers of 1024. A plain number means bytes.
 type Size int64
 
-// sizeUnit is a unit of a size's text form.
 type sizeUnit struct {
 	name  string
 	bytes int64
 }
 
-// sizeUnits stand in the order in which String prefers them: storage software
-// counts in powers of 1024, so these come first.
+// sizeUnits are in the order that String prefers.
 var sizeUnits = []sizeUnit{
 	{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10},
 	{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"KB", 1e3},
 	{"B", 1},
 }
 
-// maxSizeText bounds the text that is parsed exactly; no size is that long.
+// maxSizeText bounds the cost of exact parsing.
 const maxSizeText = 64
 
-// String returns the size in the unit that shows it exactly with the fewest
-// digits, a power of 1024 where two need as many: 1KiB, 64MB, 2300B. What it
-// returns for a size that is not negative reads back as the same size.
+// String returns the exact size with the fewest digits, preferring binary units: 1KiB, 64MB, 2300B.
+// UnmarshalText reverses it for any size that is not negative.
 func (s Size) String() string {
 	best := strconv.FormatInt(int64(s), 10)
 	if s <= 0 {
@@ -52,9 +48,9 @@ func (s Size) String() string {
 // MarshalText returns String.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads a text form. A fraction is taken to the nearest byte
-// ("1.5GiB"). It refuses a negative size, one beyond 8 EiB, a fraction of a
-// byte and an unknown unit; the size is then as before.
+// UnmarshalText parses a size, rounding a fraction such as 1.5GiB to the nearest byte. It rejects a
+// negative size, 8 EiB or more, a fraction of a byte and an unknown unit, and then leaves s
+// unchanged.
 func (s *Size) UnmarshalText(text []byte) error {
 	t := strings.TrimSpace(string(text))
 	n, err := parseSize(t)
@@ -118,7 +114,7 @@ func roundSize(bytes *big.Rat) (Size, error) {
 	return Size(whole.Int64()), nil
 }
 
-// Human writes the size for a person: rounded, in the largest binary unit.
+// Human formats the size for display: rounded, in the largest binary unit.
 func (s Size) Human() string {
 	x, unit := float64(s), "B"
 	for _, larger := range []string{"KiB", "MiB", "GiB", "TiB"} {

@@ -53,7 +53,7 @@ func TestSizeUnmarshalText(t *testing.T) {
 	}
 }
 
-func TestSizeUnmarshalTextRefuses(t *testing.T) {
+func TestSizeUnmarshalTextRejects(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"empty", "", "is empty"},
 		{"negative", "-1KiB", "is negative"},

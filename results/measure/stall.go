@@ -5,30 +5,29 @@ import (
 	"slices"
 )
 
-// Stall is one operation that took very long.
+// Stall is an operation that took at least StallSeconds.
 type Stall struct {
 	At      float64 `json:"at_seconds"` // when it ended, since the start of the round
 	Seconds float64 `json:"seconds"`
 }
 
-// AddStall keeps an operation that ended (or was given up) at and took took,
-// when it is among the MaxStalls longest of at least StallSeconds.
+// AddStall records an operation that completed or was abandoned at time at, if it is among the
+// MaxStalls longest of at least StallSeconds.
 func (d *Distribution) AddStall(at, took float64) {
 	if took >= StallSeconds {
 		d.Stalls = longestStalls(append(d.Stalls, Stall{At: at, Seconds: took}))
 	}
 }
 
-// longestStalls sorts stalls in place, longest first, and cuts them at
-// MaxStalls. Equal ones stand in order of time, so that the result does not
-// depend on the order of merging.
+// longestStalls sorts in place, longest first, and truncates to MaxStalls. Ties are ordered by
+// time, so that the result does not depend on the order of merging.
 func longestStalls(all []Stall) []Stall {
 	slices.SortFunc(all, func(a, b Stall) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), cmp.Compare(a.At, b.At)) })
 	return all[:min(MaxStalls, len(all))]
 }
 
-// MergeStalls joins stalls that overlap, in order of time: operations of many writers wait for
-// one and the same.
+// MergeStalls merges overlapping stalls, as seen by concurrent writers, and returns them in time
+// order.
 func MergeStalls(stalls []Stall) []Stall {
 	all := slices.Clone(stalls)
 	slices.SortFunc(all, func(a, b Stall) int { return cmp.Compare(a.begin(), b.begin()) })

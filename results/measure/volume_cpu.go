@@ -2,17 +2,17 @@ package measure
 
 import "strings"
 
-// Servers are those who do the work of volumes on this machine's CPUs. What they use is the
-// volumes' doing, and no other work that keeps a CPU from us.
+// Servers identifies the local processes and kernel threads that serve the volumes. Their CPU time
+// is attributed to the volumes, not to contention.
 type Servers struct {
 	Processes []int `json:"processes,omitempty"`
-	// Threads are parts of the names of the kernel's threads, such as a device's name.
+	// Threads are words in the names of kernel threads, such as a device name.
 	Threads []string `json:"kernel_threads,omitempty"`
 }
 
-// names says whether one of Threads stands in a name as a word of its own: loop1 in
-// kworker/u8:3-loop1 and jbd2/loop1-8, and not in loop12.
-func (s Servers) names(thread string) bool {
+// matchesThread reports whether a thread's name contains one of Threads as a whole word: loop1
+// matches kworker/u8:3-loop1 and jbd2/loop1-8, but not loop12.
+func (s Servers) matchesThread(thread string) bool {
 	inWord := func(text string, at int) bool {
 		return at >= 0 && at < len(text) && (text[at] >= '0' && text[at] <= '9' || text[at] >= 'a' && text[at] <= 'z')
 	}

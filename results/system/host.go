@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Stall is one line pair of /proc/pressure. Shares are from 0 to 1, over the last 10, 60 and
-// 300 seconds; Some is at least one task, Full all of them.
+// Stall is the content of a /proc/pressure file: the share of time (0 to 1) over the last 10, 60
+// and 300 seconds in which at least one task (Some) or all tasks (Full) stalled.
 type Stall struct {
 	Some10  float64 `json:"some_10s"`
 	Some60  float64 `json:"some_60s"`
@@ -23,20 +23,19 @@ type Limits struct {
 	Version int `json:"cgroup_version"` // 1 or 2
 	// CPUs is the lowest quota, in processors.
 	CPUs float64 `json:"cpus,omitempty"`
-	// Periods, Throttled and ThrottledSeconds are since the cgroup was made, of the one that
-	// was held back longest: enforcement periods, those in which the quota ran out, and the
-	// time lost in them, of all processors together.
+	// Periods, Throttled and ThrottledSeconds are the cumulative counters of the most throttled
+	// cgroup: enforcement periods, periods in which the quota ran out, and throttled time summed
+	// over all CPUs.
 	Periods          int64   `json:"cpu_periods,omitempty"`
 	Throttled        int64   `json:"cpu_throttled_periods,omitempty"`
 	ThrottledSeconds float64 `json:"cpu_throttled_seconds,omitempty"`
 
-	// Memory is the lowest limit in bytes, MemoryHigh the lowest above which the kernel slows
-	// processes down to take memory back, MemoryUsed what the process's own cgroup takes, with
-	// its page cache.
+	// Memory is the lowest hard limit and MemoryHigh the lowest reclaim threshold, in bytes.
+	// MemoryUsed is the usage of the process's own cgroup, including page cache.
 	Memory     int64 `json:"memory,omitempty"`
 	MemoryHigh int64 `json:"memory_high,omitempty"`
 	MemoryUsed int64 `json:"memory_used,omitempty"`
-	OOMKills   int64 `json:"oom_kills,omitempty"` // since the cgroup was made
+	OOMKills   int64 `json:"oom_kills,omitempty"` // cumulative
 
 	IO       []IOLimit `json:"io,omitempty"`
 	IOWeight int64     `json:"io_weight,omitempty"`
@@ -59,16 +58,16 @@ func (l *Limits) On(device string) *IOLimit {
 	if l == nil {
 		return nil
 	}
-	i := slices.IndexFunc(l.IO, func(one IOLimit) bool { return PartOf(device, one.Name) })
+	i := slices.IndexFunc(l.IO, func(limit IOLimit) bool { return isOnDisk(device, limit.Name) })
 	if i < 0 {
 		return nil
 	}
 	return &l.IO[i]
 }
 
-// PartOf reports whether device is disk or one of its partitions, such as sda1 of sda or nvme0n1p2
-// of nvme0n1.
-func PartOf(device, disk string) bool {
+// isOnDisk reports whether device is disk or one of its partitions, such as sda1 of sda or
+// nvme0n1p2 of nvme0n1.
+func isOnDisk(device, disk string) bool {
 	const digits = "0123456789"
 	number, same := strings.CutPrefix(device, disk)
 	if same && number != "" && strings.TrimRight(disk, digits) != disk {
@@ -80,12 +79,12 @@ func PartOf(device, disk string) bool {
 // String formats the limit like io.max of cgroup v2.
 func (l IOLimit) String() string {
 	text := l.Device
-	for _, one := range []struct {
+	for _, limit := range []struct {
 		key string
 		n   int64
 	}{{"rbps", l.ReadBytes}, {"wbps", l.WriteBytes}, {"riops", l.Reads}, {"wiops", l.Writes}} {
-		if one.n > 0 {
-			text += fmt.Sprintf(" %s=%d", one.key, one.n)
+		if limit.n > 0 {
+			text += fmt.Sprintf(" %s=%d", limit.key, limit.n)
 		}
 	}
 	return text
@@ -94,9 +93,8 @@ func (l IOLimit) String() string {
 // Clock describes the machine's time source.
 type Clock struct {
 	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
-	// Synchronised says whether something such as chrony keeps it right; nil is unknown.
+	// Synchronised reports whether NTP or the like disciplines the clock; nil if unknown.
 	Synchronised *bool `json:"synchronised,omitempty"`
-	// Off is how many seconds it may be off at most, by the kernel's estimate; 0 where it is
-	// not synchronised.
+	// Off is the kernel's estimate of the max error in seconds; 0 if not synchronised.
 	Off float64 `json:"off_seconds,omitempty"`
 }

@@ -2,21 +2,21 @@ package system
 
 // Free is the free space of a volume.
 type Free struct {
-	// Bytes leaves out what is reserved for root.
+	// Bytes excludes the blocks reserved for root.
 	Bytes int64 `json:"bytes"`
-	// Size is that of the whole volume in bytes, as it is now: some grow while in use.
+	// Size is the current size of the volume in bytes. Some volumes grow while in use.
 	Size int64 `json:"size_bytes"`
-	// Pool is what the bytes are of, where that has less left than the file system: ThinPool, LoopPool or QuotaPool.
+	// Pool is ThinPool, LoopPool or QuotaPool if that pool, not the file system, limits Bytes.
 	Pool string `json:"pool,omitempty"`
-	// Inodes is how many more files fit. It means nothing unless InodesKnown:
-	// btrfs, for one, has no fixed number.
+	// Inodes is the number of free inodes, valid only if InodesKnown. btrfs has no fixed number.
 	Inodes      int64 `json:"inodes"`
 	InodesKnown bool  `json:"inodes_known"`
 }
 
-// The kinds of pool. A volume takes its blocks from one as it writes, and can promise more than that has.
+// The kinds of pool. A volume allocates blocks from its pool on write, and may be overcommitted.
 const (
-	// ThinPool is LVM's. When it is full the writes of all its volumes wait, and then fail.
+	// ThinPool is an LVM thin pool. When it is full, writes to all of its volumes block and then
+	// fail.
 	ThinPool = "thin pool"
 	// LoopPool is the file system that holds the sparse file of a loop device.
 	LoopPool = "loop file's volume"

@@ -9,21 +9,20 @@ import (
 	"strings"
 )
 
-// memoryTypes are file systems that live in memory alone.
+// memoryTypes are the RAM-backed file systems.
 var memoryTypes = []string{"tmpfs", "ramfs", "devtmpfs", "rootfs", "hugetlbfs"}
 
-// memoryDisks are the drivers whose devices live in memory alone.
+// memoryDisks are the drivers of RAM-backed block devices.
 var memoryDisks = []string{"zram", "ram", "nullb"}
 
-// InMemory reports whether the volume lives in memory, so that no disk is waited
-// for there. Where nothing is known of the file system it is false.
+// InMemory reports whether the volume is known to be RAM-backed.
 func (v Volume) InMemory() bool {
 	return slices.Contains(memoryTypes, v.FileSystem) ||
-		slices.ContainsFunc(memoryDisks, func(driver string) bool { return numbered(v.Device.Disk, driver) })
+		slices.ContainsFunc(memoryDisks, func(driver string) bool { return isDeviceOf(v.Device.Disk, driver) })
 }
 
-// numbered reports whether a device name is the driver's name and a number.
-func numbered(name, driver string) bool {
+// isDeviceOf reports whether name is the driver's name followed by a number.
+func isDeviceOf(name, driver string) bool {
 	rest, ok := strings.CutPrefix(name, driver)
 	if !ok {
 		return false
@@ -37,15 +36,14 @@ func numbered(name, driver string) bool {
 type Volume struct {
 	// Path is absolute, with symbolic links resolved.
 	Path string `json:"path"`
-	// MountPoint is where the file system, or the part of it that is
-	// bind-mounted, hangs in the tree. Empty when unknown.
+	// MountPoint is where the file system or its bind mount is mounted; empty if unknown.
 	MountPoint string `json:"mount_point,omitempty"`
 	// FileSystem is the type as the kernel names it, such as ext4.
 	FileSystem string `json:"file_system,omitempty"`
-	// Number is the file system's as mount tables have it, major:minor. Of one without a
-	// block device, and of btrfs, it is not that of Device.
+	// Number is the file system's major:minor in the mount table. It differs from Device.Number for
+	// btrfs and for file systems without a block device.
 	Number string `json:"number,omitempty"`
-	// MountOptions are those that change what is measured.
+	// MountOptions are the options that affect the measurements.
 	MountOptions []string `json:"mount_options,omitempty"`
 	ReadOnly     bool     `json:"read_only"`
 
@@ -63,21 +61,19 @@ type Volume struct {
 	// Device is the block device whose counters show the volume's work: for an
 	// overlay the one below its upper directory.
 	Device Device `json:"device"`
-	// Below is what the volume stands on, from the top down, when that is more
-	// than one device.
+	// Below lists the underlying layers from the top down, if there is more than one device.
 	Below       []Layer     `json:"below,omitempty"`
 	Persistence Persistence `json:"persistence"`
-	// Silent: the volume gave no answer, so all that is told is what the mount table has.
+	// Silent reports that the volume did not respond, so that only mount table data is known.
 	Silent bool `json:"silent,omitempty"`
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
 	// as Silent. It is not saved: Notes has the reason.
 	Incomplete bool `json:"-"`
-	// Answer is how long a read took that went past the page cache, in seconds; 0 where none
-	// was made.
+	// Answer is the latency of a direct read in seconds; 0 if none was made.
 	Answer float64 `json:"answer_seconds,omitempty"`
 	// Fault is the error of that read.
 	Fault string `json:"fault,omitempty"`
-	// Notes say what could not be found out, and why.
+	// Notes explain what could not be determined.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -109,13 +105,13 @@ func (v Volume) Thin() bool {
 	return slices.ContainsFunc(v.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == ThinPool })
 }
 
-// simulated is the type of file system of internal/faultfs, which serves storebench simulate.
-const simulated = "fuse.faultfs"
+// simulatedFileSystem is the type of internal/faultfs, which serves storebench simulate.
+const simulatedFileSystem = "fuse.faultfs"
 
 // Simulated reports whether the volume or its disk was made by storebench simulate. It may be
 // false inside a container, which cannot see the disk's backing file.
 func (v Volume) Simulated() bool {
-	return v.FileSystem == simulated || slices.ContainsFunc(v.Below, func(l Layer) bool { return l.FileSystem == simulated })
+	return v.FileSystem == simulatedFileSystem || slices.ContainsFunc(v.Below, func(l Layer) bool { return l.FileSystem == simulatedFileSystem })
 }
 
 // Device is a block device. Empty fields are unknown.
@@ -130,66 +126,65 @@ type Device struct {
 	// Source is the device as the mount names it. Sources that are not local
 	// devices are left out: they hold host names and sometimes passwords.
 	Source string `json:"source,omitempty"`
-	// Kind says what the disk is, such as NVMe, LVM volume or iSCSI disk.
+	// Kind is the type of disk, such as NVMe, LVM volume or iSCSI disk.
 	Kind string `json:"kind,omitempty"`
-	// Model is what the disk calls itself: in a cloud, the kind of volume.
+	// Model is the disk's model string; in a cloud, the volume type.
 	Model string `json:"model,omitempty"`
 	// Rotational is what the device claims; virtual disks often claim wrongly.
 	Rotational *bool `json:"rotational,omitempty"`
 	// WriteCache is "write back" (a flush is sent) or "write through".
 	WriteCache string `json:"write_cache,omitempty"`
-	// FUA says whether a single write can be made durable without a flush of the whole cache.
+	// FUA reports whether a single write can be made durable without flushing the whole cache.
 	FUA       *bool  `json:"fua,omitempty"`
 	Scheduler string `json:"scheduler,omitempty"`
-	// QueueDepth is how many requests the kernel lets wait for the device.
+	// QueueDepth is the size of the kernel's request queue.
 	QueueDepth int64 `json:"queue_depth,omitempty"`
-	// LogicalBlock is the smallest write in bytes, PhysicalBlock the smallest that the disk
-	// does without reading first.
+	// LogicalBlock is the smallest write in bytes, and PhysicalBlock the smallest that needs no
+	// read-modify-write.
 	LogicalBlock  int64 `json:"logical_block_size,omitempty"`
 	PhysicalBlock int64 `json:"physical_block_size,omitempty"`
-	// MissingDisks are those that a software RAID does without, and Syncing is what it does
-	// beside its work (check, resync, recover); empty for nothing.
+	// MissingDisks is the number of failed members of a software RAID, and Syncing its background
+	// activity (check, resync, recover), if any.
 	MissingDisks int64  `json:"missing_disks,omitempty"`
 	Syncing      string `json:"syncing,omitempty"`
 }
 
-// Layer is one step further down from the mounted file system.
+// Layer is a file system or device below the mounted file system.
 type Layer struct {
-	// Via says how the layer above uses this one.
+	// Via is how the layer above uses this one.
 	Via        string `json:"via"`
 	FileSystem string `json:"file_system,omitempty"`
-	Number     string `json:"number,omitempty"` // of the file system, as in Facts
+	Number     string `json:"number,omitempty"` // of the file system, as in Volume
 	Device     string `json:"device,omitempty"`
-	// Details is what is known of Device; nil for nothing.
+	// Details describes Device; nil if nothing is known.
 	Details *Device `json:"details,omitempty"`
 }
 
 // Persistence states whether synced data survives a power cut.
 type Persistence struct {
 	State PersistenceState `json:"state"`
-	// How says how that is known.
+	// How is the evidence for State.
 	How string `json:"how"`
 }
 
-// PersistenceState is one of four. No state claims that data is safe: power cuts are evidence
-// of it, and no proof.
+// PersistenceState is what is known about persistence. No state claims that data is safe: power
+// cuts are evidence, not proof.
 type PersistenceState string
 
 // The states of persistence.
 const (
-	// PersistenceUnknown: what is below cannot be seen from here.
+	// PersistenceUnknown means that the underlying storage is not visible.
 	PersistenceUnknown PersistenceState = "unknown"
-	// PersistenceAssumed: nothing is known that speaks against it.
+	// PersistenceAssumed means that there is no evidence against persistence.
 	PersistenceAssumed PersistenceState = "assumed"
-	// PersistenceTested: power cuts of this volume have lost nothing.
+	// PersistenceTested means that power cuts of this volume lost nothing.
 	PersistenceTested PersistenceState = "tested"
-	// NotPersistent: an acknowledged sync is known not to survive.
+	// NotPersistent means that synced data is known not to survive.
 	NotPersistent PersistenceState = "not_persistent"
 )
 
-// networks are how the names of file systems begin whose calls wait for another machine, behind
-// the "fuse." of some.
-var networks = []string{
+// networkPrefixes are the name prefixes of network file systems, after any "fuse.".
+var networkPrefixes = []string{
 	"nfs", "cifs", "smb", "ceph", "gluster", "lustre", "gpfs", "beegfs", "juicefs", "sshfs", "9p", "afs",
 	"s3fs", "mount-s3", "gcsfuse", "blobfuse", "rclone", "seaweedfs", "mfs",
 }
@@ -198,7 +193,7 @@ var networks = []string{
 // system.
 func OverNetwork(fileSystem string) bool {
 	kind := strings.TrimPrefix(fileSystem, "fuse.")
-	return slices.ContainsFunc(networks, func(name string) bool { return strings.HasPrefix(kind, name) })
+	return slices.ContainsFunc(networkPrefixes, func(name string) bool { return strings.HasPrefix(kind, name) })
 }
 
 // ByProcess reports whether a file system type is served by a process on this machine or its host.

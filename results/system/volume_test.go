@@ -2,7 +2,7 @@ package system
 
 import "testing"
 
-// TestOverNetwork: other names have the same letters further on.
+// Only a prefix of the name counts.
 func TestOverNetwork(t *testing.T) {
 	for name, want := range map[string]bool{
 		"nfs4": true, "fuse.sshfs": true, "fuse.mount-s3": true, "fuse.mfs": true, "9p": true,

@@ -22,106 +22,106 @@ const fineInterval, coarseInterval = 4.9973e-3, 0.09973
 //   - a state file, a storm, a restart: the duration of one that starts at any moment;
 //   - a periodic sync: the longest time for which it locks one stream;
 //   - rates: the steady state, after any cache has filled.
-var truths = map[string]func(v *sim.Volume, s *step, lasts float64) sim.Truth{
-	"fsync.fdatasync": func(v *sim.Volume, s *step, lasts float64) sim.Truth {
-		return v.Each(lasts, fineInterval, func(d *sim.Disk, t float64) float64 {
-			for range min(2, int(s.number("concurrency"))) {
+var truths = map[string]func(v *sim.Volume, s *step, duration float64) sim.Truth{
+	"fsync.fdatasync": func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		return v.Isolated(duration, fineInterval, func(d *sim.Disk, t float64) float64 {
+			for range min(2, int(s.param("concurrency"))) {
 				t = d.Commit(t)
 			}
 			return t
 		})
 	},
-	"canary.write": func(v *sim.Volume, _ *step, lasts float64) sim.Truth {
-		return v.Each(lasts, fineInterval, (*sim.Disk).Commit)
+	"canary.write": func(v *sim.Volume, _ *step, duration float64) sim.Truth {
+		return v.Isolated(duration, fineInterval, (*sim.Disk).Commit)
 	},
-	"fsync.throughput": func(v *sim.Volume, _ *step, lasts float64) sim.Truth {
+	"fsync.throughput": func(v *sim.Volume, _ *step, duration float64) sim.Truth {
 		bare := *v
 		bare.Cache = 0
-		return sim.Truth{Rate: bare.Fastest(lasts, 1, sequential).Rate * syncEvery}
+		return sim.Truth{Rate: bare.ClosedLoop(duration, 1, sequential).Rate * syncEvery}
 	},
-	"block-write.store": func(v *sim.Volume, s *step, lasts float64) sim.Truth {
-		streams, always, shared := int(s.number("streams")), s.Parameters["sync"] == "always", s.Parameters["flushes"] == "shared"
+	"block-write.store": func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		streams, always, shared := int(s.param("streams")), s.Parameters["sync"] == "always", s.Parameters["flushes"] == "shared"
 		switch {
 		case s.Parameters["mode"] == "closed" && shared:
-			truth := v.Fastest(lasts, streams, func(d *sim.Disk, t float64) float64 { return d.Commit(t) + v.Follower(t, lasts) })
-			return sim.Truth{Rate: truth.Rate * s.number("concurrency") / float64(streams)}
+			truth := v.ClosedLoop(duration, streams, func(d *sim.Disk, t float64) float64 { return d.Commit(t) + v.Follower(t, duration) })
+			return sim.Truth{Rate: truth.Rate * s.param("concurrency") / float64(streams)}
 		case s.Parameters["mode"] == "closed" && always:
-			return v.Fastest(lasts, streams, (*sim.Disk).Commit)
+			return v.ClosedLoop(duration, streams, (*sim.Disk).Commit)
 		case s.Parameters["mode"] == "closed":
 			return sim.Truth{Rate: float64(streams) / closedLoopStore}
 		case always:
-			return v.Stores(lasts, s.number("rate"), streams, shared)
+			return v.Stores(duration, s.param("rate"), streams, shared)
 		}
 		return sim.Truth{Latencies: []float64{openLoopStore}}
 	},
-	"consumer-state.write": func(v *sim.Volume, s *step, lasts float64) sim.Truth {
-		return v.States(lasts, int(s.number("consumers")), 1/s.number("updates-per-second"))
+	"consumer-state.write": func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		return v.States(duration, int(s.param("consumers")), 1/s.param("updates-per-second"))
 	},
 	"block-sync.store_outside_sync": func(*sim.Volume, *step, float64) sim.Truth {
 		return sim.Truth{Latencies: []float64{openLoopStore}}
 	},
 	"block-sync.stall": infrequent(func(d *sim.Disk, s *step, t float64) float64 {
 		longest, next := 0.0, t
-		for range int(s.number("streams")) {
+		for range int(s.param("streams")) {
 			locked, end := d.Sync(next, s.dirty())
 			longest, next = max(longest, end-locked), end
 		}
 		return t + longest
 	}),
-	"full-state.during": infrequent(func(d *sim.Disk, s *step, t float64) float64 { return d.State(t, s.number("dirty")) }),
-	"full-state.alone": func(v *sim.Volume, _ *step, lasts float64) sim.Truth {
-		return v.Each(lasts, coarseInterval, stateAlone)
+	"full-state.during": infrequent(func(d *sim.Disk, s *step, t float64) float64 { return d.State(t, s.param("dirty")) }),
+	"full-state.alone": func(v *sim.Volume, _ *step, duration float64) sim.Truth {
+		return v.Isolated(duration, coarseInterval, stateAlone)
 	},
-	"last-checksum.cold": func(v *sim.Volume, s *step, lasts float64) sim.Truth {
-		return v.Each(lasts, coarseInterval, func(d *sim.Disk, t float64) float64 { return d.Read(t, s.number("block-size")) })
+	"last-checksum.cold": func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		return v.Isolated(duration, coarseInterval, func(d *sim.Disk, t float64) float64 { return d.Read(t, s.param("block-size")) })
 	},
 	"recovery.restart": infrequent(func(d *sim.Disk, _ *step, t float64) float64 { return d.Restart(t) }),
 	"term-vote.election": infrequent(func(d *sim.Disk, s *step, t float64) float64 {
-		return d.Storm(t, s.number("groups"))
+		return d.Storm(t, s.param("groups"))
 	}),
 }
 
 // infrequent is the truth of an operation that a run performs only a few times.
 func infrequent(op func(d *sim.Disk, s *step, t float64) float64) func(*sim.Volume, *step, float64) sim.Truth {
-	return func(v *sim.Volume, s *step, lasts float64) sim.Truth {
-		truth := v.Each(lasts, coarseInterval, func(d *sim.Disk, t float64) float64 { return op(d, s, t) })
-		truth.Seldom = true
+	return func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		truth := v.Isolated(duration, coarseInterval, func(d *sim.Disk, t float64) float64 { return op(d, s, t) })
+		truth.Infrequent = true
 		return truth
 	}
 }
 
 // thresholdTruth is the ground truth of one threshold on one step.
 type thresholdTruth struct {
-	limit  *profiles.Threshold
-	step   string
-	met    bool
-	margin float64 // one of sim.Distances, or 1
+	threshold *profiles.Threshold
+	step      string
+	met       bool
+	margin    float64 // one of sim.Margins, or 1
 }
 
 // thresholdTruths returns the ground truth of all thresholds of a run.
 func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
-	known, lasts := map[string]sim.Truth{}, run.Ended.Sub(run.Started).Seconds()
+	known, duration := map[string]sim.Truth{}, run.Ended.Sub(run.Started).Seconds()
 	for i := range run.Profile.Thresholds {
-		limit := &run.Profile.Thresholds[i]
+		threshold := &run.Profile.Thresholds[i]
 		for _, recorded := range run.Steps {
 			s := &step{Step: recorded}
-			if s.Informative || !s.measures(limit) {
+			if s.Informative || !s.measures(threshold) {
 				continue
 			}
-			metric := limit.Probe + "." + limit.Metric
+			metric := threshold.Probe + "." + threshold.Metric
 			truth, ok := known[s.Title()+metric]
 			if !ok {
-				truth = truths[metric](v.Settled(), s, lasts)
+				truth = truths[metric](v.Settled(), s, duration)
 				known[s.Title()+metric] = truth
 			}
-			th := thresholdTruth{limit: limit, step: s.Title()}
-			switch limit.Stat.Name {
+			th := thresholdTruth{threshold: threshold, step: s.Title()}
+			switch threshold.Stat.Name {
 			case profiles.StatQuantile:
-				th.met, th.margin = truth.Within(limit.Bound, 1-limit.Stat.Quantile)
+				th.met, th.margin = truth.Within(threshold.Bound, 1-threshold.Stat.Quantile)
 			case profiles.StatMax:
-				th.met, th.margin = truth.Within(limit.Bound, 0)
+				th.met, th.margin = truth.Within(threshold.Bound, 0)
 			default:
-				th.met, th.margin = truth.Over(limit.Bound)
+				th.met, th.margin = truth.Over(threshold.Bound)
 			}
 			all = append(all, th)
 		}
@@ -130,14 +130,14 @@ func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
 }
 
 // measures reports whether a threshold applies to the step, even if the run ended before its first round.
-func (s *step) measures(limit *profiles.Threshold) bool {
-	if limit.Probe == "full-state" && (limit.Metric == "alone") != (s.Parameters["mode"] == "alone") {
+func (s *step) measures(threshold *profiles.Threshold) bool {
+	if threshold.Probe == "full-state" && (threshold.Metric == "alone") != (s.Parameters["mode"] == "alone") {
 		return false
 	}
-	if len(s.Measurements) == 0 && (limit.Metric != "throughput" || s.Parameters["pattern"] == "sequential") {
-		return limit.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+	if len(s.Measurements) == 0 && (threshold.Metric != "throughput" || s.Parameters["pattern"] == "sequential") {
+		return threshold.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 	}
 	return slices.ContainsFunc(s.Measurements, func(m measure.Measurement) bool {
-		return limit.Matches(profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: s.Parameters})
+		return threshold.Matches(profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: s.Parameters})
 	})
 }

@@ -33,7 +33,7 @@ func withDisk[T any](x *simulation, f func(*sim.Disk) T) T {
 
 // work returns the work that the disk has done so far.
 func (x *simulation) work() sim.Work {
-	return withDisk(x, func(d *sim.Disk) sim.Work { return d.Did })
+	return withDisk(x, func(d *sim.Disk) sim.Work { return d.Total })
 }
 
 // stats returns the machine's statistics for an interval, given the disk's work before it.
@@ -44,8 +44,8 @@ func (x *simulation) stats(from, to float64, before sim.Work) measure.Context {
 // now returns the seconds since the run began.
 func (x *simulation) now() float64 { return time.Since(x.began).Seconds() }
 
-// until sleeps until t, rounding up.
-func (x *simulation) until(t float64) { time.Sleep(time.Duration(math.Ceil((t - x.now()) * 1e9))) }
+// sleepUntil sleeps until t, rounding up.
+func (x *simulation) sleepUntil(t float64) { time.Sleep(time.Duration(math.Ceil((t - x.now()) * 1e9))) }
 
 // models simulate a round of each probe. A new probe or metric needs an entry here and in truths.
 var models = map[string]func(*simulation, *step) round{
@@ -77,7 +77,7 @@ type step struct {
 type round struct {
 	start, elapsed float64
 	metrics        []measure.Measurement // without start, duration and context
-	cut            bool                  // writes were still in flight
+	aborted        bool                  // writes were still in flight
 }
 
 // perform runs one round. It abandons the operations in flight when ctx ends.
@@ -87,7 +87,7 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 	canaryRounds := make(chan measure.Round, 1000) // more than any round produces
 	canary := x.startCanary(task.Canary, func(r measure.Round) { canaryRounds <- r })
 	x.canary = canary
-	x.until(x.now() + setup[s.Probe])
+	x.sleepUntil(x.now() + setup[s.Probe])
 	resume := func() {}
 	if canary != nil && !s.Background {
 		resume = canary.Pause(s.probe.Info())
@@ -115,15 +115,15 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 	}
 	s.probe.Info().Describe(r.metrics)
 	task.Record(r.metrics)
-	if r.cut {
+	if r.aborted {
 		task.Abort()
 	}
-	err := canary.End(r.cut)
+	err := canary.End(r.aborted)
 	for len(canaryRounds) > 0 {
 		task.RecordCanary(probes.CanaryMeasurements(<-canaryRounds))
 	}
-	if r.cut {
-		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Abandon(x.now()) }))
+	if r.aborted {
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.Abandon(x.now()) }))
 	}
 	return err
 }
@@ -164,12 +164,12 @@ func (c clock) SleepUntil(ctx context.Context, t time.Duration) {
 	c.Clock.SleepUntil(ctx, t)
 	now := c.x.now()
 	if ready := withDisk(c.x, func(d *sim.Disk) float64 { return d.Wake(now) }); ready > now {
-		c.x.until(ready)
+		c.x.sleepUntil(ready)
 	}
 }
 
-// operate runs operations as a probe does.
-func (x *simulation) operate(s *step, workers int, pacer load.Pacer, op func(worker int)) load.Outcome {
+// runLoad runs operations as a probe does.
+func (x *simulation) runLoad(s *step, workers int, pacer load.Pacer, op func(worker int)) load.Outcome {
 	const grace = 6 * time.Second // the probes'
 	out, err := load.Run(context.Background(), load.Config{
 		Workers: workers, Pacer: pacer, Duration: s.Duration, Warmup: s.Warmup, Grace: grace, Clock: clock{load.NewTimerClock(), x},
@@ -183,9 +183,9 @@ func (x *simulation) operate(s *step, workers int, pacer load.Pacer, op func(wor
 	return out
 }
 
-// measured converts the outcome of a load that started at began.
-func (x *simulation) measured(s *step, began float64, out load.Outcome, metrics ...measure.Measurement) round {
-	return round{start: began + s.Warmup.Seconds(), elapsed: out.Elapsed.Seconds(), metrics: metrics, cut: out.Unfinished > 0}
+// toRound converts the outcome of a load that started at began.
+func (x *simulation) toRound(s *step, began float64, out load.Outcome, metrics ...measure.Measurement) round {
+	return round{start: began + s.Warmup.Seconds(), elapsed: out.Elapsed.Seconds(), metrics: metrics, aborted: out.Unfinished > 0}
 }
 
 // commit waits for a commit of the file system's journal.
@@ -196,10 +196,10 @@ func (x *simulation) commitTimed() (waited time.Duration) {
 	now := x.now()
 	ready := withDisk(x, func(d *sim.Disk) float64 { return d.Submit(now) })
 	if ready > now {
-		x.until(ready)
+		x.sleepUntil(ready)
 	}
 	late, stolen := ready-now, false
-	x.until(withDisk(x, func(d *sim.Disk) float64 {
+	x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 {
 		end := d.Commit(x.now())
 		late, stolen = late+d.Waited, d.Machine != nil && d.Machine.Steal > 0
 		return end
@@ -210,8 +210,8 @@ func (x *simulation) commitTimed() (waited time.Duration) {
 	return time.Duration(late * 1e9)
 }
 
-// number returns a numeric parameter of the step.
-func (s *step) number(parameter string) float64 {
+// param returns a numeric parameter of the step.
+func (s *step) param(parameter string) float64 {
 	if x, err := strconv.ParseFloat(s.Parameters[parameter], 64); err == nil {
 		return x
 	}
@@ -230,21 +230,21 @@ func (x *simulation) canaryAlone(s *step) round {
 }
 
 func (x *simulation) fsync(s *step) round {
-	began, writers, canary := x.now(), int(s.number("concurrency")), x.canary
+	began, writers, canary := x.now(), int(s.param("concurrency")), x.canary
 	if s.Parameters["pattern"] == "append" {
-		out := x.operate(s, writers, nil, func(int) { x.commit(); canary.Answered() })
-		return x.measured(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
+		out := x.runLoad(s, writers, nil, func(int) { x.commit(); canary.Answered() })
+		return x.toRound(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
 	}
 	// As the probe does, it counts bytes from the last fsync in the first half of the round.
-	from, later := began, 0.0
-	out := x.operate(s, writers, nil, func(int) {
-		x.until(withDisk(x, func(d *sim.Disk) float64 { return sequential(d, x.now()) }))
+	from, written := began, 0.0
+	out := x.runLoad(s, writers, nil, func(int) {
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return sequential(d, x.now()) }))
 		canary.Answered()
-		if later += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
-			from, later = x.now(), 0
+		if written += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
+			from, written = x.now(), 0
 		}
 	})
-	return x.measured(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, later/(x.now()-from)))
+	return x.toRound(s, began, out, latencies("fdatasync", out.Response), value("throughput", measure.BytesPerSecond, written/(x.now()-from)))
 }
 
 // syncEvery is the number of bytes written sequentially between two fsyncs.
@@ -257,8 +257,8 @@ func sequential(d *sim.Disk, t float64) float64 {
 
 func (x *simulation) dirSync(s *step) round {
 	began := x.now()
-	out := x.operate(s, 1, nil, func(int) { x.commit() })
-	return x.measured(s, began, out, latencies("rename", out.Response))
+	out := x.runLoad(s, 1, nil, func(int) { x.commit() })
+	return x.toRound(s, began, out, latencies("rename", out.Response))
 }
 
 // Latency in seconds of a store without fsync. In a closed loop it is unrealistically high,
@@ -266,22 +266,22 @@ func (x *simulation) dirSync(s *step) round {
 const openLoopStore, closedLoopStore = 20e-6, 0.5e-3
 
 func (x *simulation) blockWrite(s *step) round {
-	began, streams := x.now(), int(s.number("streams"))
+	began, streams := x.now(), int(s.param("streams"))
 	var pacer load.Pacer = load.Closed{}
 	op, open := func(int) { x.commit() }, s.Parameters["mode"] == "open"
 	if open {
-		pacer = load.Bursts{Rate: s.number("rate") / float64(streams), Times: 1}
+		pacer = load.Bursts{Rate: s.param("rate") / float64(streams), Times: 1}
 	}
 	if s.Parameters["sync"] != "always" {
-		takes := closedLoopStore
+		latency := closedLoopStore
 		if open {
-			takes = openLoopStore
+			latency = openLoopStore
 		}
-		op = func(int) { x.until(x.now() + takes) }
+		op = func(int) { x.sleepUntil(x.now() + latency) }
 	}
 	writers, shared := 1, s.Parameters["flushes"] == "shared"
 	if shared {
-		writers = int(s.number("concurrency")) / streams
+		writers = int(s.param("concurrency")) / streams
 	}
 	outcomes := make([]load.Outcome, streams)
 	var all sync.WaitGroup
@@ -291,7 +291,7 @@ func (x *simulation) blockWrite(s *step) round {
 			log := probes.NewGroupCommitModel(writers, func(int) error { x.commit(); return nil })
 			op = func(writer int) { _ = log.Publish(writer) }
 		}
-		all.Go(func() { outcomes[i] = x.operate(s, writers, pacer, op) })
+		all.Go(func() { outcomes[i] = x.runLoad(s, writers, pacer, op) })
 	}
 	all.Wait()
 	out := outcomes[0]
@@ -299,45 +299,45 @@ func (x *simulation) blockWrite(s *step) round {
 		out.Done, out.Unfinished, out.Elapsed = out.Done+o.Done, out.Unfinished+o.Unfinished, max(out.Elapsed, o.Elapsed)
 		_ = out.Response.Merge(o.Response) // counts are small
 	}
-	return x.measured(s, began, out, latencies("store", out.Response))
+	return x.toRound(s, began, out, latencies("store", out.Response))
 }
 
 // dirty returns the bytes of one stream that a periodic sync has to write.
 func (s *step) dirty() float64 {
 	const seconds = 30
-	return seconds * s.number("rate") / s.number("streams") * s.number("message-size")
+	return seconds * s.param("rate") / s.param("streams") * s.param("message-size")
 }
 
-// blockSync syncs two streams while messages come that wait for nothing else.
+// blockSync syncs two streams while messages arrive that wait for nothing else.
 func (x *simulation) blockSync(s *step) round {
-	began, each, stalls := x.now(), s.number("streams")/s.number("rate"), measure.NewRecorder(1, s.Duration)
-	x.until(began + s.Warmup.Seconds())
+	began, interval, stalls := x.now(), s.param("streams")/s.param("rate"), measure.NewRecorder(1, s.Duration)
+	x.sleepUntil(began + s.Warmup.Seconds())
 	const syncs = 2
 	for i := range syncs {
-		x.until(max(x.now(), began+s.Warmup.Seconds()+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
+		x.sleepUntil(max(x.now(), began+s.Warmup.Seconds()+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		var locked float64
 		end := withDisk(x, func(d *sim.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirty()); return end })
-		x.until(end)
-		stall := max(0, end-locked-each/2) // of the first message that comes while the lock is held
+		x.sleepUntil(end)
+		stall := max(0, end-locked-interval/2) // of the first message that arrives while the lock is held
 		stalls.Shard(0).Record(time.Duration((locked-began)*1e9), time.Duration(stall*1e9))
 	}
-	x.until(max(x.now(), began+(s.Warmup+s.Duration).Seconds()))
-	between := measure.NewRecorder(1, s.Duration)
-	for due := time.Duration(0); due < s.Duration; due += time.Duration(1e9 / s.number("rate")) {
-		between.Shard(0).Record(due, time.Duration(openLoopStore*1e9))
+	x.sleepUntil(max(x.now(), began+(s.Warmup+s.Duration).Seconds()))
+	outside := measure.NewRecorder(1, s.Duration)
+	for due := time.Duration(0); due < s.Duration; due += time.Duration(1e9 / s.param("rate")) {
+		outside.Shard(0).Record(due, time.Duration(openLoopStore*1e9))
 	}
 	return round{start: began + s.Warmup.Seconds(), elapsed: x.now() - began - s.Warmup.Seconds(), metrics: []measure.Measurement{
-		latencies("stall", stalls.Distribution()), latencies("store_outside_sync", between.Distribution()),
+		latencies("stall", stalls.Distribution()), latencies("store_outside_sync", outside.Distribution()),
 	}}
 }
 
 // lastChecksum reads one block after the other with a cold page cache.
 func (x *simulation) lastChecksum(s *step) round {
 	began := x.now()
-	out := x.operate(s, 1, nil, func(int) {
-		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Read(x.now(), s.number("block-size")) }))
+	out := x.runLoad(s, 1, nil, func(int) {
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.Read(x.now(), s.param("block-size")) }))
 	})
-	return x.measured(s, began, out, latencies("cold", out.Response))
+	return x.toRound(s, began, out, latencies("cold", out.Response))
 }
 
 // stateAlone is when a state file is written with no other load. Like a consumer's state, it
@@ -347,47 +347,47 @@ func stateAlone(d *sim.Disk, t float64) float64 { return d.Rename(t) + closedLoo
 func (x *simulation) fullState(s *step) round {
 	if s.Parameters["mode"] == "alone" {
 		began := x.now()
-		out := x.operate(s, 1, nil, func(int) {
-			x.until(withDisk(x, func(d *sim.Disk) float64 { return stateAlone(d, x.now()) }))
+		out := x.runLoad(s, 1, nil, func(int) {
+			x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return stateAlone(d, x.now()) }))
 		})
-		return x.measured(s, began, out, latencies("alone", out.Response))
+		return x.toRound(s, began, out, latencies("alone", out.Response))
 	}
 	began, calls := x.now(), measure.NewRecorder(1, s.Duration)
 	const syncs = 2
 	for i := range syncs {
-		x.until(max(x.now(), began+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
+		x.sleepUntil(max(x.now(), began+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		from := x.now()
-		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.State(from, s.number("dirty")) }))
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.State(from, s.param("dirty")) }))
 		calls.Shard(0).Record(time.Duration((x.now()-began)*1e9), time.Duration((x.now()-from)*1e9))
 	}
-	x.until(max(x.now(), began+s.Duration.Seconds()))
+	x.sleepUntil(max(x.now(), began+s.Duration.Seconds()))
 	return round{start: began, elapsed: x.now() - began, metrics: []measure.Measurement{latencies("during", calls.Distribution())}}
 }
 
 func (x *simulation) consumerState(s *step) round {
-	began, consumers := x.now(), s.number("consumers")
-	out := x.operate(s, int(consumers), load.Open{Rate: consumers * s.number("updates-per-second")}, func(int) {
-		x.until(withDisk(x, func(d *sim.Disk) float64 { return d.Rename(x.now()) }))
+	began, consumers := x.now(), s.param("consumers")
+	out := x.runLoad(s, int(consumers), load.Open{Rate: consumers * s.param("updates-per-second")}, func(int) {
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.Rename(x.now()) }))
 	})
-	return x.measured(s, began, out, latencies("write", out.Service))
+	return x.toRound(s, began, out, latencies("write", out.Service))
 }
 
 func (x *simulation) recovery(s *step) round {
 	began, restarts := x.now(), measure.NewRecorder(1, s.Duration)
-	bound, r := s.probe.(*probes.Recovery).CutAfter.Seconds(), round{start: began}
-	for r.elapsed < s.Duration.Seconds() && !r.cut {
+	timeout, r := s.probe.(*probes.Recovery).CutAfter.Seconds(), round{start: began}
+	for r.elapsed < s.Duration.Seconds() && !r.aborted {
 		from := x.now()
 		end := withDisk(x, func(d *sim.Disk) float64 { return d.Restart(from) })
-		r.cut = end-from > bound
-		x.until(min(end, from+bound))
+		r.aborted = end-from > timeout
+		x.sleepUntil(min(end, from+timeout))
 		r.elapsed = x.now() - began
-		if !r.cut {
+		if !r.aborted {
 			restarts.Shard(0).Record(time.Duration(r.elapsed*1e9), time.Duration((end-from)*1e9))
 		}
 	}
 	all := restarts.Distribution()
-	if r.cut { // after its bound, whatever the seconds of the clock are rounded to
-		all.Censor(r.elapsed, bound, 1)
+	if r.aborted { // at the timeout, whatever the clock's rounding
+		all.Censor(r.elapsed, timeout, 1)
 	}
 	r.metrics = []measure.Measurement{latencies("restart", all)}
 	return r
@@ -396,26 +396,26 @@ func (x *simulation) recovery(s *step) round {
 func (x *simulation) termVote(s *step) round {
 	began := x.now()
 	if s.Parameters["mode"] == "write" {
-		out := x.operate(s, 1, nil, func(int) { x.commit(); x.commit() })
-		return x.measured(s, began, out, latencies("write", out.Response))
+		out := x.runLoad(s, 1, nil, func(int) { x.commit(); x.commit() })
+		return x.toRound(s, began, out, latencies("write", out.Response))
 	}
-	groups := s.number("groups")
-	bound := s.probe.(*probes.TermVote).Bound.Seconds()
+	groups := s.param("groups")
+	timeout := s.probe.(*probes.TermVote).Bound.Seconds()
 	took := withDisk(x, func(d *sim.Disk) float64 { return d.Storm(began, groups) }) - began
-	x.until(began + min(took, bound))
-	r := round{start: began, elapsed: x.now() - began, cut: took > bound}
+	x.sleepUntil(began + min(took, timeout))
+	r := round{start: began, elapsed: x.now() - began, aborted: took > timeout}
 	elections, elected := measure.NewRecorder(1, s.Duration), 0.0
 	for i := range int(groups) { // most groups end late
-		if at := took * (1 + float64(i+1)/groups) / 2; at <= bound {
+		if at := took * (1 + float64(i+1)/groups) / 2; at <= timeout {
 			elections.Shard(0).Record(time.Duration(at*1e9), time.Duration(at*1e9))
 			elected++
 		}
 	}
 	all := elections.Distribution()
-	r.metrics = []measure.Measurement{latencies("election", all), value("groups_elected", measure.Count, elected*bound/r.elapsed)}
-	if r.cut {
-		all.Censor(bound, bound, int64(groups-elected))
-		r.metrics[0].Rounds[0].Progress = bound / took
+	r.metrics = []measure.Measurement{latencies("election", all), value("groups_elected", measure.Count, elected*timeout/r.elapsed)}
+	if r.aborted {
+		all.Censor(timeout, timeout, int64(groups-elected))
+		r.metrics[0].Rounds[0].Progress = timeout / took
 	}
 	for i := range r.metrics {
 		r.metrics[i].Labels = map[string]string{"io-semaphore": s.Parameters["io-semaphore"]}

@@ -36,7 +36,7 @@ type Score struct {
 	Verdict  results.Verdict
 	Truth    results.Status
 	// Margin is the factor by which the volume is away from another true verdict: one of
-	// sim.Distances, or 1 for a borderline volume.
+	// sim.Margins, or 1 for a borderline volume.
 	Margin  float64
 	Outcome Outcome
 
@@ -54,11 +54,11 @@ func (s Scenario) Score(run *results.Run) Score {
 // trueStatus returns the correct verdict and its margin: one clearly violated threshold is
 // a clear fail, and a clear pass needs all thresholds to be clearly met.
 func trueStatus(all []thresholdTruth) (status results.Status, margin float64) {
-	margin = sim.Distances[0]
+	margin = sim.Margins[0]
 	for _, level := range []profiles.Level{profiles.LevelFail, profiles.LevelWarn} {
 		violated := 0.0
 		for _, th := range all {
-			if th.limit.Level == level && !th.met {
+			if th.threshold.Level == level && !th.met {
 				violated = max(violated, th.margin)
 			}
 		}
@@ -69,7 +69,7 @@ func trueStatus(all []thresholdTruth) (status results.Status, margin float64) {
 			return results.Warn, min(margin, violated)
 		}
 		for _, th := range all {
-			if th.limit.Level == level {
+			if th.threshold.Level == level {
 				margin = min(margin, th.margin)
 			}
 		}
@@ -108,7 +108,7 @@ func classify(v results.Verdict, truth results.Status) Outcome {
 // finding returns the finding for the threshold, if the verdict has one.
 func (th thresholdTruth) finding(v results.Verdict) (results.Finding, bool) {
 	i := slices.IndexFunc(v.Findings, func(f results.Finding) bool {
-		return f.Threshold != nil && f.Threshold.Text == th.limit.Text && f.Step == th.step
+		return f.Threshold != nil && f.Threshold.Text == th.threshold.Text && f.Step == th.step
 	})
 	if i < 0 {
 		return results.Finding{}, false
@@ -122,7 +122,7 @@ func (s Score) Explain() string {
 	fmt.Fprintf(&b, "  verdict  %v, truth %v by a factor of %v\n  volume   %v\n  machine  %v\n", s.Verdict.Status, s.Truth, s.Margin, s.Scenario.Volume, s.Scenario.Machine)
 	for _, th := range s.thresholds {
 		if f, ok := th.finding(s.Verdict); ok && th.margin > 1 && (f.Undecided || f.Status == results.Inconclusive || th.met != (f.Status == results.Pass)) {
-			fmt.Fprintf(&b, "  %s, %s\n    truth  met: %v, by a factor of %v\n    got    %v: %s\n", th.limit.Text, th.step, th.met, th.margin, f.Status, f.Reason())
+			fmt.Fprintf(&b, "  %s, %s\n    truth  met: %v, by a factor of %v\n    got    %v: %s\n", th.threshold.Text, th.step, th.met, th.margin, f.Status, f.Reason())
 		}
 	}
 	for _, f := range s.Verdict.Findings {

@@ -39,8 +39,8 @@ type Scenario struct {
 func Healthy(profile string) Scenario {
 	return Scenario{
 		Profile: profile, Seed: 1,
-		Volume:  &sim.Volume{Commit: sim.Law{Kind: "lognormal", Median: 1e-3, Spread: 0.1}, Times: 1, Bandwidth: 5e8, Read: 1e-3},
-		Machine: &sim.Machine{Shown: sim.Shown{Pressure: true, Sentinel: true, Device: true}},
+		Volume:  &sim.Volume{Commit: sim.LatencyModel{Kind: "lognormal", Median: 1e-3, Spread: 0.1}, SlowFactor: 1, Bandwidth: 5e8, Read: 1e-3},
+		Machine: &sim.Machine{Exposed: sim.Exposed{Pressure: true, JitterMonitor: true, Device: true}},
 	}
 }
 
@@ -91,8 +91,8 @@ func (s Scenario) Run(t *testing.T) (run *results.Run) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		x := &simulation{disk: &sim.Disk{Volume: s.Volume, Machine: s.Machine}, began: time.Now()}
-		facts := system.Volume{FileSystem: "ext4", Device: system.Device{Name: "virtual"}}
-		if run, err = engine.Simulate(t.Context(), req, facts, x.perform); err != nil {
+		volume := system.Volume{FileSystem: "ext4", Device: system.Device{Name: "virtual"}}
+		if run, err = engine.Simulate(t.Context(), req, volume, x.perform); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Hour) // lets abandoned operations finish

@@ -40,7 +40,7 @@ func TestHealthyVolume(t *testing.T) {
 		}
 		for _, th := range score.thresholds {
 			if f, ok := th.finding(score.Verdict); !ok || !th.met || f.Status != results.Pass {
-				t.Errorf("%s: %s on %s: evaluated %v, met %v, status %v", profile, th.limit.Text, th.step, ok, th.met, f.Status)
+				t.Errorf("%s: %s on %s: evaluated %v, met %v, status %v", profile, th.threshold.Text, th.step, ok, th.met, f.Status)
 			}
 		}
 		if took := run.Ended.Sub(run.Started); profile == "quick" && took > 20*time.Second {
@@ -68,7 +68,7 @@ func TestKnownFaults(t *testing.T) {
 		V = *sim.Volume
 		M = *sim.Machine
 	)
-	every := func(period, lasts float64) sim.Spells { return sim.Spells{Every: period, Lasts: lasts} }
+	every := func(period, duration float64) sim.Periods { return sim.Periods{Every: period, Duration: duration} }
 	for _, test := range []struct {
 		name, profile string
 		fault         func(V, M)
@@ -77,22 +77,22 @@ func TestKnownFaults(t *testing.T) {
 	}{
 		{"3000 IOPS and 125 MB per second", "raft", func(v V, _ M) { v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6 }, results.Pass, false},
 		{"slow periods that coincide with CPU contention", SyncAlways, func(v V, m M) {
-			v.Slow, v.More = every(2, 0.4), 0.012
+			v.Slow, v.SlowExtra = every(2, 0.4), 0.012
 			m.Busy, m.Burners = v.Slow, 8
 		}, results.Fail, true},
 		{"2.5s stalls", "quick", func(v V, _ M) { v.Stalls = every(20, 2.5) }, results.Fail, false},
-		{"2.5s stalls without device statistics", "quick", func(v V, m M) { v.Stalls, m.Shown.Device = every(20, 2.5), false }, results.Fail, false},
+		{"2.5s stalls without device statistics", "quick", func(v V, m M) { v.Stalls, m.Exposed.Device = every(20, 2.5), false }, results.Fail, false},
 		{"0.4s stalls that a closed loop samples once each", "quick", func(v V, _ M) { v.Stalls = every(5, 0.4) }, results.Warn, false},
 		{"0.3s stalls with sync always", SyncAlways, func(v V, _ M) { v.Stalls = every(10, 0.3) }, results.Fail, false},
 		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, false},
 		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
-		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.More = every(5, 1), 0.02 }, results.Warn, false},
-		{"first-touch penalty", "quick", func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass, true},
-		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.Touched, v.FirstTimes = 3, 40 }, results.Pass, false},
-		{"severe first-touch penalty", "raft", func(v V, _ M) { v.Touched, v.FirstTimes = 5, 200 }, results.Pass, false},
+		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.SlowExtra = every(5, 1), 0.02 }, results.Warn, false},
+		{"first-touch penalty", "quick", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, true},
+		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, false},
+		{"severe first-touch penalty", "raft", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 5, 200 }, results.Pass, false},
 		{"slow above the device with undetected CPU contention", "quick", func(v V, m M) {
-			v.Slow, v.More, v.Above = every(4, 0.5), 0.02, true
-			m.Busy, m.Burners, m.Shown.Sentinel = every(16, 12), 2, false
+			v.Slow, v.SlowExtra, v.AboveDevice = every(4, 0.5), 0.02, true
+			m.Busy, m.Burners, m.Exposed.JitterMonitor = every(16, 12), 2, false
 		}, results.Warn, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -103,8 +103,8 @@ func TestKnownFaults(t *testing.T) {
 					break
 				}
 				s.Seed, s.Volume.Seed, s.Machine.Seed = uint64(seed), uint64(seed), uint64(seed)
-				for _, spells := range []*sim.Spells{&s.Volume.Slow, &s.Volume.Stalls, &s.Machine.Busy} {
-					spells.First = onset - spells.Every
+				for _, periods := range []*sim.Periods{&s.Volume.Slow, &s.Volume.Stalls, &s.Machine.Busy} {
+					periods.First = onset - periods.Every
 				}
 				score := s.Score(s.Run(t))
 				if score.Truth != test.truth || score.Margin == 1 {
@@ -121,11 +121,11 @@ func TestKnownFaults(t *testing.T) {
 // A single stall changes the verdict, whichever step it begins in.
 func TestStallInAnyStep(t *testing.T) {
 	for _, test := range []struct {
-		profile string
-		lasts   float64
-		device  bool // statistics are available
-		except  string
-		want    results.Status
+		profile  string
+		duration float64
+		device   bool // statistics are available
+		except   string
+		want     results.Status
 	}{
 		// The canary pauses during a storm: it would queue behind it on any volume.
 		{"raft", 2.6, false, "election-storm", results.Fail},
@@ -133,15 +133,15 @@ func TestStallInAnyStep(t *testing.T) {
 		// A periodic sync has nothing in flight between syncs, and may itself take this long.
 		{"quick", 0.7, true, "block-sync", results.Warn},
 	} {
-		t.Run(fmt.Sprintf("%s %vs", test.profile, test.lasts), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%s %vs", test.profile, test.duration), func(t *testing.T) {
 			s := Healthy(test.profile)
-			s.Machine.Shown.Device = test.device
+			s.Machine.Exposed.Device = test.device
 			healthy := s.Run(t)
 			for _, step := range healthy.Steps {
 				if step.Background || step.Name == test.except {
 					continue
 				}
-				s.Volume.Stalls = sim.Spells{First: secondRound(healthy, step) + 0.01, Every: 1000, Lasts: test.lasts}
+				s.Volume.Stalls = sim.Periods{First: secondRound(healthy, step) + 0.01, Every: 1000, Duration: test.duration}
 				if score := s.Score(s.Run(t)); score.Verdict.Status != test.want {
 					t.Errorf("stall in %s: want %v\n%s", step.Title(), test.want, score.Explain())
 				}
@@ -159,7 +159,7 @@ func TestCanaryIsExtended(t *testing.T) {
 	}
 	for every, want := range map[float64]results.Status{1000: results.Pass, 1.3: results.Warn} {
 		// Only the canary writes during the setup of a periodic sync.
-		s.Volume.Stalls = sim.Spells{First: secondRound(healthy, healthy.Step("block-sync")) - 0.16, Every: every, Lasts: 0.06}
+		s.Volume.Stalls = sim.Periods{First: secondRound(healthy, healthy.Step("block-sync")) - 0.16, Every: every, Duration: 0.06}
 		run := s.Run(t)
 		if got, extended := evaluate.Run(run).Status, run.Step("canary").Extended; got != want || !extended {
 			t.Errorf("a stall every %vs: %v, canary extended: %v; want %v, true", every, got, extended, want)
@@ -172,13 +172,13 @@ func TestCanaryIsExtended(t *testing.T) {
 
 // A step with an undecided threshold gets the time of the decided steps' later rounds.
 func TestUndecidedStepIsExtended(t *testing.T) {
-	limit, err := profiles.ParseThreshold("fsync.fdatasync{step=fsync} p99.99 < 1s") // needs 36,888 samples
+	threshold, err := profiles.ParseThreshold("fsync.fdatasync{step=fsync} p99.99 < 1s") // needs 36,888 samples
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := Healthy("raft")
 	s.Configure = func(req *engine.Request) {
-		req.Profile.Thresholds = append(req.Profile.Thresholds, limit)
+		req.Profile.Thresholds = append(req.Profile.Thresholds, threshold)
 		req.Only, req.Skip, req.Budget = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
 	}
 	run := s.Run(t)
@@ -205,7 +205,7 @@ func TestFailsFast(t *testing.T) {
 		{"2.2s fsync", "raft", fsync(2.2), 30 * time.Second},
 		{"2 MB/s", "raft", bandwidth, 30 * time.Second},
 		{"300ms fsync", SyncAlways, fsync(.3), 30 * time.Second},
-		{"2.5s stalls", SyncAlways, func(v *sim.Volume) { v.Stalls = sim.Spells{Every: 20, First: -17, Lasts: 2.5} }, 30 * time.Second},
+		{"2.5s stalls", SyncAlways, func(v *sim.Volume) { v.Stalls = sim.Periods{Every: 20, First: -17, Duration: 2.5} }, 30 * time.Second},
 	} {
 		s := Healthy(test.profile)
 		test.fault(s.Volume)
