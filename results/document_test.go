@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/zstd"
@@ -158,15 +159,11 @@ func TestReadHuge(t *testing.T) {
 // An I/O error is passed on.
 func TestReadError(t *testing.T) {
 	broken := errors.New("the disk is gone")
-	_, err := results.Read("that.json", io.MultiReader(strings.NewReader("{"), errorReader{broken}))
+	_, err := results.Read("that.json", io.MultiReader(strings.NewReader("{"), iotest.ErrReader(broken)))
 	if !errors.Is(err, broken) {
 		t.Errorf("error %v", err)
 	}
 }
-
-type errorReader struct{ err error }
-
-func (r errorReader) Read([]byte) (int, error) { return 0, r.err }
 
 // Whatever Read accepts must be evaluated without a panic, pass only on evidence, and round-trip.
 func FuzzRead(f *testing.F) {

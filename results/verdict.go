@@ -152,14 +152,11 @@ func (v Verdict) Tightest() *Finding {
 	return tightest
 }
 
-// Measured returns the status of the steps that ran, ignoring any that were skipped.
-func (v Verdict) Measured() Status { return worstStatus(v.Findings) }
-
-// worstStatus combines findings. Without an evaluated threshold the run cannot pass, except by the
-// rules of a benchmark or a requirements count.
-func worstStatus(findings []Finding) Status {
+// Measured returns the status of the steps that ran, ignoring any that were skipped. Without an
+// evaluated threshold a run cannot pass, except by the rules of a benchmark or a requirements count.
+func (v Verdict) Measured() Status {
 	status, evaluated := Pass, false
-	for _, f := range findings {
+	for _, f := range v.Findings {
 		status = max(status, f.Status)
 		evaluated = evaluated || f.Threshold != nil || f.Name == RuleAllCells || f.Name == RuleCounted
 	}

@@ -82,9 +82,6 @@ func TestDraw(t *testing.T) {
 		if !reflect.DeepEqual(v, again) || !reflect.DeepEqual(m, machine) {
 			t.Fatalf("seed %d drew two volumes or machines", seed)
 		}
-		if seed < 20 {
-			t.Logf("%v\n\t%v", v, m)
-		}
 	}
 }
 

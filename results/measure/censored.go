@@ -24,7 +24,7 @@ func (d *Distribution) Censor(at, took float64, n int64) {
 	}
 	d.Unfinished += n
 	d.Censored = mergeCensored(append(d.Censored, Censored{Seconds: max(0, took), Count: n}))
-	d.AddStall(at, took)
+	d.addStall(at, took)
 }
 
 // AddLost adds the operations of other that have no latency. It does not copy the stalls: the
@@ -66,16 +66,11 @@ func mergeCensored(all []Censored) []Censored {
 	return merged
 }
 
-// Exceeding returns how many operations certainly and possibly took longer than threshold seconds.
+// certainlyAbove returns how many operations are known to have taken longer than threshold seconds.
 // Failed and missed operations exceed every threshold. One that was abandoned before the threshold
 // might still have met it.
-func (d *Distribution) Exceeding(threshold float64) (certain, possible int64) {
-	certain = d.CountAbove(threshold) + d.Failed + d.Missed
-	return certain + d.censoredAtLeast(threshold), certain + d.Unfinished
-}
-
-// censoredAtLeast counts the unfinished operations that ran for at least threshold seconds.
-func (d *Distribution) censoredAtLeast(threshold float64) (n int64) {
+func (d *Distribution) certainlyAbove(threshold float64) int64 {
+	n := d.CountAbove(threshold) + d.Failed + d.Missed
 	for _, c := range d.Censored {
 		if c.Seconds >= threshold {
 			n += c.Count

@@ -9,7 +9,7 @@ import (
 )
 
 // A censored operation certainly exceeds the thresholds that it outlived, and possibly the others.
-func TestExceeding(t *testing.T) {
+func TestCountAboveWithLostOperations(t *testing.T) {
 	r := NewRecorder(1, 0)
 	for _, took := range []float64{0.001, 0.002, 3} {
 		r.Shard(0).Record(0, time.Duration(took*float64(time.Second)))
@@ -23,8 +23,9 @@ func TestExceeding(t *testing.T) {
 		threshold         float64
 		certain, possible int64
 	}{{0.0015, 16, 17}, {1, 15, 16}, {2, 13, 16}, {4, 12, 15}, {5, 2, 15}} {
-		if certain, possible := d.Exceeding(tt.threshold); certain != tt.certain || possible != tt.possible {
-			t.Errorf("Exceeding(%v) = %d, %d, want %d to %d", tt.threshold, certain, possible, tt.certain, tt.possible)
+		possible, _ := countAbove([]*Distribution{d}, tt.threshold)
+		if certain := d.certainlyAbove(tt.threshold); certain != tt.certain || int64(possible) != tt.possible {
+			t.Errorf("%v s: %d to %v operations above, want %d to %d", tt.threshold, certain, possible, tt.certain, tt.possible)
 		}
 	}
 	// 12 of the 15 lost operations have a lower bound.
@@ -41,8 +42,8 @@ func TestCensoredIsBoundedAndRoundTrips(t *testing.T) {
 	if len(d.Censored) != maxCensored || d.Censored[maxCensored-1].Seconds != 2*maxCensored-1 {
 		t.Fatalf("%d censored entries: %v", len(d.Censored), d.Censored)
 	}
-	if certain, possible := d.Exceeding(0); certain != 3*maxCensored || possible != certain {
-		t.Errorf("%d to %d of %d are counted", certain, possible, 3*maxCensored)
+	if n := d.certainlyAbove(0); n != 3*maxCensored {
+		t.Errorf("%d of %d are counted", n, 3*maxCensored)
 	}
 	text, err := json.Marshal(d)
 	if err != nil {

@@ -41,7 +41,7 @@ func MinSamples(q float64) int {
 // FractionAbove estimates the fraction of operations that take longer than threshold seconds. It
 // returns the Clopper-Pearson interval (Biometrika 26, 1934) on the effective sample size, that
 // size, and the observed fraction. The low end counts the operations that certainly exceed the
-// threshold; the high end and observed count those that possibly do (see Exceeding). Without
+// threshold; the high end and observed count those that possibly do (all lost ones). Without
 // operations it returns the interval 0 to 1, size 0 and NaN.
 //
 // The interval cannot account for bursts so rare that no round saw one. docs/statistics.md
@@ -56,8 +56,7 @@ func FractionAbove(rounds []*Distribution, threshold float64, level Confidence) 
 	certain := 0.0
 	for _, d := range rounds {
 		if d != nil {
-			n, _ := d.Exceeding(threshold)
-			certain += float64(n)
+			certain += float64(d.certainlyAbove(threshold))
 		}
 	}
 	return fractionInterval(min(certain, above)/total, observed, burst/total, effective, level), effective, observed

@@ -123,12 +123,6 @@ func (s CPUWaitSlice) wait() float64 {
 	return max(s.Steal, s.Quota, max(s.Threads, s.Late)*(1-s.Volume))
 }
 
-// Between returns the CPU wait in seconds, and the number of slices, in an interval given in
-// seconds after start. A partly covered slice counts in full.
-func (w *CPUWait) Between(start time.Time, from, to float64) (seconds float64, slices int) {
-	return w.sum(start, from, to, CPUWaitSlice.wait)
-}
-
 // frequent reports whether the waits took at least frequentWaitShare of the time up to the last
 // one. It is true if they were not observed.
 func (w *CPUWait) frequent() bool {
@@ -204,14 +198,13 @@ func (s CPUWaitSlice) deviceSlow(threshold float64) bool {
 	return s.Request > 0 && s.Request >= contentionShare*threshold
 }
 
-// sum adds up a value of the slices that overlap an interval, each capped at the slice width, and
-// counts them.
-func (w *CPUWait) sum(start time.Time, from, to float64, value func(CPUWaitSlice) float64) (seconds float64, slices int) {
+// sum adds up a value of the slices that overlap an interval, each capped at the slice width. A
+// partly covered slice counts in full.
+func (w *CPUWait) sum(start time.Time, from, to float64, value func(CPUWaitSlice) float64) (seconds float64) {
 	for s := range w.during(start, from, to) {
 		seconds += min(w.Width, value(s))
-		slices++
 	}
-	return seconds, slices
+	return seconds
 }
 
 // during yields the slices that overlap an interval, given in seconds after start.

@@ -2,7 +2,6 @@ package measure
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -21,8 +20,8 @@ const (
 	// StallSeconds is the minimum latency of a Stall. It is well below the 2 s at which nats-server
 	// warns.
 	StallSeconds = 0.5
-	// MaxStalls is how many stalls a Distribution keeps: the longest ones.
-	MaxStalls = 32
+	// maxStalls is how many stalls a Distribution keeps: the longest ones.
+	maxStalls = 32
 )
 
 // Distribution is a latency histogram over time. The zero value is empty and ready to use. It is
@@ -185,12 +184,9 @@ func (d *Distribution) MergeTotals(other *Distribution) error {
 		return err
 	}
 	d.mergeHistogram(other)
-	d.Failed += other.Failed
-	d.Missed += other.Missed
-	d.Unfinished += other.Unfinished
+	d.AddLost(other)
 	d.Clamped += other.Clamped
 	d.Stalls = longestStalls(append(slices.Clone(d.Stalls), other.Stalls...))
-	d.Censored = mergeCensored(slices.Concat(d.Censored, other.Censored))
 	return nil
 }
 
@@ -233,8 +229,6 @@ func (d *Distribution) bins() []int64 {
 	return flat
 }
 
-var errOverflow = errors.New("too many operations to count")
-
 func (d *Distribution) canAdd(other *Distribution) error {
 	for _, pair := range [][2]int64{
 		{d.Count(), other.Count()},
@@ -245,7 +239,7 @@ func (d *Distribution) canAdd(other *Distribution) error {
 		{d.Clamped, other.Clamped},
 	} {
 		if pair[0] > math.MaxInt64-pair[1] {
-			return fmt.Errorf("merge two distributions: %w", errOverflow)
+			return errors.New("merge two distributions: too many operations to count")
 		}
 	}
 	return nil

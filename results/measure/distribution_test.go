@@ -166,8 +166,8 @@ func TestLongestStallsAreKept(t *testing.T) {
 		r.Shard(i%2).Record(time.Duration(i)*time.Second, time.Duration((i*37)%200)*time.Second)
 	}
 	stalls := r.Distribution().Stalls
-	if len(stalls) != MaxStalls {
-		t.Fatalf("%d stalls, want %d", len(stalls), MaxStalls)
+	if len(stalls) != maxStalls {
+		t.Fatalf("%d stalls, want %d", len(stalls), maxStalls)
 	}
 	for i, s := range stalls {
 		if s.Seconds != float64(199-i) {
@@ -262,7 +262,7 @@ func TestInvalidDistributionsAreRejected(t *testing.T) {
 
 func FuzzDistributionJSON(f *testing.F) {
 	big, _ := noisy(3, 300)
-	big.AddStall(1, 2)
+	big.addStall(1, 2)
 	for _, d := range []*Distribution{{}, big, recorded(0, time.Hour)} {
 		text, err := json.Marshal(d)
 		if err != nil {

@@ -167,29 +167,16 @@ func (w *distributionJSON) readBins(d *Distribution) error {
 		if value <= last || value > maxLatency || count < 1 || count > w.Count {
 			return fmt.Errorf("bin %d ns with count %d is out of order or range", value, count)
 		}
+		if value != binOf(value) {
+			return fmt.Errorf("no bin starts at %d ns", value)
+		}
 		if err := d.hist.RecordValues(value, count); err != nil {
 			return fmt.Errorf("bin %d ns: %w", value, err)
 		}
 		last = value
 	}
-	return w.checkBins(d)
-}
-
-// checkBins verifies that each bin starts at a bin boundary, and that the first and last contain
-// the minimum and maximum.
-func (w *distributionJSON) checkBins(d *Distribution) error {
 	if d.Count() != w.Count {
 		return fmt.Errorf("bins hold %d operations, not %d", d.Count(), w.Count)
-	}
-	i := 0
-	for value := range d.hist.ForEachBucket {
-		if i >= len(w.Bins) || w.Bins[i] != value {
-			return fmt.Errorf("no bin starts at %d ns", w.Bins[min(i, len(w.Bins)-1)])
-		}
-		i += 2
-	}
-	if i != len(w.Bins) {
-		return errors.New("two bins that are one")
 	}
 	if first := w.Bins[0]; first != binOf(w.Min) {
 		return fmt.Errorf("the first bin, %d ns, does not hold the shortest latency %d ns", first, w.Min)
@@ -201,14 +188,7 @@ func (w *distributionJSON) checkBins(d *Distribution) error {
 }
 
 // binOf returns the lower edge of the bin that contains nanos.
-func binOf(nanos int64) int64 {
-	one := newPacked()
-	_ = one.RecordValue(nanos)
-	for value := range one.ForEachBucket {
-		return value
-	}
-	return 0
-}
+func binOf(nanos int64) int64 { return fineFloor(fineIndex(nanos)) }
 
 func (w *distributionJSON) readSlices(d *Distribution) error {
 	if len(w.Slices) > maxSlices {
@@ -267,8 +247,8 @@ func readSlice(flat []int64, longest, count int64) (slice, error) {
 }
 
 func (w *distributionJSON) readStalls(d *Distribution) error {
-	if len(w.Stalls) > MaxStalls {
-		return fmt.Errorf("%d stalls, at most %d are kept", len(w.Stalls), MaxStalls)
+	if len(w.Stalls) > maxStalls {
+		return fmt.Errorf("%d stalls, at most %d are kept", len(w.Stalls), maxStalls)
 	}
 	for i, s := range w.Stalls {
 		if s.At < 0 || s.Seconds < StallSeconds || i > 0 && s.Seconds > w.Stalls[i-1].Seconds {

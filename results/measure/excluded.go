@@ -113,7 +113,7 @@ func (r Round) exclude(drop func(start, end, took float64) bool) (*Distribution,
 	if excluded.Operations == 0 {
 		return d, excluded // d has finer latencies than kept
 	}
-	excluded.Seconds, _ = w.Between(r.Start, 0, r.Elapsed)
+	excluded.Seconds = w.sum(r.Start, 0, r.Elapsed, CPUWaitSlice.wait)
 	return kept, excluded
 }
 
@@ -163,7 +163,7 @@ func (r Round) excludeSlices(canDrop func(from, to float64) bool) (Round, Exclud
 		if len(next) > 0 && next[0].index == index {
 			current, next = next[0], next[1:]
 		}
-		if wait, _ := w.sum(r.Start, start, start+width, CPUWaitSlice.systemWait); wait >= contentionShare*width && canDrop(start, start+width) {
+		if wait := w.sum(r.Start, start, start+width, CPUWaitSlice.systemWait); wait >= contentionShare*width && canDrop(start, start+width) {
 			excluded.Add(Excluded{Operations: current.count, Slices: 1, Seconds: wait})
 			continue
 		}

@@ -11,13 +11,19 @@ import (
 // FormatValue formats a value with up to three significant figures and a scaled unit, such as 4 s.
 func FormatValue(x float64, unit Unit) string {
 	number, scaled, found := strings.Cut(FormatFixed(x, unit), " ")
-	if strings.Contains(number, ".") {
-		number = strings.TrimRight(strings.TrimRight(number, "0"), ".")
-	}
+	number = trimZeros(number)
 	if found {
 		number += " " + scaled
 	}
 	return number
+}
+
+// trimZeros removes trailing zeros after a decimal point.
+func trimZeros(number string) string {
+	if !strings.Contains(number, ".") {
+		return number
+	}
+	return strings.TrimRight(strings.TrimRight(number, "0"), ".")
 }
 
 // FormatFixed is FormatValue with trailing zeros, such as 4.00 s, for tables.
@@ -76,11 +82,7 @@ const maxDecimals = 6
 // Number formats x with thousands separators, rounded to an integer from 100 on.
 func Number(x float64) string {
 	if math.Abs(x) < 99.5 {
-		text := Significant(x)
-		if strings.Contains(text, ".") {
-			text = strings.TrimRight(strings.TrimRight(text, "0"), ".")
-		}
-		return text
+		return trimZeros(Significant(x))
 	}
 	return Comma(int64(math.Round(x)))
 }

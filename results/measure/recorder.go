@@ -45,7 +45,7 @@ type Shard struct {
 	bins   [fineBuckets]uint32
 	slices [maxSlices]denseSlice
 
-	stalls    [MaxStalls]stall
+	stalls    [maxStalls]stall
 	numStalls int // entries of stalls in use
 	minStall  int // index of the shortest
 }
@@ -167,7 +167,7 @@ func (s *Shard) distribution() *Distribution {
 		}
 	}
 	for _, st := range s.stalls[:s.numStalls] {
-		d.AddStall(seconds(st.at), seconds(st.took))
+		d.addStall(seconds(st.at), seconds(st.took))
 	}
 	return d
 }

@@ -1,8 +1,10 @@
 package measure
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -70,48 +72,25 @@ func parseSize(text string) (Size, error) {
 	case len(text) > maxSizeText:
 		return 0, fmt.Errorf("is longer than %d characters", maxSizeText)
 	}
-	number, unit := splitNumber(text)
-	bytes, ok := new(big.Rat).SetString(number)
+	suffix := strings.TrimLeft(text, "0123456789.")
+	number, ok := new(big.Rat).SetString(strings.TrimSuffix(text, suffix))
 	if !ok {
 		return 0, fmt.Errorf("does not begin with a number; write a number with a unit, such as 64MiB")
 	}
-	u, err := findSizeUnit(unit)
-	if err != nil {
-		return 0, err
+	name := cmp.Or(strings.TrimSpace(suffix), "B")
+	i := slices.IndexFunc(sizeUnits, func(u sizeUnit) bool { return strings.EqualFold(name, u.name) })
+	if i < 0 {
+		return 0, fmt.Errorf("has the unknown unit %q; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB", name)
 	}
-	if u.bytes == 1 && !bytes.IsInt() {
+	if sizeUnits[i].bytes == 1 && !number.IsInt() {
 		return 0, fmt.Errorf("is not a whole number of bytes")
 	}
-	return roundSize(bytes.Mul(bytes, new(big.Rat).SetInt64(u.bytes)))
-}
-
-// splitNumber parts the digits and dots that a text begins with from its unit.
-func splitNumber(text string) (number, unit string) {
-	rest := strings.TrimLeft(text, "0123456789.")
-	return text[:len(text)-len(rest)], strings.TrimSpace(rest)
-}
-
-func findSizeUnit(name string) (sizeUnit, error) {
-	if name == "" {
-		name = "B"
-	}
-	for _, u := range sizeUnits {
-		if strings.EqualFold(name, u.name) {
-			return u, nil
-		}
-	}
-	return sizeUnit{}, fmt.Errorf("has the unknown unit %q; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB", name)
-}
-
-// roundSize takes an exact number of bytes to the nearest whole one.
-func roundSize(bytes *big.Rat) (Size, error) {
-	half := big.NewRat(1, 2)
-	sum := half.Add(half, bytes)
-	whole := new(big.Int).Quo(sum.Num(), sum.Denom())
-	if !whole.IsInt64() {
+	number.Mul(number, big.NewRat(sizeUnits[i].bytes, 1))
+	bytes, err := strconv.ParseInt(number.FloatString(0), 10, 64) // FloatString rounds half up
+	if err != nil {
 		return 0, fmt.Errorf("is too large; the largest size is 8EiB less a byte")
 	}
-	return Size(whole.Int64()), nil
+	return Size(bytes), nil
 }
 
 // Human formats the size for display: rounded, in the largest binary unit.

@@ -11,19 +11,19 @@ type Stall struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// AddStall records an operation that completed or was abandoned at time at, if it is among the
-// MaxStalls longest of at least StallSeconds.
-func (d *Distribution) AddStall(at, took float64) {
+// addStall records an operation that completed or was abandoned at time at, if it is among the
+// maxStalls longest of at least StallSeconds.
+func (d *Distribution) addStall(at, took float64) {
 	if took >= StallSeconds {
 		d.Stalls = longestStalls(append(d.Stalls, Stall{At: at, Seconds: took}))
 	}
 }
 
-// longestStalls sorts in place, longest first, and truncates to MaxStalls. Ties are ordered by
+// longestStalls sorts in place, longest first, and truncates to maxStalls. Ties are ordered by
 // time, so that the result does not depend on the order of merging.
 func longestStalls(all []Stall) []Stall {
 	slices.SortFunc(all, func(a, b Stall) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), cmp.Compare(a.At, b.At)) })
-	return all[:min(MaxStalls, len(all))]
+	return all[:min(maxStalls, len(all))]
 }
 
 // MergeStalls merges overlapping stalls, as seen by concurrent writers, and returns them in time

@@ -105,15 +105,6 @@ func (v Volume) Thin() bool {
 	return slices.ContainsFunc(v.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == ThinPool })
 }
 
-// simulatedFileSystem is the type of internal/faultfs, which serves storebench simulate.
-const simulatedFileSystem = "fuse.faultfs"
-
-// Simulated reports whether the volume or its disk was made by storebench simulate. It may be
-// false inside a container, which cannot see the disk's backing file.
-func (v Volume) Simulated() bool {
-	return v.FileSystem == simulatedFileSystem || slices.ContainsFunc(v.Below, func(l Layer) bool { return l.FileSystem == simulatedFileSystem })
-}
-
 // Device is a block device. Empty fields are unknown.
 type Device struct {
 	// Name is the one in /proc/diskstats: a whole disk or a partition.

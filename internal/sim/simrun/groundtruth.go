@@ -135,7 +135,7 @@ func (s *step) measures(threshold *profiles.Threshold) bool {
 		return false
 	}
 	if len(s.Measurements) == 0 && (threshold.Metric != "throughput" || s.Parameters["pattern"] == "sequential") {
-		return threshold.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+		return s.MayMeasure(threshold)
 	}
 	return slices.ContainsFunc(s.Measurements, func(m measure.Measurement) bool {
 		return threshold.Matches(profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: s.Parameters})

@@ -30,8 +30,8 @@ func TestHealthyVolume(t *testing.T) {
 			}
 		}
 		for _, step := range run.Steps {
-			if rounds(step) < step.Rounds {
-				t.Errorf("%s: %s passed with %d of %d rounds", profile, step.Title(), rounds(step), step.Rounds)
+			if step.RoundsMeasured() < step.Rounds {
+				t.Errorf("%s: %s passed with %d of %d rounds", profile, step.Title(), step.RoundsMeasured(), step.Rounds)
 			}
 		}
 		score := s.Score(run)
@@ -47,14 +47,6 @@ func TestHealthyVolume(t *testing.T) {
 			t.Errorf("quick took %v, want at most 20s", took)
 		}
 	}
-}
-
-// rounds returns the number of rounds that a step measured.
-func rounds(step results.Step) (n int) {
-	for _, m := range step.Measurements {
-		n = max(n, len(m.Rounds))
-	}
-	return n
 }
 
 // secondRound returns when the second round of a step began, in seconds of the run.
@@ -182,7 +174,7 @@ func TestUndecidedStepIsExtended(t *testing.T) {
 		req.Only, req.Skip, req.Budget = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
 	}
 	run := s.Run(t)
-	if decided, undecided := rounds(run.Step("dir-sync")), rounds(run.Step("fsync")); decided != 3 || undecided <= 5 || len(run.Incidents) > 0 {
+	if decided, undecided := run.Step("dir-sync").RoundsMeasured(), run.Step("fsync").RoundsMeasured(); decided != 3 || undecided <= 5 || len(run.Incidents) > 0 {
 		t.Errorf("%d rounds of dir-sync and %d of fsync, incidents %v; want 3, more than 5, none", decided, undecided, run.Incidents)
 	}
 }
