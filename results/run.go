@@ -178,9 +178,12 @@ func (s Step) LabelsOf(m measure.Measurement) map[string]string {
 // Subject returns what thresholds match against for one of the step's measurements, which includes
 // all parameters.
 func (s Step) Subject(m measure.Measurement) profiles.Subject {
-	labels := map[string]string{}
-	maps.Copy(labels, s.Parameters)
-	maps.Copy(labels, s.LabelsOf(m))
+	labels := maps.Clone(s.Parameters) // much faster than maps.Copy; called for each threshold
+	if labels == nil {
+		labels = map[string]string{}
+	}
+	maps.Copy(labels, s.Labels)
+	maps.Copy(labels, m.Labels)
 	return profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: labels}
 }
 

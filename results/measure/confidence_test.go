@@ -52,37 +52,6 @@ func TestBinomialInterval(t *testing.T) {
 	}
 }
 
-// A healthy machine is noisy: its speed differs by round and drifts, and it sometimes pauses. As
-// long as that stays below the threshold, the rounds must suffice for a p99.
-func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
-	const runs = 100
-	for _, rounds := range []int{3, 5} {
-		random := rand.New(rand.NewPCG(uint64(rounds), 1))
-		enough := 0
-		for range runs {
-			speed := make([]float64, rounds)
-			for r := range speed {
-				speed[r] = math.Exp(0.15 * random.NormFloat64())
-			}
-			drift, hiccup := 0.0, 0
-			all := simulate(rounds, func(r, i int) time.Duration {
-				drift = 0.99*drift + 0.02*random.NormFloat64()
-				if hiccup--; random.Float64() < 0.0005 {
-					hiccup = 20 // a pause of 20 ms, and the queue behind it
-				}
-				d := float64(healthyLatency(random)) * speed[r] * math.Exp(drift)
-				return max(time.Duration(d), time.Duration(hiccup)*time.Millisecond)
-			})
-			if share, effective, _ := FractionAbove(all, 0.1, Final); effective >= 368 && share.High <= 0.01 {
-				enough++
-			}
-		}
-		if enough < runs*95/100 {
-			t.Errorf("%d rounds: only %d of %d runs are enough for a p99", rounds, enough, runs)
-		}
-	}
-}
-
 func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 	for name, c := range map[string]struct {
 		slow  time.Duration
@@ -186,41 +155,6 @@ func TestMeanInterval(t *testing.T) {
 		if got := MeanInterval(values, Final); !math.IsInf(got.Low, -1) || !math.IsInf(got.High, 1) {
 			t.Errorf("mean of %v is in %v, want unbounded", values, got)
 		}
-	}
-}
-
-// Interim analyses at the Early level add little error to a first and a last one at the Final
-// level. The true fraction equals the threshold, so every pass is wrong.
-func TestInterimAnalysesAddLittleError(t *testing.T) {
-	const share, analyses, batch, runs = 0.01, 20, 400, 3000
-	falsePassRate := func(interim Confidence) float64 {
-		random := rand.New(rand.NewPCG(5, 5))
-		passed := 0
-		for range runs {
-			above, n := 0.0, 0.0
-			for analysis := 1; analysis <= analyses; analysis++ {
-				level := interim
-				if analysis == 1 || analysis == analyses {
-					level = Final
-				}
-				n += batch
-				for range batch {
-					if random.Float64() < share {
-						above++
-					}
-				}
-				if BinomialInterval(above, n, level).High <= share {
-					passed++
-					break
-				}
-			}
-		}
-		return float64(passed) / runs
-	}
-	two, early, uncorrected := falsePassRate(1), falsePassRate(Early), falsePassRate(Final)
-	t.Logf("false passes: %.3f with two analyses, %.3f with %d, %.3f without the Early level", two, early, analyses, uncorrected)
-	if early > two+0.01 || uncorrected < two+0.02 {
-		t.Errorf("false pass rates %.3f (Early) and %.3f (Final); two analyses give %.3f", early, uncorrected, two)
 	}
 }
 

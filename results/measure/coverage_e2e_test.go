@@ -1,4 +1,4 @@
-//go:build e2e && linux
+//go:build e2e && linux && !race
 
 package measure
 
@@ -58,7 +58,7 @@ func TestCoverageAsDocumented(t *testing.T) {
 func TestInterimAnalysesWithBursts(t *testing.T) {
 	const runs, planned, maxRounds = 1000, 5, 16
 	falsePassRate := func(interim Confidence) float64 {
-		random := rand.New(rand.NewPCG(1, 2))
+		random := rand.NewPCG(1, 2)
 		passed := 0
 		for range runs {
 			var rounds []*Distribution

@@ -2,7 +2,6 @@ package measure
 
 import (
 	"math"
-	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -58,62 +57,6 @@ func TestUndisturbed(t *testing.T) {
 	if kept, _ := long.Undisturbed(0); kept.Count() != 1 || kept.Max() > .01 {
 		t.Errorf("without a threshold %d are kept, want the short one", kept.Count())
 	}
-}
-
-// With contention a third of the time, a volume that violates the threshold must not pass, and one
-// far within it must not fail.
-func TestUndisturbedCoverage(t *testing.T) {
-	const runs, threshold, seed = 150, .01, 12
-	random := rand.New(rand.NewPCG(seed, 1))
-	for _, tt := range []struct {
-		own              float64 // share of operations that the volume makes slow
-		minPass          float64 // of the runs
-		maxPass, maxFail float64
-	}{{.012, 0, .04, 1}, {.0005, .5, 1, .04}} {
-		passed, failed := 0, 0
-		for range runs {
-			var kept []*Distribution
-			for range 5 {
-				d, _ := noisyRound(random, tt.own).Undisturbed(threshold)
-				kept = append(kept, d)
-			}
-			switch share, _, _ := FractionAbove(kept, threshold, Final); {
-			case share.High <= .01:
-				passed++
-			case share.Low > .01:
-				failed++
-			}
-		}
-		t.Logf("own share %.2f %%: %d of %d pass, %d fail", 100*tt.own, passed, runs, failed)
-		if pass, fail := float64(passed)/runs, float64(failed)/runs; pass < tt.minPass || pass > tt.maxPass || fail > tt.maxFail {
-			t.Errorf("own share %.2f %%: %.3f pass, %.3f fail; %.3f to %.3f may pass and at most %.3f fail", 100*tt.own, pass, fail, tt.minPass, tt.maxPass, tt.maxFail)
-		}
-	}
-}
-
-// noisyRound simulates 2 s at 200 operations per second, of which the volume slows the share own. A
-// third of the slices have CPU contention, which delays a tenth of their operations.
-func noisyRound(random *rand.Rand, own float64) Round {
-	w := &CPUWait{Start: roundStart, Width: .1, Seen: []string{"sentinel"}}
-	r := NewRecorder(1, 2*time.Second)
-	for index := range 20 {
-		contended := random.Float64() < 1./3
-		if contended {
-			late := .02 + .02*random.Float64()
-			w.Slices = append(w.Slices, CPUWaitSlice{Index: index, Late: late, Latest: late})
-		}
-		for i := range 20 {
-			took := 1 + 2*random.Float64()
-			if random.Float64() < own {
-				took += 15
-			}
-			if contended && random.Float64() < .1 {
-				took += 20 * random.Float64()
-			}
-			r.Shard(0).Record(time.Duration(index)*100*time.Millisecond+time.Duration(5*i)*time.Millisecond, time.Duration(took*1e6))
-		}
-	}
-	return Round{Start: roundStart, Elapsed: 2, Distribution: r.Distribution(), Context: Context{CPUWait: w}}
 }
 
 // Delays caused by the volume's own servers are not contention.

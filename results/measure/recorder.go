@@ -174,7 +174,7 @@ func (s *Shard) distribution() *Distribution {
 
 func (s *denseSlice) sparse(index int) slice {
 	sparse := slice{index: index, max: s.max}
-	for b, n := range s.buckets {
+	for b, n := range s.buckets[:coarseIndex(s.max)+1] {
 		if n > 0 {
 			sparse.buckets = append(sparse.buckets, bucket{b, int64(n)})
 			sparse.count += int64(n)

@@ -5,6 +5,7 @@ package simrun
 
 import (
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,6 +83,7 @@ func (s Scenario) request() (engine.Request, error) {
 func (s Scenario) Run(t *testing.T) (run *results.Run) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // a run has a small heap and much garbage
 	req, err := s.request()
 	if err != nil {
 		t.Fatal(err)
