@@ -20,7 +20,7 @@ type burstyVolume struct {
 	kind      burstKind
 	rounds    int
 	logStdDev float64 // of the share between rounds
-	rate      int     // operations a second; 0: 1,000
+	rate      int     // operations per second; 0 means 1,000
 }
 
 type burstKind int

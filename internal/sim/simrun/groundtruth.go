@@ -12,7 +12,7 @@ import (
 // Intervals in seconds at which the truth is sampled. Neither divides the period of a fault.
 const fineInterval, coarseInterval = 4.9973e-3, 0.09973
 
-// truths compute the ground truth of each metric for a run that lasts so many seconds:
+// truths compute the ground truth of each metric for a run of duration seconds:
 //
 //   - fsync: the latency of one that arrives at any moment; with several writers, that of the
 //     commit in progress and the next;
