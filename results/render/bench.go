@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"slices"
@@ -25,8 +24,6 @@ var operations = map[string]struct{ id, title string }{
 }
 
 func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].title, m.Probe) }
-
-func benchText(w io.Writer, r Report) error { return benchPage(r, nil).Text(w) }
 
 // benchPage lays out a benchmark: a table per operation, then the conclusions.
 func benchPage(r Report, d *drawing) page.Page {
@@ -53,7 +50,7 @@ func benchPage(r Report, d *drawing) page.Page {
 		conclusions = append(conclusions, benchSentences(m)...)
 	}
 	if r.Detail != Brief {
-		p.Parts = append(p.Parts, wholes(run)...)
+		p.Parts = append(p.Parts, benchCompositionParts(run)...)
 	}
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, rounds(run))
@@ -103,7 +100,7 @@ func cellThroughput(m results.Matrix, c results.Cell) string {
 	case c.Throughput == nil:
 		return missing
 	case m.Unit != measure.PerSecond:
-		return figure(c.Throughput, m.Unit)
+		return formatOptional(c.Throughput, m.Unit)
 	}
 	return measure.Number(*c.Throughput)
 }
@@ -185,7 +182,7 @@ func benchSentences(m results.Matrix) (all []string) {
 			all = append(all, fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason))
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, figure(e.Value, p.Unit), figure(e.Low, p.Unit), figure(e.High, p.Unit), p.Reason))
+		all = append(all, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason))
 	}
 	return all
 }
@@ -225,11 +222,7 @@ func semaphoreSentences(matrices []results.Matrix) (all []string) {
 // benchNotes lists errors, missing cells and caveats, each once.
 func benchNotes(r Report) []string {
 	run, all := r.Run, slices.Clone(r.Run.Notes)
-	add := func(note string) {
-		if note != "" && !slices.Contains(all, note) {
-			all = append(all, note)
-		}
-	}
+	add := func(note string) { all = append(all, note) }
 	if lost := measure.MeanCPULost(run.Rounds()); lost >= measure.CPUContentionHigh {
 		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated the latencies: repeat on an idle machine.", 100*lost))
 	}
@@ -258,7 +251,7 @@ func benchNotes(r Report) []string {
 			add(step.Probe + ": " + warning)
 		}
 	}
-	return all
+	return unique(all)
 }
 
 // benchCharts plots p50 and p99 (max if a cell has too few samples) against the first
@@ -367,5 +360,5 @@ func benchSummary(r Report) any {
 		sentences = append(sentences, benchSentences(m)...)
 	}
 	sentences = slices.DeleteFunc(append(sentences, semaphoreSentences(r.Matrices)...), func(s string) bool { return s == "" })
-	return map[string]any{"volume": r.Run.Volume.Path, "metrics": metrics, "results": sentences, "notes": append([]string{}, benchNotes(r)...)}
+	return map[string]any{"volume": r.Run.Volume.Path, "metrics": metrics, "results": sentences, "notes": benchNotes(r)}
 }

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -22,18 +21,6 @@ func TestBenchRecommendation(t *testing.T) {
 	}
 	if got := text(); strings.Contains(got, "max_concurrent_io") || !strings.Contains(got, "never waited") {
 		t.Errorf("without queueing: %s", got)
-	}
-}
-
-func TestBenchSummary(t *testing.T) {
-	data, err := json.Marshal(benchSummary(NewReport(benched(t))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{`"term_vote":[{`, `"io_semaphore":4096`, `"p50":0.`, `"p999":null`, `"ops_per_second":`, `"semaphore_wait":`} {
-		if !strings.Contains(string(data), want) {
-			t.Errorf("%s is not in %s", want, data)
-		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
 	"io"
 	"maps"
@@ -21,8 +20,7 @@ var _ = register(Format{Name: "benchfmt", Render: renderBenchfmt})
 // renderBenchfmt writes a benchmark for each metric of each step and a line of
 // results for each of its rounds, so that benchstat takes rounds as samples.
 func renderBenchfmt(w io.Writer, r Report) error {
-	var out bytes.Buffer
-	b := benchfmt.NewWriter(&out)
+	b := benchfmt.NewWriter(w)
 	for _, unit := range []string{"op/s", "B/s"} {
 		better := &benchfmt.UnitMetadata{UnitMetadataKey: benchfmt.UnitMetadataKey{Unit: unit, Key: "better"}, OrigUnit: unit, Value: "higher"}
 		if err := b.Write(better); err != nil {
@@ -42,8 +40,7 @@ func renderBenchfmt(w io.Writer, r Report) error {
 			}
 		}
 	}
-	_, err := w.Write(out.Bytes())
-	return err
+	return nil
 }
 
 // benchConfig is what benchstat keeps tables apart by: the environment, and not

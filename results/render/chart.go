@@ -38,34 +38,61 @@ type latencyLine struct {
 	whole  *measure.Distribution
 }
 
-// latencyLines are the metrics of a step that are latencies.
-func latencyLines(step results.Step) []latencyLine {
-	var all []latencyLine
+// operationCharts plots the operations of the latency table.
+func operationCharts(r Report) []chart {
+	var lines []latencyLine
+	for _, op := range r.Operations() {
+		lines = append(lines, latencyLine{operationTitle(op), op.Measurement, measure.MergedRounds(op.Measurement.Rounds)})
+	}
+	return latencyCharts(r.Run, lines, nil)
+}
+
+// stepCharts plots the latencies and compositions of a step.
+func stepCharts(run *results.Run, step results.Step) []chart {
+	var lines []latencyLine
+	var syncs []measure.Round
 	for _, m := range step.Measurements {
-		whole := measure.MergedRounds(m.Rounds)
-		if whole.Count() > 0 && m.Unit == measure.Seconds {
-			all = append(all, latencyLine{metricName(m), m, whole})
+		if m.Unit == measure.Seconds {
+			lines = append(lines, latencyLine{metricName(m), m, measure.MergedRounds(m.Rounds)})
+		}
+		if m.Kind == measure.Mark {
+			syncs = append(syncs, m.Rounds...)
 		}
 	}
-	return all
+	charts := append(latencyCharts(run, lines, syncs), stackCharts(step)...)
+	for i := range charts {
+		charts[i].caption += ", " + step.Title()
+	}
+	return charts
+}
+
+// latencyCharts plots the lines that have samples, by percentile and over time.
+func latencyCharts(run *results.Run, lines []latencyLine, syncs []measure.Round) []chart {
+	lines = slices.DeleteFunc(lines, func(l latencyLine) bool { return l.whole.Count() == 0 })
+	if len(lines) == 0 {
+		return nil
+	}
+	return []chart{percentileChart(lines), timeChart(run, lines, syncs)}
 }
 
 // pointsPerDecade is how finely a percentile curve is drawn.
 const pointsPerDecade = 12
 
-// percentileChart draws latencies over 1/(1-q), by powers of ten, so that the
-// tail has room. A curve ends where the operations that it rests on end; where
-// some were lost they are the slowest, and it ends before them.
+// percentileChart plots latency against 1/(1-q) on a logarithmic axis, which spreads out the tail.
 func percentileChart(lines []latencyLine) chart {
-	c := chart{Kind: "percentile", Unit: measure.Seconds, caption: "Latency by percentile", x: "percentile", words: significantPercent}
-	columns := make([][]*float64, len(lines)+1)
+	c := chart{
+		Kind: "percentile", Unit: measure.Seconds, caption: "Latency by percentile", x: "percentile",
+		words: func(x float64) string { return fmt.Sprintf("%.6g %%", 100*(1-1/x)) }, Data: make([][]*float64, len(lines)+1),
+	}
+	for _, l := range lines {
+		c.Series = append(c.Series, l.label)
+	}
 	for _, x := range shares(lines) {
-		columns[0] = append(columns[0], &x)
+		c.Data[0] = append(c.Data[0], &x)
 		for i, l := range lines {
-			columns[i+1] = append(columns[i+1], atShare(l.whole, x))
+			c.Data[i+1] = append(c.Data[i+1], atShare(l.whole, x))
 		}
 	}
-	c.Series, c.Data = labelsOf(lines), columns
 	return c
 }
 
@@ -109,69 +136,65 @@ func positive(x float64) *float64 {
 
 // short has so few digits that a page stays small.
 func short(x float64) *float64 {
-	short, err := strconv.ParseFloat(strconv.FormatFloat(x, 'e', chartDigits-1, 64), 64)
+	short, err := strconv.ParseFloat(strconv.FormatFloat(x, 'e', 3, 64), 64)
 	if err != nil {
 		return nil
 	}
 	return &short
 }
 
-// chartDigits are the significant digits that a chart's data has: more than a
-// distribution has.
-const chartDigits = 4
-
-func labelsOf(lines []latencyLine) []string {
-	var all []string
-	for _, l := range lines {
-		all = append(all, l.label)
-	}
-	return all
-}
-
-// significantPercent writes 1/(1-q) as q.
-func significantPercent(x float64) string {
-	return fmt.Sprintf("%.6g %%", 100*(1-1/x))
-}
-
-// timeChart draws the longest latency of each slice over the measured time: the
-// rounds, which lie far apart, stand side by side. It marks stalls, and the times
-// at which streams were synced.
-func timeChart(run *results.Run, lines []latencyLine, step results.Step) chart {
-	turns := turnsOf(run, lines)
+// timeChart plots the max latency of each time slice. Rounds are placed side by side, without the
+// time between them. Stalls are marked, and so are the operations of the rounds in syncs.
+func timeChart(run *results.Run, lines []latencyLine, syncs []measure.Round) chart {
+	axis := turnsOf(run, lines)
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", x: "seconds of the run",
-		words: func(x float64) string { return tenths(turns.time(x)) },
+		words: func(x float64) string { return formatSeconds(axis.time(x)) }, Data: make([][]*float64, len(lines)+1),
 	}
 	rows := map[float64][]*float64{}
-	row := func(at float64) []*float64 {
-		if rows[at] == nil {
-			rows[at] = make([]*float64, len(lines))
+	row := func(x float64) []*float64 {
+		if rows[x] == nil {
+			rows[x] = make([]*float64, len(lines))
 		}
-		return rows[at]
+		return rows[x]
 	}
 	for i, l := range lines {
+		c.Series = append(c.Series, l.label)
 		for _, r := range l.metric.Rounds {
-			from := turns.at(sinceStart(run, r))
-			row(from + r.Elapsed + roundGap) // nothing is known between two rounds
+			start := axis.at(sinceStart(run, r))
+			row(start + r.Elapsed + roundGap) // an empty row breaks the line between two rounds
 			if r.Distribution == nil {
 				continue
 			}
 			for _, s := range r.Distribution.Slices() {
-				row(tenth(from + s.Start))[i] = positive(s.Max)
+				row(tenth(start + s.Start))[i] = positive(s.Max)
 			}
 			for _, s := range r.Distribution.Stalls {
-				c.Stalls = append(c.Stalls, [2]float64{from + max(0, s.At-s.Seconds), from + s.At})
+				c.Stalls = append(c.Stalls, [2]float64{start + max(0, s.At-s.Seconds), start + s.At})
 			}
 		}
 	}
-	for _, t := range turns {
-		c.Rounds = append(c.Rounds, [2]float64{t.at, t.from})
+	for _, x := range slices.Sorted(maps.Keys(rows)) {
+		c.Data[0] = append(c.Data[0], &x)
+		for i, y := range rows[x] {
+			c.Data[i+1] = append(c.Data[i+1], y)
+		}
 	}
-	c.Series, c.Data, c.Syncs = labelsOf(lines), thinned(columnsOf(rows, len(lines)), maxPoints), syncTimes(run, turns, step)
+	c.Data = thinned(c.Data, maxPoints)
+	for _, r := range axis {
+		c.Rounds = append(c.Rounds, [2]float64{r.at, r.from})
+	}
 	if c.Stalls = joinSpans(c.Stalls); len(c.Stalls) > 0 {
 		c.marks = append(c.marks, htmlMark{"stall", "stall of 0.5 s or more"})
 	}
-	if len(c.Syncs) > 0 {
+	for _, r := range syncs {
+		if r.Distribution != nil {
+			for _, s := range r.Distribution.Slices() {
+				c.Syncs = append(c.Syncs, axis.at(sinceStart(run, r))+s.Start+s.Width/2)
+			}
+		}
+	}
+	if slices.Sort(c.Syncs); len(c.Syncs) > 0 {
 		c.marks = append(c.marks, htmlMark{"sync", "sync"})
 	}
 	return c
@@ -249,37 +272,6 @@ func sinceStart(run *results.Run, r measure.Round) float64 {
 // clocks began a moment apart, stand in one row.
 func tenth(s float64) float64 { return math.Round(s*10) / 10 }
 
-func columnsOf(rows map[float64][]*float64, series int) [][]*float64 {
-	columns := make([][]*float64, series+1)
-	for _, at := range slices.Sorted(maps.Keys(rows)) {
-		columns[0] = append(columns[0], &at)
-		for i, x := range rows[at] {
-			columns[i+1] = append(columns[i+1], x)
-		}
-	}
-	return columns
-}
-
-// syncTimes are the places at which syncs ended.
-func syncTimes(run *results.Run, turns turns, step results.Step) []float64 {
-	var all []float64
-	for _, m := range step.Measurements {
-		if m.Kind != measure.Mark {
-			continue
-		}
-		for _, r := range m.Rounds {
-			if r.Distribution == nil {
-				continue
-			}
-			for _, s := range r.Distribution.Slices() {
-				all = append(all, turns.at(sinceStart(run, r))+s.Start+s.Width/2)
-			}
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
 // How many points a chart has at most, and rows its table: more are thinned.
 const (
 	maxPoints    = 600
@@ -323,7 +315,7 @@ func (c chart) table() html.Table {
 		}
 		cells := []string{c.words(*data[0][row])}
 		for _, column := range data[1:] {
-			cells = append(cells, figure(column[row], c.Unit))
+			cells = append(cells, formatOptional(column[row], c.Unit))
 		}
 		t.Rows = append(t.Rows, cells)
 	}
@@ -338,4 +330,12 @@ func largest(values []*float64) *float64 {
 		}
 	}
 	return most
+}
+
+// loadMarks are the lines in a chart of a latency over the load. One that is 0 is not there.
+type loadMarks struct {
+	Unit    measure.Unit `json:"unit"` // of the load
+	Limit   float64      `json:"limit,omitempty"`
+	Carried float64      `json:"carried,omitempty"`
+	Knee    float64      `json:"knee,omitempty"`
 }

@@ -87,7 +87,7 @@ func compareWarnings(c Comparison) page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
 		if candidate.CPUContention >= measure.CPUContentionLow {
-			contended = append(contended, fmt.Sprintf("%s (%s)", candidate.Name, percent(&candidate.CPUContention)))
+			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
 		if steps := candidate.UnmatchedSteps; len(steps) > 0 {
 			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.Names(steps)))
@@ -211,7 +211,7 @@ func changeTable(c Comparison, title string, changes []compare.Change) page.Part
 		case x.Outcome == compare.Unchanged:
 			outcome = "not significant"
 		}
-		p.Rows = append(p.Rows, []string{changeName(c, x), figure(&x.Base.Median, x.Unit), figure(&x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
+		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
 		p.Marks = append(p.Marks, status)
 	}
 	return p
@@ -261,7 +261,9 @@ func conclusion(c Comparison) string {
 func rankingConclusion(c Comparison) string {
 	best, qualified := c.Candidates[0], 0
 	for _, candidate := range c.Candidates {
-		qualified += btoi(candidate.Sustains())
+		if candidate.Sustains() {
+			qualified++
+		}
 	}
 	details := page.If(best.Problem != nil, ", with warnings")
 	if best.Tightest != nil {

@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"storebench/profiles"
 	"storebench/results"
@@ -67,7 +65,7 @@ func TestComparisonGolden(t *testing.T) {
 	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression, "interference": interference} {
 		for _, formatName := range ComparisonNames() {
 			format, _ := Find(formatName)
-			file := name + extension(format)
+			file := name + extensions[formatName]
 			var out bytes.Buffer
 			if err := format.Compare(&out, c); err != nil {
 				t.Fatalf("%s: %v", file, err)
@@ -89,9 +87,7 @@ func TestComparisonGolden(t *testing.T) {
 					t.Errorf("%s is accepted as a run: %v", file, err)
 				}
 			case "text":
-				if slices.ContainsFunc(strings.Split(got, "\n"), func(line string) bool { return utf8.RuneCountInString(line) > screenColumns }) {
-					t.Errorf("%s is wider than %d columns", file, screenColumns)
-				}
+				checkWidth(t, got)
 			}
 		}
 	}

@@ -12,145 +12,72 @@ import (
 	"storebench/results/measure"
 )
 
-// composition is what the largest values of a metric were made of: a row a part, a column
-// for each measurement of the metric.
+// minComponentShare is the share that a component needs in some measurement to get its own row.
+const minComponentShare = 0.02
+
+// composition breaks a metric, such as a server's memory, down into its components.
 type composition struct {
 	metric  string
 	unit    measure.Unit
-	wholes  []string // what tells the measurements apart
-	rows    []compositionRow
-	totals  []string
-	largest []string // the part that each has most of
-	over    []string // how each came about
+	columns []compositionColumn // one per measurement of the metric
+}
+
+type compositionColumn struct {
+	name, total, sparkline string
+	components             []results.Part // largest first
+}
+
+// compositions returns a composition for each metric of step whose components were measured.
+func compositions(step results.Step) (all []composition) {
+	totals := slices.DeleteFunc(slices.Clone(step.Measurements), func(m measure.Measurement) bool { return m.Kind == measure.Part })
+	for _, group := range results.GroupBy(totals, func(m measure.Measurement) string { return m.Metric }) {
+		c := composition{metric: group[0].Metric, unit: group[0].Unit}
+		for _, m := range group {
+			mean := 0.0 // over the rounds, like the components
+			for _, x := range roundValues(m) {
+				mean += x / float64(len(m.Rounds))
+			}
+			c.columns = append(c.columns, compositionColumn{cmp.Or(labelValues(m.Labels), m.Metric), formatValue(mean, m.Unit), sparkline(m), step.PartsOf(m)})
+		}
+		if slices.ContainsFunc(c.columns, func(c compositionColumn) bool { return len(c.components) > 0 }) {
+			all = append(all, c)
+		}
+	}
+	return all
 }
 
 type compositionRow struct {
-	name, what string
-	values     []float64 // one for each measurement
-	share      float64   // the largest that it has of one
+	name, description string
+	values            []float64 // one per column
 }
 
-// leastPart is the share that a part has of some measurement, or it is told with others.
-const leastPart = 0.02
-
-// compositions are those of a step, one for each metric whose parts are known.
-func compositions(step results.Step) []composition {
-	var all []composition
-	for i, m := range step.Measurements {
-		first := slices.IndexFunc(step.Measurements, func(other measure.Measurement) bool { return other.Metric == m.Metric })
-		if first == i && m.Kind != measure.Part {
-			if c, known := newComposition(step, m.Metric); known {
-				all = append(all, c)
+// rows returns a row per component, largest first, and a last one that sums the small components.
+func (c composition) rows() []compositionRow {
+	large := map[string]bool{}
+	for _, column := range c.columns {
+		for _, p := range column.components {
+			large[p.Name] = large[p.Name] || p.Share >= minComponentShare
+		}
+	}
+	var rows, small []compositionRow
+	for i, column := range c.columns {
+		for _, p := range column.components {
+			list, name, description := &rows, p.Name, p.What
+			if !large[name] {
+				list, name, description = &small, "smaller ones", fmt.Sprintf("Each under %.0f %%", 100*minComponentShare)
 			}
+			row := slices.IndexFunc(*list, func(r compositionRow) bool { return r.name == name })
+			if row < 0 {
+				row, *list = len(*list), append(*list, compositionRow{name, description, make([]float64, len(c.columns))})
+			}
+			(*list)[row].values[i] += p.Value
 		}
 	}
-	return all
+	slices.SortStableFunc(rows, func(a, b compositionRow) int { return cmp.Compare(slices.Max(b.values), slices.Max(a.values)) })
+	return append(rows, small...)
 }
 
-func newComposition(step results.Step, metric string) (c composition, known bool) {
-	var wholes []measure.Measurement
-	for _, m := range step.Measurements {
-		if m.Metric == metric && m.Kind != measure.Part {
-			wholes = append(wholes, m)
-		}
-	}
-	c.metric, c.unit = metric, wholes[0].Unit
-	for at, m := range wholes {
-		parts := step.PartsOf(m)
-		known = known || len(parts) > 0
-		c.wholes = append(c.wholes, cmp.Or(strings.Join(valuesIn(m.Labels), " "), metric))
-		whole := 0.0 // the mean of the rounds, as of the parts
-		for _, x := range summarise(m).values {
-			whole += x / float64(len(m.Rounds))
-		}
-		c.totals = append(c.totals, figure(&whole, m.Unit))
-		c.over = append(c.over, overTime(m))
-		if c.largest = append(c.largest, ""); len(parts) > 0 {
-			c.largest[at] = fmt.Sprintf("%s %.0f %%", parts[0].Name, 100*parts[0].Share)
-		}
-		for _, p := range parts {
-			c.add(p, at, len(wholes))
-		}
-	}
-	c.foldSmall(len(wholes))
-	return c, known
-}
-
-// add puts a part into the column of its measurement.
-func (c *composition) add(p results.Part, column, columns int) {
-	at := slices.IndexFunc(c.rows, func(r compositionRow) bool { return r.name == p.Name })
-	if at < 0 {
-		at, c.rows = len(c.rows), append(c.rows, compositionRow{name: p.Name, what: p.What, values: make([]float64, columns)})
-	}
-	row := &c.rows[at]
-	row.values[column], row.share = p.Value, max(row.share, p.Share)
-}
-
-// foldSmall sorts the rows, the largest first, and makes one of those that are small
-// everywhere.
-func (c *composition) foldSmall(columns int) {
-	small := compositionRow{name: "smaller ones", what: fmt.Sprintf("Each under %.0f %%", 100*leastPart), values: make([]float64, columns)}
-	found := false
-	c.rows = slices.DeleteFunc(c.rows, func(r compositionRow) bool {
-		if r.share >= leastPart {
-			return false
-		}
-		for i, x := range r.values {
-			small.values[i] += x
-		}
-		found = true
-		return true
-	})
-	slices.SortStableFunc(c.rows, func(a, b compositionRow) int { return cmp.Compare(slices.Max(b.values), slices.Max(a.values)) })
-	if found {
-		c.rows = append(c.rows, small)
-	}
-}
-
-// cells are the figures of a row.
-func (c composition) cells(r compositionRow) []string {
-	var all []string
-	for _, x := range r.values {
-		all = append(all, page.If(x != 0, "%s", figure(&x, c.unit)))
-	}
-	return all
-}
-
-func valuesIn(labels map[string]string) []string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, labels[name])
-	}
-	return all
-}
-
-// overTimePoints is how many signs a curve in text has at most.
-const overTimePoints = 30
-
-// overTime draws the values of the round with the largest one, as far as they were kept:
-// from nothing to the largest.
-func overTime(m measure.Measurement) string {
-	round := largestRound(m)
-	if round == nil {
-		return ""
-	}
-	within := round.Series.Within(round.Elapsed)
-	if len(within) == 0 || slices.Max(within) <= 0 {
-		return ""
-	}
-	most := slices.Max(within)
-	levels := []rune("▁▂▃▄▅▆▇█")
-	var b strings.Builder
-	span := (len(within) + overTimePoints - 1) / overTimePoints
-	for values := range slices.Chunk(within, span) {
-		level := int(slices.Max(values) / most * float64(len(levels)))
-		b.WriteRune(levels[min(max(level, 0), len(levels)-1)])
-	}
-	seconds := round.Series.Interval * float64(len(within))
-	return fmt.Sprintf("%s in %s", b.String(), figure(&seconds, measure.Seconds))
-}
-
-// compositionParts returns a table for each step and metric whose parts are known.
+// compositionParts returns a table for each composition of each step.
 func compositionParts(run *results.Run) (parts []page.Part) {
 	for _, step := range run.Measured() {
 		for _, c := range compositions(step) {
@@ -161,33 +88,38 @@ func compositionParts(run *results.Run) (parts []page.Part) {
 }
 
 func (c composition) part(title string) page.Part {
-	p := page.Part{Title: title + ": what " + c.metric + " is for", Columns: []string{"part"}}
-	for i, name := range c.wholes {
-		p.Columns = append(p.Columns, "#"+name)
-		if c.over[i] != "" {
-			p.Lines.Add("over time", name+": "+c.over[i])
+	p, totals := page.Part{Title: title + ": what " + c.metric + " is for", Columns: []string{"part"}}, []string{"all"}
+	for _, column := range c.columns {
+		p.Columns, totals = append(p.Columns, "#"+column.name), append(totals, column.total)
+		p.Lines.Add("over time", page.If(column.sparkline != "", "%s: %s", column.name, column.sparkline))
+	}
+	for _, row := range c.rows() {
+		cells := []string{row.name}
+		for _, x := range row.values {
+			cells = append(cells, page.If(x != 0, "%s", formatValue(x, c.unit)))
 		}
+		p.Rows = append(p.Rows, append(cells, row.description))
 	}
-	p.Columns = append(p.Columns, "what")
-	for _, row := range c.rows {
-		p.Rows = append(p.Rows, append(append([]string{row.name}, c.cells(row)...), row.what))
-	}
-	p.Rows = append(p.Rows, append(append([]string{"all"}, c.totals...), ""))
+	p.Columns, p.Rows = append(p.Columns, "what"), append(p.Rows, append(totals, ""))
 	return p
 }
 
-// wholes are a row for each cell of a benchmark: what it had at most, and for what.
-func wholes(run *results.Run) (parts []page.Part) {
+// benchCompositionParts returns tables with a row per benchmark cell: its total and largest component.
+func benchCompositionParts(run *results.Run) (parts []page.Part) {
 	metric := ""
 	for _, step := range run.Measured() {
 		for _, c := range compositions(step) {
+			header, row := []string{"cell"}, []string{cmp.Or(step.Variant, step.Title())}
+			for _, column := range c.columns {
+				cell := column.total
+				if p := column.components; len(p) > 0 {
+					cell += fmt.Sprintf(", %s %.0f %%", p[0].Name, 100*p[0].Share)
+				}
+				header, row = append(header, column.name), append(row, cell)
+			}
 			if parts == nil || c.metric != metric {
 				metric = c.metric
-				parts = append(parts, page.Part{Title: c.metric + ", and the largest part", Columns: append([]string{"cell"}, c.wholes...)})
-			}
-			row := []string{cmp.Or(step.Variant, step.Title())}
-			for i, total := range c.totals {
-				row = append(row, strings.TrimSuffix(total+", "+c.largest[i], ", "))
+				parts = append(parts, page.Part{Title: metric + ", and the largest part", Columns: header})
 			}
 			last := &parts[len(parts)-1]
 			last.Rows = append(last.Rows, row)
@@ -196,8 +128,81 @@ func wholes(run *results.Run) (parts []page.Part) {
 	return parts
 }
 
-// figuresOf are the measurements of a step that are told one by one: parts stand in a
-// table of their own.
-func figuresOf(step results.Step) []measure.Measurement {
-	return slices.DeleteFunc(slices.Clone(step.Measurements), func(m measure.Measurement) bool { return m.Kind == measure.Part })
+// labelValues joins the values of labels in the order of their names.
+func labelValues(labels map[string]string) string {
+	var values []string
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		values = append(values, labels[name])
+	}
+	return strings.Join(values, " ")
+}
+
+// sparkline draws the time series of the peak round, scaled from zero to its maximum.
+func sparkline(m measure.Measurement) string {
+	const maxWidth = 30
+	round := peakRound(m)
+	if round == nil {
+		return ""
+	}
+	series := round.Series.Within(round.Elapsed)
+	if len(series) == 0 || slices.Max(series) <= 0 {
+		return ""
+	}
+	peak, levels := slices.Max(series), []rune("▁▂▃▄▅▆▇█")
+	var line []rune
+	for values := range slices.Chunk(series, (len(series)+maxWidth-1)/maxWidth) {
+		level := int(slices.Max(values) / peak * float64(len(levels)))
+		line = append(line, levels[min(max(level, 0), len(levels)-1)])
+	}
+	return string(line) + " in " + formatValue(round.Series.Interval*float64(len(series)), measure.Seconds)
+}
+
+// peakRound returns the round with the largest value among those with a time series, or nil.
+func peakRound(m measure.Measurement) (peak *measure.Round) {
+	for i, r := range m.Rounds {
+		if r.Series != nil && len(r.Series.Values) > 0 && r.Value != nil && (peak == nil || *r.Value > *peak.Value) {
+			peak = &m.Rounds[i]
+		}
+	}
+	return peak
+}
+
+// stackCharts returns a stacked area chart of the peak round for each measurement with components.
+func stackCharts(step results.Step) (charts []chart) {
+	for _, m := range step.Measurements {
+		if round := peakRound(m); round != nil && m.Kind != measure.Part {
+			if c := stackChart(m, round, step.PartsOf(m)); len(c.Series) > 1 {
+				charts = append(charts, c)
+			}
+		}
+	}
+	return charts
+}
+
+// stackChart stacks the largest components from the bottom up, and the remainder on top.
+func stackChart(m measure.Measurement, round *measure.Round, components []results.Part) chart {
+	const maxComponents = 5 // the palette has one more color, for the remainder
+	c := chart{
+		Kind: "stack", Unit: m.Unit, caption: capital(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by what it is for",
+		x: "seconds since the beginning", words: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []htmlMark{{"sync", "begin and end"}},
+	}
+	var series [][]float64
+	for _, p := range components {
+		for _, r := range p.Rounds {
+			if r.Start.Equal(round.Start) && r.Series != nil && len(r.Series.Values) == len(round.Series.Values) && len(series) < maxComponents {
+				c.Series, series = append(c.Series, p.Name), append(series, r.Series.Values)
+			}
+		}
+	}
+	c.Series, c.Data = append(c.Series, "all others"), make([][]*float64, len(series)+2)
+	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], short(x)) }
+	for i, remainder := range round.Series.Values {
+		add(0, float64(i)*round.Series.Interval-round.Series.Before)
+		for column, values := range series {
+			add(column+1, values[i])
+			remainder -= values[i]
+		}
+		add(len(series)+1, max(0, remainder))
+	}
+	return c
 }

@@ -66,7 +66,7 @@ func TestStack(t *testing.T) {
 	if err != nil || string(got) != want {
 		t.Errorf("%s, %v\nwant %s", got, err, want)
 	}
-	if over := overTime(step.Measurements[0]); over != "█▇ in 2.00 s" {
+	if over := sparkline(step.Measurements[0]); over != "█▇ in 2.00 s" {
 		t.Errorf("in text the round is %q", over)
 	}
 }

@@ -16,30 +16,28 @@ import (
 // factLines are what was looked at, and what else must be known of a run to read it.
 func factLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
-	lines.Add("volume", v.Path+": "+strings.Join(volumeWords(v), ", ")+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
+	lines.Add("volume", v.Path+": "+volumeWords(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", persistence(v.Persistence))
-	switch run.Kind() {
-	case results.Planning:
+	if run.Kind() == results.Planning {
 		lines.Add("varied", searched(run)+": one at a time, until a threshold fails")
-		fallthrough
-	default:
-		lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
 	}
-	lines.Add("host", strings.Join(hostWords(run), ", "))
+	lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
+	lines.Add("host", hostWords(run))
 	lines.Add("semaphore", page.If(len(run.Semaphore.Evaluated) > 0, "max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
-	lines.Add("raft", raftWords(run.Raft))
-	lines.Add("targets", targetWords(run.Raft))
+	if run.Raft != nil {
+		var targets []string
+		for _, v := range run.Raft.Targets {
+			targets = append(targets, v.Path+": "+volumeWords(v)+"; durability: "+persistence(v.Persistence))
+		}
+		lines.Add("raft", raftWords(run.Raft))
+		lines.Add("targets", strings.Join(targets, "; "))
+	}
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
-	lines.Add("canary", watchedWords(run))
+	lines.Add("canary", page.If(run.Watched() != 0, "%.1f s between the steps, one small durable write at a time", run.Watched()))
 	lines.Add("start", startWords(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
-}
-
-// watchedWords says for how long the volume was looked at between what the steps measured.
-func watchedWords(run *results.Run) string {
-	return page.If(run.Watched() != 0, "%.1f s between the steps, one small durable write at a time", run.Watched())
 }
 
 // startWords says how close to the moment that was asked for a run began.
@@ -53,58 +51,27 @@ func startWords(run *results.Run) string {
 	return fmt.Sprintf("%s, %v after the moment asked for", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
 }
 
-// raftWords says which servers the Raft groups were made of, where those stood that
-// had no volume, and how long they took.
 func raftWords(r *results.Raft) string {
-	if r == nil {
-		return ""
-	}
-	words := "nats-server " + r.Server
+	text := "nats-server " + r.Server + " (--nats-server)"
 	if r.Linked {
-		words += " (linked in)"
-	} else {
-		words += " (--nats-server)"
+		text = "nats-server " + r.Server + " (linked in)"
 	}
-	if r.Seconds > 0 {
-		words += fmt.Sprintf(", %.1f s in all rounds", r.Seconds)
-	}
+	text += page.If(r.Seconds > 0, ", %.1f s in all rounds", r.Seconds)
 	switch {
-	case r.Peers != nil:
-		kind := "on a disk"
-		if r.Peers.InMemory() {
-			kind = "in memory"
-		}
-		return fmt.Sprintf("%s; other servers %s: %s", words, kind, r.Peers.Path)
-	case len(r.Targets) == 0:
-		return words + "; all servers are on the volume"
+	case r.Peers == nil:
+		return text + page.If(len(r.Targets) == 0, "; all servers are on the volume")
+	case r.Peers.InMemory():
+		return text + "; other servers in memory: " + r.Peers.Path
 	}
-	return words
+	return text + "; other servers on a disk: " + r.Peers.Path
 }
 
-// targetWords are the further volumes, each under a server of its own.
-func targetWords(r *results.Raft) string {
-	if r == nil {
-		return ""
-	}
-	var words []string
-	for _, v := range r.Targets {
-		words = append(words, v.Path+": "+strings.Join(volumeWords(v), ", ")+"; durability: "+persistence(v.Persistence))
-	}
-	return strings.Join(words, "; ")
-}
-
-func volumeWords(v system.Volume) []string {
+func volumeWords(v system.Volume) string {
 	if v.FileSystem == "" {
-		return []string{"unknown file system"}
+		return "unknown file system"
 	}
-	words := []string{v.FileSystem}
-	if name := deviceName(v); name != "" && name != v.FileSystem {
-		words = append(words, name)
-	}
-	if v.Silent { // it did not tell its size
-		return words
-	}
-	return append(words, measure.FormatValue(float64(v.AvailableBytes), measure.Bytes)+" "+strings.Replace(v.Room().Available(), "available", "free", 1))
+	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.Room().Available(), "available", "free", 1)
+	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Silent, "%s", free))
 }
 
 // persistence says whether what was synced is there after a power cut.
@@ -118,12 +85,10 @@ func persistence(p system.Persistence) string {
 	return word + ": " + p.How
 }
 
-func hostWords(run *results.Run) []string {
-	words := []string{strings.TrimSpace(run.Host.OS + "/" + run.Host.Arch + " " + run.Host.Kernel), measure.Plural(run.Host.CPUs, "CPU")}
-	if run.Host.Memory > 0 {
-		words = append(words, measure.FormatFixed(float64(run.Host.Memory), measure.Bytes)+" memory")
-	}
-	return append(words, "nats-server "+run.Tool.NATSServer)
+func hostWords(run *results.Run) string {
+	h := run.Host
+	return page.List(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
+		page.If(h.Memory > 0, "%s memory", formatBytes(int64(h.Memory))), "nats-server "+run.Tool.NATSServer)
 }
 
 // header returns the volume, workload and server settings that a report begins with.
@@ -143,7 +108,7 @@ func volumeLine(v system.Volume) string {
 		path = append([]rune("…"), path[len(path)-maxPath:]...)
 	}
 	durability, _, _ := strings.Cut(persistence(v.Persistence), ":")
-	return fmt.Sprintf("%s (%s%s)", string(path), strings.Join(volumeWords(v), ", "), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
+	return fmt.Sprintf("%s (%s%s)", string(path), volumeWords(v), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
 }
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
@@ -154,20 +119,8 @@ func serverVersion(run *results.Run) string {
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 func workload(w profiles.Workload) string {
-	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), spaced(w.MessageSize), measure.Plural(w.Streams, "stream"),
+	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), exactSize(w.MessageSize), measure.Plural(w.Streams, "stream"),
 		cmp.Or(w.Replicas, profiles.Replicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
 		page.If(w.Publishers > 0, ", %s", measure.Plural(w.Publishers, "publisher")) +
-		page.If(w.Stored > 0, ", %s stored", measure.FormatFixed(float64(w.Stored), measure.Bytes))
-}
-
-func joinInts(all []int) string {
-	var words []string
-	for _, n := range all {
-		words = append(words, fmt.Sprint(n))
-	}
-	return strings.Join(words, ", ")
-}
-
-func joinLabels(labels map[string]string) string {
-	return strings.Join(results.LabelPairs(labels), " ")
+		page.If(w.Stored > 0, ", %s stored", formatBytes(int64(w.Stored)))
 }

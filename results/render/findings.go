@@ -38,7 +38,7 @@ func observed(f results.Finding) string {
 	if f.Observed == nil && f.Threshold == nil {
 		return ""
 	}
-	return page.If(f.AtLeast && f.Observed != nil, "> ") + figure(f.Observed, f.Unit)
+	return page.If(f.AtLeast && f.Observed != nil, "> ") + formatOptional(f.Observed, f.Unit)
 }
 
 // bound returns the threshold of a finding, such as "< 4 s".
@@ -50,24 +50,6 @@ func bound(f results.Finding) string {
 		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Bound, unit)
 	}
 	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Bound/1e6, measure.Count))
-}
-
-func interval(f results.Finding) string { return span(f.Low, f.High, f.Unit) }
-
-// span formats an interval whose ends may be unknown.
-func span(low, high *float64, unit measure.Unit) string {
-	from, to := figure(low, unit), figure(high, unit)
-	switch {
-	case to == missing && (from == missing || from == "0"):
-		return ""
-	case to == missing:
-		return "≥ " + from
-	case from == missing:
-		return "≤ " + to
-	case from == to:
-		return from
-	}
-	return from + " to " + to
 }
 
 // margin formats the factor by which a threshold is passed or missed; empty if it is inconclusive.
@@ -95,9 +77,18 @@ func margin(f results.Finding) string {
 	return prefix + measure.Number(factor) + "×" + suffix
 }
 
-func btoi(b bool) int {
-	if b {
-		return 1
+// interval formats the confidence interval of a finding, either end of which may be unknown.
+func interval(f results.Finding) string {
+	low, high := formatOptional(f.Low, f.Unit), formatOptional(f.High, f.Unit)
+	switch {
+	case high == missing && (low == missing || low == "0"):
+		return ""
+	case high == missing:
+		return "≥ " + low
+	case low == missing:
+		return "≤ " + high
+	case low == high:
+		return low
 	}
-	return 0
+	return low + " to " + high
 }

@@ -15,7 +15,6 @@ import (
 
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // TestPrometheusLints holds the metrics against Prometheus's own conventions,
@@ -132,17 +131,6 @@ func TestBenchfmtReadsBack(t *testing.T) {
 	}
 }
 
-// TestBenchValues shows a round's figures as they were measured.
-func TestBenchValues(t *testing.T) {
-	values := map[string]float64{}
-	for _, v := range benchValues(healthy(t).Steps[0].Measurements[0].Rounds[0], measure.Seconds) {
-		values[v.Unit] = v.Value
-	}
-	if values["max-sec/op"] != .0008 || values["op/s"] != 1000 || len(values) != 5 {
-		t.Errorf("values %v", values)
-	}
-}
-
 // TestMarkdownIsPlain shows that nothing in a run becomes Markdown or HTML.
 func TestMarkdownIsPlain(t *testing.T) {
 	run := healthy(t)
@@ -158,20 +146,7 @@ func TestMarkdownIsPlain(t *testing.T) {
 
 func textOf(t *testing.T, r Report) string {
 	t.Helper()
-	var out bytes.Buffer
-	if err := renderText(&out, r); err != nil {
-		t.Fatal(err)
-	}
-	return out.String()
-}
-
-// TestFullText compares the most that text tells with a file.
-func TestFullText(t *testing.T) {
-	for _, fixture := range fixtures {
-		report := NewReport(fixture.make(t))
-		report.Detail = Full
-		compareGolden(t, fixture.name+".full.txt", []byte(textOf(t, report)))
-	}
+	return string(renderReport(t, "text", r))
 }
 
 // TestLogReadsBack takes the run out of a container's log again.

@@ -74,7 +74,7 @@ func compareGitHub(w io.Writer, c Comparison) error {
 	}
 	for _, x := range c.Changes {
 		if x.Regression {
-			all = append(all, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), figure(&x.New.Median, x.Unit), figure(&x.Base.Median, x.Unit), ratioText(x.Ratio))})
+			all = append(all, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), ratioText(x.Ratio))})
 		}
 	}
 	return annotate(w, all)

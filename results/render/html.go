@@ -4,8 +4,6 @@ import (
 	"io"
 
 	"storebench/internal/page/html"
-	"storebench/results"
-	"storebench/results/measure"
 )
 
 var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML})
@@ -48,30 +46,4 @@ func (d *drawing) draw(charts ...chart) html.Figure {
 		d.charts = append(d.charts, c)
 	}
 	return html.Figure{Template: "charts", Data: all}
-}
-
-// operationCharts plots the operations of the latency table by percentile and over time.
-func operationCharts(r Report) []chart {
-	var lines []latencyLine
-	for _, op := range r.Operations() {
-		if whole := measure.MergedRounds(op.Measurement.Rounds); whole.Count() > 0 {
-			lines = append(lines, latencyLine{operationTitle(op), op.Measurement, whole})
-		}
-	}
-	if len(lines) == 0 {
-		return nil
-	}
-	return []chart{percentileChart(lines), timeChart(r.Run, lines, results.Step{})}
-}
-
-// stepCharts draw the latencies of a step, and what its largest values were made of.
-func stepCharts(run *results.Run, step results.Step) (all []chart) {
-	if lines := latencyLines(step); len(lines) > 0 {
-		all = append(all, percentileChart(lines), timeChart(run, lines, step))
-	}
-	all = append(all, stackCharts(step)...)
-	for i := range all {
-		all[i].caption += ", " + step.Title()
-	}
-	return all
 }

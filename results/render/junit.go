@@ -9,7 +9,6 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
-	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -142,6 +141,3 @@ func explained(f results.Finding) string {
 	}
 	return out.String()
 }
-
-// clean takes the characters out that no XML may hold and no reader expects.
-func clean(s string) string { return strings.Map(html.Printable, s) }

@@ -20,7 +20,10 @@ func measured(run *results.Run, d *drawing) page.Part {
 			charts = append(charts, stepCharts(run, step)...)
 		}
 		p.Lines.Add(step.Title(), stepLine(step))
-		for _, m := range figuresOf(step) {
+		for _, m := range step.Measurements {
+			if m.Kind == measure.Part { // shown in its own table
+				continue
+			}
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
 			if gone := measure.MergedRounds(m.Rounds).DescribeLost(); gone != "" {
 				p.Lines.Add(step.Title(), "in addition, "+gone)
@@ -36,28 +39,10 @@ func memory(run *results.Run) page.Part {
 	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
 		if s.Peak > 0 {
-			p.Rows = append(p.Rows, []string{s.Title(), s.Load, measure.FormatFixed(float64(s.Peak), measure.Bytes)})
+			p.Rows = append(p.Rows, []string{s.Title(), s.Load, formatBytes(s.Peak)})
 		}
 	}
 	return p
-}
-
-// metricCells are p50, p99, p99.9, longest, rate and operations; of values
-// their middle and range alone.
-func metricCells(m measure.Measurement) []string {
-	s := summarise(m)
-	if len(s.distributions) == 0 {
-		return []string{medianRange(s.values, m.Unit), "", "", "", "", ""}
-	}
-	whole := measure.Merged(s.distributions)
-	at := func(q float64) string { x := whole.Quantile(q); return figure(&x, m.Unit) }
-	return []string{at(.5), at(.99), at(.999), longest(whole, m.Unit), figure(&s.rate, measure.PerSecond), measure.Number(float64(whole.Count()))}
-}
-
-// firstTouch tells the first pass of a metric from the later ones.
-func firstTouch(t results.FirstTouch) string {
-	return fmt.Sprintf("the first round was slower: its median is %s, that of the later ones %s (noise explains up to %s). This volume may be slow where a block is written for the first time; --precondition writes all blocks beforehand",
-		figure(&t.First, measure.Seconds), figure(&t.Later, measure.Seconds), figure(&t.Most, measure.Seconds))
 }
 
 // stepLine says of a step that measured something what it asks and how often it ran.
@@ -72,64 +57,82 @@ func stepLine(s results.Step) string {
 	return line
 }
 
-// summary is what the rounds of a measurement found.
-type summary struct {
-	distributions []*measure.Distribution
-	values        []float64
-	rate          float64 // operations a second, the mean of all rounds
+// metricCells returns p50, p99, p99.9, max, rate and sample count. For a measurement of single
+// values, only the first cell is filled, with their median and range.
+func metricCells(m measure.Measurement) []string {
+	if len(measure.Distributions(m.Rounds)) == 0 {
+		return []string{medianAndRange(roundValues(m), m.Unit), "", "", "", "", ""}
+	}
+	d := measure.MergedRounds(m.Rounds)
+	quantile := func(q float64) string { return formatValue(d.Quantile(q), m.Unit) }
+	return []string{quantile(.5), quantile(.99), quantile(.999), formatMax(d, m.Unit), formatValue(meanRate(m), measure.PerSecond), measure.Number(float64(d.Count()))}
 }
 
-func summarise(m measure.Measurement) summary {
-	var s summary
-	for _, round := range m.Rounds {
-		switch {
-		case round.Distribution != nil:
-			s.distributions = append(s.distributions, round.Distribution)
-			if rate := round.Distribution.Rate(round.Elapsed); !math.IsNaN(rate) {
-				s.rate += rate / float64(len(m.Rounds))
-			}
-		case round.Value != nil:
-			s.values = append(s.values, *round.Value)
-		}
-	}
-	return s
-}
-
-// longest is the longest latency; an operation that did not finish took longer.
-func longest(d *measure.Distribution, unit measure.Unit) string {
-	most := d.Max()
-	if d.Unfinished > 0 {
-		return "> " + figure(&most, unit)
-	}
-	return figure(&most, unit)
-}
-
-// figure writes a value of a unit for a person. One that is not known is a dash.
-func figure(x *float64, unit measure.Unit) string {
-	if x == nil || math.IsNaN(*x) || math.IsInf(*x, 0) {
-		return missing
-	}
-	if unit == measure.BytesPerSecond { // as data sheets and thresholds give it
-		return measure.Number(*x/1e6) + " MB/s"
-	}
-	return measure.FormatFixed(*x, unit)
-}
-
-// medianRange writes the median of single values with their range.
-func medianRange(values []float64, unit measure.Unit) string {
+func medianAndRange(values []float64, unit measure.Unit) string {
 	if len(values) == 0 {
 		return missing
 	}
-	middle, least, most := measure.Median(values), slices.Min(values), slices.Max(values)
-	if least == most {
-		return figure(&middle, unit)
-	}
-	return fmt.Sprintf("%s (%s to %s)", figure(&middle, unit), figure(&least, unit), figure(&most, unit))
+	low, high := slices.Min(values), slices.Max(values)
+	return formatValue(measure.Median(values), unit) + page.If(low != high, " (%s to %s)", formatValue(low, unit), formatValue(high, unit))
 }
 
-// spaced writes a size exactly, with a space before its unit: 1 KiB, 2300 B.
-func spaced(size measure.Size) string {
-	text := size.String()
-	digits := strings.TrimRight(text, "KMGTiB")
-	return digits + " " + text[len(digits):]
+// roundValues returns the values of the rounds that have a single value and no distribution.
+func roundValues(m measure.Measurement) (values []float64) {
+	for _, r := range m.Rounds {
+		if r.Distribution == nil && r.Value != nil {
+			values = append(values, *r.Value)
+		}
+	}
+	return values
+}
+
+// meanRate returns the operations per second, averaged over all rounds.
+func meanRate(m measure.Measurement) (mean float64) {
+	for _, r := range m.Rounds {
+		if r.Distribution == nil {
+			continue
+		}
+		if rate := r.Distribution.Rate(r.Elapsed); !math.IsNaN(rate) {
+			mean += rate / float64(len(m.Rounds))
+		}
+	}
+	return mean
+}
+
+// rounds is a row a round of each metric: when it was, what it found, and what else the machine did meanwhile.
+func rounds(run *results.Run) page.Part {
+	p := page.Part{Title: "Rounds", Folded: true, Columns: []string{"step and metric", "#at", "#took", "#operations", "#p50", "#p99", "#max", "#CPU lost", "#I/O wait", "#device busy"}}
+	for step, m := range run.Measurements() {
+		if m.Kind == measure.Part {
+			continue
+		}
+		for _, round := range m.Rounds {
+			row := []string{step.Title() + " " + metricName(m), formatSeconds(round.Start.Sub(run.Started).Seconds()), formatSeconds(round.Elapsed)}
+			p.Rows = append(p.Rows, append(append(row, roundCells(round, m.Unit)...), contextCells(round.Context)...))
+		}
+	}
+	return p
+}
+
+// roundCells returns the sample count, p50, p99 and max of a round. A single value takes the place of p50.
+func roundCells(r measure.Round, unit measure.Unit) []string {
+	if d := r.Distribution; d != nil {
+		return []string{measure.Number(float64(d.Count())), formatValue(d.Quantile(.5), unit), formatValue(d.Quantile(.99), unit), formatMax(d, unit)}
+	}
+	return []string{"", page.If(r.Value != nil, "%s", formatOptional(r.Value, unit)), "", ""}
+}
+
+func contextCells(c measure.Context) []string {
+	cells := []string{"", "", ""}
+	percent := func(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
+	if c.CPU != nil {
+		cells[0] = percent(c.CPULost())
+	}
+	if c.Pressure != nil {
+		cells[1] = percent(c.Pressure.IO)
+	}
+	if c.Device != nil {
+		cells[2] = percent(c.Device.Busy)
+	}
+	return cells
 }

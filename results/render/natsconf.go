@@ -7,7 +7,6 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // setting is a line of nats.conf, with what speaks for it and the servers that know it.
@@ -58,7 +57,7 @@ func supported(d results.Document) []setting {
 	if room := d.Volume.AvailableBytes - d.Plan.Reserve; d.Plan.Reserve > 0 && room >= 1<<20 {
 		all = append(all, setting{
 			fmt.Sprintf("max_file_store: %dMiB", room>>20),
-			fmt.Sprintf("%s were available on this volume, and %s stay free", measure.FormatFixed(float64(d.Volume.AvailableBytes), measure.Bytes), measure.FormatFixed(float64(d.Plan.Reserve), measure.Bytes)),
+			fmt.Sprintf("%s were available on this volume, and %s stay free", formatBytes(d.Volume.AvailableBytes), formatBytes(d.Plan.Reserve)),
 			"every nats-server",
 		})
 	}

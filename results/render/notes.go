@@ -21,91 +21,81 @@ func runNotes(run *results.Run) (notes []string) {
 	return append(notes, run.Notes...)
 }
 
-// notes are the caveats of a run, each once.
+// notes returns the caveats of a run, without duplicates.
 func notes(r Report) []string {
-	run, notes := r.Run, []string(nil)
-	tell := func(note string) {
-		if !slices.Contains(notes, note) {
-			notes = append(notes, note)
-		}
-	}
-	for _, note := range slices.Concat(runNotes(run), run.Volume.Notes) {
-		if !strings.Contains(run.Volume.Persistence.How, note) { // which is told with the volume
-			tell(note)
-		}
-	}
+	run := r.Run
+	notes := slices.DeleteFunc(slices.Concat(runNotes(run), run.Volume.Notes), func(note string) bool {
+		return strings.Contains(run.Volume.Persistence.How, note) // already shown with the volume
+	})
 	if run.Raft != nil {
 		for _, v := range run.Raft.Targets {
 			for _, note := range v.Notes {
-				tell(v.Path + ": " + note)
+				notes = append(notes, v.Path+": "+note)
 			}
 		}
 	}
-	for _, note := range slices.Concat(warnings(run), outOfTime(r)) {
-		tell(note)
-	}
-	for _, t := range r.Verdict.FirstTouch {
-		tell(t.Step + ", " + t.Metric + ": " + firstTouch(t))
-	}
-	if !run.HasPressure() {
-		tell("this system has no pressure figures (PSI), so a busy machine is known only by how busy its CPUs are; on Linux the kernel parameter psi=1 turns them on")
-	}
-	return notes
-}
-
-// warnings are those of the measurements, with their steps.
-func warnings(run *results.Run) []string {
-	var all []stepsWords
+	var warnings []stepNote
 	for step, m := range run.Measurements() {
 		for _, warning := range m.Warnings {
-			all = addWords(all, warning, step.Title())
+			warnings = append(warnings, stepNote{step.Title(), warning})
 		}
 	}
-	return joined(run, all)
-}
-
-// stepsWords is something to be said of some steps.
-type stepsWords struct {
-	words string
-	steps []string
-}
-
-// addWords adds a step to those that the same is said of.
-func addWords(all []stepsWords, words, step string) []stepsWords {
-	i := slices.IndexFunc(all, func(s stepsWords) bool { return s.words == words })
-	if i < 0 {
-		return append(all, stepsWords{words, []string{step}})
+	notes = slices.Concat(notes, mergeStepNotes(run, warnings), outOfTimeNotes(r))
+	for _, t := range r.Verdict.FirstTouch {
+		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouch(t))
 	}
-	if !slices.Contains(all[i].steps, step) {
-		all[i].steps = append(all[i].steps, step)
+	if !run.HasPressure() {
+		notes = append(notes, "this system has no pressure figures (PSI), so a busy machine is known only by how busy its CPUs are; on Linux the kernel parameter psi=1 turns them on")
 	}
-	return all
+	return unique(notes)
 }
 
-// joined is a line for each thing to be said. Of several cells of a benchmark it says how many.
-func joined(run *results.Run, all []stepsWords) []string {
-	var lines []string
-	for _, s := range all {
-		steps := strings.Join(s.steps, ", ")
-		if n := len(s.steps); run.Kind() != results.Check && n > 1 {
-			steps = measure.Plural(n, "cell")
+// firstTouch tells the first pass of a metric from the later ones.
+func firstTouch(t results.FirstTouch) string {
+	return fmt.Sprintf("the first round was slower: its median is %s, that of the later ones %s (noise explains up to %s). This volume may be slow where a block is written for the first time; --precondition writes all blocks beforehand",
+		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.Most, measure.Seconds))
+}
+
+type stepNote struct{ step, text string }
+
+// mergeStepNotes returns a line per distinct text with its steps. Outside a check it only counts them.
+func mergeStepNotes(run *results.Run, notes []stepNote) (lines []string) {
+	for _, group := range results.GroupBy(unique(notes), func(n stepNote) string { return n.text }) {
+		var steps []string
+		for _, n := range group {
+			steps = append(steps, n.step)
 		}
-		lines = append(lines, steps+": "+s.words)
+		if run.Kind() != results.Check && len(steps) > 1 {
+			steps = []string{measure.Plural(len(steps), "cell")}
+		}
+		lines = append(lines, strings.Join(steps, ", ")+": "+group[0].text)
 	}
 	return lines
 }
 
-// outOfTime names the steps that met the end of the budget, with the rounds that they had;
-// usually how many there are is enough.
-func outOfTime(r Report) []string {
-	run, steps, all := r.Run, map[string]bool{}, []stepsWords(nil)
-	for _, in := range run.Incidents {
+// outOfTimeNotes lists the steps that the time budget cut short, or counts them in a default report.
+func outOfTimeNotes(r Report) []string {
+	var notes []stepNote
+	steps := map[string]bool{}
+	for _, in := range r.Run.Incidents {
 		if in.Kind == results.OutOfTime {
-			all, steps[in.Step] = addWords(all, in.Detail, in.Step), true
+			notes, steps[in.Step] = append(notes, stepNote{in.Step, in.Detail}), true
 		}
 	}
-	if r.Detail != Full && run.Kind() == results.Check && len(all) > 1 {
-		return []string{fmt.Sprintf("%s had fewer rounds than planned: the budget of %.0f s ended (--verbose lists them)", measure.Plural(len(steps), "step"), run.MaxDuration)}
+	lines := mergeStepNotes(r.Run, notes)
+	if r.Detail != Full && r.Run.Kind() == results.Check && len(lines) > 1 {
+		return []string{fmt.Sprintf("%s had fewer rounds than planned: the budget of %.0f s ended (--verbose lists them)", measure.Plural(len(steps), "step"), r.Run.MaxDuration)}
 	}
-	return joined(run, all)
+	return lines
+}
+
+// unique returns the first occurrence of each element, in order, without zero values.
+func unique[T comparable](all []T) []T {
+	var zero T
+	seen := map[T]bool{zero: true}
+	return slices.DeleteFunc(append([]T{}, all...), func(x T) bool {
+		duplicate := seen[x]
+		seen[x] = true
+		return duplicate
+	})
 }

@@ -10,6 +10,8 @@ import (
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
@@ -31,7 +33,13 @@ func planParts(r Report, d *drawing) []page.Part {
 	}
 	why.Lines.Add("Saturation", saturationWords(r.Verdict.Saturation, r.Run.Profile.Workload))
 	why.Lines.Add("Unbatched", unsharedWords(r.Verdict.Saturation))
-	p.Figure = curves(r.Run, d)
+	if d != nil {
+		var charts []chart
+		for _, curve := range capacity.Curves(r.Run, evaluate.Step) {
+			charts = append(charts, curveChart(curve))
+		}
+		p.Figure = d.draw(charts...)
+	}
 	return []page.Part{p, why, {Title: "For nats.conf, based on these measurements", Code: natsConf(supported(r.Document)...)}}
 }
 
@@ -77,4 +85,31 @@ func planSentence(r Report) string {
 		return "This volume cannot sustain the workload."
 	}
 	return "This run cannot tell whether the volume sustains the workload" + tested
+}
+
+// curveChart plots p99 latency against one dimension of a plan, and the threshold's statistic if
+// that is a different one.
+func curveChart(curve capacity.Curve) chart {
+	d, stat := curve.Dimension, curve.Limit.Stat.String()
+	c := chart{
+		Kind: "load", Unit: measure.Seconds, caption: d.Words() + ", and how long " + curve.Step + " took", x: d.Name,
+		words:  func(x float64) string { return measure.FormatValue(x, d.Unit) },
+		Series: slices.Compact([]string{curve.Metric + " p99", curve.Metric + " " + stat}),
+		Load:   &loadMarks{Unit: d.Unit, Limit: curve.Limit.Bound, Carried: curve.Sustained, Knee: curve.Knee},
+		marks:  []htmlMark{{"limit", fmt.Sprintf("limit: %s %s %s", stat, curve.Limit.Op, measure.FormatValue(curve.Limit.Bound, measure.Seconds))}},
+	}
+	c.Data = make([][]*float64, 1+len(c.Series))
+	for _, p := range curve.Points {
+		row := []*float64{short(p.Value), positive(p.P99), positive(p.Judged)}
+		for i := range c.Data {
+			c.Data[i] = append(c.Data[i], row[i])
+		}
+	}
+	if curve.Sustained > 0 {
+		c.marks = append(c.marks, htmlMark{"carried", "carried: " + formatValue(curve.Sustained, d.Unit)})
+	}
+	if curve.Knee > 0 {
+		c.marks = append(c.marks, htmlMark{"sync", "knee: " + formatValue(curve.Knee, d.Unit) + ", above which the latency grows faster than the load"})
+	}
+	return c
 }

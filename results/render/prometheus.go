@@ -1,7 +1,6 @@
 package render
 
 import (
-	"bytes"
 	"io"
 	"maps"
 	"slices"
@@ -32,14 +31,12 @@ func renderPrometheus(w io.Writer, r Report) error {
 	for step, m := range r.Run.Measurements() {
 		e.measurement(step, m)
 	}
-	var out bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(e.families)) {
-		if _, err := expfmt.MetricFamilyToText(&out, e.families[name]); err != nil {
+		if _, err := expfmt.MetricFamilyToText(w, e.families[name]); err != nil {
 			return err
 		}
 	}
-	_, err := w.Write(out.Bytes())
-	return err
+	return nil
 }
 
 // exposition is the metrics of a run by name.
@@ -94,14 +91,13 @@ func (e *exposition) finding(f results.Finding) {
 // measurement tells of the latencies of a metric, or of its values.
 func (e *exposition) measurement(step results.Step, m measure.Measurement) {
 	labels := append([]string{"step", step.Title(), "metric", m.Metric}, ownLabels(step.LabelsOf(m))...)
-	s := summarise(m)
-	if len(s.distributions) == 0 {
-		if len(s.values) > 0 {
-			e.gauge("storebench_value"+unitSuffix[m.Unit], "The median over the rounds, of metrics that are not latencies.", measure.Median(s.values), labels...)
+	if len(measure.Distributions(m.Rounds)) == 0 {
+		if values := roundValues(m); len(values) > 0 {
+			e.gauge("storebench_value"+unitSuffix[m.Unit], "The median over the rounds, of metrics that are not latencies.", measure.Median(values), labels...)
 		}
 		return
 	}
-	whole := measure.Merged(s.distributions)
+	whole := measure.MergedRounds(m.Rounds)
 	if whole.Count() > 0 {
 		e.summary("storebench_operation_duration_seconds", "Latencies of a metric over all rounds of the run.", whole, labels...)
 	}
@@ -112,7 +108,7 @@ func (e *exposition) measurement(step results.Step, m measure.Measurement) {
 		e.gauge("storebench_lost_operations", "Operations without a latency: they failed, could not be sent, or did not finish.",
 			float64(lost.n), append(slices.Clone(labels), "reason", lost.reason)...)
 	}
-	e.gauge("storebench_operations_per_second", "Operations a second, the mean of the rounds.", s.rate, labels...)
+	e.gauge("storebench_operations_per_second", "Operations a second, the mean of the rounds.", meanRate(m), labels...)
 }
 
 // unitSuffix is how Prometheus names end that are in a unit.
@@ -138,7 +134,11 @@ func (e *exposition) gauge(name, help string, value float64, labels ...string) {
 // status is a series a status, of which one is 1.
 func (e *exposition) status(name, help string, is results.Status, labels ...string) {
 	for _, s := range []results.Status{results.Pass, results.Warn, results.Fail, results.Inconclusive, results.Incomplete} {
-		e.gauge(name+"_status", help, float64(btoi(s == is)), append(slices.Clone(labels), "status", s.String())...)
+		value := 0.0
+		if s == is {
+			value = 1
+		}
+		e.gauge(name+"_status", help, value, append(slices.Clone(labels), "status", s.String())...)
 	}
 }
 
@@ -152,7 +152,7 @@ func (e *exposition) add(name, help string, kind dto.MetricType, m *dto.Metric, 
 	}
 	all := append(slices.Clone(e.common), labels...)
 	for i := 0; i+1 < len(all); i += 2 {
-		m.Label = append(m.Label, &dto.LabelPair{Name: new(all[i]), Value: new(strings.ToValidUTF8(clean(all[i+1]), "\uFFFD"))})
+		m.Label = append(m.Label, &dto.LabelPair{Name: new(all[i]), Value: new(clean(all[i+1]))})
 	}
 	same := func(have *dto.Metric) bool { return slices.EqualFunc(have.Label, m.Label, samePair) }
 	if !slices.ContainsFunc(family.Metric, same) {

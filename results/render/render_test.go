@@ -15,33 +15,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// TestGolden compares every format of every fixture with the file that a person
-// has looked at. Of the run documents one is enough: the others repeat their fixture,
-// and the schema and TestJSONReadsBack hold them.
-func TestGolden(t *testing.T) {
-	for _, fixture := range fixtures {
-		for _, name := range Names() {
-			format, err := Find(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if file := fixture.name + extension(format); slices.Contains(goldenFiles, file) {
-				t.Run(file, func(t *testing.T) {
-					got := rendered(t, name, fixture.make(t))
-					compareGolden(t, file, readable(got))
-				})
-			}
-		}
-	}
+// extensions maps each format to the extension of its golden files.
+var extensions = map[string]string{
+	"text": ".txt", "brief": ".brief.txt", "summary": ".summary.json", "markdown": ".md", "junit": ".xml", "benchfmt": ".bench",
+	"prometheus": ".prom", "json": ".json", "html": ".html", "github": ".github", "log": ".log",
 }
 
 // goldenFiles are the outputs that are compared byte for byte: the text of every fixture, and of
-// the other formats only those that differ in structure. TestConformance checks the rest.
+// the other formats only those that differ in structure. TestFormats checks the rest.
 var goldenFiles = []string{
 	"bench.bench", "odd.bench", "pass.bench",
 	"fail.brief.txt",
@@ -67,7 +52,9 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	}
 	golden := filepath.Join("testdata", name)
 	if *update {
-		write(t, golden, got)
+		if err := os.WriteFile(golden, got, 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
 	want, err := os.ReadFile(golden)
 	if err != nil {
@@ -81,21 +68,17 @@ func compareGolden(t *testing.T, name string, got []byte) {
 // packed are the lines of a run document in a log.
 var packed = regexp.MustCompile(`(?m)(^-----BEGIN .*$\n)(?:[A-Za-z0-9+/=]+\n)+(^-----END )`)
 
-// library is uPlot in a page.
-var library = regexp.MustCompile(`(?s)(<script>\n/\*\nThe MIT License).*?(</script>)`)
+const libraryStart = "<script>\n/*\nThe MIT License"
 
-// readable leaves out what no person looks at and what is not ours.
+// readable elides the embedded result file of a log and the uPlot library of an HTML page.
 func readable(data []byte) []byte {
-	return library.ReplaceAll(packed.ReplaceAll(data, []byte("${1}…\n${2}")), []byte("${1}…\n${2}"))
-}
-
-// extension is that of a format's golden files.
-func extension(f Format) string {
-	known := map[string]string{"text": "txt", "brief": "brief.txt", "summary": "summary.json", "markdown": "md", "junit": "xml", "benchfmt": "bench", "prometheus": "prom"}
-	if ext, is := known[f.Name]; is {
-		return "." + ext
+	if before, rest, ok := bytes.Cut(data, []byte(libraryStart)); ok {
+		return slices.Concat(before, []byte(libraryStart+"…\n"), rest[bytes.Index(rest, []byte("</script>")):])
 	}
-	return "." + f.Name
+	if bytes.Contains(data, []byte("-----BEGIN ")) {
+		return packed.ReplaceAll(data, []byte("${1}…\n${2}"))
+	}
+	return data
 }
 
 func rendered(t *testing.T, name string, run *results.Run) []byte {
@@ -116,29 +99,24 @@ func renderReport(t *testing.T, name string, r Report) []byte {
 	return out.Bytes()
 }
 
-func write(t *testing.T, path string, data []byte) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, data, 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestConformance checks that every format writes valid, repeatable text and leaves the run unchanged.
-func TestConformance(t *testing.T) {
+// TestFormats renders every fixture in every format. The output must be valid, repeatable text that
+// matches its golden file, and the run must be unchanged.
+func TestFormats(t *testing.T) {
 	for _, fixture := range fixtures {
 		t.Run(fixture.name, func(t *testing.T) {
 			t.Parallel()
 			run := fixture.make(t)
 			first, second := NewReport(run), NewReport(run)
+			if first.Verdict.Status != fixture.want {
+				t.Errorf("verdict %s, want %s", first.Verdict.Status, fixture.want)
+			}
 			for _, name := range Names() {
 				got := renderReport(t, name, first)
 				if len(got) == 0 || !utf8.Valid(got) || !bytes.HasSuffix(got, []byte("\n")) {
 					t.Errorf("%s: %d bytes that are not text with a final newline", name, len(got))
 				}
 				text := readable(got)
+				compareGolden(t, fixture.name+extensions[name], text)
 				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
 					if at := bytes.Index(text, []byte(bad)); at >= 0 {
 						t.Errorf("%s: %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
@@ -148,10 +126,29 @@ func TestConformance(t *testing.T) {
 					t.Errorf("%s: the output differs the second time", name)
 				}
 			}
+			checkWidth(t, textOf(t, first))
+			if run.Kind() == results.Check {
+				checkSummary(t, first)
+			}
+			first.Detail = Full
+			compareGolden(t, fixture.name+".full.txt", renderReport(t, "text", first))
 			if diff := cmp.Diff(fixture.make(t), run); diff != "" {
 				t.Errorf("rendering changed the run (-before +after):\n%s", diff)
 			}
 		})
+	}
+}
+
+// checkWidth asserts that text fits 80 columns and has no trailing spaces.
+func checkWidth(t *testing.T, text string) {
+	t.Helper()
+	for line := range strings.SplitSeq(text, "\n") {
+		if n := utf8.RuneCountInString(line); n > 80 && !strings.HasPrefix(line, "        #") { // a comment for nats.conf
+			t.Errorf("%d columns: %s", n, line)
+		}
+		if strings.TrimRight(line, " \t") != line {
+			t.Errorf("trailing space: %q", line)
+		}
 	}
 }
 
@@ -170,34 +167,6 @@ func TestCutShort(t *testing.T) {
 	}
 }
 
-// TestFixtures makes sure that the fixtures are what they are named after.
-func TestFixtures(t *testing.T) {
-	for _, fixture := range fixtures {
-		if got := NewReport(fixture.make(t)).Verdict; got.Status != fixture.want {
-			t.Errorf("%s is judged as %s", fixture.name, got.Status)
-		}
-	}
-}
-
-// TestTextWidth keeps lines within a terminal of 80 columns and without blanks at their end.
-func TestTextWidth(t *testing.T) {
-	for _, fixture := range fixtures {
-		t.Run(fixture.name, func(t *testing.T) {
-			run := fixture.make(t)
-			got := rendered(t, "text", run)
-			lines := strings.Split(strings.TrimSuffix(string(got), "\n"), "\n")
-			for i, line := range lines {
-				if n := utf8.RuneCountInString(line); n > 80 && !strings.HasPrefix(line, "        #") { // a comment for nats.conf
-					t.Errorf("line %d has %d columns: %s", i+1, n, line)
-				}
-				if strings.TrimRight(line, " \t") != line {
-					t.Errorf("line %d ends with a blank: %q", i+1, line)
-				}
-			}
-		})
-	}
-}
-
 type brokenWriter struct{}
 
 var errBroken = errors.New("nobody reads")
@@ -213,23 +182,6 @@ func TestWriteError(t *testing.T) {
 		}
 		if err := format.Render(brokenWriter{}, NewReport(healthy(t))); !errors.Is(err, errBroken) {
 			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-// TestJSONReadsBack shows that the json format is the run document.
-func TestJSONReadsBack(t *testing.T) {
-	for _, fixture := range fixtures {
-		if fixture.name == "empty" {
-			continue // without a schema it is no document
-		}
-		want := fixture.make(t)
-		data := rendered(t, "json", want)
-		got, err := results.Read("run.json", bytes.NewReader(data))
-		if err != nil {
-			t.Errorf("%s: %v", fixture.name, err)
-		} else if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", fixture.name, diff)
 		}
 	}
 }
@@ -253,15 +205,5 @@ func TestFindUnknown(t *testing.T) {
 	_, err := Find("pdf")
 	if err == nil || !strings.Contains(err.Error(), `unknown output format "pdf"`) || !strings.Contains(err.Error(), "json, ") {
 		t.Errorf("error %v", err)
-	}
-}
-
-func TestFigure(t *testing.T) {
-	x := .0123456
-	if got := figure(&x, measure.Seconds); got != "12.3 ms" {
-		t.Errorf("%g s is written %q", x, got)
-	}
-	if got := figure(nil, measure.Seconds); got != missing {
-		t.Errorf("what is not known is written %q", got)
 	}
 }

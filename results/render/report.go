@@ -171,12 +171,14 @@ func carriedPart(r Report) page.Part {
 		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.FormatValue(float64(w.Consumers)*w.StateWriteRate(), measure.Count))
 	}
 	for _, c := range r.Verdict.KeyMetrics {
-		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Required != nil, "%s", figure(c.Required, c.Unit))})
+		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
 	}
 	return p
 }
 
-func carried(c results.KeyMetric) string { return page.If(c.AtLeast, "> ") + figure(&c.Value, c.Unit) }
+func carried(c results.KeyMetric) string {
+	return page.If(c.AtLeast, "> ") + formatValue(c.Value, c.Unit)
+}
 
 // informational describes the thresholds of informative steps, such as an election with the I/O
 // semaphore of an older server: all that did not pass, or with all set, every one.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"storebench/profiles"
 	"storebench/results"
@@ -39,11 +38,7 @@ func checkSummary(t *testing.T, r Report) {
 	if len(lines) > 35 {
 		t.Errorf("%d lines:\n%s", len(lines), text)
 	}
-	for _, line := range lines {
-		if n := utf8.RuneCountInString(line); n > 80 {
-			t.Errorf("%d columns: %s", n, line)
-		}
-	}
+	checkWidth(t, text)
 	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", ". block write  ", ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
 			t.Errorf("%d lines begin with %q:\n%s", n, start, text)
@@ -67,6 +62,7 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
 			run := readRun(t, file)
 			r := NewReport(run)
 			checkSummary(t, r)
@@ -85,14 +81,6 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 				t.Errorf("the brief report has %d bytes", n)
 			}
 		})
-	}
-}
-
-func TestSummaryOfFixtures(t *testing.T) {
-	for _, fixture := range fixtures {
-		if run := fixture.make(t); run.Kind() == results.Check {
-			t.Run(fixture.name, func(t *testing.T) { checkSummary(t, NewReport(run)) })
-		}
 	}
 }
 
@@ -223,5 +211,20 @@ func TestMargin(t *testing.T) {
 		if got := margin(results.Finding{Status: results.Fail, Threshold: tt.limit, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
 			t.Errorf("headroom %g: %q, want %q", tt.headroom, got, tt.want)
 		}
+	}
+}
+
+// TestNeedsInCheck: the verbose report of a check has the disk requirements of the workload, and no report says
+// that a volume took the time after which it was given up.
+func TestNeedsInCheck(t *testing.T) {
+	run := readRun(t, "../testdata/corpus/fsync-300ms.json.zst")
+	r := NewReport(run)
+	r.Detail = Full
+	if text, want := textOf(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
+		t.Errorf("the report lacks %q:\n%s", want, text)
+	}
+	storm := needParts(evaluate.Run(run).Requirements)[0].Rows[0]
+	if took := storm[len(storm)-1]; took != "over 4.00 s" {
+		t.Errorf("%s took %s", storm[0], took)
 	}
 }

@@ -20,21 +20,13 @@ func needsSentence(r Report) string {
 			atMost = "at most "
 		}
 	}
-	said := fmt.Sprintf("This workload requires %s%s sustained", atMost, workWords(*n.Sustained))
-	if most := busiest(n); most.Reads+most.Writes > n.Sustained.Reads+n.Sustained.Writes {
-		said += ", and " + workWords(most.IORate) + " at peak: " + most.Title
-	}
-	return said + "."
-}
-
-// busiest is the moment with the most reads and writes a second; the zero one where none has any.
-func busiest(n *results.Requirements) (most results.Burst) {
-	for _, m := range n.Bursts {
-		if m.Reads+m.Writes > most.Reads+most.Writes {
-			most = m
+	iops, peak := n.Sustained.Reads+n.Sustained.Writes, ""
+	for _, b := range n.Bursts {
+		if b.Reads+b.Writes > iops {
+			iops, peak = b.Reads+b.Writes, ", and "+workWords(b.IORate)+" at peak: "+b.Title
 		}
 	}
-	return most
+	return fmt.Sprintf("This workload requires %s%s sustained%s.", atMost, workWords(*n.Sustained), peak)
 }
 
 // workWords are such as "446 write IOPS and 4.1 MiB/s".

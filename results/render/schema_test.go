@@ -21,15 +21,24 @@ import (
 
 var schemaFile = filepath.Join("..", "..", "docs", "run.schema.json")
 
-// TestSchemaHoldsDocuments holds the json format of every fixture against the
-// published schema. The run without a schema number is no document.
-func TestSchemaHoldsDocuments(t *testing.T) {
+// TestJSON checks that the json format of every fixture matches the published schema and reads back
+// as the same run. The empty run has no schema version and must be rejected.
+func TestJSON(t *testing.T) {
+	t.Parallel()
 	schema := compileSchema(t)
 	for _, fixture := range fixtures {
-		data := rendered(t, "json", fixture.make(t))
-		err := schema.Validate(decoded(t, data))
-		if isDocument := fixture.name != "empty"; (err == nil) != isDocument {
+		want, valid := fixture.make(t), fixture.name != "empty"
+		data := rendered(t, "json", want)
+		if err := schema.Validate(decoded(t, data)); (err == nil) != valid {
 			t.Errorf("%s: %v", fixture.name, err)
+		}
+		if !valid {
+			continue
+		}
+		if got, err := results.Read("run.json", bytes.NewReader(data)); err != nil {
+			t.Errorf("%s: %v", fixture.name, err)
+		} else if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", fixture.name, diff)
 		}
 	}
 }

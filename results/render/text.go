@@ -32,7 +32,7 @@ const minResultRows, maxPassedRows = 4, 7
 // full detail, everything else comes before it.
 func renderText(w io.Writer, r Report) error {
 	if r.Run.Kind() == results.Benchmarking {
-		return benchText(w, r)
+		return benchPage(r, nil).Text(w)
 	}
 	if r.Run.Kind() != results.Check {
 		p := pageOf(r, nil)

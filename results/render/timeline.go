@@ -18,14 +18,10 @@ const (
 // after is so many seconds.
 func after(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// stood is a share of time in which operations stood still; none is no word.
-func stood(share float64) string {
-	return page.If(share != 0, "%.2g %%", 100*share)
-}
-
 // overTimePart is a long run stretch by stretch, and last as a whole.
 func overTimePart(r Report, timeline *evaluate.Timeline, d *drawing) page.Part {
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(after(seconds)).UTC()) }
+	stalled := func(share float64) string { return page.If(share != 0, "%.2g %%", 100*share) }
 	p, whole := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
 	for _, f := range timeline.Figures {
 		p.Columns, whole = append(p.Columns, "#"+f.Title), append(whole, carried(f))
@@ -39,9 +35,9 @@ func overTimePart(r Report, timeline *evaluate.Timeline, d *drawing) page.Part {
 			}
 			row = append(row, carried(*f))
 		}
-		p.Rows = append(p.Rows, append(row, stood(stretch.Stalled)))
+		p.Rows = append(p.Rows, append(row, stalled(stretch.Stalled)))
 	}
-	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(whole, stood(timeline.Stalled)))
+	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(whole, stalled(timeline.Stalled)))
 	c := timelineChart(r.Run)
 	if r.Verdict.ChangePoint != nil {
 		slower := "slower from " + clock(r.Verdict.ChangePoint.At) + " on"

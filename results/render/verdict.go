@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"storebench/internal/page"
 	"storebench/results"
@@ -160,23 +158,3 @@ func notTested(run *results.Run) string {
 	}
 	return strings.Join(all, ", ") + "."
 }
-
-// capital starts s with a capital letter.
-func capital(s string) string {
-	if s == "" {
-		return ""
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
-}
-
-// lower starts s with a lower-case letter, unless it starts with an acronym.
-func lower(s string) string {
-	if len(s) < 2 || unicode.IsUpper(rune(s[1])) {
-		return s
-	}
-	first, n := utf8.DecodeRuneInString(s)
-	return string(unicode.ToLower(first)) + s[n:]
-}
-
-// period ends s with a period, unless it is empty.
-func period(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }

@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"storebench/internal/page/html"
 	"storebench/results"
@@ -58,36 +54,6 @@ func TestPageSize(t *testing.T) {
 	}
 }
 
-// TestTextFits keeps the default report of a slow volume on a screen of 60 lines and 100
-// columns.
-func TestTextFits(t *testing.T) {
-	names, err := filepath.Glob("../testdata/corpus/fsync-300ms*")
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no recorded runs: %v", err)
-	}
-	for _, name := range names {
-		file, err := os.Open(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		run, err := results.Read(name, file)
-		file.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := rendered(t, "text", run)
-		lines := strings.Split(strings.TrimSuffix(string(got), "\n"), "\n")
-		if len(lines) > 60 {
-			t.Errorf("%s: %d lines", name, len(lines))
-		}
-		for _, line := range lines {
-			if n := utf8.RuneCountInString(line); n > 100 {
-				t.Errorf("%s: %d columns: %s", name, n, line)
-			}
-		}
-	}
-}
-
 // TestPageHasLibrary shows that what draws the charts goes with the page as it
 // is, with its licence, and that nothing in the page asks for more.
 func TestPageHasLibrary(t *testing.T) {
@@ -105,26 +71,5 @@ func TestPageHasLibrary(t *testing.T) {
 		if bytes.Contains(got, []byte(outside)) {
 			t.Errorf("the page asks for something outside: %s", outside)
 		}
-	}
-}
-
-// BenchmarkLargest renders the largest run in each format.
-func BenchmarkLargest(b *testing.B) {
-	run := largestRun(b)
-	for _, name := range Names() {
-		format, err := Find(name)
-		if err != nil {
-			b.Fatal(err)
-		}
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			for b.Loop() {
-				var out bytes.Buffer
-				if err := format.Render(&out, NewReport(run)); err != nil {
-					b.Fatal(err)
-				}
-				b.ReportMetric(float64(out.Len()), "B-written")
-			}
-		})
 	}
 }

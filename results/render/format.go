@@ -1,0 +1,120 @@
+package render
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"storebench/internal/page"
+	"storebench/internal/page/html"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// missing stands for a value that was not measured or has too few samples.
+const missing = "-"
+
+// milliseconds formats a latency given in seconds as milliseconds without a unit: three
+// significant digits from 1 ms up, two below.
+func milliseconds(seconds float64) string {
+	ms := seconds * 1e3
+	decimals := 3
+	for _, from := range []float64{0.0995, 9.995, 99.95} {
+		if ms >= from {
+			decimals--
+		}
+	}
+	return strconv.FormatFloat(ms, 'f', decimals, 64)
+}
+
+// percentileCells returns p50, p99, p99.9 and max in milliseconds, and the sample count.
+func percentileCells(p results.Percentiles) []string {
+	cell := func(seconds *float64, q float64) string {
+		switch {
+		case seconds == nil:
+			return missing
+		case p.LowerBound(q):
+			return ">" + milliseconds(*seconds)
+		}
+		return milliseconds(*seconds)
+	}
+	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Comma(p.Count)}
+}
+
+// formatValue formats x with its unit. NaN and infinity are shown as missing.
+func formatValue(x float64, unit measure.Unit) string {
+	switch {
+	case math.IsNaN(x) || math.IsInf(x, 0):
+		return missing
+	case unit == measure.BytesPerSecond: // decimal, as in data sheets and thresholds
+		return measure.Number(x/1e6) + " MB/s"
+	}
+	return measure.FormatFixed(x, unit)
+}
+
+// formatOptional is formatValue for a value that may be unknown.
+func formatOptional(x *float64, unit measure.Unit) string {
+	if x == nil {
+		return missing
+	}
+	return formatValue(*x, unit)
+}
+
+// formatMax formats the maximum of d, as a lower bound if operations did not finish.
+func formatMax(d *measure.Distribution, unit measure.Unit) string {
+	return page.If(d.Unfinished > 0, "> ") + formatValue(d.Max(), unit)
+}
+
+func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
+
+func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
+
+// exactSize formats a size without rounding, such as "1 KiB" or "2300 B".
+func exactSize(size measure.Size) string {
+	text := size.String()
+	digits := strings.TrimRight(text, "KMGTiB")
+	return digits + " " + text[len(digits):]
+}
+
+// metricName returns the metric of m with its labels in parentheses.
+func metricName(m measure.Measurement) string {
+	return m.Metric + page.If(len(m.Labels) > 0, " (%s)", joinLabels(m.Labels))
+}
+
+// capital starts s with a capital letter.
+func capital(s string) string {
+	if s == "" {
+		return ""
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// lower starts s with a lower-case letter, unless it starts with an acronym.
+func lower(s string) string {
+	if len(s) < 2 || unicode.IsUpper(rune(s[1])) {
+		return s
+	}
+	first, n := utf8.DecodeRuneInString(s)
+	return string(unicode.ToLower(first)) + s[n:]
+}
+
+// period ends s with a period, unless it is empty.
+func period(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }
+
+func joinInts(all []int) string {
+	var words []string
+	for _, n := range all {
+		words = append(words, fmt.Sprint(n))
+	}
+	return strings.Join(words, ", ")
+}
+
+func joinLabels(labels map[string]string) string {
+	return strings.Join(results.LabelPairs(labels), " ")
+}
+
+// clean takes the characters out that no XML may hold and no reader expects.
+func clean(s string) string { return strings.Map(html.Printable, s) }
