@@ -11,57 +11,57 @@ import (
 	"storebench/results/measure"
 )
 
-// Markdown writes the page for a pull request or a ticket.
+// Markdown writes the page as GitHub-flavored Markdown.
 func (p Page) Markdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## %s: %s\n", markdown(p.Lines[0].Name), markdown(p.Lines[0].Value))
-	markdownLines(&out, p.Lines[1:])
+	fmt.Fprintf(&out, "## %s: %s\n", escapeMarkdown(p.Lines[0].Name), escapeMarkdown(p.Lines[0].Value))
+	writeMarkdownLines(&out, p.Lines[1:])
 	for _, part := range p.Parts {
 		if !part.Empty() {
-			part.markdown(&out)
+			part.writeMarkdown(&out)
 		}
 	}
 	_, err := io.WriteString(w, out.String())
 	return err
 }
 
-func markdownLines(out *strings.Builder, lines []Line) {
+func writeMarkdownLines(out *strings.Builder, lines []Line) {
 	if len(lines) > 0 {
 		out.WriteByte('\n')
 	}
 	for _, l := range lines {
-		fmt.Fprintf(out, "- %s\n", strings.TrimPrefix("**"+markdown(l.Name)+"** "+markdown(l.Value), "**** "))
+		fmt.Fprintf(out, "- %s\n", strings.TrimPrefix("**"+escapeMarkdown(l.Name)+"** "+escapeMarkdown(l.Value), "**** "))
 	}
 }
 
-func (p Part) markdown(out *strings.Builder) {
+func (p Part) writeMarkdown(out *strings.Builder) {
 	switch {
 	case p.Folded:
-		fmt.Fprintf(out, "\n<details><summary>%s</summary>\n", markdown(p.Title))
+		fmt.Fprintf(out, "\n<details><summary>%s</summary>\n", escapeMarkdown(p.Title))
 		defer out.WriteString("\n</details>\n")
 	case p.Title != "":
-		fmt.Fprintf(out, "\n### %s\n", markdown(p.Title))
+		fmt.Fprintf(out, "\n### %s\n", escapeMarkdown(p.Title))
 	}
 	if p.Text != "" {
-		fmt.Fprintf(out, "\n%s\n", markdown(p.Text))
+		fmt.Fprintf(out, "\n%s\n", escapeMarkdown(p.Text))
 	}
-	markdownLines(out, p.Lines)
+	writeMarkdownLines(out, p.Lines)
 	if len(p.Rows) > 0 {
 		out.WriteString("\n" + p.markdownTable())
 	}
 	if p.Rest != "" {
-		fmt.Fprintf(out, "\n%s\n", markdown(p.Rest))
+		fmt.Fprintf(out, "\n%s\n", escapeMarkdown(p.Rest))
 	}
-	if rows := p.Strip.rows(); rows != nil {
+	if rows := p.Strip.lines(); rows != nil {
 		fmt.Fprintf(out, "\n```text\n%s\n```\n", strings.Join(rows, "\n"))
 	}
 	if p.Code != "" {
-		fmt.Fprintf(out, "\n```text\n%s\n```\n", strings.Join(p.code(), "\n"))
+		fmt.Fprintf(out, "\n```text\n%s\n```\n", strings.Join(p.codeLines(), "\n"))
 	}
 }
 
-// code are the lines to be copied, of which none can end the block that they stand in.
-func (p Part) code() (lines []string) {
+// codeLines returns the lines of Code, escaped so that none can close a Markdown code block.
+func (p Part) codeLines() (lines []string) {
 	for line := range strings.SplitSeq(strings.ReplaceAll(p.Code, "`", "'"), "\n") {
 		lines = append(lines, html.Visible(line))
 	}
@@ -72,7 +72,7 @@ func (p Part) markdownTable() string {
 	rules := make([]string, len(p.Columns))
 	for c := range rules {
 		rules[c] = "--:"
-		if p.Word(c) {
+		if p.IsText(c) {
 			rules[c] = "---"
 		}
 	}
@@ -86,11 +86,11 @@ func (p Part) markdownTable() string {
 	return out.String()
 }
 
-// markdown is a text of which nothing is Markdown but its commands.
-func markdown(text string) string {
+// escapeMarkdown escapes text except for its commands in backquotes.
+func escapeMarkdown(text string) string {
 	var out strings.Builder
 	for {
-		at := command.FindStringIndex(text)
+		at := inlineCommand.FindStringIndex(text)
 		if at == nil {
 			return out.String() + html.Markdown(text)
 		}
@@ -99,39 +99,39 @@ func markdown(text string) string {
 	}
 }
 
-// HTML writes the page for a browser, without any network.
+// HTML writes the page as one self-contained HTML file.
 func (p Page) HTML(w io.Writer) error {
-	answer := p.Lines[0]
+	headline := p.Lines[0]
 	p.Lines = p.Lines[1:]
 	return html.Write(w, struct {
 		Page
 		Word, Sentence string
-	}{p, answer.Name, answer.Value})
+	}{p, headline.Name, headline.Value})
 }
 
-// paper is how many signs a row of a table has on paper.
-const paper = 123
+// printWidth is the width of a printed table row in characters.
+const printWidth = 123
 
-// Tables are the table in as many pieces as fit on paper.
+// Tables splits the table into groups of columns that fit on a printed page.
 func (p Part) Tables() (tables []Part) {
 	if len(p.Rows) == 0 {
 		return nil
 	}
-	room := paper
-	if p.Whole { // a browser folds its cells
-		room = math.MaxInt32
+	width := printWidth
+	if p.Whole { // the browser wraps the cells
+		width = math.MaxInt32
 	}
-	for _, piece := range p.pieces(room) {
+	for _, group := range p.columnGroups(width) {
 		t := Part{Title: p.Title, Marks: p.Marks}
 		if tables == nil {
 			t.Headroom = p.Headroom
 		}
-		for _, c := range piece {
+		for _, c := range group {
 			t.Columns = append(t.Columns, p.Columns[c])
 		}
 		for _, row := range p.Rows {
-			cells := make([]string, len(piece))
-			for i, c := range piece {
+			cells := make([]string, len(group))
+			for i, c := range group {
 				cells[i] = row[c]
 			}
 			t.Rows = append(t.Rows, cells)
@@ -141,7 +141,7 @@ func (p Part) Tables() (tables []Part) {
 	return tables
 }
 
-// Mark is the status that a row is about.
+// Mark returns the status of a row, if any.
 func (p Part) Mark(row int) string {
 	if p.Marks == nil {
 		return ""
@@ -149,22 +149,23 @@ func (p Part) Mark(row int) string {
 	return p.Marks[row]
 }
 
-// Reach is a headroom on an axis by powers of ten, in per cent of its width: it goes from the limit to the
-// right, or to the left where the limit is not met.
-type Reach struct{ Left, Width int }
+// HeadroomBar is the position of a bar in percent of its axis. It extends from the threshold to the
+// right for a pass, and to the left for a failure.
+type HeadroomBar struct{ Left, Width int }
 
-// Reach draws the headroom of a row on an axis from 0.1 to 1,000 times; the limit is at a quarter of it.
-func (p Part) Reach(row int) *Reach {
-	const decades, below, limit = 4, 1, 25
+// HeadroomBar places the headroom of a row on a logarithmic axis from 0.1× to 1,000×. It returns nil if
+// the headroom is unknown.
+func (p Part) HeadroomBar(row int) *HeadroomBar {
+	const decades, below, threshold = 4, 1, 25
 	x := p.Headroom[row]
 	if math.IsNaN(x) {
 		return nil
 	}
 	at := int(math.Round(100 * min(1, max(0, (math.Log10(x)+below)/decades))))
-	return &Reach{Left: min(at, limit), Width: max(1, max(at, limit)-min(at, limit))}
+	return &HeadroomBar{Left: min(at, threshold), Width: max(1, max(at, threshold)-min(at, threshold))}
 }
 
-// Bar is how many there were within a step: 8 wide, and at most barHeight high.
+// Bar is one bucket of a strip in SVG coordinates.
 type Bar struct {
 	X, Y, Height int
 	Title        string
@@ -175,14 +176,14 @@ const (
 	barHeight = 24
 )
 
-// Width is that of all bars of a row.
+// Width returns the width of a row in SVG coordinates.
 func (s Strip) Width() int { return len(s.Rows[0].Counts) * barWidth }
 
-// Bars draws a row.
+// Bars returns the bars of the buckets of row that are not empty.
 func (s Strip) Bars(row StripRow) (bars []Bar) {
 	for i, n := range row.Counts {
 		if n > 0 {
-			height := max(2, int(n*barHeight/row.Most()))
+			height := max(2, int(n*barHeight/row.Max()))
 			at := s.Start.Add(time.Duration(i) * s.Step)
 			bars = append(bars, Bar{i * barWidth, barHeight - height, height, measure.Plural(n, "line") + " from " + Clock(at)})
 		}

@@ -1,6 +1,5 @@
-// Package page lays out what a command has to say, as text, Markdown and HTML. It is the only
-// place that folds, aligns and escapes: who fills a page writes plain sentences, with commands in
-// backquotes.
+// Package page lays out a command's output as text, Markdown or HTML. It does all wrapping, alignment
+// and escaping: callers supply plain text, with commands in backquotes.
 package page
 
 import (
@@ -17,29 +16,29 @@ import (
 	"storebench/internal/page/html"
 )
 
-// Page is an answer in a few lines, and parts that tell more.
+// Page is a short summary followed by parts with details.
 type Page struct {
-	Command string // that says it, such as "doctor", or what it is about
-	Status  string // of the answer, by the name that results.Status has; empty where there is none
-	Lines   Lines  // the answer first
+	Command string // the command, such as "doctor", or its subject
+	Status  string // the name of a results.Status, or empty
+	Lines   Lines  // the first is the headline
 	Parts   []Part
-	Script  html.Figure // what draws those of parts
+	Script  html.Figure // draws the figures of the parts
 }
 
-// Open is the page without its details.
-func (p Page) Open() Page {
+// WithoutDetails returns the page without its folded parts.
+func (p Page) WithoutDetails() Page {
 	p.Parts = slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Folded })
 	return p
 }
 
-// Line is a name and what it stands for. One without a name goes on with the line above.
+// Line is a labeled value. A line without a name continues the previous one.
 type Line struct{ Name, Value string }
 
-// Lines are several, in order. Where none has a name they are a list.
+// Lines is a sequence of labeled values, or a bullet list if none has a name.
 type Lines []Line
 
-// Listed says whether the lines are a list.
-func (l Lines) Listed() bool {
+// IsList reports whether no line has a name.
+func (l Lines) IsList() bool {
 	return !slices.ContainsFunc(l, func(line Line) bool { return line.Name != "" })
 }
 
@@ -52,56 +51,55 @@ func (l *Lines) Add(name string, values ...string) {
 	}
 }
 
-// Part is a finding, lines, a table or counts over time, with a title. One without content is
-// left out.
+// Part is a titled section: a finding, lines, a table or a strip. An empty part is omitted.
 type Part struct {
-	Status string // of a finding
+	Status string // set for a finding
 	Title  string
-	Text   string // what a finding is
+	Text   string // follows the title
 	Lines  Lines
 
-	// Columns head the table. A # before a name says that the column holds numbers.
+	// Columns is the table header. A leading # marks a numeric, right-aligned column.
 	Columns []string
 	Rows    [][]string
-	Rest    string // such as how many rows were left out
-	Whole   bool   // a row is read as one: its words are folded more narrowly before the table is cut into pieces
-	// Marks are the statuses that rows are about, and Headroom how far each is from its limit, as a
-	// factor: 0 is as far beyond it as can be told, NaN is not known. Both are nil or have one for each row.
+	Rest    string // a note below the table
+	Whole   bool   // wrap text more narrowly rather than split the table
+	// Marks holds the status of each row, and Headroom its distance from the threshold as a factor (NaN if
+	// unknown). Each is nil or has one element per row.
 	Marks    []string
 	Headroom []float64
 
 	Strip  Strip
-	Code   string      // to be copied as it is
-	Figure html.Figure // which HTML alone has
-	Folded bool        // it is a detail, which a page shows on demand
+	Code   string      // preformatted text
+	Figure html.Figure // HTML only
+	Folded bool        // a detail that is collapsed by default
 }
 
-// Items is a list of the texts that are not empty.
+// Items returns a bullet list of the texts that are not empty.
 func Items(title string, texts ...string) Part {
 	p := Part{Title: title}
 	p.Lines.Add("", texts...)
 	return p
 }
 
-// Strip is how many there were of each kind, by time.
+// Strip is a histogram of events over time, with one row per kind.
 type Strip struct {
 	Start time.Time     `json:"start,omitzero"`
 	Step  time.Duration `json:"step_ns"`
 	Rows  []StripRow    `json:"rows"`
 }
 
-// StripRow has one count a step.
+// StripRow has one count per step.
 type StripRow struct {
 	Kind   string  `json:"kind"`
 	Counts []int64 `json:"counts"`
 }
 
-// Empty says that there is nothing to show.
+// Empty reports whether the part has nothing to show.
 func (p Part) Empty() bool {
 	return p.Status == "" && len(p.Lines)+len(p.Rows)+len(p.Strip.Rows)+len(p.Code) == 0
 }
 
-// Header is the names of the columns.
+// Header returns the column names without the # prefix.
 func (p Part) Header() (names []string) {
 	for _, name := range p.Columns {
 		names = append(names, strings.TrimPrefix(name, "#"))
@@ -109,10 +107,10 @@ func (p Part) Header() (names []string) {
 	return names
 }
 
-// Word says whether a column, counted from 0, holds text.
-func (p Part) Word(column int) bool { return !strings.HasPrefix(p.Columns[column], "#") }
+// IsText reports whether a column is not numeric.
+func (p Part) IsText(column int) bool { return !strings.HasPrefix(p.Columns[column], "#") }
 
-// Document is what a command found: its page is for people, its JSON for programs.
+// Document is a command's result. It is rendered from its page, or marshaled as JSON.
 type Document interface{ Page() Page }
 
 // Write writes a document as text, json, html or markdown.
@@ -134,8 +132,8 @@ func Write(w io.Writer, format string, d Document) error {
 	return fmt.Errorf("format %s is not supported here", format)
 }
 
-// JSON writes as encoding/json does, while the text is made: what a large cluster answered is
-// hundreds of megabytes.
+// JSON encodes v like encoding/json but streams the output, which can be hundreds of megabytes for a
+// large cluster.
 func JSON(w io.Writer, v any, options ...json.Options) error {
 	return json.MarshalWrite(w, v, append([]json.Options{jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false)}, options...)...)
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 )
 
-// sample has all that a page can hold.
 var sample = Page{
 	Command: "doctor", Status: "fail",
 	Lines: Lines{
@@ -27,7 +26,7 @@ var sample = Page{
 	},
 }
 
-func written(t *testing.T, format string, p Page) string {
+func render(t *testing.T, format string, p Page) string {
 	t.Helper()
 	var out strings.Builder
 	if err := Write(&out, format, document{p}); err != nil {
@@ -66,40 +65,40 @@ nats-0  one answer that is long enough to be folded within its column
 Over time
   no-quorum  │▁ █│
 `
-	if got := written(t, "text", sample); got != want {
+	if got := render(t, "text", sample); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// TestWidth: a terminal that is wider or narrower has longer or shorter lines, and no command is ever cut.
+// TestWidth checks that lines follow the terminal width and that commands are never wrapped.
 func TestWidth(t *testing.T) {
 	for columns, lines := range map[string]int{"60": 26, "80": 24, "120": 20, "200": 18} {
 		t.Setenv("COLUMNS", columns)
-		text := written(t, "text", sample)
+		text := render(t, "text", sample)
 		if n := strings.Count(text, "\n"); n != lines || !strings.Contains(text, "`"+strings.Split(sample.Lines[1].Value, "`")[1]+"`") {
 			t.Errorf("%s columns: %d lines, want %d\n%s", columns, n, lines, text)
 		}
 	}
 }
 
-// TestColour: colour changes no word and no column, and every status has one.
-func TestColour(t *testing.T) {
+// TestColor checks that color changes neither text nor alignment.
+func TestColor(t *testing.T) {
 	p := Page{Status: "fail", Lines: Lines{{"FAIL", "it is slow"}}, Parts: []Part{
 		{Status: "warn", Title: "WARN device", Text: "busy"},
 		{Title: "Limits", Columns: []string{"what", "status", "#headroom"}, Marks: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"flush", "pass", "2.00×"}}},
 	}}
-	written := func(colour bool) string {
-		out := printer{width: usualWidth, text: usualWidth, colour: colour}
-		out.page(p)
+	render := func(color bool) string {
+		out := printer{tableWidth: defaultWidth, textWidth: defaultWidth, color: color}
+		out.writePage(p)
 		return out.String()
 	}
-	coloured := written(true)
-	if got := regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(coloured, ""); got != written(false) {
-		t.Errorf("with colour\n%s\nwithout\n%s", got, written(false))
+	colored := render(true)
+	if got := regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(colored, ""); got != render(false) {
+		t.Errorf("with color\n%s\nwithout\n%s", got, render(false))
 	}
-	for _, want := range []string{paint("fail", "FAIL") + " ", paint("warn", "WARN") + " device", paint("fail", "fail"), paint("pass", "pass") + " "} {
-		if !strings.Contains(coloured, want) {
-			t.Errorf("%q is not in %q", want, coloured)
+	for _, want := range []string{colorize("fail", "FAIL") + " ", colorize("warn", "WARN") + " device", colorize("fail", "fail"), colorize("pass", "pass") + " "} {
+		if !strings.Contains(colored, want) {
+			t.Errorf("%q is not in %q", want, colored)
 		}
 	}
 }
@@ -109,14 +108,14 @@ func TestMarkdown(t *testing.T) {
 		"## FAILING: the storage", "\n- **now** 1. look at the disk: `iostat -x 5 ", "\n- 2. wait\n", "\n### device (fail)\n\nits device was busy\n\n- **for** nats-0",
 		"\n\n| server | up |", "\n| --- | --: |", "\n\n… and 1 more row\n", "```text\n  no-quorum  │▁ █│\n```",
 	} {
-		if got := written(t, "markdown", sample); !strings.Contains(got, want) {
+		if got := render(t, "markdown", sample); !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
 		}
 	}
 }
 
 func TestHTML(t *testing.T) {
-	got := written(t, "html", sample)
+	got := render(t, "html", sample)
 	for _, want := range []string{
 		"<title>storebench doctor: FAILING</title>", "<h1>FAILING</h1>", "<code>iostat -x 5 ", `<section class="finding fail">`, "<dt>for</dt>", `<th scope="row">nats-0</th>`, "<title>8 lines from 06:32:00</title>",
 	} {
@@ -129,15 +128,15 @@ func TestHTML(t *testing.T) {
 	}
 }
 
-// TestHarmless: what somebody else wrote steers no terminal, is no Markdown and no HTML, and calls no person,
-// wherever it stands.
-func TestHarmless(t *testing.T) {
+// TestEscaping checks that untrusted text in any field cannot inject escape sequences, markup or
+// mentions.
+func TestEscaping(t *testing.T) {
 	const evil = "\x1b[31mred\x07\u202e<b>@octocat|`<i>@octocat\x1b`"
 	for _, format := range []string{"text", "markdown", "html", "json"} {
-		got := written(t, format, Page{Lines: Lines{{evil, evil}, {evil, evil}}, Parts: []Part{
+		got := render(t, format, Page{Lines: Lines{{evil, evil}, {evil, evil}}, Parts: []Part{
 			{Title: evil, Text: evil, Lines: Lines{{evil, evil}}, Columns: []string{evil, evil}, Rows: [][]string{{evil, evil}}, Rest: evil, Strip: Strip{Rows: []StripRow{{evil, []int64{1}}}}},
 		}})
-		if format == "markdown" { // within code nothing has a meaning
+		if format == "markdown" { // code spans need no escaping
 			got = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`").ReplaceAllString(got, "")
 		}
 		if !strings.Contains(got, "red") || strings.ContainsAny(got, "\x1b\x07") || format != "json" && strings.Contains(got, "\u202e") ||
@@ -146,11 +145,11 @@ func TestHarmless(t *testing.T) {
 		}
 	}
 	if err := Write(&strings.Builder{}, "junit", document{sample}); err == nil {
-		t.Error("junit is taken")
+		t.Error("junit is accepted")
 	}
 }
 
-// TestTableStaysWhole: words are folded more narrowly before a row is torn in two.
+// TestTableStaysWhole checks that text is wrapped more narrowly before a table is split.
 func TestTableStaysWhole(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
 	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{Whole: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{

@@ -17,39 +17,38 @@ import (
 )
 
 const (
-	usualWidth = 80  // columns where it is no terminal
-	widestText = 120 // columns of a sentence, which is hard to read in longer lines
-	gap        = 2   // columns between those of a table
-	narrow     = 24  // columns that text in a table needs
-	narrowest  = 20  // and those that it gets where the table is to stay whole
+	defaultWidth        = 80  // if the output is not a terminal
+	maxTextWidth        = 120 // longer lines of prose are hard to read
+	columnGap           = 2
+	minColumnWidth      = 24 // of wrapped text in a table
+	minWholeColumnWidth = 20 // the same in a table that has Whole set
 )
 
-// room is how many columns there are for tables and for sentences: as COLUMNS says, else as many as the
-// terminal has.
-func room(w io.Writer) (tables, sentences int) {
+// outputWidth returns the width for tables and for prose, from $COLUMNS or else the terminal.
+func outputWidth(w io.Writer) (tableWidth, textWidth int) {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n, n
 	}
 	if f, ok := w.(*os.File); ok {
 		if n, _, err := term.GetSize(int(f.Fd())); err == nil && n > 0 {
-			return n, min(n, widestText)
+			return n, min(n, maxTextWidth)
 		}
 	}
-	return usualWidth, usualWidth
+	return defaultWidth, defaultWidth
 }
 
 // Text writes the page for a terminal.
 func (p Page) Text(w io.Writer) error {
-	out := printer{colour: coloured(w)}
-	out.width, out.text = room(w)
-	out.page(p)
+	out := printer{color: useColor(w)}
+	out.tableWidth, out.textWidth = outputWidth(w)
+	out.writePage(p)
 	_, err := io.WriteString(w, out.String())
 	return err
 }
 
-func (out *printer) page(p Page) {
+func (out *printer) writePage(p Page) {
 	if lines := p.Lines; len(lines) > 0 {
-		out.marked(p.Status, lines[0].Name, func(out *printer) { out.answer(lines) })
+		out.writeColored(p.Status, lines[0].Name, func(out *printer) { out.writeSummary(lines) })
 	}
 	for _, part := range p.Parts {
 		if part.Empty() {
@@ -57,247 +56,247 @@ func (out *printer) page(p Page) {
 		}
 		out.WriteByte('\n')
 		word, _, _ := strings.Cut(strings.ReplaceAll(part.Title, ",", " "), " ")
-		out.marked(part.Status, word, func(out *printer) {
+		out.writeColored(part.Status, word, func(out *printer) {
 			switch {
 			case part.Text != "":
-				out.fold(part.Title+": ", 4, part.Text)
+				out.writeWrapped(part.Title+": ", 4, part.Text)
 			case part.Title != "":
-				out.fold("", 0, part.Title)
+				out.writeWrapped("", 0, part.Title)
 			}
 		})
-		out.lines("  ", part.Lines)
+		out.writeLines("  ", part.Lines)
 		if len(part.Rows) > 0 {
-			out.table(part)
+			out.writeTable(part)
 		}
 		if part.Rest != "" {
-			out.fold("", 0, part.Rest)
+			out.writeWrapped("", 0, part.Rest)
 		}
-		for _, line := range part.Strip.rows() {
+		for _, line := range part.Strip.lines() {
 			fmt.Fprintln(out, line)
 		}
 		if part.Code != "" {
-			fmt.Fprintf(out, "\n    %s\n", strings.Join(part.code(), "\n    "))
+			fmt.Fprintf(out, "\n    %s\n", strings.Join(part.codeLines(), "\n    "))
 		}
 	}
 }
 
-// printer is a page of text as far as it is written.
+// printer accumulates the text of a page.
 type printer struct {
 	strings.Builder
-	width, text int // columns of a table, and of a sentence
-	colour      bool
+	tableWidth, textWidth int
+	color                 bool
 }
 
-// marked writes something in which a word has the colour of a status.
-func (p *printer) marked(status, word string, write func(*printer)) {
-	out := printer{width: p.width, text: p.text, colour: p.colour}
+// writeColored calls write and colors the first occurrence of word in its output.
+func (p *printer) writeColored(status, word string, write func(*printer)) {
+	out := printer{tableWidth: p.tableWidth, textWidth: p.textWidth, color: p.color}
 	write(&out)
 	text := out.String()
-	if p.colour {
-		text = strings.Replace(text, word, paint(status, word), 1)
+	if p.color {
+		text = strings.Replace(text, word, colorize(status, word), 1)
 	}
 	p.WriteString(text)
 }
 
-// columns is how wide a text is on a terminal, once it is visible.
-func columns(of string) int { return text.RuneWidthWithoutEscSequences(html.Visible(of)) }
+// displayWidth returns the width of s on a terminal after escaping.
+func displayWidth(s string) int { return text.RuneWidthWithoutEscSequences(html.Visible(s)) }
 
-// Text is what these lines are on a terminal of 80 columns.
+// Text returns the lines as they appear on a terminal of 80 columns.
 func (l Lines) Text() []string {
-	p := printer{width: usualWidth, text: usualWidth}
-	p.answer(l)
+	p := printer{tableWidth: defaultWidth, textWidth: defaultWidth}
+	p.writeSummary(l)
 	return strings.Split(strings.TrimSuffix(p.String(), "\n"), "\n")
 }
 
-// alone finds a command that has a line for itself, which stands there as it is copied.
-var alone = regexp.MustCompile("^( *)`([^`]+)`$")
+// commandLine matches a value that is only a command. It is printed without backquotes, ready to copy.
+var commandLine = regexp.MustCompile("^( *)`([^`]+)`$")
 
-// command finds what a person copies, which is never folded.
-var command = regexp.MustCompile("`[^`]{1,160}`")
+// inlineCommand matches a command in backquotes, which is never wrapped.
+var inlineCommand = regexp.MustCompile("`[^`]{1,160}`")
 
-// unfolded stands for a space at which no line ends.
-const unfolded = "\ue000"
+// noBreakSpace is a private-use character that temporarily replaces the spaces in a command.
+const noBreakSpace = "\ue000"
 
-// fold writes a text behind its first words, the lines below indented. What is longer than a line stays whole.
-func (p *printer) fold(first string, indent int, body string) {
-	body = command.ReplaceAllStringFunc(html.Visible(body), func(c string) string { return strings.ReplaceAll(c, " ", unfolded) })
-	line := html.Visible(first)
+// writeWrapped writes body after prefix and indents the following lines. It does not break words or
+// commands.
+func (p *printer) writeWrapped(prefix string, indent int, body string) {
+	body = inlineCommand.ReplaceAllStringFunc(html.Visible(body), func(c string) string { return strings.ReplaceAll(c, " ", noBreakSpace) })
+	line := html.Visible(prefix)
 	for i, word := range strings.Split(body, " ") {
 		switch {
-		case i > 0 && columns(strings.ReplaceAll(line+" "+word, unfolded, " ")) <= p.text:
+		case i > 0 && displayWidth(strings.ReplaceAll(line+" "+word, noBreakSpace, " ")) <= p.textWidth:
 			line += " "
 		case i > 0 && strings.TrimSpace(line) != "":
 			fmt.Fprintln(p, strings.TrimRight(line, " "))
 			line = strings.Repeat(" ", indent)
 		}
-		line += strings.ReplaceAll(word, unfolded, " ")
+		line += strings.ReplaceAll(word, noBreakSpace, " ")
 	}
 	fmt.Fprintln(p, strings.TrimRight(line, " "))
 }
 
-// Texts stand beside names of up to widestName columns, and begin at the same one beside short ones.
-const shortName, widestName = 9, 18
+// Values are aligned in a column after names up to maxNameWidth. Names up to shortNameWidth all use the
+// same column.
+const shortNameWidth, maxNameWidth = 9, 18
 
-// answer writes lines of which the first one has a word that may be longer than the names of the others.
-func (p *printer) answer(lines Lines) {
+// writeSummary aligns the headline separately, because its name may be longer than the others.
+func (p *printer) writeSummary(lines Lines) {
 	first := min(1, len(lines))
-	p.lines("", lines[:first])
-	p.lines("", lines[first:])
+	p.writeLines("", lines[:first])
+	p.writeLines("", lines[first:])
 }
 
-// lines writes texts beside their names, or behind them where one is long.
-func (p *printer) lines(indent string, lines Lines) {
-	if lines.Listed() {
-		for _, l := range lines {
-			p.fold(indent+"- ", len(indent)+2, l.Value)
+// writeLines aligns the values in a column, or writes "name: value" if a name is too long.
+func (p *printer) writeLines(indent string, writeLines Lines) {
+	if writeLines.IsList() {
+		for _, l := range writeLines {
+			p.writeWrapped(indent+"- ", len(indent)+2, l.Value)
 		}
 		return
 	}
-	column := shortName + 1
-	for _, l := range lines {
-		if n := columns(l.Name); n > shortName {
-			column = max(column, n+gap)
+	column := shortNameWidth + 1
+	for _, l := range writeLines {
+		if n := displayWidth(l.Name); n > shortNameWidth {
+			column = max(column, n+columnGap)
 		}
 	}
-	for _, l := range lines {
-		if m := alone.FindStringSubmatch(l.Value); m != nil && column <= widestName+gap {
+	for _, l := range writeLines {
+		if m := commandLine.FindStringSubmatch(l.Value); m != nil && column <= maxNameWidth+columnGap {
 			fmt.Fprintln(p, indent+text.AlignLeft.Apply(html.Visible(l.Name), column)+m[1]+html.Visible(m[2]))
 			continue
 		}
-		if column > widestName+gap {
-			p.fold(indent+strings.TrimPrefix(l.Name+": ", ": "), len(indent)+4, l.Value)
+		if column > maxNameWidth+columnGap {
+			p.writeWrapped(indent+strings.TrimPrefix(l.Name+": ", ": "), len(indent)+4, l.Value)
 		} else {
-			p.fold(indent+text.AlignLeft.Apply(html.Visible(l.Name), column), len(indent)+column, l.Value)
+			p.writeWrapped(indent+text.AlignLeft.Apply(html.Visible(l.Name), column), len(indent)+column, l.Value)
 		}
 	}
 }
 
-// table writes a table in as many pieces as the width asks for.
-func (p *printer) table(of Part) {
-	for i, piece := range of.pieces(p.width) {
+// writeTable splits the table into groups of columns if it is too wide.
+func (p *printer) writeTable(part Part) {
+	for i, group := range part.columnGroups(p.tableWidth) {
 		if i > 0 {
 			p.WriteByte('\n')
 		}
 		t := newTable()
-		t.SetColumnConfigs(of.fitted(piece, p.width))
-		t.AppendHeader(cells(of.Header(), piece))
-		for r, row := range of.Rows {
-			line := cells(row, piece)
+		t.SetColumnConfigs(part.columnConfigs(group, p.tableWidth))
+		t.AppendHeader(selectCells(part.Header(), group))
+		for r, row := range part.Rows {
+			line := selectCells(row, group)
 			for c, cell := range line {
-				if word, _, _ := strings.Cut(cell.(string), ","); p.colour && strings.EqualFold(word, of.Mark(r)) {
-					line[c] = paint(of.Mark(r), cell.(string))
+				if word, _, _ := strings.Cut(cell.(string), ","); p.color && strings.EqualFold(word, part.Mark(r)) {
+					line[c] = colorize(part.Mark(r), cell.(string))
 				}
 			}
 			t.AppendRow(line)
 		}
 		for line := range strings.SplitSeq(t.Render(), "\n") {
-			fmt.Fprintln(p, strings.TrimSuffix(strings.TrimRight(line, " "), strings.Repeat("─", gap)))
+			fmt.Fprintln(p, strings.TrimSuffix(strings.TrimRight(line, " "), strings.Repeat("─", columnGap)))
 		}
 	}
 }
 
-// widths are how wide the columns are where nothing is folded.
-func (p Part) widths() (widths []int) {
+// columnWidths returns the width of each column without wrapping.
+func (p Part) columnWidths() (columnWidths []int) {
 	for c, name := range p.Header() {
-		widths = append(widths, columns(name))
+		columnWidths = append(columnWidths, displayWidth(name))
 		for _, row := range p.Rows {
-			widths[c] = max(widths[c], columns(row[c]))
+			columnWidths[c] = max(columnWidths[c], displayWidth(row[c]))
 		}
 	}
-	return widths
+	return columnWidths
 }
 
-// cells are those of some columns.
-func cells(row []string, piece []int) (some table.Row) {
-	for _, c := range piece {
-		some = append(some, html.Visible(row[c]))
+// selectCells returns the escaped cells of the columns in group.
+func selectCells(row []string, group []int) (selected table.Row) {
+	for _, c := range group {
+		selected = append(selected, html.Visible(row[c]))
 	}
-	return some
+	return selected
 }
 
-// fitted aligns some columns, and makes those of words as narrow as the room asks for, the last one first;
-// of a table that stays whole the first one, which names the rows.
-func (p Part) fitted(piece []int, room int) []table.ColumnConfig {
-	widths, over := p.widths(), -room-gap
-	configs := make([]table.ColumnConfig, len(piece))
-	for n, c := range piece {
-		over += widths[c] + gap
-		if configs[n].Number = n + 1; !p.Word(c) {
+// columnConfigs aligns the columns in group and narrows the text columns to fit width: from the right,
+// or from the left if Whole is set.
+func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
+	widths, excess := p.columnWidths(), -width-columnGap
+	configs := make([]table.ColumnConfig, len(group))
+	for n, c := range group {
+		excess += widths[c] + columnGap
+		if configs[n].Number = n + 1; !p.IsText(c) {
 			configs[n].Align, configs[n].AlignHeader = text.AlignRight, text.AlignRight
 		}
 	}
-	order, least := slices.Backward(piece), narrow
+	order, minWidth := slices.Backward(group), minColumnWidth
 	if p.Whole {
-		order, least = slices.All(piece), narrowest
+		order, minWidth = slices.All(group), minWholeColumnWidth
 	}
 	for n, c := range order {
-		if less := min(over, widths[c]-least); less > 0 && p.Word(c) {
-			configs[n].WidthMax, configs[n].WidthMaxEnforcer, over = widths[c]-less, text.WrapSoft, over-less
+		if shrink := min(excess, widths[c]-minWidth); shrink > 0 && p.IsText(c) {
+			configs[n].WidthMax, configs[n].WidthMaxEnforcer, excess = widths[c]-shrink, text.WrapSoft, excess-shrink
 		}
 	}
 	return configs
 }
 
-// pieces are the columns that fit beside each other, each time behind the first one.
-func (p Part) pieces(room int) [][]int {
-	if whole := p.piecesAt(narrowest, room); p.Whole && len(whole) == 1 {
+// columnGroups splits the columns into groups that fit width. Each group starts with the first column.
+func (p Part) columnGroups(width int) [][]int {
+	if whole := p.groupColumns(minWholeColumnWidth, width); p.Whole && len(whole) == 1 {
 		return whole
 	}
-	return p.piecesAt(narrow, room)
+	return p.groupColumns(minColumnWidth, width)
 }
 
-// piecesAt are the pieces where words are folded at a width.
-func (p Part) piecesAt(folded, room int) (all [][]int) {
-	widths, taken := p.widths(), room
+// groupColumns implements columnGroups for text wrapped at wrapAt.
+func (p Part) groupColumns(wrapAt, width int) (groups [][]int) {
+	widths, used := p.columnWidths(), width
 	for c := range widths {
-		if p.Word(c) {
-			widths[c] = min(widths[c], folded)
+		if p.IsText(c) {
+			widths[c] = min(widths[c], wrapAt)
 		}
 		if c == 0 {
 			continue
 		}
-		if taken+gap+widths[c] > room {
-			all, taken = append(all, []int{0}), widths[0]
+		if used+columnGap+widths[c] > width {
+			groups, used = append(groups, []int{0}), widths[0]
 		}
-		all[len(all)-1] = append(all[len(all)-1], c)
-		taken += gap + widths[c]
+		groups[len(groups)-1] = append(groups[len(groups)-1], c)
+		used += columnGap + widths[c]
 	}
-	return all
+	return groups
 }
 
-// newTable is a table as text has it: no frame, and a line below its head.
+// newTable returns a table without borders and with a rule below its header.
 func newTable() table.Writer {
 	t := table.NewWriter()
 	t.SetStyle(table.StyleLight)
 	t.Style().Options = table.Options{SeparateHeader: true}
-	t.Style().Box.PaddingLeft, t.Style().Box.PaddingRight = "", strings.Repeat(" ", gap)
+	t.Style().Box.PaddingLeft, t.Style().Box.PaddingRight = "", strings.Repeat(" ", columnGap)
 	t.Style().Format.Header = text.FormatDefault
 	return t
 }
 
-// bars are how full a step of a strip is, from nothing to the fullest of its row.
-var bars = []rune(" ▁▂▃▄▅▆▇█")
+var barLevels = []rune(" ▁▂▃▄▅▆▇█")
 
-// Most is the largest count of a row.
-func (r StripRow) Most() int64 { return max(1, slices.Max(r.Counts)) }
+// Max returns the largest count, at least 1.
+func (r StripRow) Max() int64 { return max(1, slices.Max(r.Counts)) }
 
-// Bar draws a row of a strip.
+// Bar draws the row as a sparkline.
 func (r StripRow) Bar() string {
-	most, drawn := r.Most(), make([]rune, len(r.Counts))
+	peak, drawn := r.Max(), make([]rune, len(r.Counts))
 	for i, n := range r.Counts {
-		drawn[i] = bars[(n*int64(len(bars)-1)+most-1)/most]
+		drawn[i] = barLevels[(n*int64(len(barLevels)-1)+peak-1)/peak]
 	}
 	return string(drawn)
 }
 
-// rows are the lines of a strip.
-func (s Strip) rows() (lines []string) {
-	wide := 0
+func (s Strip) lines() (lines []string) {
+	width := 0
 	for _, r := range s.Rows {
-		wide = max(wide, columns(r.Kind))
+		width = max(width, displayWidth(r.Kind))
 	}
 	for _, r := range s.Rows {
-		lines = append(lines, "  "+text.AlignLeft.Apply(html.Visible(r.Kind), wide)+"  │"+r.Bar()+"│")
+		lines = append(lines, "  "+text.AlignLeft.Apply(html.Visible(r.Kind), width)+"  │"+r.Bar()+"│")
 	}
 	return lines
 }

@@ -15,7 +15,7 @@ import (
 	"storebench/results/measure"
 )
 
-// operations has the names of the four filestore operations, by probe.
+// operations maps the probes of the four filestore operations to their metric ID and title.
 var operations = map[string]struct{ id, title string }{
 	"fsync":         {profiles.Fsync, "fsync"},
 	"block-write":   {profiles.BlockWrite, "block write"},
@@ -26,7 +26,7 @@ var operations = map[string]struct{ id, title string }{
 func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].title, m.Probe) }
 
 // benchPage lays out a benchmark: a table per operation, then the conclusions.
-func benchPage(r Report, d *drawing) page.Page {
+func benchPage(r Report, d *chartSet) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
 	p.Lines.Add("Benchmark", page.If(d != nil, "Latency distributions of nats-server's storage operations"))
@@ -40,7 +40,7 @@ func benchPage(r Report, d *drawing) page.Page {
 	var conclusions []string
 	for _, m := range r.Matrices {
 		part := benchTable(run, m)
-		part.Figure = d.draw(benchCharts(m)...)
+		part.Figure = d.add(benchCharts(m)...)
 		if r.Histogram {
 			part.Code = histograms(run, m)
 		}
@@ -53,13 +53,13 @@ func benchPage(r Report, d *drawing) page.Page {
 		p.Parts = append(p.Parts, benchCompositionParts(run)...)
 	}
 	if r.Detail == Full {
-		p.Parts = append(p.Parts, rounds(run))
+		p.Parts = append(p.Parts, roundsPart(run))
 	}
 	p.Parts = append(p.Parts, page.Items("Notes", benchNotes(r)...), page.Items("Results", append(conclusions, semaphoreSentences(r.Matrices)...)...))
 	return p
 }
 
-// benchTable has one row per cell.
+// benchTable returns a table with one row per cell.
 func benchTable(run *results.Run, m results.Matrix) page.Part {
 	p := page.Part{Title: benchHeading(run, m)}
 	for _, axis := range m.Axes {
@@ -92,7 +92,7 @@ func optionalMillis(seconds *float64) string {
 	case *seconds == 0:
 		return "0"
 	}
-	return milliseconds(*seconds)
+	return formatMillis(*seconds)
 }
 
 func cellThroughput(m results.Matrix, c results.Cell) string {
@@ -112,16 +112,16 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 		return benchTitle(m)
 	}
 	step := run.Step(m.Cells[0].Step)
-	fixed, rest := maps.Clone(step.Parameters), maps.Clone(step.Labels)
+	fixed, userSet := maps.Clone(step.Parameters), maps.Clone(step.Labels)
 	for _, c := range m.Cells {
 		other := run.Step(c.Step).Parameters
 		maps.DeleteFunc(fixed, func(name, value string) bool { return other[name] != value })
 	}
-	var words []string
+	var settings []string
 	add := func(name, format string, show bool) {
 		if value, has := fixed[name]; has && show && m.Values(name) == nil {
-			words = append(words, strings.Replace(format, "%s", measure.FormatParameter(value), 1))
-			delete(rest, name)
+			settings = append(settings, strings.Replace(format, "%s", measure.FormatParameter(value), 1))
+			delete(userSet, name)
 		}
 	}
 	add("size", "%s writes", true)
@@ -132,35 +132,35 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	add("rate", "%s msg/s", fixed["mode"] != "closed" && fixed["mode"] != "alone")
 	add("mode", "%s loop", fixed["mode"] == "closed" || fixed["mode"] == "open")
 	add("streams", "streams %s", true)
-	for _, name := range slices.Sorted(maps.Keys(rest)) {
+	for _, name := range slices.Sorted(maps.Keys(userSet)) {
 		add(name, name+" %s", true)
 	}
 	switch {
 	case m.Probe == "last-checksum" && m.Metric == "cold":
-		words = append(words, "cold cache")
+		settings = append(settings, "cold cache")
 	case !slices.Contains([]string{"", "fdatasync", "store", "alone"}, m.Metric):
-		words = append(words, m.Metric)
+		settings = append(settings, m.Metric)
 	}
-	return benchTitle(m) + page.If(len(words) > 0, " (%s)", strings.Join(words, ", "))
+	return benchTitle(m) + page.If(len(settings) > 0, " (%s)", strings.Join(settings, ", "))
 }
 
 // cellName names a cell by its values on those axes that vary, except the given ones.
 func cellName(m results.Matrix, c results.Cell, except ...string) string {
-	var words []string
+	var values []string
 	for _, axis := range m.Axes {
 		if len(axis.Values) > 1 && !slices.Contains(except, axis.Parameter) {
-			words = append(words, axisName(axis.Parameter)+" "+c.At[axis.Parameter])
+			values = append(values, axisName(axis.Parameter)+" "+c.At[axis.Parameter])
 		}
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(values, ", ")
 }
 
 func throughputPhrase(m results.Matrix, c results.Cell) string {
 	return cellThroughput(m, c) + page.If(m.Unit == measure.PerSecond, " ops/s")
 }
 
-// benchSentences state where an operation saturates, and its extrapolations.
-func benchSentences(m results.Matrix) (all []string) {
+// benchSentences describes where an operation saturates, and its extrapolations.
+func benchSentences(m results.Matrix) (sentences []string) {
 	for _, k := range m.Knees {
 		verb, at := "still scales at", k.Cell.At[k.Parameter]
 		switch values := m.Values(k.Parameter); {
@@ -174,22 +174,22 @@ func benchSentences(m results.Matrix) (all []string) {
 			verb = "saturates near"
 		}
 		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "rounds disagree"))
-		all = append(all, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
+		sentences = append(sentences, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
 	}
 	for _, p := range m.Predictions {
 		what, e := metricName(measure.Measurement{Metric: p.Metric, Labels: p.Labels})+" at "+joinLabels(p.At), p.Extrapolated
 		if e.Value == nil {
-			all = append(all, fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason))
+			sentences = append(sentences, fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason))
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason))
+		sentences = append(sentences, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason))
 	}
-	return all
+	return sentences
 }
 
-// semaphoreSentences state whether the I/O semaphore mattered. They recommend a size only
-// if a smaller one limited an operation.
-func semaphoreSentences(matrices []results.Matrix) (all []string) {
+// semaphoreSentences describes whether the I/O semaphore mattered. It recommends a size only if a
+// smaller one limited an operation.
+func semaphoreSentences(matrices []results.Matrix) (sentences []string) {
 	var idle []string
 	recommended := 0
 	for _, m := range matrices {
@@ -213,16 +213,16 @@ func semaphoreSentences(matrices []results.Matrix) (all []string) {
 		default:
 			text += ". No larger size was measured"
 		}
-		all = append(all, text+".")
+		sentences = append(sentences, text+".")
 	}
-	return append(all, page.If(len(idle) > 0, "%s never waited for the I/O semaphore.", page.Names(idle)),
-		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (%s).", recommended, slotsVersions))
+	return append(sentences, page.If(len(idle) > 0, "%s never waited for the I/O semaphore.", page.Names(idle)),
+		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (%s).", recommended, semaphoreVersions))
 }
 
 // benchNotes lists errors, missing cells and caveats, each once.
 func benchNotes(r Report) []string {
-	run, all := r.Run, slices.Clone(r.Run.Notes)
-	add := func(note string) { all = append(all, note) }
+	run, notes := r.Run, slices.Clone(r.Run.Notes)
+	add := func(note string) { notes = append(notes, note) }
 	if lost := measure.MeanCPULost(run.Rounds()); lost >= measure.CPUContentionHigh {
 		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated the latencies: repeat on an idle machine.", 100*lost))
 	}
@@ -251,14 +251,14 @@ func benchNotes(r Report) []string {
 			add(step.Probe + ": " + warning)
 		}
 	}
-	return unique(all)
+	return unique(notes)
 }
 
 // benchCharts plots p50 and p99 (max if a cell has too few samples) against the first
 // numeric axis that varies, with one line per combination of the other axes.
-func benchCharts(m results.Matrix) (all []chart) {
+func benchCharts(m results.Matrix) (charts []chart) {
 	i := slices.IndexFunc(m.Axes, func(a results.Axis) bool {
-		return len(a.Values) > 1 && !slices.ContainsFunc(a.Values, func(v string) bool { x, _ := strconv.ParseFloat(v, 64); return positive(x) == nil })
+		return len(a.Values) > 1 && !slices.ContainsFunc(a.Values, func(v string) bool { x, _ := strconv.ParseFloat(v, 64); return logAxisValue(x) == nil })
 	})
 	if i < 0 {
 		return nil
@@ -269,8 +269,8 @@ func benchCharts(m results.Matrix) (all []chart) {
 	}
 	for _, stat := range []string{"p50", tail} {
 		c := chart{
-			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), x: axis.Parameter,
-			words: measure.Number, Data: make([][]*float64, 1), Load: &loadMarks{Unit: measure.Count},
+			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), xLabel: axis.Parameter,
+			formatX: measure.Number, Data: make([][]*float64, 1), Load: &loadMarks{Unit: measure.Count},
 		}
 		for _, value := range axis.Values {
 			x, _ := strconv.ParseFloat(value, 64)
@@ -285,13 +285,13 @@ func benchCharts(m results.Matrix) (all []chart) {
 			if !slices.Contains(c.Series, name) {
 				c.Series, c.Data = append(c.Series, name), append(c.Data, make([]*float64, len(axis.Values)))
 			}
-			c.Data[1+slices.Index(c.Series, name)][at] = positive(*y)
+			c.Data[1+slices.Index(c.Series, name)][at] = logAxisValue(*y)
 		}
 		if len(c.Series) > 0 {
-			all = append(all, c)
+			charts = append(charts, c)
 		}
 	}
-	return all
+	return charts
 }
 
 // histograms draws each cell's latency distribution as one line of bars, on a logarithmic
@@ -319,8 +319,8 @@ func histograms(run *results.Run, m results.Matrix) string {
 	for i, d := range cells {
 		row, above := page.StripRow{}, d.Count()
 		for bucket := 1; bucket <= perDecade*int(high-low); bucket++ {
-			beyond := d.CountAbove(math.Pow(10, low+float64(bucket)/float64(perDecade)))
-			row.Counts, above = append(row.Counts, above-beyond), beyond
+			remaining := d.CountAbove(math.Pow(10, low+float64(bucket)/float64(perDecade)))
+			row.Counts, above = append(row.Counts, above-remaining), remaining
 		}
 		out += fmt.Sprintf("%*s│%s│\n", indent, names[i], row.Bar())
 	}
@@ -331,7 +331,7 @@ func histograms(run *results.Run, m results.Matrix) string {
 	return strings.TrimRight(out, " ")
 }
 
-// benchSummary is the --json summary: a list of cells per operation. Times are in seconds.
+// benchSummary returns the --json summary: a list of cells per operation. Times are in seconds.
 func benchSummary(r Report) any {
 	metrics, sentences := map[string][]map[string]any{}, []string{}
 	for _, m := range r.Matrices {
@@ -344,7 +344,7 @@ func benchSummary(r Report) any {
 			cell := map[string]any{"count": l.Count, "incomplete": l.Incomplete}
 			for name, x := range map[string]*float64{"p50": l.P50, "p99": l.P99, "p999": l.P999, "max": l.Max, "mean": c.Mean, rate: c.Throughput, "semaphore_wait": c.SemaphoreWait} {
 				if cell[name] = x; x != nil {
-					cell[name] = short(*x)
+					cell[name] = roundForJSON(*x)
 				}
 			}
 			for name, value := range c.At {

@@ -9,7 +9,7 @@ import (
 
 // A semaphore size is recommended only where operations queued at a smaller one.
 func TestBenchRecommendation(t *testing.T) {
-	run := benched(t)
+	run := matrixRun(t)
 	text := func() string { return strings.Join(semaphoreSentences(NewReport(run).Matrices), " ") }
 	if got := text(); !strings.Contains(got, "max_concurrent_io: 4096") {
 		t.Errorf("with queueing: %s", got)
@@ -26,7 +26,7 @@ func TestBenchRecommendation(t *testing.T) {
 
 func TestBenchNotesCPUContention(t *testing.T) {
 	for steal, want := range map[float64]bool{0.01: false, 0.5: true} {
-		run := benched(t)
+		run := matrixRun(t)
 		for _, m := range run.Measurements() {
 			for i := range m.Rounds {
 				m.Rounds[i].Context.CPU = &measure.CPU{Steal: steal}

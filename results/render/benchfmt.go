@@ -17,8 +17,8 @@ import (
 
 var _ = register(Format{Name: "benchfmt", Render: renderBenchfmt})
 
-// renderBenchfmt writes a benchmark for each metric of each step and a line of
-// results for each of its rounds, so that benchstat takes rounds as samples.
+// renderBenchfmt writes one benchmark per step and metric with one line per round, so that benchstat
+// treats rounds as samples.
 func renderBenchfmt(w io.Writer, r Report) error {
 	b := benchfmt.NewWriter(w)
 	for _, unit := range []string{"op/s", "B/s"} {
@@ -27,14 +27,14 @@ func renderBenchfmt(w io.Writer, r Report) error {
 			return err
 		}
 	}
-	config := benchConfig(r.Run)
+	config := benchfmtConfig(r.Run)
 	for step, m := range r.Run.Measurements() {
 		for _, round := range m.Rounds {
-			values := benchValues(round, m.Unit)
+			values := benchfmtValues(round, m.Unit)
 			if len(values) == 0 {
 				continue
 			}
-			err := b.Write(&benchfmt.Result{Config: config, Name: benchName(step, m), Iters: iterations(round), Values: values})
+			err := b.Write(&benchfmt.Result{Config: config, Name: benchfmtName(step, m), Iters: iterations(round), Values: values})
 			if err != nil {
 				return err
 			}
@@ -43,13 +43,13 @@ func renderBenchfmt(w io.Writer, r Report) error {
 	return nil
 }
 
-// benchConfig is what benchstat keeps tables apart by: the environment, and not
-// when the run was made.
-func benchConfig(run *results.Run) []benchfmt.Config {
+// benchfmtConfig returns the keys by which benchstat separates tables. They describe the environment
+// and exclude the time of the run.
+func benchfmtConfig(run *results.Run) []benchfmt.Config {
 	var config []benchfmt.Config
 	add := func(key, value string) {
 		if value != "" {
-			config = append(config, benchfmt.Config{Key: key, Value: []byte(strings.Join(strings.Fields(clean(value)), " ")), File: true})
+			config = append(config, benchfmt.Config{Key: key, Value: []byte(strings.Join(strings.Fields(sanitize(value)), " ")), File: true})
 		}
 	}
 	add("goos", run.Host.OS)
@@ -62,22 +62,22 @@ func benchConfig(run *results.Run) []benchfmt.Config {
 		add("raft-nats-server", run.Raft.Server)
 	}
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
-		add("label-"+strings.ToLower(benchWord(name)), run.Labels[name])
+		add("label-"+strings.ToLower(benchfmtEscape(name)), run.Labels[name])
 	}
 	return config
 }
 
-// benchName is the step, what tells its variants apart, and the metric.
-func benchName(step results.Step, m measure.Measurement) benchfmt.Name {
-	name, labels := "Storebench/step="+benchWord(step.Name), step.LabelsOf(m)
+// benchfmtName joins the step, its labels and the metric.
+func benchfmtName(step results.Step, m measure.Measurement) benchfmt.Name {
+	name, labels := "Storebench/step="+benchfmtEscape(step.Name), step.LabelsOf(m)
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
-		name += "/" + benchWord(label) + "=" + benchWord(labels[label])
+		name += "/" + benchfmtEscape(label) + "=" + benchfmtEscape(labels[label])
 	}
-	return benchfmt.Name(name + "/metric=" + benchWord(m.Metric))
+	return benchfmt.Name(name + "/metric=" + benchfmtEscape(m.Metric))
 }
 
-// benchWord makes one word of a name, without what parts a benchmark's name.
-func benchWord(s string) string {
+// benchfmtEscape replaces the characters that separate the parts of a benchmark name.
+func benchfmtEscape(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || unicode.IsControl(r) || r == '/' || r == '=' || r == ':' {
 			return '_'
@@ -93,18 +93,17 @@ func iterations(r measure.Round) int {
 	return int(max(1, r.Distribution.Count()))
 }
 
-// benchUnit is how Go's benchmarks name a unit.
-var benchUnit = map[measure.Unit]string{
+var benchfmtUnits = map[measure.Unit]string{
 	measure.Seconds: "sec", measure.Bytes: "B", measure.BytesPerSecond: "B/s", measure.PerSecond: "op/s", measure.Count: "count",
 }
 
-// benchValues is what one round found.
-func benchValues(r measure.Round, unit measure.Unit) []benchfmt.Value {
-	name := cmp.Or(benchUnit[unit], "value")
-	var all []benchfmt.Value
+// benchfmtValues returns the finite results of one round.
+func benchfmtValues(r measure.Round, unit measure.Unit) []benchfmt.Value {
+	name := cmp.Or(benchfmtUnits[unit], "value")
+	var values []benchfmt.Value
 	add := func(x float64, unit string) {
 		if !math.IsNaN(x) && !math.IsInf(x, 0) {
-			all = append(all, benchfmt.Value{Value: x, Unit: unit})
+			values = append(values, benchfmt.Value{Value: x, Unit: unit})
 		}
 	}
 	switch {
@@ -121,5 +120,5 @@ func benchValues(r measure.Round, unit measure.Unit) []benchfmt.Value {
 	case r.Value != nil:
 		add(*r.Value, name)
 	}
-	return all
+	return values
 }

@@ -33,7 +33,7 @@ func compareText(w io.Writer, c Comparison) error {
 	p := comparePage(c)
 	body := page.Page{Lines: p.Lines[1:], Parts: p.Parts}
 	if c.Detail != Full {
-		body = body.Open()
+		body = body.WithoutDetails()
 	}
 	if err := body.Text(w); err != nil {
 		return err
@@ -54,7 +54,7 @@ func comparePage(c Comparison) page.Page {
 		p.Lines.Add("Workload", "differs between the runs")
 	} else if len(runs) > 0 && runs[0].Run.Kind() == results.Check {
 		profile := runs[0].Run.Profile
-		p.Lines.Add("Workload", workload(profile.Workload)+"; profile "+profile.Name)
+		p.Lines.Add("Workload", describeWorkload(profile.Workload)+"; profile "+profile.Name)
 	}
 
 	var problems []string
@@ -67,7 +67,7 @@ func comparePage(c Comparison) page.Page {
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
-	p.Parts = append(p.Parts, folded([]page.Part{changeTable(c, "All changes", c.Changes), runTable(c)})...)
+	p.Parts = append(p.Parts, markFolded([]page.Part{changeTable(c, "All changes", c.Changes), runTable(c)})...)
 	return p
 }
 
@@ -82,7 +82,7 @@ func baselineParts(r Report) []page.Part {
 	return []page.Part{candidates, mainChanges(c), compareWarnings(c), all}
 }
 
-// compareWarnings lists what limits the meaning of a comparison.
+// compareWarnings lists the caveats of a comparison.
 func compareWarnings(c Comparison) page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
@@ -104,7 +104,8 @@ func compareWarnings(c Comparison) page.Part {
 	return page.Items("Warnings", append(warnings, c.Warnings...)...)
 }
 
-// candidateTable has a row per candidate, and a latency column for each metric that any measured.
+// candidateTable returns a row per candidate, with a latency column for each metric that any of them
+// measured.
 func candidateTable(c Comparison) page.Part {
 	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "verdict", "#headroom"}, Whole: true}
 	for _, candidate := range c.Candidates {
@@ -168,9 +169,9 @@ func candidateProblem(c *compare.Candidate) string {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
 	case f != nil:
-		reasons = append(reasons, result(*f)+page.If(f.Threshold != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
+		reasons = append(reasons, describeFinding(*f)+page.If(f.Threshold != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
 		if f.Cause != nil {
-			reasons = append(reasons, "cause: "+strings.TrimPrefix(causeOf(*f, 0), "cause "))
+			reasons = append(reasons, "cause: "+strings.TrimPrefix(describeCause(*f, 0), "cause "))
 		}
 	case c.Verdict != nil && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
@@ -186,7 +187,7 @@ func candidateProblem(c *compare.Candidate) string {
 	return strings.Join(reasons, "; ")
 }
 
-// mainChanges has the most important changes that are significant or may be regressions.
+// mainChanges returns the first changes that are significant or may be regressions.
 func mainChanges(c Comparison) page.Part {
 	changes := c.ChangesWhere(func(x compare.Change) bool {
 		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive

@@ -15,7 +15,7 @@ import (
 
 // scaledRun returns a healthy run with five rounds of fsyncs that take some times as long.
 func scaledRun(t *testing.T, times int) *results.Run {
-	run := healthy(t)
+	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Profile.KeyMetrics = run.Steps[:1], run.Profile.Thresholds[1:], nil
 	m := run.Steps[0].Measurements[0]
 	m.Rounds = nil
@@ -49,7 +49,7 @@ var gate = compare.Options{Reference: "base", Threshold: new(.2)}
 
 func TestComparisonGolden(t *testing.T) {
 	ranking := newComparison(t, compare.Options{},
-		group("<b>*slow*</b>\x1b[31m", sick(t)), group("gp3", healthy(t), healthy(t)), group("io2", warned(t)), group("local-path", partial(t)),
+		group("<b>*slow*</b>\x1b[31m", failRun(t)), group("gp3", passRun(t), passRun(t)), group("io2", warnRun(t)), group("local-path", partialRun(t)),
 		compare.Group{Name: "nfs", Reason: "exceeded quota", Fix: "request less with --size"})
 	ranking.Hints = []compare.Hint{{Purpose: "For details", Command: "storebench compare -v runs"}}
 
@@ -96,12 +96,12 @@ func TestComparisonGolden(t *testing.T) {
 func TestConclusion(t *testing.T) {
 	base, none := group("base", scaledRun(t, 2)), compare.Group{Name: "none"}
 	changed := func(times int) compare.Group { return group("new", scaledRun(t, times)) }
-	other := healthy(t)
+	other := passRun(t)
 	other.Profile.Workload.Rate++
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (2.00× headroom on fsync.rate).": newComparison(t, compare.Options{}, group("a", healthy(t))),
-		"Of 2 candidates, only a is known to sustain":             newComparison(t, compare.Options{}, none, group("a", healthy(t))),
-		"No candidate sustains":                                   newComparison(t, compare.Options{}, group("a", sick(t))),
+		"a sustains the workload (2.00× headroom on fsync.rate).": newComparison(t, compare.Options{}, group("a", passRun(t))),
+		"Of 2 candidates, only a is known to sustain":             newComparison(t, compare.Options{}, none, group("a", passRun(t))),
+		"No candidate sustains":                                   newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                        newComparison(t, compare.Options{}, none),
 		"No recommendation":                                       newComparison(t, compare.Options{}, base, group("a", other)),
 		"4 metrics: 0 worse, 3 better":                            newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
@@ -119,7 +119,7 @@ func TestConclusion(t *testing.T) {
 func TestFailedRunIsNamed(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
-		s.Run.Profile.Thresholds[0] = limit(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
+		s.Run.Profile.Thresholds[0] = newThreshold(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
 	}
 	c := newComparison(t, compare.Options{}, g)
 	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails on its own") {

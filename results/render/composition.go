@@ -183,8 +183,8 @@ func stackCharts(step results.Step) (charts []chart) {
 func stackChart(m measure.Measurement, round *measure.Round, components []results.Part) chart {
 	const maxComponents = 5 // the palette has one more color, for the remainder
 	c := chart{
-		Kind: "stack", Unit: m.Unit, caption: capital(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by what it is for",
-		x: "seconds since the beginning", words: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []htmlMark{{"sync", "begin and end"}},
+		Kind: "stack", Unit: m.Unit, caption: capitalize(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by what it is for",
+		xLabel: "seconds since the beginning", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "begin and end"}},
 	}
 	var series [][]float64
 	for _, p := range components {
@@ -195,7 +195,7 @@ func stackChart(m measure.Measurement, round *measure.Round, components []result
 		}
 	}
 	c.Series, c.Data = append(c.Series, "all others"), make([][]*float64, len(series)+2)
-	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], short(x)) }
+	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], roundForJSON(x)) }
 	for i, remainder := range round.Series.Values {
 		add(0, float64(i)*round.Series.Interval-round.Series.Before)
 		for column, values := range series {

@@ -11,16 +11,15 @@ import (
 	"storebench/results/measure"
 )
 
-// TestCompositions: whatever a metric and its parts are called, the formats for a person
-// have a table of them, and no line for each part among the figures.
+// TestCompositions checks that components get their own table and no row among the measurements.
 func TestCompositions(t *testing.T) {
-	run := healthy(t)
-	weight := number("weight", measure.Bytes, 90<<20, 100<<20, 80<<20)
+	run := passRun(t)
+	weight := scalar("weight", measure.Bytes, 90<<20, 100<<20, 80<<20)
 	weight.Labels = map[string]string{"who": "cart"}
 	weight.Rounds[1].Elapsed, weight.Rounds[1].Series = 1.5, &measure.Series{Interval: .5, Values: []float64{10 << 20, 50 << 20, 100 << 20}}
 	measured := []measure.Measurement{weight}
 	for name, bytes := range map[string]float64{"stones": 70 << 20, "feathers": 19 << 20, "dust": 1 << 20} {
-		part := number("share", measure.Bytes, bytes, bytes, bytes)
+		part := scalar("share", measure.Bytes, bytes, bytes, bytes)
 		part.Kind, part.Of, part.What = measure.Part, "weight", "What "+name+" are"
 		part.Labels = map[string]string{"who": "cart", measure.PartLabel: name}
 		if name != "dust" {
@@ -31,9 +30,9 @@ func TestCompositions(t *testing.T) {
 	addStep(run, results.Step{Name: "load-a-cart", Probe: "carts"}, measured...)
 	over := map[string]string{"text": "▁▅█ in 1.50 s", "html": "Weight (cart) over time, by what it is for"}
 	for format := range over {
-		page := rendered(t, format, run)
+		page := renderRun(t, format, run)
 		if format == "text" {
-			page = []byte(textOf(t, Report{Document: evaluate.Document(run), Detail: Full}))
+			page = []byte(renderToText(t, Report{Document: evaluate.Document(run), Detail: Full}))
 		}
 		for _, want := range []string{"weight", "cart", "stones", "70.0 MiB", "What feathers are", "smaller ones", over[format]} {
 			if !strings.Contains(string(page), want) {
@@ -41,14 +40,13 @@ func TestCompositions(t *testing.T) {
 			}
 		}
 		if strings.Contains(string(page), "part=stones") || strings.Contains(string(page), "What dust are") {
-			t.Errorf("%s tells small parts, or each among the figures", format)
+			t.Errorf("%s has rows for small components, or among the measurements", format)
 		}
 	}
 }
 
-// TestStack: what a value was for is drawn over time, the smaller parts as one, with the
-// time before the round and after it.
-func TestStack(t *testing.T) {
+// TestStackChart checks that the chart includes the remainder and the time before and after the round.
+func TestStackChart(t *testing.T) {
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	whole, part := 8.0, 5.0
 	step := results.Step{Measurements: []measure.Measurement{

@@ -7,20 +7,21 @@ import (
 	"testing"
 )
 
-// sample is a report in a document, behind the file of its run and how many lines it has.
-var sample = regexp.MustCompile("(?s)<!-- (\\S+), ([0-9]+) lines -->\n```text\n(.*?)```\n")
+// documentedReport matches a report in the documentation, after a comment with its result file and line
+// count.
+var documentedReport = regexp.MustCompile("(?s)<!-- (\\S+), ([0-9]+) lines -->\n```text\n(.*?)```\n")
 
 // TestDocumented checks that the reports in the documentation match the current output.
 func TestDocumented(t *testing.T) {
 	const root, name = "../../", "docs/reading-a-report.md"
 	text, err := os.ReadFile(root + name)
-	if err != nil || !sample.Match(text) {
+	if err != nil || !documentedReport.Match(text) {
 		t.Fatalf("%s has no report: %v", name, err)
 	}
-	want := sample.ReplaceAllStringFunc(string(text), func(block string) string {
-		match := sample.FindStringSubmatch(block)
-		maxLines := whole(t, match[2])
-		lines := strings.SplitAfter(textOf(t, NewReport(readRun(t, root+match[1]))), "\n")
+	want := documentedReport.ReplaceAllStringFunc(string(text), func(block string) string {
+		match := documentedReport.FindStringSubmatch(block)
+		maxLines := atoi(t, match[2])
+		lines := strings.SplitAfter(renderToText(t, NewReport(readRun(t, root+match[1]))), "\n")
 		if len(lines) > maxLines {
 			lines = append(lines[:maxLines], "…\n")
 		}

@@ -13,35 +13,35 @@ import (
 	"storebench/results/system"
 )
 
-// factLines are what was looked at, and what else must be known of a run to read it.
-func factLines(run *results.Run) (lines page.Lines) {
+// environmentLines describes the volume, host, workload and run.
+func environmentLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
-	lines.Add("volume", v.Path+": "+volumeWords(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
-	lines.Add("durability", persistence(v.Persistence))
+	lines.Add("volume", v.Path+": "+describeVolume(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
+	lines.Add("durability", describePersistence(v.Persistence))
 	if run.Kind() == results.Planning {
-		lines.Add("varied", searched(run)+": one at a time, until a threshold fails")
+		lines.Add("varied", planDimensions(run)+": one at a time, until a threshold fails")
 	}
-	lines.Add("workload", run.Profile.ID()+": "+workload(run.Profile.Workload))
-	lines.Add("host", hostWords(run))
+	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
+	lines.Add("host", describeHost(run))
 	lines.Add("semaphore", page.If(len(run.Semaphore.Evaluated) > 0, "max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
 	if run.Raft != nil {
 		var targets []string
 		for _, v := range run.Raft.Targets {
-			targets = append(targets, v.Path+": "+volumeWords(v)+"; durability: "+persistence(v.Persistence))
+			targets = append(targets, v.Path+": "+describeVolume(v)+"; durability: "+describePersistence(v.Persistence))
 		}
-		lines.Add("raft", raftWords(run.Raft))
+		lines.Add("raft", describeRaft(run.Raft))
 		lines.Add("targets", strings.Join(targets, "; "))
 	}
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
 	lines.Add("canary", page.If(run.Watched() != 0, "%.1f s between the steps, one small durable write at a time", run.Watched()))
-	lines.Add("start", startWords(run))
+	lines.Add("start", describeStart(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
 }
 
-// startWords says how close to the moment that was asked for a run began.
-func startWords(run *results.Run) string {
+// describeStart compares the start of a run with the time given by --start-at.
+func describeStart(run *results.Run) string {
 	switch {
 	case run.StartAt.IsZero():
 		return ""
@@ -51,7 +51,9 @@ func startWords(run *results.Run) string {
 	return fmt.Sprintf("%s, %v after the moment asked for", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
 }
 
-func raftWords(r *results.Raft) string {
+// describeRaft returns the server version of the test cluster, its running time and where its peers
+// stored data.
+func describeRaft(r *results.Raft) string {
 	text := "nats-server " + r.Server + " (--nats-server)"
 	if r.Linked {
 		text = "nats-server " + r.Server + " (linked in)"
@@ -66,7 +68,8 @@ func raftWords(r *results.Raft) string {
 	return text + "; other servers on a disk: " + r.Peers.Path
 }
 
-func volumeWords(v system.Volume) string {
+// describeVolume returns the file system, device and free space.
+func describeVolume(v system.Volume) string {
 	if v.FileSystem == "" {
 		return "unknown file system"
 	}
@@ -74,30 +77,30 @@ func volumeWords(v system.Volume) string {
 	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Silent, "%s", free))
 }
 
-// persistence says whether what was synced is there after a power cut.
-func persistence(p system.Persistence) string {
-	word, ok := map[system.PersistenceState]string{
+// describePersistence returns whether synced data survives a power cut, with the evidence.
+func describePersistence(p system.Persistence) string {
+	state, ok := map[system.PersistenceState]string{
 		system.PersistenceAssumed: "assumed", system.PersistenceUnknown: "unknown", system.PersistenceTested: "tested", system.NotPersistent: "not durable",
 	}[p.State]
 	if !ok || p.How == "" {
-		return word
+		return state
 	}
-	return word + ": " + p.How
+	return state + ": " + p.How
 }
 
-func hostWords(run *results.Run) string {
+func describeHost(run *results.Run) string {
 	h := run.Host
 	return page.List(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
 		page.If(h.Memory > 0, "%s memory", formatBytes(int64(h.Memory))), "nats-server "+run.Tool.NATSServer)
 }
 
-// header returns the volume, workload and server settings that a report begins with.
-func header(run *results.Run) page.Lines {
+// headerLines returns the volume, workload and server settings that a report begins with.
+func headerLines(run *results.Run) page.Lines {
 	w := run.Profile.Workload
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), strings.Replace(w.Sync, "default", "2m", 1)) +
 		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
 		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
-	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: workload(w)}, {Name: "Server", Value: server}}
+	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
 }
 
 // volumeLine returns the path, file system, device and free space, and the durability unless it is just assumed.
@@ -107,8 +110,8 @@ func volumeLine(v system.Volume) string {
 	if len(path) > maxPath {
 		path = append([]rune("…"), path[len(path)-maxPath:]...)
 	}
-	durability, _, _ := strings.Cut(persistence(v.Persistence), ":")
-	return fmt.Sprintf("%s (%s%s)", string(path), volumeWords(v), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
+	durability, _, _ := strings.Cut(describePersistence(v.Persistence), ":")
+	return fmt.Sprintf("%s (%s%s)", string(path), describeVolume(v), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
 }
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
@@ -118,7 +121,7 @@ func serverVersion(run *results.Run) string {
 
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
-func workload(w profiles.Workload) string {
+func describeWorkload(w profiles.Workload) string {
 	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), exactSize(w.MessageSize), measure.Plural(w.Streams, "stream"),
 		cmp.Or(w.Replicas, profiles.Replicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
 		page.If(w.Publishers > 0, ", %s", measure.Plural(w.Publishers, "publisher")) +

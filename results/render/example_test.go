@@ -9,15 +9,15 @@ import (
 	"storebench/results"
 )
 
-// oneLine is a whole format. In a file of its own it would register itself:
+// oneLine is a complete format. In its own file it would register itself:
 //
 //	var _ = register(Format{Name: "line", Render: oneLine})
 func oneLine(w io.Writer, r Report) error {
-	_, err := fmt.Fprintf(w, "%s: %s\n", verdictWord(r.Verdict), sentence(r))
+	_, err := fmt.Fprintf(w, "%s: %s\n", verdictWord(r.Verdict), verdictSentence(r))
 	return err
 }
 
-// A format writes a report: a run, and the verdict on it.
+// A format is a function that writes an evaluated run.
 func Example() {
 	run := &results.Run{Ended: time.Now()}
 	run.Profile.Name = "mine"

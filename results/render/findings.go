@@ -11,38 +11,38 @@ import (
 	"storebench/results/measure"
 )
 
-func titleOf(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
+func findingTitle(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
 // findingLines returns everything that is known about a finding.
 func findingLines(f results.Finding) (lines page.Lines) {
 	lines.Add("Threshold", page.If(f.Threshold != nil && !f.Planned(), "%s", f.Name))
-	lines.Add("Step", stepOf(f))
+	lines.Add("Step", findingStep(f))
 	if f.Observed != nil {
-		lines.Add("Result", observed(f)+page.If(interval(f) != "", " (95%% CI %s)", interval(f))+page.If(f.Measured > 0, ", measured for %.3g s", f.Measured))
+		lines.Add("Result", formatObserved(f)+page.If(formatInterval(f) != "", " (95%% CI %s)", formatInterval(f))+page.If(f.Measured > 0, ", measured for %.3g s", f.Measured))
 	}
 	lines.Add("Reason", f.Reason())
-	lines.Add("Cause", causeOf(f, math.MaxInt))
+	lines.Add("Cause", describeCause(f, math.MaxInt))
 	lines.Add("Log", f.Log...)
 	lines.Add("Impact", f.Meaning)
 	lines.Add("Fix", f.Advice())
 	return lines
 }
 
-// stepOf returns the step of a finding with its parameters.
-func stepOf(f results.Finding) string {
+// findingStep returns the step of a finding with its parameters.
+func findingStep(f results.Finding) string {
 	return strings.TrimSuffix(cmp.Or(f.Step, "the whole run")+": "+f.Load, ": ")
 }
 
-// observed returns the value of a finding; a lower bound begins with ">".
-func observed(f results.Finding) string {
+// formatObserved formats the value of a finding; a lower bound begins with ">".
+func formatObserved(f results.Finding) string {
 	if f.Observed == nil && f.Threshold == nil {
 		return ""
 	}
 	return page.If(f.AtLeast && f.Observed != nil, "> ") + formatOptional(f.Observed, f.Unit)
 }
 
-// bound returns the threshold of a finding, such as "< 4 s".
-func bound(f results.Finding) string {
+// formatThreshold formats the threshold of a finding, such as "< 4 s".
+func formatThreshold(f results.Finding) string {
 	if f.Threshold == nil {
 		return ""
 	}
@@ -52,9 +52,9 @@ func bound(f results.Finding) string {
 	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Bound/1e6, measure.Count))
 }
 
-// margin formats the factor by which a threshold is passed or missed; empty if it is inconclusive.
-func margin(f results.Finding) string {
-	const smallest, largest = 1.005, 1e6
+// formatHeadroom formats the factor by which a threshold passed or failed; empty if it is inconclusive.
+func formatHeadroom(f results.Finding) string {
+	const minFactor, maxFactor = 1.005, 1e6
 	if f.Headroom == nil || f.Threshold != nil && (f.Status == results.Inconclusive || f.Undecided) {
 		return ""
 	}
@@ -67,18 +67,18 @@ func margin(f results.Finding) string {
 		}
 	}
 	switch {
-	case !passed && factor < smallest:
+	case !passed && factor < minFactor:
 		return ""
-	case factor > largest:
-		return "over " + measure.Number(largest) + "×"
+	case factor > maxFactor:
+		return "over " + measure.Number(maxFactor) + "×"
 	case factor < 99.5:
 		return prefix + measure.Significant(factor) + "×" + suffix
 	}
 	return prefix + measure.Number(factor) + "×" + suffix
 }
 
-// interval formats the confidence interval of a finding, either end of which may be unknown.
-func interval(f results.Finding) string {
+// formatInterval formats the confidence interval of a finding, either end of which may be unknown.
+func formatInterval(f results.Finding) string {
 	low, high := formatOptional(f.Low, f.Unit), formatOptional(f.High, f.Unit)
 	switch {
 	case high == missing && (low == missing || low == "0"):

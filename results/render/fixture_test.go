@@ -13,32 +13,32 @@ import (
 	"storebench/results/system"
 )
 
-// started is when every fixture began; nothing in a report may ask the clock.
+// started is the start of every fixture. Reports must not read the clock.
 var started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// fixtures are runs that between them have all that a report can tell.
+// fixtures together cover everything that a report can show.
 var fixtures = []struct {
 	name string
 	want results.Status
 	make func(t testing.TB) *results.Run
 }{
-	{"pass", results.Pass, healthy},
-	{"fail", results.Fail, sick},
-	{"stalled", results.Fail, stalled},
-	{"warn", results.Warn, warned},
-	{"inconclusive", results.Inconclusive, unclear},
-	{"partial", results.Incomplete, partial},
-	{"servers", results.Pass, servers},
-	{"bench", results.Pass, benched},
-	{"bench-open", results.Inconclusive, benchedInPart},
-	{"plan", results.Fail, planned},
-	{"soak", results.Warn, soaked},
+	{"pass", results.Pass, passRun},
+	{"fail", results.Fail, failRun},
+	{"stalled", results.Fail, stalledRun},
+	{"warn", results.Warn, warnRun},
+	{"inconclusive", results.Inconclusive, inconclusiveRun},
+	{"partial", results.Incomplete, partialRun},
+	{"servers", results.Pass, clusterRun},
+	{"bench", results.Pass, matrixRun},
+	{"bench-open", results.Inconclusive, interruptedBenchRun},
+	{"plan", results.Fail, planRun},
+	{"soak", results.Warn, soakRun},
 	{"empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }},
-	{"odd", results.Inconclusive, odd},
+	{"odd", results.Inconclusive, oddRun},
 }
 
-// healthy is a run on a good volume.
-func healthy(t testing.TB) *results.Run {
+// passRun is a run on a fast volume.
+func passRun(t testing.TB) *results.Run {
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules,
 		Tool: results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},
@@ -59,47 +59,47 @@ func healthy(t testing.TB) *results.Run {
 		Semaphore:   results.Semaphore{Evaluated: []int{4096}, Source: "the default of nats-server 2.15.2"},
 	}
 	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Load: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
-		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), number("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
-	addStep(run, storm("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), number("drain", measure.Seconds, .41, .38, .402), number("groups_elected", measure.Count, 19000, 21000, 20000))
+		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), scalar("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
+	addStep(run, stormStep("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("drain", measure.Seconds, .41, .38, .402), scalar("groups_elected", measure.Count, 19000, 21000, 20000))
 	run.Profile.Thresholds = []profiles.Threshold{
-		limit(t, "term-vote.election max < 4s", profiles.LevelFail, "A group that is not done within 4 s stands for election again."),
-		limit(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
-		limit(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
-		limit(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
+		newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "A group that is not done within 4 s stands for election again."),
+		newThreshold(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
+		newThreshold(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
+		newThreshold(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
 	}
 	for i, title := range []string{"Election storm of {groups} Raft groups", "Longest flush (fdatasync), {concurrency} at once", "", "Flush (fdatasync), p99"} {
-		run.Profile.Thresholds[i].Title = title // the third has none of its own
+		run.Profile.Thresholds[i].Title = title // the third has no title
 	}
 	run.Profile.KeyMetrics = []profiles.KeyMetric{
-		figureOf(t, "fsync.fdatasync rate", "Flushes a second", ""),
-		figureOf(t, "term-vote.groups_elected value", "Raft groups elected within {bound}", "raft-groups"),
+		newKeyMetric(t, "fsync.fdatasync rate", "Flushes a second", ""),
+		newKeyMetric(t, "term-vote.groups_elected value", "Raft groups elected within {bound}", "raft-groups"),
 	}
 	return run
 }
 
-// sick is a volume whose every flush takes 30 ms, with few slots.
-func sick(t testing.TB) *results.Run {
-	run := healthy(t)
+// failRun has fsyncs of 30 ms and a small I/O semaphore.
+func failRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	device := &measure.Device{Name: "nvme1n1", Busy: .98, Writes: 4000, Flushes: 900, FlushSeconds: .03, WriteSeconds: .002}
-	flushes, elections := run.Steps[0].Measurements[0].Rounds, run.Steps[1].Measurements
-	for i := range flushes {
-		r := &flushes[i]
+	fsyncs, elections := run.Steps[0].Measurements[0].Rounds, run.Steps[1].Measurements
+	for i := range fsyncs {
+		r := &fsyncs[i]
 		*r = round(i, 30*time.Millisecond, 45*time.Millisecond, 400)
 		r.Context = measure.Context{Device: device, Pressure: &measure.Pressure{IO: .55, IOFull: .5}, CPU: &measure.CPU{Busy: .1}}
 	}
-	cut := round(0, 2*time.Second, 3900*time.Millisecond, 700)
-	cut.Distribution.Censor(4, 4, 1300)
-	cut.Elapsed = 4
-	cut.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
-	elections[0].Rounds = []measure.Round{cut}
-	run.Steps[1] = storm("election-storm", "6")
-	run.Steps[1].Rounds, run.Steps[1].Measurements = 1, []measure.Measurement{elections[0], number("groups_elected", measure.Count, 700)}
+	aborted := round(0, 2*time.Second, 3900*time.Millisecond, 700)
+	aborted.Distribution.Censor(4, 4, 1300)
+	aborted.Elapsed = 4
+	aborted.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
+	elections[0].Rounds = []measure.Round{aborted}
+	run.Steps[1] = stormStep("election-storm", "6")
+	run.Steps[1].Rounds, run.Steps[1].Measurements = 1, []measure.Measurement{elections[0], scalar("groups_elected", measure.Count, 700)}
 	return run
 }
 
-// stalled is a volume that stopped answering, and that does not persist.
-func stalled(t testing.TB) *results.Run {
-	run := healthy(t)
+// stalledRun is a volume that hangs and does not persist data.
+func stalledRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	run.Steps[1].Measurements = nil
 	run.Volume.Persistence = system.Persistence{State: system.NotPersistent, How: "the mount option nobarrier turns flushing off"}
 	run.Incidents = []results.Incident{{
@@ -109,23 +109,23 @@ func stalled(t testing.TB) *results.Run {
 	return run
 }
 
-// warned keeps what must be kept and is slower than a healthy volume.
-func warned(t testing.TB) *results.Run {
-	run := healthy(t)
-	flushes := run.Steps[0].Measurements[0].Rounds
-	for i := range flushes {
-		flushes[i] = round(i, 1*time.Millisecond, 25*time.Millisecond, 1000)
+// warnRun misses only a threshold at level warn.
+func warnRun(t testing.TB) *results.Run {
+	run := passRun(t)
+	fsyncs := run.Steps[0].Measurements[0].Rounds
+	for i := range fsyncs {
+		fsyncs[i] = round(i, 1*time.Millisecond, 25*time.Millisecond, 1000)
 	}
 	return run
 }
 
-// unclear had too little data, a busy machine and an end before its time.
-func unclear(t testing.TB) *results.Run {
-	run := healthy(t)
+// inconclusiveRun has too few samples, CPU contention and an interruption.
+func inconclusiveRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	run.Steps[0].Extended = true
-	flushes, elections := &run.Steps[0].Measurements[0], &run.Steps[1].Measurements[0]
-	flushes.Rounds = []measure.Round{round(0, 500*time.Microsecond, 800*time.Microsecond, 60)}
-	flushes.Warnings = []string{"the first round was cold"}
+	fsyncs, elections := &run.Steps[0].Measurements[0], &run.Steps[1].Measurements[0]
+	fsyncs.Rounds = []measure.Round{round(0, 500*time.Microsecond, 800*time.Microsecond, 60)}
+	fsyncs.Warnings = []string{"the first round was cold"}
 	elections.Kind = measure.Whole
 	for i := range elections.Rounds {
 		r := &elections.Rounds[i]
@@ -140,12 +140,12 @@ func unclear(t testing.TB) *results.Run {
 	return run
 }
 
-// soaked is half an hour on a volume whose burst credit ends after 20 minutes.
-func soaked(t testing.TB) *results.Run {
-	run := healthy(t)
+// soakRun lasts 30 minutes on a volume whose burst credit ends after 20.
+func soakRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	run.Ended, run.MaxDuration = started.Add(30*time.Minute), 1800
 	run.Profile.Soak = true
-	run.Profile.KeyMetrics = []profiles.KeyMetric{figureOf(t, "fsync.fdatasync p50", "Flush, p50", ""), figureOf(t, "fsync.fdatasync max", "Flush, longest", "")}
+	run.Profile.KeyMetrics = []profiles.KeyMetric{newKeyMetric(t, "fsync.fdatasync p50", "Flush, p50", ""), newKeyMetric(t, "fsync.fdatasync max", "Flush, longest", "")}
 	run.Profile.Thresholds = run.Profile.Thresholds[1:2]
 	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
 	rounds := &run.Steps[0].Measurements[0].Rounds
@@ -162,19 +162,19 @@ func soaked(t testing.TB) *results.Run {
 	return run
 }
 
-// partial left a step out.
-func partial(t testing.TB) *results.Run {
-	run := healthy(t)
+// partialRun skipped a step.
+func partialRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	run.Profile.Steps = []profiles.Step{{Name: "fsync", Probe: "fsync"}, {Name: "election-storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}}}
 	run.Skipped = []string{"election-storm"}
 	run.Steps = run.Steps[:1]
 	return run
 }
 
-// servers was measured at the slots of an older server too, and has a Raft group of
-// one with a second volume.
-func servers(t testing.TB) *results.Run {
-	run := healthy(t)
+// clusterRun has a test cluster with a second volume, and a step with the I/O semaphore of an older
+// server.
+func clusterRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	second := run.Volume
 	second.Path, second.MountPoint, second.Device = "/data-b/jetstream", "/data-b", system.Device{Name: "sdb", Disk: "sdb", Source: "/dev/sdb"}
 	second.Notes = []string{"the disks below the second volume could not be looked at"}
@@ -182,31 +182,31 @@ func servers(t testing.TB) *results.Run {
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
 		Persistence: system.Persistence{State: system.NotPersistent, How: "tmpfs lives in memory alone"},
 	}}
-	older := storm("election-storm-older", "8")
+	older := stormStep("election-storm-older", "8")
 	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16 by its cores"
 	addStep(run, older, latency("election", 3*time.Second, 6*time.Second, 2000))
 	return run
 }
 
-// benched is a matrix whose throughput grows with the writers as far as there are
-// slots; one of its storms was cut. Its memory is wanted for more groups.
-func benched(t testing.TB) *results.Run {
+// matrixRun is a benchmark whose throughput scales up to the semaphore size. One cell timed out, and
+// memory is extrapolated to more groups.
+func matrixRun(t testing.TB) *results.Run {
 	run := benchRun(t, []results.Axis{
 		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
 	}, func(at map[string]string) []measure.Round {
-		groups, slots := whole(t, at["groups"]), whole(t, at["io-semaphore"])
-		took := time.Duration(1+groups/min(groups, slots)) * 25 * time.Millisecond
-		if groups == 512 && slots == 4 {
-			cut := round(0, time.Second, 4*time.Second, 300)
-			cut.Elapsed, cut.Context.Semaphore = 4, &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
-			cut.Distribution.Censor(4, 4, 212)
-			return []measure.Round{cut}
+		groups, semaphore := atoi(t, at["groups"]), atoi(t, at["io-semaphore"])
+		took := time.Duration(1+groups/min(groups, semaphore)) * 25 * time.Millisecond
+		if groups == 512 && semaphore == 4 {
+			aborted := round(0, time.Second, 4*time.Second, 300)
+			aborted.Elapsed, aborted.Context.Semaphore = 4, &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
+			aborted.Distribution.Censor(4, 4, 212)
+			return []measure.Round{aborted}
 		}
 		var rounds []measure.Round
 		for i := range 3 {
 			r := round(i, took/2, took, groups)
-			r.Elapsed = took.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+slots%5+i%2)/500)
-			r.Context.Semaphore = &measure.SemaphoreWaits{Size: slots, Waits: uint64(max(0, groups-slots)), Seconds: float64(max(0, groups-slots)) * took.Seconds() / 3}
+			r.Elapsed = took.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+semaphore%5+i%2)/500)
+			r.Context.Semaphore = &measure.SemaphoreWaits{Size: semaphore, Waits: uint64(max(0, groups-semaphore)), Seconds: float64(max(0, groups-semaphore)) * took.Seconds() / 3}
 			rounds = append(rounds, r)
 		}
 		return rounds
@@ -214,8 +214,8 @@ func benched(t testing.TB) *results.Run {
 	run.Bench.Target = &results.Target{Parameter: "groups", Value: "4096"}
 	for i := range run.Steps {
 		s := &run.Steps[i]
-		groups := float64(whole(t, s.Labels["groups"]))
-		memory := number("memory", measure.Bytes, 50e6+1e5*groups, 51e6+1e5*groups, 49e6+1e5*groups)
+		groups := float64(atoi(t, s.Labels["groups"]))
+		memory := scalar("memory", measure.Bytes, 50e6+1e5*groups, 51e6+1e5*groups, 49e6+1e5*groups)
 		memory.Kind = measure.Memory
 		if s.Labels["io-semaphore"] != "4" {
 			s.Measurements = append(s.Measurements, memory)
@@ -224,9 +224,8 @@ func benched(t testing.TB) *results.Run {
 	return run
 }
 
-// benchedInPart is a benchmark along one axis, interrupted, with a cell that the noise
-// says little of, one with too short a turn and one without data.
-func benchedInPart(t testing.TB) *results.Run {
+// interruptedBenchRun has one noisy cell, one with rounds that are too short, and one without data.
+func interruptedBenchRun(t testing.TB) *results.Run {
 	run := benchRun(t, []results.Axis{{Parameter: "io-semaphore", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
 		if at["io-semaphore"] == "64" {
 			return nil
@@ -234,14 +233,14 @@ func benchedInPart(t testing.TB) *results.Run {
 		var rounds []measure.Round
 		for i := range 3 {
 			r := round(i, 20*time.Millisecond, 80*time.Millisecond, 40)
-			r.Elapsed *= 1 + float64(i*whole(t, at["io-semaphore"]))/40
+			r.Elapsed *= 1 + float64(i*atoi(t, at["io-semaphore"]))/40
 			rounds = append(rounds, r)
 		}
 		return rounds
 	})
 	run.Notes = []string{"a note"}
 	run.Steps[1].Loop = measure.ClosedLoop
-	run.Steps[1].Duration = 50 * time.Millisecond // too short a turn
+	run.Steps[1].Duration = 50 * time.Millisecond // too short
 	for _, step := range run.Steps[:2] {
 		step.Measurements[0].Warnings = []string{"a warning of every cell"}
 		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step.Title(), Round: 4, At: started.Add(12 * time.Second), Detail: "3 of 5 rounds fitted into the budget of 15s"})
@@ -250,7 +249,7 @@ func benchedInPart(t testing.TB) *results.Run {
 	return run
 }
 
-func whole(t testing.TB, text string) int {
+func atoi(t testing.TB, text string) int {
 	n, err := strconv.Atoi(text)
 	if err != nil && t != nil {
 		t.Fatal(err)
@@ -258,10 +257,9 @@ func whole(t testing.TB, text string) int {
 	return n
 }
 
-// benchRun is a benchmark of election storms with a cell for each combination of the
-// axes' values.
+// benchRun returns a benchmark of election storms with a cell for each combination of the axes' values.
 func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
-	run := healthy(t)
+	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Semaphore = nil, nil, results.Semaphore{}
 	run.Profile.KeyMetrics = nil
 	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "term-vote", Axes: axes, Metric: "election"}}}
@@ -284,11 +282,10 @@ func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]strin
 	return run
 }
 
-// odd has all that a document from elsewhere may hold: rounds of nothing,
-// operations without a latency, names that are long and not for a
-// terminal.
-func odd(t testing.TB) *results.Run {
-	run := healthy(t)
+// oddRun has what an untrusted result file may contain: empty rounds, operations without a latency,
+// extreme values and control characters.
+func oddRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	lost := measure.Round{Start: started, Elapsed: 1, Distribution: &measure.Distribution{Failed: 7, Missed: 8}}
 	run.Volume.Path = "/data/\x1b[31mred\nand a second line"
 	run.Volume.Notes = []string{"the devices below the volume could not be looked at"}
@@ -296,29 +293,28 @@ func odd(t testing.TB) *results.Run {
 		measure.Measurement{Metric: "lost", Unit: measure.Seconds, Rounds: []measure.Round{lost, {}}},
 		measure.Measurement{Metric: "nothing", Unit: measure.Count, Rounds: nil},
 		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Value: new(3.)}, {Value: new(1200.)}, {Value: new(2.)}}},
-		number("huge", measure.Bytes, 1e300, 1e-300, 0))
+		scalar("huge", measure.Bytes, 1e300, 1e-300, 0))
 	run.Profile.Thresholds = append(run.Profile.Thresholds,
-		limit(t, "odd.lost rate > 1/s", profiles.LevelWarn, "Nothing."),
-		limit(t, "odd.huge value < 1KiB", profiles.LevelWarn, "Nothing."),
-		limit(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "Nothing."))
+		newThreshold(t, "odd.lost rate > 1/s", profiles.LevelWarn, "Nothing."),
+		newThreshold(t, "odd.huge value < 1KiB", profiles.LevelWarn, "Nothing."),
+		newThreshold(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "Nothing."))
 	return run
 }
 
-func storm(name, slots string) results.Step {
+func stormStep(name, semaphore string) results.Step {
 	return results.Step{
-		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": slots}, Semaphore: whole(nil, slots),
-		Topic: "elections", Load: "2,000 Raft groups, each a voter, " + measure.FormatParameter(slots) + " I/O slots",
-		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "io-semaphore": slots},
+		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
+		Topic: "elections", Load: "2,000 Raft groups, each a voter, " + measure.FormatParameter(semaphore) + " I/O slots",
+		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "io-semaphore": semaphore},
 	}
 }
 
-// addStep adds a step with what it measured.
 func addStep(run *results.Run, s results.Step, measured ...measure.Measurement) {
 	s.Rounds, s.Duration, s.Measurements = 3, time.Second, measured
 	run.Steps = append(run.Steps, s)
 }
 
-// latency is three rounds of n operations between two times.
+// latency returns three rounds of n operations with latencies between from and to.
 func latency(metric string, from, to time.Duration, n int) measure.Measurement {
 	m := measure.Measurement{Metric: metric, Unit: measure.Seconds}
 	for i := range 3 {
@@ -327,8 +323,8 @@ func latency(metric string, from, to time.Duration, n int) measure.Measurement {
 	return m
 }
 
-// round spreads n operations over a second. Mostly they take near the shorter
-// time; one in ten takes up to the longer, in a few steps.
+// round spreads n operations over a second. Nine in ten take the shorter time, the others up to the
+// longer.
 func round(i int, from, to time.Duration, n int) measure.Round {
 	recorder := measure.NewRecorder(1, time.Second)
 	for k := range n {
@@ -344,8 +340,8 @@ func round(i int, from, to time.Duration, n int) measure.Round {
 	}
 }
 
-// number is a round for each value.
-func number(metric string, unit measure.Unit, values ...float64) measure.Measurement {
+// scalar returns a measurement with one round per value.
+func scalar(metric string, unit measure.Unit, values ...float64) measure.Measurement {
 	m := measure.Measurement{Metric: metric, Unit: unit}
 	for i, x := range values {
 		m.Rounds = append(m.Rounds, measure.Round{Start: started.Add(time.Duration(i) * 4 * time.Second), Elapsed: 1, Value: &x})
@@ -353,7 +349,7 @@ func number(metric string, unit measure.Unit, values ...float64) measure.Measure
 	return m
 }
 
-func limit(t testing.TB, text string, level profiles.Level, why string) profiles.Threshold {
+func newThreshold(t testing.TB, text string, level profiles.Level, why string) profiles.Threshold {
 	t.Helper()
 	l, err := profiles.ParseThreshold(text)
 	if err != nil {
@@ -363,12 +359,12 @@ func limit(t testing.TB, text string, level profiles.Level, why string) profiles
 	return l
 }
 
-func figureOf(t testing.TB, text, title, asked string) profiles.KeyMetric {
+func newKeyMetric(t testing.TB, text, title, required string) profiles.KeyMetric {
 	t.Helper()
 	f, err := profiles.ParseKeyMetric(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Title, f.Required = title, asked
+	f.Title, f.Required = title, required
 	return f
 }

@@ -17,9 +17,9 @@ import (
 // missing stands for a value that was not measured or has too few samples.
 const missing = "-"
 
-// milliseconds formats a latency given in seconds as milliseconds without a unit: three
-// significant digits from 1 ms up, two below.
-func milliseconds(seconds float64) string {
+// formatMillis formats a latency given in seconds as milliseconds without a unit: three significant
+// digits from 1 ms up, two below.
+func formatMillis(seconds float64) string {
 	ms := seconds * 1e3
 	decimals := 3
 	for _, from := range []float64{0.0995, 9.995, 99.95} {
@@ -37,9 +37,9 @@ func percentileCells(p results.Percentiles) []string {
 		case seconds == nil:
 			return missing
 		case p.LowerBound(q):
-			return ">" + milliseconds(*seconds)
+			return ">" + formatMillis(*seconds)
 		}
-		return milliseconds(*seconds)
+		return formatMillis(*seconds)
 	}
 	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Comma(p.Count)}
 }
@@ -84,16 +84,16 @@ func metricName(m measure.Measurement) string {
 	return m.Metric + page.If(len(m.Labels) > 0, " (%s)", joinLabels(m.Labels))
 }
 
-// capital starts s with a capital letter.
-func capital(s string) string {
+// capitalize starts s with a capital letter.
+func capitalize(s string) string {
 	if s == "" {
 		return ""
 	}
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// lower starts s with a lower-case letter, unless it starts with an acronym.
-func lower(s string) string {
+// uncapitalize starts s with a lower-case letter, unless it starts with an acronym.
+func uncapitalize(s string) string {
 	if len(s) < 2 || unicode.IsUpper(rune(s[1])) {
 		return s
 	}
@@ -101,20 +101,20 @@ func lower(s string) string {
 	return string(unicode.ToLower(first)) + s[n:]
 }
 
-// period ends s with a period, unless it is empty.
-func period(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }
+// withPeriod ends s with a period, unless it is empty.
+func withPeriod(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }
 
-func joinInts(all []int) string {
-	var words []string
-	for _, n := range all {
-		words = append(words, fmt.Sprint(n))
+func joinInts(values []int) string {
+	var texts []string
+	for _, n := range values {
+		texts = append(texts, fmt.Sprint(n))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(texts, ", ")
 }
 
 func joinLabels(labels map[string]string) string {
 	return strings.Join(results.LabelPairs(labels), " ")
 }
 
-// clean takes the characters out that no XML may hold and no reader expects.
-func clean(s string) string { return strings.Map(html.Printable, s) }
+// sanitize replaces control characters, which XML forbids, and invalid UTF-8.
+func sanitize(s string) string { return strings.Map(html.Printable, s) }

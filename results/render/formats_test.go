@@ -17,12 +17,11 @@ import (
 	"storebench/results/evaluate"
 )
 
-// TestPrometheusLints holds the metrics against Prometheus's own conventions,
-// with client_golang's linter, and reads them with Prometheus's parser.
+// TestPrometheusLints checks the output with Prometheus's linter and parser.
 func TestPrometheusLints(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		got := rendered(t, "prometheus", run)
+		got := renderRun(t, "prometheus", run)
 		problems, err := promlint.New(bytes.NewReader(got)).Lint()
 		if err != nil {
 			t.Errorf("%s: %v", fixture.name, err)
@@ -45,22 +44,20 @@ func TestPrometheusLints(t *testing.T) {
 	}
 }
 
-// TestPrometheusLabels shows that a measurement's label cannot take the place of
-// one of ours.
+// TestPrometheusLabels checks that a measurement's label cannot replace a reserved one.
 func TestPrometheusLabels(t *testing.T) {
-	got := ownLabels(map[string]string{"io-semaphore": "6", "step": "mine", "8th": "x"})
+	got := measurementLabels(map[string]string{"io-semaphore": "6", "step": "mine", "8th": "x"})
 	want := []string{"_8th", "x", "io_semaphore", "6", "label_step", "mine"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("labels (-want +got):\n%s", diff)
 	}
 }
 
-// TestJUnitCounts reads the file back and counts: each finding is a test case,
-// and none that does not hold passes for one that does.
+// TestJUnitCounts checks that each finding is a test case with the same outcome.
 func TestJUnitCounts(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		got := rendered(t, "junit", run)
+		got := renderRun(t, "junit", run)
 		var read junit.Testsuites
 		if err := xml.Unmarshal(got, &read); err != nil {
 			t.Fatalf("%s: %v", fixture.name, err)
@@ -96,12 +93,11 @@ func TestJUnitCounts(t *testing.T) {
 	}
 }
 
-// TestBenchfmtReadsBack reads the benchmarks with the reader of benchstat: a
-// result for each round that found something, with its own figures.
+// TestBenchfmtReadsBack checks that benchstat's reader finds one result per round with data.
 func TestBenchfmtReadsBack(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
-		got := rendered(t, "benchfmt", run)
+		got := renderRun(t, "benchfmt", run)
 		reader, read := benchfmt.NewReader(bytes.NewReader(got), fixture.name), 0
 		for reader.Scan() {
 			switch record := reader.Result().(type) {
@@ -120,7 +116,7 @@ func TestBenchfmtReadsBack(t *testing.T) {
 		want := 0
 		for _, m := range run.Measurements() {
 			for _, round := range m.Rounds {
-				if len(benchValues(round, m.Unit)) > 0 {
+				if len(benchfmtValues(round, m.Unit)) > 0 {
 					want++
 				}
 			}
@@ -131,28 +127,26 @@ func TestBenchfmtReadsBack(t *testing.T) {
 	}
 }
 
-// TestMarkdownIsPlain shows that nothing in a run becomes Markdown or HTML.
-func TestMarkdownIsPlain(t *testing.T) {
-	run := healthy(t)
+func TestMarkdownEscaping(t *testing.T) {
+	run := passRun(t)
 	run.Volume.Path = "/data/<img src=x>|`a`*b*@team\n# x"
 	run.Labels["a|b"] = "</details><script>"
-	got := rendered(t, "markdown", run)
+	got := renderRun(t, "markdown", run)
 	for _, bad := range []string{"<img", "<script", "@team", "\n# x", "a|b", "*b*"} {
 		if bytes.Contains(got, []byte(bad)) {
-			t.Errorf("%q is in it:\n%s", bad, got)
+			t.Errorf("output contains %q:\n%s", bad, got)
 		}
 	}
 }
 
-func textOf(t *testing.T, r Report) string {
+func renderToText(t *testing.T, r Report) string {
 	t.Helper()
 	return string(renderReport(t, "text", r))
 }
 
-// TestLogReadsBack takes the run out of a container's log again.
 func TestLogReadsBack(t *testing.T) {
-	run := healthy(t)
-	got := rendered(t, "log", run)
+	run := passRun(t)
+	got := renderRun(t, "log", run)
 	found, err := results.FromLog("log", bytes.NewReader(got))
 	if err != nil || len(found) != 1 || found[0].Err != nil {
 		t.Fatalf("found %+v, %v", found, err)
@@ -162,17 +156,17 @@ func TestLogReadsBack(t *testing.T) {
 	}
 }
 
-// TestGitHubIsOneLineEach shows that nothing in a run becomes a command of its own in a job's log.
-func TestGitHubIsOneLineEach(t *testing.T) {
-	run := sick(t)
+// TestGitHubEscaping checks that text in a run cannot inject a workflow command.
+func TestGitHubEscaping(t *testing.T) {
+	run := failRun(t)
 	run.Labels = map[string]string{"class": "gp3,x:y%\r\n::stop-commands::x"}
-	got := rendered(t, "github", run)
+	got := renderRun(t, "github", run)
 	for line := range strings.Lines(string(got)) {
 		if !strings.HasPrefix(line, "::error title=storebench FAIL") && !strings.HasPrefix(line, "::warning title=storebench FAIL") {
-			t.Errorf("a line of its own: %s", line)
+			t.Errorf("injected line: %s", line)
 		}
 		if !strings.Contains(line, "class=gp3,x:y%25\uFFFD%0A::stop-commands::x: ") {
-			t.Errorf("the label is not as it was: %s", line)
+			t.Errorf("label is not escaped: %s", line)
 		}
 	}
 }

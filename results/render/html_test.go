@@ -12,15 +12,12 @@ import (
 	"storebench/results/measure"
 )
 
-// maxPage is how large the page of a run may be at most, in bytes.
-const maxPage = 1500 << 10
+const maxPageBytes = 1500 << 10
 
-// largestRun is a run of more than any built-in profile asks, even with --duration
-// 10m: 16 steps with 4 latencies each, extended to 10 rounds of 25 s, whose
-// operations take a time about one of their own second and now and then a
-// hundred times that.
+// largestRun exceeds any built-in profile, even with --duration 10m: 16 steps with 4 latencies and 10
+// rounds of 25 s each. Latencies drift over time and have outliers of 100×.
 func largestRun(t testing.TB) *results.Run {
-	run := healthy(t)
+	run := passRun(t)
 	run.Steps = nil
 	var rounds []measure.Round
 	for i := range 10 {
@@ -45,31 +42,30 @@ func largestRun(t testing.TB) *results.Run {
 	return run
 }
 
-// TestPageSize keeps the largest page small enough to be sent around.
+// TestPageSize keeps the largest page small enough to attach to a ticket.
 func TestPageSize(t *testing.T) {
-	got := rendered(t, "html", largestRun(t))
+	got := renderRun(t, "html", largestRun(t))
 	t.Logf("%d bytes", len(got))
-	if len(got) > maxPage {
-		t.Errorf("the page has %d bytes, at most %d are wanted", len(got), maxPage)
+	if len(got) > maxPageBytes {
+		t.Errorf("the page has %d bytes, want at most %d", len(got), maxPageBytes)
 	}
 }
 
-// TestPageHasLibrary shows that what draws the charts goes with the page as it
-// is, with its licence, and that nothing in the page asks for more.
-func TestPageHasLibrary(t *testing.T) {
-	got := rendered(t, "html", healthy(t))
+// TestPageIsSelfContained checks that the page embeds uPlot with its license and loads nothing.
+func TestPageIsSelfContained(t *testing.T) {
+	got := renderRun(t, "html", passRun(t))
 	for _, name := range []string{"uplot/uPlot.iife.min.js", "uplot/LICENSE", "charts.js"} {
 		text, err := html.Asset(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !bytes.Contains(got, []byte(text)) {
-			t.Errorf("%s is not in the page as it is", name)
+			t.Errorf("%s is not embedded unchanged", name)
 		}
 	}
 	for _, outside := range []string{"src=\"http", "href=\"http", "@import", "url(http"} {
 		if bytes.Contains(got, []byte(outside)) {
-			t.Errorf("the page asks for something outside: %s", outside)
+			t.Errorf("the page loads an external resource: %s", outside)
 		}
 	}
 }

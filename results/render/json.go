@@ -7,7 +7,7 @@ import (
 
 var _ = register(Format{Name: "json", Render: renderJSON, Compare: compareJSON})
 
-// renderJSON writes the run document, which storebench report reads again.
+// renderJSON writes the result file, which storebench report can read.
 func renderJSON(w io.Writer, r Report) error {
 	data, err := r.Encode()
 	if err != nil {
@@ -17,8 +17,7 @@ func renderJSON(w io.Writer, r Report) error {
 	return err
 }
 
-// compareJSON writes the comparison. It is no run document: a reader of those
-// refuses it.
+// compareJSON writes the comparison, which is not a result file.
 func compareJSON(w io.Writer, c Comparison) error { return writeJSON(w, c.Comparison) }
 
 func writeJSON(w io.Writer, data any) error {

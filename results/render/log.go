@@ -4,8 +4,8 @@ import "io"
 
 var _ = register(Format{Name: "log", Render: renderLog})
 
-// renderLog writes the report for whoever reads the log, and the document for
-// whoever wants to judge the run again when the container is gone.
+// renderLog writes the text report followed by the encoded result file, which outlives the container in
+// its log.
 func renderLog(w io.Writer, r Report) error {
 	if err := renderText(w, r); err != nil {
 		return err

@@ -11,31 +11,31 @@ import (
 	"storebench/results/measure"
 )
 
-// measured is a row a metric, over all rounds of its step.
-func measured(run *results.Run, d *drawing) page.Part {
+// measurementsPart returns a row per metric, over all rounds of its step.
+func measurementsPart(run *results.Run, d *chartSet) page.Part {
 	p := page.Part{Title: "All measurements", Folded: true, Columns: []string{"step and metric", "#p50", "#p99", "#p99.9", "#max", "#rate", "#samples"}}
 	var charts []chart
 	for _, step := range run.Measured() {
 		if d != nil {
 			charts = append(charts, stepCharts(run, step)...)
 		}
-		p.Lines.Add(step.Title(), stepLine(step))
+		p.Lines.Add(step.Title(), describeStep(step))
 		for _, m := range step.Measurements {
 			if m.Kind == measure.Part { // shown in its own table
 				continue
 			}
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
-			if gone := measure.MergedRounds(m.Rounds).DescribeLost(); gone != "" {
-				p.Lines.Add(step.Title(), "in addition, "+gone)
+			if lost := measure.MergedRounds(m.Rounds).DescribeLost(); lost != "" {
+				p.Lines.Add(step.Title(), "in addition, "+lost)
 			}
 		}
 	}
-	p.Figure = d.draw(charts...)
+	p.Figure = d.add(charts...)
 	return p
 }
 
-// memory is the peak memory of each step.
-func memory(run *results.Run) page.Part {
+// memoryPart returns the peak memory of each step.
+func memoryPart(run *results.Run) page.Part {
 	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
 		if s.Peak > 0 {
@@ -45,8 +45,8 @@ func memory(run *results.Run) page.Part {
 	return p
 }
 
-// stepLine says of a step that measured something what it asks and how often it ran.
-func stepLine(s results.Step) string {
+// describeStep returns the load and round count of a step that has measurements.
+func describeStep(s results.Step) string {
 	line := strings.TrimPrefix(s.Load+", ", ", ") + measure.Plural(len(s.Measurements[0].Rounds), "round")
 	if s.Extended {
 		line += " (extended to decide a threshold)"
@@ -99,8 +99,8 @@ func meanRate(m measure.Measurement) (mean float64) {
 	return mean
 }
 
-// rounds is a row a round of each metric: when it was, what it found, and what else the machine did meanwhile.
-func rounds(run *results.Run) page.Part {
+// roundsPart returns a row per round and metric, with the load on the machine during it.
+func roundsPart(run *results.Run) page.Part {
 	p := page.Part{Title: "Rounds", Folded: true, Columns: []string{"step and metric", "#at", "#took", "#operations", "#p50", "#p99", "#max", "#CPU lost", "#I/O wait", "#device busy"}}
 	for step, m := range run.Measurements() {
 		if m.Kind == measure.Part {

@@ -9,14 +9,14 @@ import (
 	"storebench/results"
 )
 
-// setting is a line of nats.conf, with what speaks for it and the servers that know it.
+// setting is a line of nats.conf with its evidence and the server versions that support it.
 type setting struct{ line, evidence, versions string }
 
-// slotsVersions are the servers that take max_concurrent_io.
-const slotsVersions = "nats-server 2.12.14, 2.14.4 and later"
+// semaphoreVersions names the servers that support max_concurrent_io.
+const semaphoreVersions = "nats-server 2.12.14, 2.14.4 and later"
 
-// natsConf writes settings to be pasted into nats.conf, each below what speaks for it; empty
-// where there are none.
+// natsConf formats settings as a block for nats.conf, with their evidence as comments; empty if there
+// are none.
 func natsConf(settings ...setting) string {
 	if len(settings) == 0 {
 		return ""
@@ -26,7 +26,7 @@ func natsConf(settings ...setting) string {
 	out.WriteString("jetstream {\n")
 	for _, s := range settings {
 		for _, comment := range []string{s.evidence, s.versions} {
-			for line := range strings.SplitSeq(text.WrapSoft(clean(comment), width), "\n") {
+			for line := range strings.SplitSeq(text.WrapSoft(sanitize(comment), width), "\n") {
 				fmt.Fprintf(&out, "    # %s\n", strings.TrimSpace(line))
 			}
 		}
@@ -36,32 +36,32 @@ func natsConf(settings ...setting) string {
 	return out.String()
 }
 
-// supported are the settings that the figures of a plan speak for: those that it ran with
-// where the volume carries what is asked, and the room that it leaves.
-func supported(d results.Document) []setting {
-	var all []setting
+// recommendedSettings returns the settings with which a plan sustained the workload, and a
+// max_file_store that leaves the free-space reserve.
+func recommendedSettings(d results.Document) []setting {
+	var settings []setting
 	for _, f := range d.Verdict.Findings {
 		if !f.Planned() || f.Status != results.Pass {
 			continue
 		}
-		carries := fmt.Sprintf("%s: %s carried with it, %s asked", titleOf(f), observed(f), strings.TrimPrefix(bound(f), ">= "))
+		evidence := fmt.Sprintf("%s: %s carried with it, %s asked", findingTitle(f), formatObserved(f), strings.TrimPrefix(formatThreshold(f), ">= "))
 		switch d.Plan.Dimension(f).Setting {
 		case "sync_interval":
-			all = append(all, syncSetting(d.Profile.Workload.Sync, carries))
+			settings = append(settings, syncSetting(d.Profile.Workload.Sync, evidence))
 		case "max_concurrent_io":
-			if judged := d.Semaphore.Evaluated; len(judged) == 1 {
-				all = append(all, setting{fmt.Sprintf("max_concurrent_io: %d", judged[0]), carries, slotsVersions})
+			if sizes := d.Semaphore.Evaluated; len(sizes) == 1 {
+				settings = append(settings, setting{fmt.Sprintf("max_concurrent_io: %d", sizes[0]), evidence, semaphoreVersions})
 			}
 		}
 	}
-	if room := d.Volume.AvailableBytes - d.Plan.Reserve; d.Plan.Reserve > 0 && room >= 1<<20 {
-		all = append(all, setting{
-			fmt.Sprintf("max_file_store: %dMiB", room>>20),
+	if usable := d.Volume.AvailableBytes - d.Plan.Reserve; d.Plan.Reserve > 0 && usable >= 1<<20 {
+		settings = append(settings, setting{
+			fmt.Sprintf("max_file_store: %dMiB", usable>>20),
 			fmt.Sprintf("%s were available on this volume, and %s stay free", formatBytes(d.Volume.AvailableBytes), formatBytes(d.Plan.Reserve)),
 			"every nats-server",
 		})
 	}
-	return all
+	return settings
 }
 
 func syncSetting(sync, evidence string) setting {

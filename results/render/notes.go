@@ -13,7 +13,7 @@ import (
 // runNotes returns the notes that the summary shows if it has space.
 func runNotes(run *results.Run) (notes []string) {
 	if p := run.Volume.Persistence; p.State == system.PersistenceTested {
-		notes = append(notes, "durability "+persistence(p))
+		notes = append(notes, "durability "+describePersistence(p))
 	}
 	if run.Volume.Thin() {
 		notes = append(notes, "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
@@ -42,7 +42,7 @@ func notes(r Report) []string {
 	}
 	notes = slices.Concat(notes, mergeStepNotes(run, warnings), outOfTimeNotes(r))
 	for _, t := range r.Verdict.FirstTouch {
-		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouch(t))
+		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouchNote(t))
 	}
 	if !run.HasPressure() {
 		notes = append(notes, "this system has no pressure figures (PSI), so a busy machine is known only by how busy its CPUs are; on Linux the kernel parameter psi=1 turns them on")
@@ -50,8 +50,8 @@ func notes(r Report) []string {
 	return unique(notes)
 }
 
-// firstTouch tells the first pass of a metric from the later ones.
-func firstTouch(t results.FirstTouch) string {
+// firstTouchNote explains why the first round of a metric was slower.
+func firstTouchNote(t results.FirstTouch) string {
 	return fmt.Sprintf("the first round was slower: its median is %s, that of the later ones %s (noise explains up to %s). This volume may be slow where a block is written for the first time; --precondition writes all blocks beforehand",
 		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.Most, measure.Seconds))
 }

@@ -12,19 +12,19 @@ import (
 	"storebench/results/measure"
 )
 
-// planned is a volume that carries 5,660 messages a second, as many streams as could be tried,
-// and fewer Raft groups than asked.
-func planned(t testing.TB) *results.Run {
-	run := healthy(t)
+// planRun sustains 5,660 msg/s, the most streams that could be tried, and fewer Raft groups than
+// required.
+func planRun(t testing.TB) *results.Run {
+	run := passRun(t)
 	run.Steps, run.Profile.KeyMetrics = nil, nil
 	run.Profile.Thresholds = []profiles.Threshold{
-		limit(t, "block-write.store p99 < 10ms", profiles.LevelFail, "Publishers wait."),
-		limit(t, "term-vote.election max < 4s", profiles.LevelFail, "Groups stand for election again."),
+		newThreshold(t, "block-write.store p99 < 10ms", profiles.LevelFail, "Publishers wait."),
+		newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "Groups stand for election again."),
 	}
 	run.Profile.Thresholds[0].Title = "Storing a message at {rate} a second, p99"
 	run.Profile.Thresholds[1].Title = "Election storm of {groups} Raft groups"
 	busy := measure.Context{Device: &measure.Device{Name: "nvme1n1", Busy: .98, Writes: 4000, Flushes: 900, FlushSeconds: .03, WriteSeconds: .002}}
-	tried := func(d results.Dimension, step results.Step, metric string, value float64, took time.Duration) results.Dimension {
+	addPoint := func(d results.Dimension, step results.Step, metric string, value float64, took time.Duration) results.Dimension {
 		point := results.Point{Value: value, Of: step.Name, Step: step.Name}
 		if value != d.Required {
 			step.Variant = d.Name + "=" + d.Text(value)
@@ -49,27 +49,27 @@ func planned(t testing.TB) *results.Run {
 		value float64
 		took  time.Duration
 	}{{1000, 2 * time.Millisecond}, {8000, 90 * time.Millisecond}, {5660, 8 * time.Millisecond}, {6170, 30 * time.Millisecond}} {
-		rate = tried(rate, write, "store", point.value, point.took)
+		rate = addPoint(rate, write, "store", point.value, point.took)
 	}
 	streams := results.Dimension{Name: "streams", Title: "Streams written to at once", Parameter: "streams", Unit: measure.Count, Required: 4}
-	streams = tried(streams, write, "store", 4, 0)
+	streams = addPoint(streams, write, "store", 4, 0)
 	streams.Points = append(streams.Points, results.Point{Value: 128, Of: "block-write", Step: "block-write streams=128", Refused: "parameter streams: 128 is out of range: at most 64"})
 	elections := results.Step{Name: "election-storm", Probe: "term-vote", Topic: "elections", Semaphore: 4096}
 	groups := results.Dimension{Name: "groups", Setting: "max_concurrent_io", Title: "Raft groups", Parameter: "groups", Unit: measure.Count, Required: 2000}
 	for _, value := range []float64{2000, 1190, 1090} {
-		groups = tried(groups, elections, "election", value, time.Duration(value*3.5)*time.Millisecond)
+		groups = addPoint(groups, elections, "election", value, time.Duration(value*3.5)*time.Millisecond)
 	}
 	run.Plan = &results.Plan{Dimensions: []results.Dimension{rate, streams, groups}, Reserve: 25 << 30}
 	return run
 }
 
-// TestPlanSyncAlways names the servers that flush their Raft logs with sync_interval: always.
-// createRaftGroup in nats-server's server/jetstream_cluster.go hands the setting on from
-// v2.10.23, and from v2.11.0; v2.10.22 does not.
+// TestPlanSyncAlways checks the versions that fsync their Raft logs with sync_interval: always.
+// createRaftGroup in nats-server's server/jetstream_cluster.go passes the setting on since v2.10.23 and
+// v2.11.0.
 func TestPlanSyncAlways(t *testing.T) {
-	run := planned(t)
+	run := planRun(t)
 	run.Profile.Workload.Sync = "always"
-	got := rendered(t, "text", run)
+	got := renderRun(t, "text", run)
 	if want := "# nats-server 2.10 and later; from 2.10.23 on in the Raft logs too\n"; !strings.Contains(string(got), want) {
 		t.Errorf("%q is not in:\n%s", want, got)
 	}
@@ -77,17 +77,17 @@ func TestPlanSyncAlways(t *testing.T) {
 
 // TestUntestedConsumers checks that a report names the consumers that its probes did not cover.
 func TestUntestedConsumers(t *testing.T) {
-	run := healthy(t)
+	run := passRun(t)
 	run.Steps[0].ActiveConsumers = 10
 	if got := notTested(run); !strings.Contains(got, "over 10 active consumers") {
 		t.Error(got)
 	}
 }
 
-// TestPlanSpeaksOnlyOfWhatHeld: a setting whose figure is not what was asked is no advice.
-func TestPlanSpeaksOnlyOfWhatHeld(t *testing.T) {
+// TestRecommendedSettings checks that a setting is not recommended if its dimension failed.
+func TestRecommendedSettings(t *testing.T) {
 	var names []string
-	for _, s := range supported(evaluate.Document(planned(t))) {
+	for _, s := range recommendedSettings(evaluate.Document(planRun(t))) {
 		names = append(names, s.line)
 	}
 	if got, want := fmt.Sprint(names), `[sync_interval: "2m" max_file_store: 445440MiB]`; got != want {

@@ -15,21 +15,20 @@ import (
 
 var _ = register(Format{Name: "prometheus", Render: renderPrometheus})
 
-// renderPrometheus writes, for node_exporter's textfile collector, gauges of the verdict and the limits
-// and a summary of each latency. The directory and the profile are labels of every series, so
-// that the files of several volumes may lie side by side; all else that is known
-// of a run is in storebench_run_info, to be joined by these two.
+// renderPrometheus writes gauges of the verdict and thresholds and a summary of each latency, for
+// node_exporter's textfile collector. Every series has the labels path and profile, so that files of
+// several volumes can coexist and be joined with storebench_run_info.
 func renderPrometheus(w io.Writer, r Report) error {
 	e := &exposition{
 		families: map[string]*dto.MetricFamily{},
 		common:   []string{"path", r.Run.Volume.Path, "profile", r.Run.Profile.Name},
 	}
-	e.run(r)
+	e.addRun(r)
 	for _, f := range r.Verdict.Findings {
-		e.finding(f)
+		e.addFinding(f)
 	}
 	for step, m := range r.Run.Measurements() {
-		e.measurement(step, m)
+		e.addMeasurement(step, m)
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.families)) {
 		if _, err := expfmt.MetricFamilyToText(w, e.families[name]); err != nil {
@@ -39,13 +38,13 @@ func renderPrometheus(w io.Writer, r Report) error {
 	return nil
 }
 
-// exposition is the metrics of a run by name.
+// exposition collects metric families by name.
 type exposition struct {
 	families map[string]*dto.MetricFamily
 	common   []string // labels of every series: name, value, name, value …
 }
 
-func (e *exposition) run(r Report) {
+func (e *exposition) addRun(r Report) {
 	run := r.Run
 	info := []string{
 		"run", run.ID, "profile_id", run.Profile.ID(), "version", run.Tool.Version, "nats_server", run.Tool.NATSServer,
@@ -55,71 +54,71 @@ func (e *exposition) run(r Report) {
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
 		info = append(info, "label_"+labelName(name), run.Labels[name])
 	}
-	e.gauge("storebench_run_info", "What was measured where, always 1. The user's labels begin with label_.", 1, info...)
+	e.addGauge("storebench_run_info", "What was measured where, always 1. The user's labels begin with label_.", 1, info...)
 	if !run.Ended.IsZero() {
-		e.gauge("storebench_run_end_timestamp_seconds", "When the run ended, in seconds since 1970.", float64(run.Ended.UnixMilli())/1e3)
-		e.gauge("storebench_run_duration_seconds", "How long the run took.", run.Ended.Sub(run.Started).Seconds())
+		e.addGauge("storebench_run_end_timestamp_seconds", "When the run ended, in seconds since 1970.", float64(run.Ended.UnixMilli())/1e3)
+		e.addGauge("storebench_run_duration_seconds", "How long the run took.", run.Ended.Sub(run.Started).Seconds())
 	}
-	e.status("storebench_verdict", "The verdict on the volume: 1 for the status that it has.", r.Verdict.Status)
+	e.addStatus("storebench_verdict", "The verdict on the volume: 1 for the status that it has.", r.Verdict.Status)
 	if r.Verdict.Headroom != nil {
-		e.gauge("storebench_verdict_headroom_ratio", "How far the tightest limit at level fail is from its bound, as a factor; below 1 it is not met.", *r.Verdict.Headroom)
+		e.addGauge("storebench_verdict_headroom_ratio", "How far the tightest limit at level fail is from its bound, as a factor; below 1 it is not met.", *r.Verdict.Headroom)
 	}
 }
 
-// finding tells of a limit, or of a rule that no profile changes.
-func (e *exposition) finding(f results.Finding) {
-	labels := append([]string{"limit", f.Name, "step", f.Step}, ownLabels(f.Labels)...)
+// addFinding adds the series of a threshold or run rule.
+func (e *exposition) addFinding(f results.Finding) {
+	labels := append([]string{"limit", f.Name, "step", f.Step}, measurementLabels(f.Labels)...)
 	level := "fail"
 	if f.Threshold != nil {
 		level = string(f.Threshold.Level)
 	}
 	labels = append(labels, "level", level)
-	e.status("storebench_limit", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
+	e.addStatus("storebench_limit", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
 	if f.Threshold == nil {
 		return
 	}
 	unit := unitSuffix[f.Unit]
-	e.gauge("storebench_limit_bound"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
+	e.addGauge("storebench_limit_bound"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
 	if f.Observed != nil {
-		e.gauge("storebench_limit_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
+		e.addGauge("storebench_limit_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
 	}
 	if f.Headroom != nil {
-		e.gauge("storebench_limit_headroom_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Headroom, labels...)
+		e.addGauge("storebench_limit_headroom_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Headroom, labels...)
 	}
 }
 
-// measurement tells of the latencies of a metric, or of its values.
-func (e *exposition) measurement(step results.Step, m measure.Measurement) {
-	labels := append([]string{"step", step.Title(), "metric", m.Metric}, ownLabels(step.LabelsOf(m))...)
+// addMeasurement adds a latency summary, or the median for a metric of single values.
+func (e *exposition) addMeasurement(step results.Step, m measure.Measurement) {
+	labels := append([]string{"step", step.Title(), "metric", m.Metric}, measurementLabels(step.LabelsOf(m))...)
 	if len(measure.Distributions(m.Rounds)) == 0 {
 		if values := roundValues(m); len(values) > 0 {
-			e.gauge("storebench_value"+unitSuffix[m.Unit], "The median over the rounds, of metrics that are not latencies.", measure.Median(values), labels...)
+			e.addGauge("storebench_value"+unitSuffix[m.Unit], "The median over the rounds, of metrics that are not latencies.", measure.Median(values), labels...)
 		}
 		return
 	}
-	whole := measure.MergedRounds(m.Rounds)
-	if whole.Count() > 0 {
-		e.summary("storebench_operation_duration_seconds", "Latencies of a metric over all rounds of the run.", whole, labels...)
+	d := measure.MergedRounds(m.Rounds)
+	if d.Count() > 0 {
+		e.addSummary("storebench_operation_duration_seconds", "Latencies of a metric over all rounds of the run.", d, labels...)
 	}
 	for _, lost := range []struct {
 		reason string
 		n      int64
-	}{{"failed", whole.Failed}, {"missed", whole.Missed}, {"unfinished", whole.Unfinished}} {
-		e.gauge("storebench_lost_operations", "Operations without a latency: they failed, could not be sent, or did not finish.",
+	}{{"failed", d.Failed}, {"missed", d.Missed}, {"unfinished", d.Unfinished}} {
+		e.addGauge("storebench_lost_operations", "Operations without a latency: they failed, could not be sent, or did not finish.",
 			float64(lost.n), append(slices.Clone(labels), "reason", lost.reason)...)
 	}
-	e.gauge("storebench_operations_per_second", "Operations a second, the mean of the rounds.", meanRate(m), labels...)
+	e.addGauge("storebench_operations_per_second", "Operations a second, the mean of the rounds.", meanRate(m), labels...)
 }
 
-// unitSuffix is how Prometheus names end that are in a unit.
+// unitSuffix maps a unit to the suffix of a Prometheus metric name.
 var unitSuffix = map[measure.Unit]string{
 	measure.Seconds: "_seconds", measure.Bytes: "_bytes", measure.BytesPerSecond: "_bytes_per_second", measure.PerSecond: "_per_second",
 }
 
-// quantiles are those that a summary tells; 1 is the longest.
+// quantiles are those of every summary; 1 is the maximum.
 var quantiles = []float64{.5, .9, .99, .999, 1}
 
-func (e *exposition) summary(name, help string, d *measure.Distribution, labels ...string) {
+func (e *exposition) addSummary(name, help string, d *measure.Distribution, labels ...string) {
 	s := &dto.Summary{SampleCount: new(uint64(d.Count())), SampleSum: new(d.Mean() * float64(d.Count()))}
 	for _, q := range quantiles {
 		s.Quantile = append(s.Quantile, &dto.Quantile{Quantile: new(q), Value: new(d.Quantile(q))})
@@ -127,23 +126,23 @@ func (e *exposition) summary(name, help string, d *measure.Distribution, labels 
 	e.add(name, help, dto.MetricType_SUMMARY, &dto.Metric{Summary: s}, labels)
 }
 
-func (e *exposition) gauge(name, help string, value float64, labels ...string) {
+func (e *exposition) addGauge(name, help string, value float64, labels ...string) {
 	e.add(name, help, dto.MetricType_GAUGE, &dto.Metric{Gauge: &dto.Gauge{Value: new(value)}}, labels)
 }
 
-// status is a series a status, of which one is 1.
-func (e *exposition) status(name, help string, is results.Status, labels ...string) {
+// addStatus adds one series per status, with the value 1 for the current one.
+func (e *exposition) addStatus(name, help string, current results.Status, labels ...string) {
 	for _, s := range []results.Status{results.Pass, results.Warn, results.Fail, results.Inconclusive, results.Incomplete} {
 		value := 0.0
-		if s == is {
+		if s == current {
 			value = 1
 		}
-		e.gauge(name+"_status", help, value, append(slices.Clone(labels), "status", s.String())...)
+		e.addGauge(name+"_status", help, value, append(slices.Clone(labels), "status", s.String())...)
 	}
 }
 
-// add adds a series. A second one with the same labels, as when one step met
-// the same incident twice, says nothing new and would make the file invalid.
+// add appends a series unless one with the same labels exists, as after a repeated incident. A
+// duplicate would make the file invalid.
 func (e *exposition) add(name, help string, kind dto.MetricType, m *dto.Metric, labels []string) {
 	family := e.families[name]
 	if family == nil {
@@ -152,7 +151,7 @@ func (e *exposition) add(name, help string, kind dto.MetricType, m *dto.Metric, 
 	}
 	all := append(slices.Clone(e.common), labels...)
 	for i := 0; i+1 < len(all); i += 2 {
-		m.Label = append(m.Label, &dto.LabelPair{Name: new(all[i]), Value: new(clean(all[i+1]))})
+		m.Label = append(m.Label, &dto.LabelPair{Name: new(all[i]), Value: new(sanitize(all[i+1]))})
 	}
 	same := func(have *dto.Metric) bool { return slices.EqualFunc(have.Label, m.Label, samePair) }
 	if !slices.ContainsFunc(family.Metric, same) {
@@ -164,23 +163,23 @@ func samePair(a, b *dto.LabelPair) bool {
 	return a.GetName() == b.GetName() && a.GetValue() == b.GetValue()
 }
 
-// ourLabels are the names that series have besides a measurement's own labels.
-var ourLabels = []string{"path", "profile", "limit", "step", "level", "metric", "status", "reason", "quantile"}
+// reservedLabels are the names that a measurement's labels must not replace.
+var reservedLabels = []string{"path", "profile", "limit", "step", "level", "metric", "status", "reason", "quantile"}
 
-// ownLabels are the labels of a measurement with names that Prometheus takes.
-func ownLabels(labels map[string]string) []string {
-	var all []string
+// measurementLabels returns alternating names and values, with names that are valid and not reserved.
+func measurementLabels(labels map[string]string) []string {
+	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		safe := labelName(name)
-		if slices.Contains(ourLabels, safe) {
+		if slices.Contains(reservedLabels, safe) {
 			safe = "label_" + safe
 		}
-		all = append(all, safe, labels[name])
+		pairs = append(pairs, safe, labels[name])
 	}
-	return all
+	return pairs
 }
 
-// labelName makes a name that Prometheus takes for a label.
+// labelName converts name to a valid Prometheus label name.
 func labelName(name string) string {
 	safe := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {

@@ -1,5 +1,4 @@
-// Package render writes reports, with a file for each format. A report needs only the
-// saved run.
+// Package render writes reports from a saved run, with one file per format.
 package render
 
 import (
@@ -14,19 +13,19 @@ import (
 	"storebench/results/evaluate"
 )
 
-// Report is a run with what it says of the volume, and how a person wants to read it.
+// Report is an evaluated run with the options for rendering it.
 type Report struct {
 	results.Document
 	Detail Detail // of the text formats
 	// Histogram adds the latency distribution of each cell of a benchmark.
 	Histogram bool
-	// WarningsFail says that the exit code counts a warning as a failure, and so does JUnit.
+	// WarningsFail makes JUnit and GitHub annotations count a warning as a failure, like the exit code.
 	WarningsFail bool
 	// Baseline is the comparison of the run with its baseline, if it has one.
 	Baseline *compare.Comparison
 }
 
-// NewReport judges a run.
+// NewReport evaluates run.
 func NewReport(run *results.Run) Report { return Report{Document: evaluate.Document(run)} }
 
 // Detail is how much a text report shows.
@@ -34,16 +33,15 @@ type Detail int
 
 // The levels of detail.
 const (
-	Usual Detail = iota
-	Brief        // the verdict, and the limits that are not met
-	Full         // every round, and what every limit means
+	Normal Detail = iota
+	Brief         // only the verdict
+	Full          // every round, and the rationale of every threshold
 )
 
-// whole is a report for a format that closes its details: nobody who wants little to read on a terminal wants them lost
-// in a file.
-func (r Report) whole() Report {
+// withDetails overrides Brief for the formats that can collapse their details instead.
+func (r Report) withDetails() Report {
 	if r.Detail == Brief {
-		r.Detail = Usual
+		r.Detail = Normal
 	}
 	return r
 }
@@ -71,17 +69,17 @@ func register(f Format) struct{} {
 	return struct{}{}
 }
 
-// Names returns the names of the formats that tell a report, in order.
-func Names() []string { return namesOf(func(f Format) bool { return f.Render != nil }) }
+// Names returns the sorted names of the formats for reports.
+func Names() []string { return formatNames(func(f Format) bool { return f.Render != nil }) }
 
-func namesOf(tells func(Format) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(formats)), func(name string) bool { return !tells(formats[name]) })
+func formatNames(keep func(Format) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(formats)), func(name string) bool { return !keep(formats[name]) })
 }
 
-// ComparisonNames returns the names of the formats that tell a comparison.
-func ComparisonNames() []string { return namesOf(func(f Format) bool { return f.Compare != nil }) }
+// ComparisonNames returns the sorted names of the formats for comparisons.
+func ComparisonNames() []string { return formatNames(func(f Format) bool { return f.Compare != nil }) }
 
-// Find returns the format of that name, or an error that names all.
+// Find returns the named format, or an error that lists the valid names.
 func Find(name string) (Format, error) {
 	f, ok := formats[name]
 	if !ok {

@@ -17,7 +17,7 @@ import (
 	"storebench/results"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "update the golden files")
 
 // extensions maps each format to the extension of its golden files.
 var extensions = map[string]string{
@@ -61,27 +61,27 @@ func compareGolden(t *testing.T, name string, got []byte) {
 		t.Fatalf("%v; go test ./results/render -update writes it", err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s (-want +got):\n%s\ngo test ./results/render -update takes it over", golden, diff)
+		t.Errorf("%s (-want +got):\n%s\ngo test ./results/render -update accepts the change", golden, diff)
 	}
 }
 
-// packed are the lines of a run document in a log.
-var packed = regexp.MustCompile(`(?m)(^-----BEGIN .*$\n)(?:[A-Za-z0-9+/=]+\n)+(^-----END )`)
+// encodedRun matches the result file that the log format embeds.
+var encodedRun = regexp.MustCompile(`(?m)(^-----BEGIN .*$\n)(?:[A-Za-z0-9+/=]+\n)+(^-----END )`)
 
 const libraryStart = "<script>\n/*\nThe MIT License"
 
 // readable elides the embedded result file of a log and the uPlot library of an HTML page.
-func readable(data []byte) []byte {
+func elideBlobs(data []byte) []byte {
 	if before, rest, ok := bytes.Cut(data, []byte(libraryStart)); ok {
 		return slices.Concat(before, []byte(libraryStart+"…\n"), rest[bytes.Index(rest, []byte("</script>")):])
 	}
 	if bytes.Contains(data, []byte("-----BEGIN ")) {
-		return packed.ReplaceAll(data, []byte("${1}…\n${2}"))
+		return encodedRun.ReplaceAll(data, []byte("${1}…\n${2}"))
 	}
 	return data
 }
 
-func rendered(t *testing.T, name string, run *results.Run) []byte {
+func renderRun(t *testing.T, name string, run *results.Run) []byte {
 	t.Helper()
 	return renderReport(t, name, NewReport(run))
 }
@@ -115,7 +115,7 @@ func TestFormats(t *testing.T) {
 				if len(got) == 0 || !utf8.Valid(got) || !bytes.HasSuffix(got, []byte("\n")) {
 					t.Errorf("%s: %d bytes that are not text with a final newline", name, len(got))
 				}
-				text := readable(got)
+				text := elideBlobs(got)
 				compareGolden(t, fixture.name+extensions[name], text)
 				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
 					if at := bytes.Index(text, []byte(bad)); at >= 0 {
@@ -126,7 +126,7 @@ func TestFormats(t *testing.T) {
 					t.Errorf("%s: the output differs the second time", name)
 				}
 			}
-			checkWidth(t, textOf(t, first))
+			checkWidth(t, renderToText(t, first))
 			if run.Kind() == results.Check {
 				checkSummary(t, first)
 			}
@@ -152,16 +152,16 @@ func checkWidth(t *testing.T, text string) {
 	}
 }
 
-// TestCutShort: a run that ended before anything was measured is told in every format.
-func TestCutShort(t *testing.T) {
+// TestNoMeasurements renders runs that ended before anything was measured.
+func TestNoMeasurements(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
 		for i := range run.Steps {
 			run.Steps[i].Measurements = nil
 		}
 		for _, name := range []string{"text", "markdown", "html"} {
-			if got := rendered(t, name, run); len(got) == 0 {
-				t.Errorf("%s says nothing of %s", name, fixture.name)
+			if got := renderRun(t, name, run); len(got) == 0 {
+				t.Errorf("%s of %s is empty", name, fixture.name)
 			}
 		}
 	}
@@ -169,33 +169,32 @@ func TestCutShort(t *testing.T) {
 
 type brokenWriter struct{}
 
-var errBroken = errors.New("nobody reads")
+var errBroken = errors.New("broken pipe")
 
 func (brokenWriter) Write([]byte) (int, error) { return 0, errBroken }
 
-// TestWriteError shows that no format swallows an error of its writer.
+// TestWriteError checks that every format returns its writer's error.
 func TestWriteError(t *testing.T) {
 	for _, name := range Names() {
 		format, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := format.Render(brokenWriter{}, NewReport(healthy(t))); !errors.Is(err, errBroken) {
+		if err := format.Render(brokenWriter{}, NewReport(passRun(t))); !errors.Is(err, errBroken) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// TestFailSentence: where nothing fails but the memory of servers, the volume is not said to
-// be at fault.
+// TestFailSentence checks that the volume is not blamed if only server memory fails.
 func TestFailSentence(t *testing.T) {
-	memory, flush := results.Finding{Status: results.Fail, OfMemory: true}, results.Finding{Status: results.Fail}
+	memory, fsync := results.Finding{Status: results.Fail, OfMemory: true}, results.Finding{Status: results.Fail}
 	for want, findings := range map[string][]results.Finding{
 		"A server uses more memory than the threshold allows.": {memory, {Status: results.Warn}, memory},
-		"This volume cannot sustain the workload.":             {memory, flush},
+		"This volume cannot sustain the workload.":             {memory, fsync},
 	} {
-		r := Report{Document: results.Document{Run: healthy(t), Verdict: results.Verdict{Status: results.Fail, Findings: findings}}}
-		if got := sentence(r); got != want {
+		r := Report{Document: results.Document{Run: passRun(t), Verdict: results.Verdict{Status: results.Fail, Findings: findings}}}
+		if got := verdictSentence(r); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -14,33 +14,33 @@ import (
 
 // pageOf lays out a report with the verdict first, for HTML and Markdown, and for the text of
 // a plan. d collects the charts; it is nil for a format that has none.
-func pageOf(r Report, d *drawing) page.Page {
+func reportPage(r Report, d *chartSet) page.Page {
 	if r.Run.Kind() == results.Benchmarking {
 		return benchPage(r, d)
 	}
-	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: verdictWord(r.Verdict), Value: sentence(r)}}}
-	p.Lines = slices.Concat(p.Lines, explanation(r), header(r.Run))
+	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: verdictWord(r.Verdict), Value: verdictSentence(r)}}}
+	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r.Run))
 	switch r.Run.Kind() {
 	case results.Planning:
 		p.Parts = planParts(r, d)
 	case results.Counting:
 		p.Lines[0].Name = "REQUIRED"
-		p.Parts = needParts(r.Verdict.Requirements)
+		p.Parts = requirementsParts(r.Verdict.Requirements)
 	default:
-		p.Lines[0].Value += " " + tally(r)
+		p.Lines[0].Value += " " + thresholdCounts(r)
 		latency, thresholds := latencyPart(r), resultsPart(r)
-		latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.draw(operationCharts(r)...)
+		latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.add(operationCharts(r)...)
 		thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
 		p.Parts = append([]page.Part{latency, thresholds}, baselineParts(r)...)
 	}
 	if r.Detail != Brief {
-		p.Parts = append(p.Parts, details(r, d)...)
+		p.Parts = append(p.Parts, detailParts(r, d)...)
 	}
 	return p
 }
 
-// mark returns the sign of a finding's outcome in a table row.
-func mark(f results.Finding) string {
+// statusSign returns the symbol for a finding's outcome in a table row.
+func statusSign(f results.Finding) string {
 	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "?"}[statusWord(f)]
 }
 
@@ -51,7 +51,7 @@ func latencyPart(r Report) page.Part {
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
-			sign, status = mark(*f), f.Status.String()
+			sign, status = statusSign(*f), f.Status.String()
 			threshold = fmt.Sprintf("%s %s %s", f.Threshold.Stat, f.Threshold.Op, measure.FormatValue(f.Threshold.Bound, f.Threshold.Unit))
 			if f.Threshold.Unit == measure.Seconds {
 				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Bound*1e3)
@@ -96,19 +96,19 @@ func resultsPart(r Report) page.Part {
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
 			shown[t.Metric] = true
-			p.Rows = append(p.Rows, []string{mark(t.Finding) + " " + t.Title, observed(t.Finding), bound(t.Finding) + page.If(t.Excluded, "*")})
+			p.Rows = append(p.Rows, []string{statusSign(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding) + page.If(t.Excluded, "*")})
 			p.Marks = append(p.Marks, t.Status.String())
 		}
 	}
 	return p
 }
 
-// details returns everything below the summary. The parts that are not folded are specific to
-// the run: a soak test's timeline, what a server's memory was used for, and notes.
-func details(r Report, d *drawing) (parts []page.Part) {
+// detailParts returns everything below the summary. The parts that are not folded are specific to the
+// run: a soak test's timeline, what a server's memory was used for, and notes.
+func detailParts(r Report, d *chartSet) (parts []page.Part) {
 	run := r.Run
-	if timeline := evaluate.NewTimeline(run, tableStretches); timeline != nil {
-		parts = append(parts, overTimePart(r, timeline, d))
+	if timeline := evaluate.NewTimeline(run, maxTableIntervals); timeline != nil {
+		parts = append(parts, timelinePart(r, timeline, d))
 	}
 	if run.Kind() == results.Check {
 		parts = append(parts, compositionParts(run)...)
@@ -117,20 +117,20 @@ func details(r Report, d *drawing) (parts []page.Part) {
 	open := parts
 	parts = problemParts(r.Verdict)
 	if run.Kind() == results.Check {
-		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{carriedPart(r)}, needParts(r.Verdict.Requirements))
+		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)}, requirementsParts(r.Verdict.Requirements))
 	}
 	parts = append(parts,
-		page.Items("Other servers and workloads", informational(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
-		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: factLines(run)},
-		measured(run, d), memory(run))
+		page.Items("Other servers and workloads", informativeLines(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
+		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: environmentLines(run)},
+		measurementsPart(run, d), memoryPart(run))
 	if r.Detail == Full {
-		parts = append(parts, rounds(run))
+		parts = append(parts, roundsPart(run))
 	}
-	return append(open, folded(parts)...)
+	return append(open, markFolded(parts)...)
 }
 
-// folded marks parts as details.
-func folded(parts []page.Part) []page.Part {
+// markFolded marks parts as details.
+func markFolded(parts []page.Part) []page.Part {
 	for i := range parts {
 		parts[i].Folded = true
 	}
@@ -141,7 +141,7 @@ func folded(parts []page.Part) []page.Part {
 func problemParts(v results.Verdict) (parts []page.Part) {
 	for _, f := range v.Problems() {
 		if !f.NoData {
-			parts = append(parts, page.Part{Status: f.Status.String(), Title: strings.ToUpper(f.Word()) + " " + titleOf(f), Lines: findingLines(f)})
+			parts = append(parts, page.Part{Status: f.Status.String(), Title: strings.ToUpper(f.Word()) + " " + findingTitle(f), Lines: findingLines(f)})
 		}
 	}
 	return parts
@@ -150,39 +150,39 @@ func problemParts(v results.Verdict) (parts []page.Part) {
 // thresholdParts returns a table of every threshold at every step, and their rationale.
 func thresholdParts(v results.Verdict) []page.Part {
 	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#95% CI", "#threshold", "#ID"}}
-	why := page.Part{Title: "Rationale"}
+	rationale := page.Part{Title: "Rationale"}
 	for _, f := range v.Findings {
 		if f.Threshold == nil {
 			continue
 		}
-		table.Rows = append(table.Rows, []string{titleOf(f), f.Word(), observed(f), interval(f), bound(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
+		table.Rows = append(table.Rows, []string{findingTitle(f), f.Word(), formatObserved(f), formatInterval(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
 		table.Marks = append(table.Marks, f.Status.String())
-		if line := (page.Line{Name: f.ID + " " + bound(f), Value: f.Meaning}); !slices.Contains(why.Lines, line) {
-			why.Lines.Add(line.Name, line.Value)
+		if line := (page.Line{Name: f.ID + " " + formatThreshold(f), Value: f.Meaning}); !slices.Contains(rationale.Lines, line) {
+			rationale.Lines.Add(line.Name, line.Value)
 		}
 	}
-	return []page.Part{table, why}
+	return []page.Part{table, rationale}
 }
 
-// carriedPart returns the profile's additional metrics.
-func carriedPart(r Report) page.Part {
+// keyMetricsPart returns the profile's additional metrics.
+func keyMetricsPart(r Report) page.Part {
 	p := page.Part{Title: "Further results", Columns: []string{"metric", "#measured", "#required"}}
 	if w := r.Run.Profile.Workload; w.Consumers > 0 {
 		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.FormatValue(float64(w.Consumers)*w.StateWriteRate(), measure.Count))
 	}
 	for _, c := range r.Verdict.KeyMetrics {
-		p.Rows = append(p.Rows, []string{c.Title, carried(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
+		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
 	}
 	return p
 }
 
-func carried(c results.KeyMetric) string {
+func formatKeyMetric(c results.KeyMetric) string {
 	return page.If(c.AtLeast, "> ") + formatValue(c.Value, c.Unit)
 }
 
-// informational describes the thresholds of informative steps, such as an election with the I/O
-// semaphore of an older server: all that did not pass, or with all set, every one.
-func informational(r Report, all bool) (lines []string) {
+// informativeLines describes the thresholds of informative steps, such as an election with the I/O
+// semaphore of an older server: only those that failed, unless all is set.
+func informativeLines(r Report, all bool) (lines []string) {
 	for _, f := range r.Verdict.Informative {
 		step, with := r.Run.Step(f.Step), f.Step
 		if step.Note != "" {
@@ -190,7 +190,7 @@ func informational(r Report, all bool) (lines []string) {
 			with = fmt.Sprintf("an I/O semaphore of %d (%s)", step.Semaphore, version)
 		}
 		if all || step.Note != "" && f.Status == results.Fail {
-			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, result(f), statusWord(f)))
+			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, describeFinding(f), statusWord(f)))
 		}
 	}
 	return lines

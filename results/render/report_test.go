@@ -33,7 +33,7 @@ func readRun(t *testing.T, file string) *results.Run {
 // checkSummary asserts what the default report of every check must have.
 func checkSummary(t *testing.T, r Report) {
 	t.Helper()
-	text := textOf(t, r)
+	text := renderToText(t, r)
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	if len(lines) > 35 {
 		t.Errorf("%d lines:\n%s", len(lines), text)
@@ -77,7 +77,7 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 
 			const terminationMessage = 4096 // bytes that Kubernetes keeps
 			r.Detail = Brief
-			if n := len(textOf(t, r)); n > terminationMessage {
+			if n := len(renderToText(t, r)); n > terminationMessage {
 				t.Errorf("the brief report has %d bytes", n)
 			}
 		})
@@ -85,7 +85,7 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 }
 
 func TestSummaryJSON(t *testing.T) {
-	data := rendered(t, "summary", readRun(t, "../testdata/corpus/stall-5s.json.zst"))
+	data := renderRun(t, "summary", readRun(t, "../testdata/corpus/stall-5s.json.zst"))
 	var got struct {
 		Verdict string
 		Metrics map[string]struct {
@@ -146,12 +146,12 @@ func TestPercentileCells(t *testing.T) {
 
 // TestExplanation checks which of several problems gives the cause and the fix.
 func TestExplanation(t *testing.T) {
-	limit := &profiles.Threshold{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
+	threshold := &profiles.Threshold{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
 	device := &cause.Cause{Name: cause.Device}
-	slow := results.Finding{Title: "slow", Threshold: limit, Status: results.Fail, Cause: device, Headroom: new(.5)}
-	warned := results.Finding{Title: "warned", Threshold: limit, Status: results.Warn, Cause: device, Headroom: new(.9)}
-	noisy := results.Finding{Title: "noisy", Threshold: limit, Status: results.Warn, Undecided: true, Headroom: new(.1)}
-	unmeasured := results.Finding{Title: "unmeasured", Threshold: limit, Status: results.Inconclusive, NoData: true}
+	slow := results.Finding{Title: "slow", Threshold: threshold, Status: results.Fail, Cause: device, Headroom: new(.5)}
+	warned := results.Finding{Title: "warned", Threshold: threshold, Status: results.Warn, Cause: device, Headroom: new(.9)}
+	noisy := results.Finding{Title: "noisy", Threshold: threshold, Status: results.Warn, Undecided: true, Headroom: new(.1)}
+	unmeasured := results.Finding{Title: "unmeasured", Threshold: threshold, Status: results.Inconclusive, NoData: true}
 	incident := func(kind results.IncidentKind) results.Finding {
 		return evaluate.Run(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
 	}
@@ -186,19 +186,19 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		if got := NewReport(run).Verdict.Status; got != want {
 			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, got, want)
 		}
-		if junit := rendered(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
+		if junit := renderRun(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
 			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
 		}
 	}
 }
 
-func TestMargin(t *testing.T) {
+func TestFormatHeadroom(t *testing.T) {
 	less, more := &profiles.Threshold{Op: profiles.Less}, &profiles.Threshold{Op: profiles.Greater}
 	for _, tt := range []struct {
-		limit    *profiles.Threshold
-		headroom float64
-		atLeast  bool
-		want     string
+		threshold *profiles.Threshold
+		headroom  float64
+		atLeast   bool
+		want      string
 	}{
 		{less, 1, false, "1.00×"},
 		{less, 1234, false, "1,234×"},
@@ -208,22 +208,22 @@ func TestMargin(t *testing.T) {
 		{less, .9999, true, ""},
 		{less, 1e-12, false, "over 1,000,000×"},
 	} {
-		if got := margin(results.Finding{Status: results.Fail, Threshold: tt.limit, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
+		if got := formatHeadroom(results.Finding{Status: results.Fail, Threshold: tt.threshold, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
 			t.Errorf("headroom %g: %q, want %q", tt.headroom, got, tt.want)
 		}
 	}
 }
 
-// TestNeedsInCheck: the verbose report of a check has the disk requirements of the workload, and no report says
-// that a volume took the time after which it was given up.
-func TestNeedsInCheck(t *testing.T) {
+// TestRequirementsInCheck checks that a verbose report has the disk requirements, and shows a timeout
+// as a lower bound.
+func TestRequirementsInCheck(t *testing.T) {
 	run := readRun(t, "../testdata/corpus/fsync-300ms.json.zst")
 	r := NewReport(run)
 	r.Detail = Full
-	if text, want := textOf(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
+	if text, want := renderToText(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
 		t.Errorf("the report lacks %q:\n%s", want, text)
 	}
-	storm := needParts(evaluate.Run(run).Requirements)[0].Rows[0]
+	storm := requirementsParts(evaluate.Run(run).Requirements)[0].Rows[0]
 	if took := storm[len(storm)-1]; took != "over 4.00 s" {
 		t.Errorf("%s took %s", storm[0], took)
 	}

@@ -28,8 +28,8 @@ func TestJSON(t *testing.T) {
 	schema := compileSchema(t)
 	for _, fixture := range fixtures {
 		want, valid := fixture.make(t), fixture.name != "empty"
-		data := rendered(t, "json", want)
-		if err := schema.Validate(decoded(t, data)); (err == nil) != valid {
+		data := renderRun(t, "json", want)
+		if err := schema.Validate(decodeJSON(t, data)); (err == nil) != valid {
 			t.Errorf("%s: %v", fixture.name, err)
 		}
 		if !valid {
@@ -43,10 +43,9 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-// TestSchemaRefuses shows that the schema tells a broken document.
-func TestSchemaRefuses(t *testing.T) {
+func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
-	data := rendered(t, "json", healthy(t))
+	data := renderRun(t, "json", passRun(t))
 	for name, change := range map[string][2]string{
 		"another schema":         {`"schema": 2`, `"schema": 1`},
 		"an unknown unit":        {`"unit": "seconds"`, `"unit": "milliseconds"`},
@@ -59,22 +58,21 @@ func TestSchemaRefuses(t *testing.T) {
 		broken := bytes.Replace(data, []byte(change[0]), []byte(change[1]), 1)
 		if bytes.Equal(broken, data) {
 			t.Errorf("%s: %q is not in the document", name, change[0])
-		} else if schema.Validate(decoded(t, broken)) == nil {
-			t.Errorf("%s is taken", name)
+		} else if schema.Validate(decodeJSON(t, broken)) == nil {
+			t.Errorf("%s is accepted", name)
 		}
 	}
 }
 
-// compileSchema makes the published schema stricter than its readers need it: a field that
-// it does not know is a mistake of this version, such as one that was renamed.
+// compileSchema compiles the published schema so that it rejects unknown fields, such as a renamed one.
 func compileSchema(t *testing.T) *jsonschema.Schema {
 	t.Helper()
 	data, err := os.ReadFile(schemaFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	document := decoded(t, data)
-	refuseUnknown(document)
+	document := decodeJSON(t, data)
+	rejectUnknown(document)
 	compiler := jsonschema.NewCompiler()
 	compiler.AssertFormat()
 	if err := compiler.AddResource(schemaFile, document); err != nil {
@@ -87,24 +85,24 @@ func compileSchema(t *testing.T) *jsonschema.Schema {
 	return schema
 }
 
-// refuseUnknown has each object of a schema refuse fields that it does not name.
-func refuseUnknown(schema any) {
+// rejectUnknown makes every object of a schema reject properties that it does not list.
+func rejectUnknown(schema any) {
 	switch schema := schema.(type) {
 	case map[string]any:
 		for _, part := range schema {
-			refuseUnknown(part)
+			rejectUnknown(part)
 		}
 		if schema["type"] == "object" {
 			schema["unevaluatedProperties"] = false
 		}
 	case []any:
 		for _, part := range schema {
-			refuseUnknown(part)
+			rejectUnknown(part)
 		}
 	}
 }
 
-func decoded(t *testing.T, data []byte) any {
+func decodeJSON(t *testing.T, data []byte) any {
 	t.Helper()
 	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
@@ -113,15 +111,14 @@ func decoded(t *testing.T, data []byte) any {
 	return document
 }
 
-// TestSchemaIsComplete compares the schema with the types that are written: a
-// field that is in one and not in the other, or required in one and not in the
-// other, is a mistake.
+// TestSchemaIsComplete checks that the schema and the Go types have the same fields, and agree on which
+// are required.
 func TestSchemaIsComplete(t *testing.T) {
 	data, err := os.ReadFile(schemaFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var root node
+	var root schemaNode
 	if err := json.Unmarshal(data, &root); err != nil {
 		t.Fatal(err)
 	}
@@ -142,17 +139,17 @@ func TestSchemaIsComplete(t *testing.T) {
 	}
 }
 
-// node is the part of a schema that the comparison looks at.
-type node struct {
-	Ref        string           `json:"$ref"`
-	Defs       map[string]*node `json:"$defs"`
-	Required   []string         `json:"required"`
-	Properties map[string]*node `json:"properties"`
-	Items      *node            `json:"items"`
+// schemaNode is the subset of JSON Schema that schemaWalker reads.
+type schemaNode struct {
+	Ref        string                 `json:"$ref"`
+	Defs       map[string]*schemaNode `json:"$defs"`
+	Required   []string               `json:"required"`
+	Properties map[string]*schemaNode `json:"properties"`
+	Items      *schemaNode            `json:"items"`
 }
 
 type schemaWalker struct {
-	defs        map[string]*node
+	defs        map[string]*schemaNode
 	structs     int
 	differences []string
 }
@@ -162,9 +159,8 @@ var (
 	jsonMarshaler = reflect.TypeFor[json.Marshaler]()
 )
 
-// compare follows a type and its schema side by side. Types that write
-// themselves end the way; documents are checked as a whole besides.
-func (w *schemaWalker) compare(path string, t reflect.Type, n node) {
+// compare walks a type and its schema in parallel. It stops at types with their own marshaler.
+func (w *schemaWalker) compare(path string, t reflect.Type, n schemaNode) {
 	if name, isRef := strings.CutPrefix(n.Ref, "#/$defs/"); isRef {
 		if w.defs[name] == nil {
 			w.differences = append(w.differences, fmt.Sprintf("%s: %s is not defined", path, n.Ref))
@@ -189,7 +185,7 @@ func (w *schemaWalker) compare(path string, t reflect.Type, n node) {
 	}
 }
 
-func (w *schemaWalker) compareStruct(path string, t reflect.Type, n node) {
+func (w *schemaWalker) compareStruct(path string, t reflect.Type, n schemaNode) {
 	w.structs++
 	fields, required := map[string]reflect.Type{}, []string(nil)
 	for i := range t.NumField() {

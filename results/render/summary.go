@@ -82,7 +82,7 @@ func renderSummary(w io.Writer, r Report) error {
 	for _, t := range r.Verdict.Thresholds() {
 		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
 	}
-	for _, f := range capacities(r.Verdict) {
+	for _, f := range capacityFindings(r.Verdict) {
 		id := "max_" + strings.ReplaceAll(run.Plan.Dimension(f).Name, "-", "_")
 		s.Thresholds = append(s.Thresholds, thresholdJSON{id, f.Status, f.Observed, f.Unit, f.Threshold.Op, nil, &f.Threshold.Bound, ""})
 	}

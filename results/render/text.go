@@ -35,21 +35,21 @@ func renderText(w io.Writer, r Report) error {
 		return benchPage(r, nil).Text(w)
 	}
 	if r.Run.Kind() != results.Check {
-		p := pageOf(r, nil)
+		p := reportPage(r, nil)
 		if r.Detail != Full {
-			p = p.Open()
+			p = p.WithoutDetails()
 		}
 		return p.Text(w)
 	}
 	lines := summaryLines(r, page.Painter(w))
 	if r.Detail == Full {
-		if err := (page.Page{Parts: details(r, nil)}).Text(w); err != nil {
+		if err := (page.Page{Parts: detailParts(r, nil)}).Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)
 	}
 	if r.Baseline != nil && r.Detail != Brief {
-		if err := (page.Page{Parts: baselineParts(r)}).Open().Text(w); err != nil {
+		if err := (page.Page{Parts: baselineParts(r)}).WithoutDetails().Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)
@@ -68,15 +68,15 @@ func renderBrief(w io.Writer, r Report) error {
 // a few lines each, and notes and the second table take what is left.
 func summaryLines(r Report, paint func(status, word string) string) []string {
 	limit := func(lines int) int {
-		if r.Detail != Usual {
+		if r.Detail != Normal {
 			return screenLines
 		}
 		return lines
 	}
 	word := verdictWord(r.Verdict)
-	verdict := wrap(word+"  ", sentence(r), 2)
+	verdict := wrap(word+"  ", verdictSentence(r), 2)
 	verdict[0] = strings.Replace(verdict[0], word, paint(r.Verdict.Status.String(), word), 1)
-	verdict = append(verdict, wrap(strings.Repeat(" ", len(word)+2), tally(r), 2)...)
+	verdict = append(verdict, wrap(strings.Repeat(" ", len(word)+2), thresholdCounts(r), 2)...)
 	for _, line := range explanation(r) {
 		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3}[line.Name]))...)
 	}
@@ -85,7 +85,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	}
 
 	var top, bottom []string
-	for _, line := range header(r.Run) {
+	for _, line := range headerLines(r.Run) {
 		top = append(top, wrap(fmt.Sprintf("%-10s", line.Name), line.Value, limit(2))...)
 	}
 	latency := latencyPart(r)
@@ -97,13 +97,13 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table's head
 
 	table := resultsPart(r)
-	if r.Detail == Usual {
-		for _, note := range slices.Concat(runNotes(r.Run), informational(r, false)) {
-			if lines := wrap("Note: ", period(note), 3); free-len(lines) >= minResultRows {
+	if r.Detail == Normal {
+		for _, note := range slices.Concat(runNotes(r.Run), informativeLines(r, false)) {
+			if lines := wrap("Note: ", withPeriod(note), 3); free-len(lines) >= minResultRows {
 				bottom, free = append(bottom, lines...), free-len(lines)
 			}
 		}
-		table = truncated(table, free)
+		table = truncateTable(table, free)
 	}
 	if len(table.Rows) > 0 {
 		top = slices.Concat(top, []string{""}, tableLines(table, paint))
@@ -114,8 +114,8 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	return slices.Concat(top, bottom, []string{""}, verdict)
 }
 
-// truncated cuts a table to at most limit lines, including one that counts the rows left out.
-func truncated(p page.Part, limit int) page.Part {
+// truncateTable cuts a table to at most limit lines, including one that counts the rows left out.
+func truncateTable(p page.Part, limit int) page.Part {
 	problems := len(p.Marks)
 	if i := slices.Index(p.Marks, results.Pass.String()); i >= 0 {
 		problems = i

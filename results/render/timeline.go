@@ -9,67 +9,66 @@ import (
 	"storebench/results/measure"
 )
 
-// How many stretches of a long run a table has at most, and a chart.
+// The maximum number of intervals in the table and in the chart of a soak test.
 const (
-	tableStretches = 30
-	chartStretches = 180
+	maxTableIntervals = 30
+	maxChartIntervals = 180
 )
 
-// after is so many seconds.
-func after(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+func toDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// overTimePart is a long run stretch by stretch, and last as a whole.
-func overTimePart(r Report, timeline *evaluate.Timeline, d *drawing) page.Part {
-	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(after(seconds)).UTC()) }
+// timelinePart returns a row per interval of a soak test, and one for the whole run.
+func timelinePart(r Report, timeline *evaluate.Timeline, d *chartSet) page.Part {
+	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
 	stalled := func(share float64) string { return page.If(share != 0, "%.2g %%", 100*share) }
-	p, whole := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
+	p, total := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
 	for _, f := range timeline.Figures {
-		p.Columns, whole = append(p.Columns, "#"+f.Title), append(whole, carried(f))
+		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatKeyMetric(f))
 	}
-	for _, stretch := range timeline.Intervals {
-		row := []string{clock(stretch.At)}
-		for _, f := range stretch.Figures {
+	for _, interval := range timeline.Intervals {
+		row := []string{clock(interval.At)}
+		for _, f := range interval.Figures {
 			if f == nil {
 				row = append(row, "")
 				continue
 			}
-			row = append(row, carried(*f))
+			row = append(row, formatKeyMetric(*f))
 		}
-		p.Rows = append(p.Rows, append(row, stalled(stretch.Stalled)))
+		p.Rows = append(p.Rows, append(row, stalled(interval.Stalled)))
 	}
-	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(whole, stalled(timeline.Stalled)))
+	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(total, stalled(timeline.Stalled)))
 	c := timelineChart(r.Run)
 	if r.Verdict.ChangePoint != nil {
 		slower := "slower from " + clock(r.Verdict.ChangePoint.At) + " on"
-		p.Text = capital(slower) + "."
-		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []htmlMark{{"sync", slower}}
+		p.Text = capitalize(slower) + "."
+		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []legendMark{{"sync", slower}}
 	}
-	p.Figure = d.draw(c)
+	p.Figure = d.add(c)
 	return p
 }
 
-// timelineChart draws the latencies among a run's figures over its time.
+// timelineChart plots the latency metrics of a soak test over time.
 func timelineChart(run *results.Run) chart {
-	line := evaluate.NewTimeline(run, chartStretches)
+	timeline := evaluate.NewTimeline(run, maxChartIntervals)
 	c := chart{
-		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", x: "time of the run",
-		words: func(x float64) string { return after(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
+		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", xLabel: "time of the run",
+		formatX: func(x float64) string { return toDuration(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
 	}
-	for _, s := range line.Intervals {
-		c.Data[0] = append(c.Data[0], short(s.At))
+	for _, s := range timeline.Intervals {
+		c.Data[0] = append(c.Data[0], roundForJSON(s.At))
 		c.Rounds = append(c.Rounds, [2]float64{s.At, s.At})
 	}
-	for i, f := range line.Figures {
+	for i, f := range timeline.Figures {
 		if f.Unit != measure.Seconds {
 			continue
 		}
 		var column []*float64
-		for _, s := range line.Intervals {
-			var at *float64
+		for _, s := range timeline.Intervals {
+			var y *float64
 			if s.Figures[i] != nil {
-				at = positive(s.Figures[i].Value)
+				y = logAxisValue(s.Figures[i].Value)
 			}
-			column = append(column, at)
+			column = append(column, y)
 		}
 		c.Series, c.Data = append(c.Series, f.Title), append(c.Data, column)
 	}

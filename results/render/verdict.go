@@ -17,12 +17,12 @@ import (
 // verdictWord returns the verdict in capitals, such as PASS.
 func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.String()) }
 
-// sentence states the verdict.
-func sentence(r Report) string {
+// verdictSentence states the verdict.
+func verdictSentence(r Report) string {
 	v := r.Verdict
 	switch {
 	case r.Run.Needs:
-		return needsSentence(r)
+		return requirementsSentence(r)
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but skipped steps leave the volume unqualified."
 	case r.Run.Plan != nil:
@@ -48,8 +48,8 @@ func onlyMemory(v results.Verdict) bool {
 	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.OfMemory })
 }
 
-// tally counts the thresholds by outcome and gives the duration of the run.
-func tally(r Report) string {
+// thresholdCounts counts the thresholds by outcome and gives the duration of the run.
+func thresholdCounts(r Report) string {
 	count := map[string]int{"skipped": len(r.Verdict.Skipped)}
 	for _, t := range r.Verdict.Thresholds() {
 		count[statusWord(t.Finding)]++
@@ -89,17 +89,17 @@ func explanation(r Report) (lines page.Lines) {
 		lines.Add("Fix", "Run all steps, without --probe, --skip or --allow-live.")
 	case len(problems) > 0:
 		f := problems[0]
-		why := causeOf(f, 2)
+		why := describeCause(f, 2)
 		if why == "" && len(f.Reasons) > 0 {
 			why = f.Reasons[0]
 		}
 		impact, _, _ := strings.Cut(f.Meaning, ". ") // the rest is the source of the threshold
 		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
-			impact = "unknown; if the threshold is exceeded: " + lower(impact)
+			impact = "unknown; if the threshold is exceeded: " + uncapitalize(impact)
 		}
-		lines.Add("Cause", period(result(f))+" "+period(capital(why)))
-		lines.Add("Impact", period(capital(impact)))
-		lines.Add("Fix", period(capital(f.Advice())))
+		lines.Add("Cause", withPeriod(describeFinding(f))+" "+withPeriod(capitalize(why)))
+		lines.Add("Impact", withPeriod(capitalize(impact)))
+		lines.Add("Fix", withPeriod(capitalize(f.Advice())))
 	case r.Verdict.Status == results.Inconclusive:
 		lines.Add("Cause", "No threshold was evaluated.")
 		lines.Add("Impact", "Nothing is known about this volume.")
@@ -108,12 +108,12 @@ func explanation(r Report) (lines page.Lines) {
 	return lines
 }
 
-// result returns a finding's title with its value and threshold, if it has them.
-func result(f results.Finding) string {
+// describeFinding returns a finding's title with its value and threshold, if it has them.
+func describeFinding(f results.Finding) string {
 	if f.Threshold == nil || f.Observed == nil {
-		return titleOf(f)
+		return findingTitle(f)
 	}
-	return fmt.Sprintf("%s: %s (threshold %s)", titleOf(f), observed(f), bound(f))
+	return fmt.Sprintf("%s: %s (threshold %s)", findingTitle(f), formatObserved(f), formatThreshold(f))
 }
 
 // causeNames has the wording of the causes whose name does not explain itself.
@@ -122,8 +122,8 @@ var causeNames = map[cause.Name]string{
 	cause.CPU: "CPU contention", cause.Memory: "memory pressure", cause.Unknown: "cause unknown",
 }
 
-// causeOf returns a finding's cause with at most limit items of evidence; empty if it has none.
-func causeOf(f results.Finding, limit int) string {
+// describeCause returns a finding's cause with at most limit items of evidence; empty if it has none.
+func describeCause(f results.Finding, limit int) string {
 	if f.Cause == nil {
 		return ""
 	}
@@ -137,24 +137,24 @@ func causeOf(f results.Finding, limit int) string {
 
 // notTested lists in a few words each what the run cannot show.
 func notTested(run *results.Run) string {
-	var all []string
+	var items []string
 	if run.Volume.Persistence.State != system.PersistenceTested {
-		all = append(all, "power loss")
+		items = append(items, "power loss")
 	}
 	if !run.Profile.Soak {
-		all = append(all, "burst credits")
+		items = append(items, "burst credits")
 	}
 	if run.Raft == nil {
-		all = append(all, "a cluster")
+		items = append(items, "a cluster")
 	} else {
-		all = append(all, "network")
+		items = append(items, "network")
 	}
-	busy := 0
+	active := 0
 	for _, s := range run.Steps {
-		busy = max(busy, s.ActiveConsumers)
+		active = max(active, s.ActiveConsumers)
 	}
-	if busy > 0 && busy < run.Profile.Workload.Consumers {
-		all = append(all, "over "+measure.Plural(busy, "active consumer"))
+	if active > 0 && active < run.Profile.Workload.Consumers {
+		items = append(items, "over "+measure.Plural(active, "active consumer"))
 	}
-	return strings.Join(all, ", ") + "."
+	return strings.Join(items, ", ") + "."
 }

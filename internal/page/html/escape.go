@@ -10,10 +10,9 @@ import (
 	"unicode/utf8"
 )
 
-// Names, log lines and markers are what somebody else wrote. These are the ways to show them.
+// The functions in this file escape untrusted text, such as names and log lines.
 
-// Printable replaces what could steer a terminal in a page that is written already: control
-// characters, but for the end of a line, and those that change the direction of writing. It is
+// Printable replaces control characters other than newline, and bidirectional controls. It is a mapping
 // for bytes.Map and strings.Map.
 func Printable(r rune) rune {
 	if r != '\n' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
@@ -22,8 +21,8 @@ func Printable(r rune) rune {
 	return r
 }
 
-// Visible writes text for a terminal, on one line: what is not printable, or no UTF-8, stands
-// there as in a Go string, such as \x1b.
+// Visible escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
+// in a Go string, such as \x1b.
 func Visible(text string) string {
 	var out strings.Builder
 	for i, r := range text {
@@ -39,26 +38,26 @@ func Visible(text string) string {
 	return out.String()
 }
 
-// markdownMarks are the characters that mean something in Markdown, in a table
-// and in HTML, each with what stands for it. The at sign would call a person.
-var markdownMarks = strings.NewReplacer(
+// markdownEscaper escapes Markdown, table and HTML syntax. A zero-width space after @ prevents
+// mentions.
+var markdownEscaper = strings.NewReplacer(
 	`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;",
 	"#", `\#`, "|", `\|`, "~", `\~`, "@", "@\u200b",
 )
 
-// Markdown writes text so that nothing in it is Markdown, on one line.
+// Markdown escapes text for one line of Markdown.
 func Markdown(text string) string {
-	return markdownMarks.Replace(Visible(strings.ReplaceAll(text, "\n", " ")))
+	return markdownEscaper.Replace(Visible(strings.ReplaceAll(text, "\n", " ")))
 }
 
-// plainWord is an argument that a shell takes as it stands.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+// shellSafe matches an argument that needs no quoting.
+var shellSafe = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// Command writes a command so that a shell takes each argument as one, whatever stands in it.
+// Command joins args into a command line, quoted for a POSIX shell.
 func Command(args ...string) string {
 	words := slices.Clone(args)
 	for i, arg := range args {
-		if !plainWord.MatchString(arg) {
+		if !shellSafe.MatchString(arg) {
 			words[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 		}
 	}

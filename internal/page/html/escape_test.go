@@ -6,8 +6,7 @@ import (
 	"storebench/internal/page/html"
 )
 
-// TestShown: what somebody else wrote neither steers a terminal nor calls a person.
-func TestShown(t *testing.T) {
+func TestEscape(t *testing.T) {
 	for _, tt := range []struct{ text, visible, markdown string }{
 		{"ORDERS größer, 5 %", "ORDERS größer, 5 %", "ORDERS größer, 5 %"},
 		{"a\x1b[31m\x07b", `a\x1b[31m\ab`, `a\\x1b\[31m\\ab`},

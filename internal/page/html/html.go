@@ -1,6 +1,5 @@
-// Package html is what every HTML page of storebench has in common: templates, style
-// and script stand in its directory, and a page needs no network. What a page tells is
-// of those who write it.
+// Package html holds the templates, styles and scripts of storebench's self-contained HTML pages, and
+// functions that escape untrusted text.
 package html
 
 import (
@@ -13,14 +12,12 @@ import (
 	"strings"
 )
 
-// files are the pages' templates, style and script, and uPlot with its licence.
-//
 //go:embed *.tmpl *.css charts.js uplot
 var files embed.FS
 
-var pages = parsed()
+var templates = parseTemplates()
 
-func parsed() *template.Template {
+func parseTemplates() *template.Template {
 	t := template.New("")
 	t.Funcs(template.FuncMap{"code": code, "script": script, "style": style, "library": library, "figure": func(f Figure) (template.HTML, error) {
 		var out bytes.Buffer
@@ -33,49 +30,46 @@ func parsed() *template.Template {
 	return template.Must(t.ParseFS(files, "*.tmpl"))
 }
 
-// Figure is a part of a page by the name of its template, with the data that it takes.
+// Figure names a template and holds its data.
 type Figure struct {
 	Template string
 	Data     any
 }
 
-// commands stand in backquotes.
-var commands = regexp.MustCompile("`([^`]+)`")
+var backquoted = regexp.MustCompile("`([^`]+)`")
 
-// code is a text as HTML, its commands as code.
+// code escapes text and wraps its commands in code elements.
 func code(text string) template.HTML {
-	return template.HTML(commands.ReplaceAllString(template.HTMLEscapeString(text), "<code>$1</code>"))
+	return template.HTML(backquoted.ReplaceAllString(template.HTMLEscapeString(text), "<code>$1</code>"))
 }
 
-// Asset is a file of this directory as it is.
+// Asset returns an embedded file.
 func Asset(name string) (string, error) {
 	data, err := files.ReadFile(name)
 	return string(data), err
 }
 
-// script is a file of this directory as a page runs it.
 func script(name string) (template.JS, error) {
 	text, err := Asset(name)
 	return template.JS(text), err
 }
 
-// style is a file of this directory as a page is styled by it.
 func style(name string) (template.CSS, error) {
 	text, err := Asset(name)
 	return template.CSS(text), err
 }
 
-// library is what draws the charts. Its licence asks to go where the library goes.
+// library returns uPlot with its license, which must accompany it.
 func library() (template.JS, error) {
-	licence, err := Asset("uplot/LICENSE")
+	license, err := Asset("uplot/LICENSE")
 	if err != nil {
 		return "", err
 	}
 	code, err := script("uplot/uPlot.iife.min.js")
-	return template.JS("/*\n"+strings.ReplaceAll(licence, "*/", "* /")+"*/\n") + code, err
+	return template.JS("/*\n"+strings.ReplaceAll(license, "*/", "* /")+"*/\n") + code, err
 }
 
-// Table is a table whose first column names the rows; all others are set to the right.
+// Table has row headers in its first column. The other columns are right-aligned.
 type Table struct {
 	Caption string
 	Header  []string
@@ -85,7 +79,7 @@ type Table struct {
 // Write writes page.html.tmpl. All text in the data is escaped, and control characters are replaced.
 func Write(w io.Writer, data any) error {
 	var out bytes.Buffer
-	if err := pages.ExecuteTemplate(&out, "page.html.tmpl", data); err != nil {
+	if err := templates.ExecuteTemplate(&out, "page.html.tmpl", data); err != nil {
 		return fmt.Errorf("write the page: %w", err)
 	}
 	_, err := w.Write(bytes.Map(Printable, out.Bytes()))

@@ -11,7 +11,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Time is a moment with its date.
+// Time formats a UTC time with its date.
 func Time(at time.Time) string {
 	if at.IsZero() {
 		return "an unknown time"
@@ -19,7 +19,7 @@ func Time(at time.Time) string {
 	return at.Format("2006-01-02 15:04:05") + " UTC"
 }
 
-// Clock is a time of day where a date would only be in the way.
+// Clock formats a time without its date.
 func Clock(at time.Time) string {
 	if at.IsZero() {
 		return "an unknown time"
@@ -27,7 +27,8 @@ func Clock(at time.Time) string {
 	return at.Format("15:04:05")
 }
 
-// Duration has three figures; from two minutes on it is as kubectl tells an age: 2m12s, 26h, 9d.
+// Duration formats d with three significant digits, and from two minutes on like kubectl: 2m12s, 26h,
+// 9d.
 func Duration(d time.Duration) string {
 	if d < 2*time.Minute {
 		return measure.FormatValue(d.Seconds(), measure.Seconds)
@@ -35,30 +36,30 @@ func Duration(d time.Duration) string {
 	return duration.HumanDuration(d)
 }
 
-// Seconds is a Duration.
+// Seconds is Duration for a number of seconds.
 func Seconds(s float64) string { return Duration(time.Duration(s * float64(time.Second))) }
 
-// Size is a number of bytes.
+// Size formats a number of bytes.
 func Size(n int64) string { return measure.Size(n).Human() }
 
-// If is a text where something is so, and empty otherwise.
-func If(is bool, format string, args ...any) string {
-	if !is {
+// If is fmt.Sprintf if condition is true, and returns "" otherwise.
+func If(condition bool, format string, args ...any) string {
+	if !condition {
 		return ""
 	}
 	return fmt.Sprintf(format, args...)
 }
 
-// List is all texts that are not empty, with commas between.
+// List joins the texts that are not empty with commas.
 func List(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ", ")
 }
 
-// Names are a few names as a person says them.
+// Names joins names as "a, b and c", and abbreviates a long list.
 func Names(list []string) string {
-	const most = 6
-	if more := len(list) - most; more > 1 {
-		return strings.Join(list[:most], ", ") + fmt.Sprintf(" and %d more", more)
+	const maxNames = 6
+	if more := len(list) - maxNames; more > 1 {
+		return strings.Join(list[:maxNames], ", ") + fmt.Sprintf(" and %d more", more)
 	}
 	if len(list) < 2 {
 		return strings.Join(list, "")
