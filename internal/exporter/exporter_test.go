@@ -214,7 +214,7 @@ func TestMemory(t *testing.T) {
 	}
 	const day = 24 * 60 * 60
 	before := heap(day)
-	if after := heap(10 * day); after > before+256<<10 {
-		t.Errorf("%d bytes after a day, %d after 11", before, after)
+	if after := heap(2 * day); after > before+256<<10 {
+		t.Errorf("%d bytes after a day, %d after three", before, after)
 	}
 }

@@ -34,9 +34,7 @@ func (w creator) write(n uint64) error {
 			return err
 		}
 	}
-	data := make([]byte, fileSize)
-	w.tag.fill(data, n)
-	if err := w.dir.writeSynced(nameOf(n), data); err != nil {
+	if err := w.dir.writeSynced(nameOf(n), w.tag.data(n, fileSize)); err != nil {
 		return err
 	}
 	return w.dir.file.Sync()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -71,8 +72,8 @@ func TestKinds(t *testing.T) {
 			if k.control() {
 				_, now := found(t, k, dir, all)
 				_, then := found(t, k, before, all)
-				if want := (evidence{page: now.page, device: now.device}); now.page+now.device != controlKept || then.page+then.device != controlLost {
-					t.Errorf("now %+v, then %+v", want, then)
+				if now.page+now.device != controlKept || then.page+then.device != controlLost {
+					t.Errorf("now %+v, then %+v", now, then)
 				}
 				if err := w.Close(); err != nil {
 					t.Error(err)
@@ -115,8 +116,7 @@ func TestKinds(t *testing.T) {
 // stream it is some byte.
 func damage(t *testing.T, dir string, n uint64) {
 	t.Helper()
-	written := make([]byte, 32)
-	tagOf("test").fill(written, n)
+	written := tagOf("test").data(n, 32)
 	changed := 0
 	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -148,10 +148,7 @@ func damage(t *testing.T, dir string, n uint64) {
 // TestUnsynced: of what was written after the last sync nothing was promised, and the loss is told
 // apart.
 func TestUnsynced(t *testing.T) {
-	i := 0
-	for kinds[i].name != "stream-default" {
-		i++
-	}
+	i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == "stream-default" })
 	dir := filepath.Join(t.TempDir(), "stream")
 	w, err := kinds[i].open(dir, tagOf("test"))
 	if err != nil {
@@ -180,15 +177,12 @@ func TestUnsynced(t *testing.T) {
 func TestRing(t *testing.T) {
 	const each = 4
 	k := kind{name: "ring", keeps: each - 1}
-	w := &appender{ring: ring{1, 64, each, []string{"0", "1"}}}
 	dir := t.TempDir()
-	for _, name := range w.names {
-		f, err := os.Create(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.files = append(w.files, f)
+	files, err := ring{1, 64, each, []string{"0", "1"}}.openFiles(dir, os.O_WRONLY|os.O_CREATE)
+	if err != nil {
+		t.Fatal(err)
 	}
+	w := ringWriter{files, true}
 	for n := uint64(1); n < 10*each; n++ {
 		file, offset := w.place(n)
 		if offset == 0 { // the next operation begins

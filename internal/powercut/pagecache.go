@@ -23,18 +23,15 @@ func openPageCache(dir string, t tag) (writer, error) {
 
 // makeControl makes the file with number 0, and opens it. To write to it again changes only data.
 func makeControl(dir string, t tag, flags int) (*os.File, error) {
-	path, data := filepath.Join(dir, controlFile), make([]byte, fileSize)
-	t.fill(data, 0)
-	if err := os.WriteFile(path, data, 0o600); err != nil {
+	path := filepath.Join(dir, controlFile)
+	if err := os.WriteFile(path, t.data(0, fileSize), 0o600); err != nil {
 		return nil, err
 	}
 	return os.OpenFile(path, flags, 0)
 }
 
 func (w pageControl) write(n uint64) error {
-	data := make([]byte, fileSize)
-	w.tag.fill(data, n)
-	_, err := w.file.WriteAt(data, 0)
+	_, err := w.file.WriteAt(w.tag.data(n, fileSize), 0)
 	return err
 }
 

@@ -112,6 +112,13 @@ func (t tag) fill(data []byte, n uint64) {
 	}
 }
 
+// data returns size bytes for operation n.
+func (t tag) data(n uint64, size int) []byte {
+	data := make([]byte, size)
+	t.fill(data, n)
+	return data
+}
+
 // number is the operation that wrote all of the data. There is none where several did, or another
 // test.
 func (t tag) number(data []byte) (n uint64, whole bool) {

@@ -23,9 +23,7 @@ func openRename(dir string, t tag) (writer, error) {
 }
 
 func (w renamer) write(n uint64) error {
-	data := make([]byte, fileSize)
-	w.tag.fill(data, n)
-	if err := w.dir.writeSynced(stateFile+".tmp", data); err != nil {
+	if err := w.dir.writeSynced(stateFile+".tmp", w.tag.data(n, fileSize)); err != nil {
 		return err
 	}
 	if err := w.dir.root.Rename(stateFile+".tmp", stateFile); err != nil {

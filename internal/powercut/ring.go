@@ -1,11 +1,23 @@
 package powercut
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
+
+	"storebench/internal/sys/volume"
 )
+
+// The number of records per file for the kinds append and overwrite.
+const (
+	appended    = 8192
+	overwritten = 1024
+)
+
+func appendRing(t tag) ring    { return ring{t, 1 << 10, appended, []string{"0.log", "1.log"}} }
+func overwriteRing(t tag) ring { return ring{t, 4 << 10, overwritten, []string{"blocks"}} }
 
 // ring is a row of records in files, of which each operation writes the next, and the first again
 // after the last.
@@ -22,22 +34,83 @@ func (r ring) place(n uint64) (file int, offset int64) {
 	return int(slot / r.each), int64(slot%r.each) * r.record
 }
 
-// ringReader finds records again.
-type ringReader struct {
+type ringFiles struct {
 	ring
 	files []*os.File
-	last  uint64
+}
+
+func (r ringFiles) Close() error {
+	var errs []error
+	for _, f := range r.files {
+		errs = append(errs, f.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// ringWriter writes one record per operation and calls fdatasync.
+type ringWriter struct {
+	ringFiles
+	truncate bool // empty a file before writing its first record
+}
+
+// openAppend returns a writer that extends files, as nats-server does with its message blocks.
+func openAppend(dir string, t tag) (writer, error) {
+	files, err := appendRing(t).openFiles(dir, os.O_WRONLY|os.O_CREATE)
+	return ringWriter{files, true}, err
+}
+
+// openOverwrite returns a writer that overwrites allocated blocks. That bypasses the file system's
+// journal, so durability depends on the device alone.
+func openOverwrite(dir string, t tag) (writer, error) {
+	r := overwriteRing(t)
+	if err := os.WriteFile(filepath.Join(dir, r.names[0]), make([]byte, r.record*overwritten), 0o600); err != nil {
+		return nil, err
+	}
+	files, err := r.openFiles(dir, os.O_WRONLY)
+	return ringWriter{files, false}, err
+}
+
+func (w ringWriter) write(n uint64) error {
+	file, offset := w.place(n)
+	f := w.files[file]
+	if w.truncate && offset == 0 {
+		if err := f.Truncate(0); err != nil {
+			return err
+		}
+	}
+	if _, err := f.WriteAt(w.tag.data(n, int(w.record)), offset); err != nil {
+		return err
+	}
+	return volume.SyncData(f)
+}
+
+type ringReader struct {
+	ringFiles
+	last uint64
+}
+
+func readAppend(dir string, t tag) (reader, error)    { return appendRing(t).open(dir) }
+func readOverwrite(dir string, t tag) (reader, error) { return overwriteRing(t).open(dir) }
+
+// openFiles opens the files of the ring with the given flags.
+func (r ring) openFiles(dir string, flag int) (ringFiles, error) {
+	opened := ringFiles{ring: r}
+	for _, name := range r.names {
+		f, err := os.OpenFile(filepath.Join(dir, name), flag, 0o600)
+		if err != nil {
+			return ringFiles{}, errors.Join(err, opened.Close())
+		}
+		opened.files = append(opened.files, f)
+	}
+	return opened, nil
 }
 
 func (r ring) open(dir string) (reader, error) {
-	found := &ringReader{ring: r}
-	for _, name := range r.names {
-		f, err := os.Open(filepath.Join(dir, name))
-		if err != nil {
-			return nil, errors.Join(err, found.Close())
-		}
-		found.files = append(found.files, f)
+	files, err := r.openFiles(dir, os.O_RDONLY)
+	if err != nil {
+		return nil, err
 	}
+	found := &ringReader{ringFiles: files}
 	buffer := make([]byte, r.record)
 	for slot := range r.each * uint64(len(r.names)) {
 		if n, whole, _ := found.at(slot+1, buffer); whole {
@@ -67,26 +140,8 @@ func (r *ringReader) look(n uint64) fate {
 	switch got, whole, err := r.at(n, buffer); {
 	case whole && got == n:
 		return there
-	case whole, err == nil && isZero(buffer):
+	case whole, err == nil && bytes.Count(buffer, []byte{0}) == len(buffer):
 		return gone
 	}
 	return damaged
-}
-
-// isZero says whether nothing was ever written there.
-func isZero(data []byte) bool {
-	for _, b := range data {
-		if b != 0 {
-			return false
-		}
-	}
-	return true
-}
-
-func (r *ringReader) Close() error {
-	var errs []error
-	for _, f := range r.files {
-		errs = append(errs, f.Close())
-	}
-	return errors.Join(errs...)
 }

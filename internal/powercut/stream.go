@@ -55,16 +55,14 @@ func (s stream) open(dir string, t tag) (writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w := (publisher{store, t}); s.always {
-		return w, nil
+	if s.always {
+		return publisher{store, t}, nil
 	}
 	return lazyPublisher{publisher{store, t}}, nil
 }
 
 func (w publisher) write(n uint64) error {
-	data := make([]byte, messageSize)
-	w.tag.fill(data, n)
-	got, err := w.store.StoreMsg("powercut", nil, data)
+	got, err := w.store.StoreMsg("powercut", nil, w.tag.data(n, messageSize))
 	if err == nil && got != n {
 		err = fmt.Errorf("nats-server stored message %d as %d", n, got)
 	}

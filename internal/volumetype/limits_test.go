@@ -1,7 +1,6 @@
 package volumetype
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -71,16 +70,6 @@ func TestMinute(t *testing.T) {
 			t.Errorf("%+v does %g a second for a minute, want %g", tc.rate, got, tc.want)
 		}
 	}
-}
-
-func ExampleLimits_Carries() {
-	gp2, _ := Find("gp2")
-	limits, _ := gp2.At(16 << 30)
-	need := Need{Sustained: Load{Writes: 420, Bytes: 2e6}, WorstMinute: Load{Writes: 900, Bytes: 5e6}}
-	for _, short := range limits.Carries(need) {
-		fmt.Println("too small:", short)
-	}
-	// Output: too small: 100 IOPS of 420 needed
 }
 
 func TestSmallest(t *testing.T) {

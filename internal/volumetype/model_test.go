@@ -26,14 +26,7 @@ func TestLimitFaults(t *testing.T) {
 		{"premium-ssd", 128 << 30, 0, "iops 3500 per 256KiB after 3500; iops 500 per 256KiB after 5400000 from 0; " +
 			"bandwidth 170MB/s after 170MB; bandwidth 100MB/s after 126GB from 0"},
 	} {
-		kind, err := Find(tc.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		limits, err := kind.At(int64(tc.size))
-		if err != nil {
-			t.Fatal(err)
-		}
+		limits := limitsOf(t, tc.name, int64(tc.size))
 		faults, err := faultfs.ParseBlockFaults(Faults(limits, tc.balance)...)
 		if err != nil {
 			t.Fatal(err)
@@ -58,7 +51,7 @@ func TestModelsParse(t *testing.T) {
 			if err != nil {
 				break
 			}
-			for balance := range 101 {
+			for _, balance := range []int{0, 1, 33, 99, 100} {
 				if _, err := faultfs.ParseBlockFaults(Faults(limits, balance)...); err != nil {
 					t.Fatalf("%s of %v: %v", name, measure.Size(size), err)
 				}

@@ -95,15 +95,7 @@ func TestAt(t *testing.T) {
 		{"ultra-disk", 4 * gib, "", 4000, 4000, 1000 * mb},
 		{"digitalocean", 100 * gib, "", 5000, 5000, 200 * mb},
 	} {
-		typ, err := Find(tc.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		l, err := typ.At(tc.size)
-		if err != nil {
-			t.Errorf("%s: %v", tc.name, err)
-			continue
-		}
+		l := limitsOf(t, tc.name, tc.size)
 		for _, figure := range []struct {
 			what      string
 			got, want float64
@@ -136,15 +128,7 @@ func TestBurst(t *testing.T) {
 		{"premium-ssd", 1 * tib, 0, 0, 0},
 		{"st1", 1 * tib, 250, 4993 * time.Second, 26214 * time.Second},
 	} {
-		typ, err := Find(tc.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		l, err := typ.At(tc.size)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := l.Writes
+		got := limitsOf(t, tc.name, tc.size).Writes
 		near := func(a, b time.Duration) bool { return (a - b).Abs() <= time.Second }
 		if got.Burst != tc.burst || !near(got.Lasts(), tc.lasts) || !near(got.Refills(), tc.refills) {
 			t.Errorf("%s of %v: burst %g for %v, full after %v; published are %g, %v, %v",

@@ -52,12 +52,7 @@ func (f Found) Wants() (all []Want) {
 		all = append(all, Want{"size", measure.Size(rounded(max(1, size))).String()})
 	}
 	w := profiles.Workload{Streams: min(len(f.Streams), mostStreams), Consumers: min(f.consumers(), mostConsumers), Replicas: f.replicas(f.At)}
-	for _, one := range []struct {
-		name  string
-		value int
-	}{{"streams", w.Streams}, {"consumers", w.Consumers}, {"replicas", w.Replicas}} {
-		all = append(all, Want{one.name, strconv.Itoa(one.value)})
-	}
+	all = append(all, Want{"streams", strconv.Itoa(w.Streams)}, Want{"consumers", strconv.Itoa(w.Consumers)}, Want{"replicas", strconv.Itoa(w.Replicas)})
 	groups := min(max(1, f.Groups), mostGroups)
 	if w.Replicated() {
 		groups = max(groups, w.Streams)

@@ -5,6 +5,7 @@ package workload
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -78,24 +79,19 @@ func (s Server) mean(until time.Time) (rate, size float64) {
 	return rate, size
 }
 
-// written is about how many bytes a second the streams of some replicas have written, in the Raft log
-// as well where there is one.
-func (s Server) written(until time.Time, replicas func(int) bool) (bytes float64) {
+// bytesByReplicas estimates the bytes per second that the streams write, including their Raft
+// logs, by replica count. Idle streams get a tiny weight so that they still count.
+func (s Server) bytesByReplicas(until time.Time) map[int]float64 {
+	rates := map[int]float64{}
 	for _, one := range s.Streams {
-		if replicas(one.Replicas) {
-			bytes += max(1e-9, one.mean(until)*one.size()) * float64(min(2, max(1, one.Replicas)))
-		}
+		rates[one.Replicas] += max(1e-9, one.mean(until)*one.size()) * float64(min(2, max(1, one.Replicas)))
 	}
-	return bytes
+	return rates
 }
 
 // replicas is how many most of what is written has.
 func (s Server) replicas(until time.Time) int {
-	all := map[int]float64{}
-	for _, one := range s.Streams {
-		all[one.Replicas] = s.written(until, func(n int) bool { return n == one.Replicas })
-	}
-	most := 1
+	all, most := s.bytesByReplicas(until), 1
 	for n, bytes := range all {
 		if bytes > all[most] || bytes == all[most] && n > most {
 			most = n
@@ -113,8 +109,14 @@ func (s Server) consumers() (n int) {
 
 // heaviest returns the server that writes the most: the volume must sustain any of them.
 func heaviest(servers []Server, at time.Time) Server {
-	any := func(int) bool { return true }
+	written := func(s Server) (total float64) {
+		rates := s.bytesByReplicas(at)
+		for _, n := range slices.Sorted(maps.Keys(rates)) { // a fixed order keeps ties exact
+			total += rates[n]
+		}
+		return total
+	}
 	return slices.MaxFunc(servers, func(a, b Server) int {
-		return cmp.Or(cmp.Compare(a.written(at, any), b.written(at, any)), cmp.Compare(a.Groups, b.Groups), cmp.Compare(b.Name, a.Name))
+		return cmp.Or(cmp.Compare(written(a), written(b)), cmp.Compare(a.Groups, b.Groups), cmp.Compare(b.Name, a.Name))
 	})
 }

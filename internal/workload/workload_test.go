@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,16 +24,8 @@ func streams(n, replicas, consumers int, rate float64) (all []Stream) {
 	return all
 }
 
-func join(all ...[]Stream) (one []Stream) {
-	for _, streams := range all {
-		one = append(one, streams...)
-	}
-	return one
-}
-
 // TestWants: a workload is expressed in the values and ranges of the workload flags.
 func TestWants(t *testing.T) {
-	rate := func(x float64) *float64 { return &x }
 	for _, test := range []struct {
 		name   string
 		server Server
@@ -40,12 +33,12 @@ func TestWants(t *testing.T) {
 	}{
 		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
 		{"one replica, and no cluster", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
-		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
-		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(10)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
-		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: rate(0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
-		{"most is written to streams with replicas", Server{Streams: join(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
-		{"most is written to streams without", Server{Streams: join(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
-		{"fewer Raft groups than streams", Server{Streams: join(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
+		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
+		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
+		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"most is written to streams with replicas", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
+		{"most is written to streams without", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
+		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
 		{"more streams than a check writes to", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=64,consumers=1000,replicas=3,groups=1501"},
 		{"nothing is published", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
 	} {
@@ -63,8 +56,8 @@ func TestWants(t *testing.T) {
 // TestChoose: a volume carries what the server above it stores, and so it is that of the one that writes the most.
 func TestChoose(t *testing.T) {
 	found := Choose([]Server{
-		{Name: "n0", Streams: join(streams(2, 3, 1, 100))},
-		{Name: "n1", Streams: join(streams(2, 3, 1, 100), streams(1, 1, 0, 5))},
+		{Name: "n0", Streams: streams(2, 3, 1, 100)},
+		{Name: "n1", Streams: slices.Concat(streams(2, 3, 1, 100), streams(1, 1, 0, 5))},
 		{Name: "n2", Streams: streams(9, 1, 9, 1)},
 		{Name: "without streams"},
 	}, now)

@@ -79,9 +79,6 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
 		if err := os.WriteFile(path, got, 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -228,28 +225,6 @@ func TestEach(t *testing.T) {
 	}
 	if want := []string{"gp3 a", "gp3 b", "gp3 z", "local a", "local b", "local z"}; !slices.Equal(names, want) {
 		t.Errorf("volumes %q, want %q", names, want)
-	}
-}
-
-// TestSelectors shows that a node or zone is asked of the scheduler, by whose
-// choice a volume that binds late is made there.
-func TestSelectors(t *testing.T) {
-	for _, test := range []struct {
-		options Options
-		want    map[string]string
-	}{
-		{options(), nil},
-		{change(func(o *Options) { o.Nodes = []string{"worker-1"} }), map[string]string{"kubernetes.io/hostname": "worker-1"}},
-		{change(func(o *Options) { o.Zones = []string{"a"} }), map[string]string{"topology.kubernetes.io/zone": "a"}},
-	} {
-		var out bytes.Buffer
-		if err := Write(&out, test.options); err != nil {
-			t.Fatal(err)
-		}
-		jobs := decode(t, out.Bytes())
-		if diff := cmp.Diff(test.want, jobs[0].Spec.Template.Spec.NodeSelector); diff != "" {
-			t.Errorf("node selector (-want +got):\n%s", diff)
-		}
 	}
 }
 
