@@ -1,6 +1,5 @@
-// Package exporter keeps a canary on a volume for as long as it lives, and serves what it
-// and the machine see as metrics. This process makes no system call on the volume: that
-// does a worker of the engine, so the metrics answer while the volume hangs.
+// Package exporter runs a canary on a volume and serves its results, and the host's, as Prometheus
+// metrics. Only a worker process touches the volume, so the metrics stay available while it hangs.
 package exporter
 
 import (
@@ -24,55 +23,54 @@ import (
 	"storebench/internal/page/html"
 )
 
-// Options say what is watched, and where that is served.
+// Options configures Run.
 type Options struct {
 	Canary watch.Canary
 	Listen string          // address for HTTP
-	Log    string          // the file that the nats-server on the volume logs to; empty without one
-	Server *monitor.Server // the nats-server on the volume; nil without one
+	Log    string          // nats-server's log file; optional
+	Server *monitor.Server // nats-server's monitoring endpoint; optional
 	Say    io.Writer
 }
 
-// Unready is how long no durable write may end before the volume counts as one that does
-// not answer: after so long a Raft leader has lost its quorum (lostQuorumInterval in
-// nats-server's raft.go).
-const Unready = 10 * time.Second
+// unreadyTimeout is how long the volume may go without a durable write before it is not ready. A Raft
+// leader loses its quorum after that time (lostQuorumInterval in nats-server's raft.go).
+const unreadyTimeout = 10 * time.Second
 
-// Run watches until ctx ends, whatever the volume does. A usage error says that it
-// could not begin as it was asked to.
+// Run serves metrics until ctx ends, even if the volume fails. It returns a usage error if it cannot
+// listen.
 func Run(ctx context.Context, o Options) error {
 	listener, err := net.Listen("tcp", o.Listen)
 	if err != nil {
 		return cmderr.Usagef("--listen %s: %w", o.Listen, err)
 	}
-	speaker := &speaker{out: o.Say}
+	log := &logger{out: o.Say}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	ours := prometheus.WrapRegistererWith(prometheus.Labels{"path": o.Canary.Dir}, registry)
-	machine := newMachine(ours)
-	canary := newCanary(ours, o.Canary, machine, speaker)
-	speaker.say("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Every, listener.Addr())
+	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": o.Canary.Dir}, registry)
+	machine := newHostCollector(labeled)
+	canary := newCanary(labeled, o.Canary, machine, log)
+	log.printf("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Every, listener.Addr())
 
-	work, ctx := errgroup.WithContext(ctx)
-	work.Go(func() error { return watch.Volume(ctx, o.Canary, canary.beat) })
-	work.Go(func() error { return canary.tellReadiness(ctx) })
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return watch.Volume(ctx, o.Canary, canary.observe) })
+	g.Go(func() error { return canary.logReadiness(ctx) })
 	if o.Log != "" {
-		events := newEvents(ours, o.Log, speaker)
-		work.Go(func() error { return watch.Log(ctx, o.Log, events.count, events.failed) })
+		events := newLogCollector(labeled, o.Log, log)
+		g.Go(func() error { return watch.Log(ctx, o.Log, events.count, events.logError) })
 	}
 	if o.Server != nil {
-		work.Go(func() error { return newSlots(ours, o.Server, speaker).watch(ctx) })
+		g.Go(func() error { return newSemaphoreCollector(labeled, o.Server, log).watch(ctx) })
 	}
-	work.Go(func() error { return serve(ctx, listener, handler(registry, machine, canary)) })
-	return work.Wait()
+	g.Go(func() error { return serve(ctx, listener, handler(registry, machine, canary)) })
+	return g.Wait()
 }
 
-// handler serves the metrics, and on /healthz whether the volume answers.
-func handler(registry *prometheus.Registry, machine *machine, canary *canary) http.Handler {
+// handler serves /metrics and /healthz.
+func handler(registry *prometheus.Registry, machine *hostCollector, canary *canary) http.Handler {
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-		machine.look()
+		machine.sample()
 		metrics.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -88,7 +86,7 @@ func handler(registry *prometheus.Registry, machine *machine, canary *canary) ht
 	return mux
 }
 
-// serve answers until ctx ends.
+// serve runs an HTTP server until ctx ends.
 func serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	server := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
@@ -99,26 +97,26 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 	return nil
 }
 
-// speaker tells a person what has changed, a line each.
-type speaker struct {
+// logger writes timestamped, escaped lines.
+type logger struct {
 	mu  sync.Mutex
 	out io.Writer
 }
 
-func (s *speaker) say(format string, args ...any) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	fmt.Fprintf(s.out, "%s %s\n", time.Now().UTC().Format(time.RFC3339), html.Visible(fmt.Sprintf(format, args...)))
+func (l *logger) printf(format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintf(l.out, "%s %s\n", time.Now().UTC().Format(time.RFC3339), html.Visible(fmt.Sprintf(format, args...)))
 }
 
-// change tells of an error where it is another one than *last, and keeps it there.
-func (s *speaker) change(last *string, about string, err error) {
+// errorOnce logs err unless its text equals *last, and stores the text there.
+func (l *logger) errorOnce(last *string, subject string, err error) {
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
 	if text != *last && text != "" {
-		s.say("%s: %s", about, text)
+		l.printf("%s: %s", subject, text)
 	}
 	*last = text
 }

@@ -30,24 +30,24 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// scene is all that serves metrics, without a volume.
-type scene struct {
-	registry *prometheus.Registry
-	machine  *machine
-	canary   *canary
-	events   *events
-	slots    *slots
-	said     *bytes.Buffer
+// fixture has all collectors, without a volume.
+type fixture struct {
+	registry  *prometheus.Registry
+	host      *hostCollector
+	canary    *canary
+	events    *logCollector
+	semaphore *semaphoreCollector
+	logged    *bytes.Buffer
 }
 
-func newScene() *scene {
-	s := &scene{registry: prometheus.NewRegistry(), said: &bytes.Buffer{}}
-	speaker := &speaker{out: s.said}
-	ours := prometheus.WrapRegistererWith(prometheus.Labels{"path": "/data"}, s.registry)
-	s.machine = newMachine(ours)
-	s.canary = newCanary(ours, watch.Canary{Dir: "/data", Every: time.Second}, s.machine, speaker)
-	s.events = newEvents(ours, "nats.log", speaker)
-	s.slots = newSlots(ours, nil, speaker)
+func newFixture() *fixture {
+	s := &fixture{registry: prometheus.NewRegistry(), logged: &bytes.Buffer{}}
+	log := &logger{out: s.logged}
+	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": "/data"}, s.registry)
+	s.host = newHostCollector(labeled)
+	s.canary = newCanary(labeled, watch.Canary{Dir: "/data", Every: time.Second}, s.host, log)
+	s.events = newLogCollector(labeled, "nats.log", log)
+	s.semaphore = newSemaphoreCollector(labeled, nil, log)
 	return s
 }
 
@@ -56,22 +56,21 @@ var (
 	full    = watch.Beat{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
 )
 
-// scrape asks for the metrics in a format.
-func (s *scene) scrape(t *testing.T, path, accept string) *httptest.ResponseRecorder {
+func (s *fixture) scrape(t *testing.T, path, accept string) *httptest.ResponseRecorder {
 	t.Helper()
 	request := httptest.NewRequest(http.MethodGet, path, nil)
 	request.Header.Set("Accept", accept)
-	answer := httptest.NewRecorder()
-	handler(s.registry, s.machine, s.canary).ServeHTTP(answer, request)
-	return answer
+	response := httptest.NewRecorder()
+	handler(s.registry, s.host, s.canary).ServeHTTP(response, request)
+	return response
 }
 
-// families reads what is served as Prometheus would.
-func (s *scene) families(t *testing.T, accept string) map[string]*dto.MetricFamily {
+// families scrapes and parses the metrics.
+func (s *fixture) families(t *testing.T, accept string) map[string]*dto.MetricFamily {
 	t.Helper()
-	answer := s.scrape(t, "/metrics", accept)
+	response := s.scrape(t, "/metrics", accept)
 	all := map[string]*dto.MetricFamily{}
-	decoder := expfmt.NewDecoder(answer.Body, expfmt.ResponseFormat(answer.Header()))
+	decoder := expfmt.NewDecoder(response.Body, expfmt.ResponseFormat(response.Header()))
 	for {
 		var family dto.MetricFamily
 		err := decoder.Decode(&family)
@@ -90,15 +89,15 @@ var (
 	asProto = string(expfmt.NewFormat(expfmt.TypeProtoDelim))
 )
 
-// TestMetrics compares the names and labels of all series with a file that the alerts and
-// the dashboard are held against, and has them checked as promtool does.
+// TestMetrics lints the series and compares their names and labels with a golden file, against which
+// the alerts and the dashboard are tested.
 func TestMetrics(t *testing.T) {
-	s := newScene()
-	s.canary.beat(watch.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
-	s.canary.beat(healthy)
-	s.machine.add(measure.Context{Device: &measure.Device{Busy: .5}, Pressure: &measure.Pressure{IO: .1}, CPU: &measure.CPU{}}, time.Second)
+	s := newFixture()
+	s.canary.observe(watch.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
+	s.canary.observe(healthy)
+	s.host.add(measure.Context{Device: &measure.Device{Busy: .5}, Pressure: &measure.Pressure{IO: .1}, CPU: &measure.CPU{}}, time.Second)
 	s.events.count(map[string]int64{"write-error": 2})
-	s.slots.wait = &monitor.DiskWait{Waits: 3, Time: time.Second}
+	s.semaphore.wait = &monitor.DiskWait{Waits: 3, Time: time.Second}
 
 	families := s.families(t, asText)
 	for name, want := range map[string]float64{
@@ -144,11 +143,11 @@ func compareSeries(t *testing.T, text string) {
 	}
 }
 
-// TestHistogram: who asks for protobuf gets native histograms beside the classic ones.
+// TestHistogram checks that a protobuf scrape has both native and classic buckets.
 func TestHistogram(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	for range 10 {
-		s.canary.beat(healthy)
+		s.canary.observe(healthy)
 	}
 	h := s.families(t, asProto)["storebench_canary_fsync_seconds"].GetMetric()[0].GetHistogram()
 	if h.GetSampleCount() != 10 || len(h.GetBucket()) != len(buckets) || len(h.GetPositiveSpan()) == 0 {
@@ -159,49 +158,49 @@ func TestHistogram(t *testing.T) {
 	}
 }
 
-// TestReadiness: /healthz tells a volume that answers from one that hangs, fails or is full.
+// TestReadiness checks /healthz for a volume that is healthy, hangs, is full or fails.
 func TestReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScene()
-		is := func(code int, text string) {
+		s := newFixture()
+		expect := func(code int, text string) {
 			t.Helper()
-			answer := s.scrape(t, "/healthz", "")
-			if answer.Code != code || !strings.Contains(answer.Body.String(), text) {
-				t.Errorf("%d %q, want %d %q", answer.Code, answer.Body, code, text)
+			response := s.scrape(t, "/healthz", "")
+			if response.Code != code || !strings.Contains(response.Body.String(), text) {
+				t.Errorf("%d %q, want %d %q", response.Code, response.Body, code, text)
 			}
 		}
-		is(503, "no durable write ended yet")
-		s.canary.beat(healthy)
-		is(200, "ok")
-		time.Sleep(Unready)
-		is(200, "ok")
+		expect(503, "no durable write ended yet")
+		s.canary.observe(healthy)
+		expect(200, "ok")
+		time.Sleep(unreadyTimeout)
+		expect(200, "ok")
 		time.Sleep(2 * time.Second)
-		is(503, "no durable write ended for 12s")
+		expect(503, "no durable write ended for 12s")
 		if age := s.families(t, asText)["storebench_canary_age_seconds"].GetMetric()[0].GetGauge().GetValue(); age != 12 {
 			t.Errorf("age %v", age)
 		}
-		s.canary.beat(full)
-		is(503, "full")
-		s.canary.beat(watch.Beat{Fault: errors.New("input/output error")})
-		s.canary.beat(watch.Beat{Fault: errors.New("input/output error")})
-		is(503, "input/output error")
-		if n := strings.Count(s.said.String(), "input/output error"); n != 1 {
-			t.Errorf("the fault was told %d times:\n%s", n, s.said)
+		s.canary.observe(full)
+		expect(503, "full")
+		s.canary.observe(watch.Beat{Fault: errors.New("input/output error")})
+		s.canary.observe(watch.Beat{Fault: errors.New("input/output error")})
+		expect(503, "input/output error")
+		if n := strings.Count(s.logged.String(), "input/output error"); n != 1 {
+			t.Errorf("the fault was told %d times:\n%s", n, s.logged)
 		}
-		s.canary.beat(healthy)
-		is(200, "ok")
+		s.canary.observe(healthy)
+		expect(200, "ok")
 	})
 }
 
-// TestMemory: what a year of writes leaves in memory is no more than what a day does.
+// TestMemory checks that the heap does not grow with the number of writes.
 func TestMemory(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	random := rand.New(rand.NewPCG(1, 1))
 	heap := func(beats int) uint64 {
 		for range beats {
 			b, seconds := healthy, random.ExpFloat64()*random.ExpFloat64()/10
 			b.Wrote = &watch.Write{Total: 2 * seconds, Fsync: seconds}
-			s.canary.beat(b)
+			s.canary.observe(b)
 			s.events.count(map[string]int64{"other": 1})
 		}
 		for range 20 {

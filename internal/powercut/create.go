@@ -9,13 +9,13 @@ import (
 	"strconv"
 )
 
-// created is how many files there are before the oldest one is removed.
-const created = 1024
+// retainedFiles is the number of files that the kind create keeps; it removes older ones.
+const retainedFiles = 1024
 
-// fileSize is the length in bytes of a file that is written whole.
+// fileSize is the size in bytes of the files that are written in one piece.
 const fileSize = 4 << 10
 
-// creator makes files, as a server does that begins a block.
+// creator creates a file per operation, as nats-server does for a new message block.
 type creator struct {
 	dir directory
 	tag tag
@@ -26,15 +26,15 @@ func openCreate(dir string, t tag) (writer, error) {
 	return creator{d, t}, err
 }
 
-func nameOf(n uint64) string { return strconv.FormatUint(n, 10) }
+func fileName(n uint64) string { return strconv.FormatUint(n, 10) }
 
 func (w creator) write(n uint64) error {
-	if n > created {
-		if err := w.dir.root.Remove(nameOf(n - created)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if n > retainedFiles {
+		if err := w.dir.root.Remove(fileName(n - retainedFiles)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	if err := w.dir.writeSynced(nameOf(n), w.tag.data(n, fileSize)); err != nil {
+	if err := w.dir.writeSynced(fileName(n), w.tag.data(n, fileSize)); err != nil {
 		return err
 	}
 	return w.dir.file.Sync()
@@ -42,7 +42,6 @@ func (w creator) write(n uint64) error {
 
 func (w creator) Close() error { return w.dir.Close() }
 
-// createReader finds files again.
 type createReader struct {
 	dir  string
 	tag  tag
@@ -53,7 +52,7 @@ func readCreate(dir string, t tag) (reader, error) {
 	r := &createReader{dir: dir, tag: t}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if n, err := strconv.ParseUint(e.Name(), 10, 64); err == nil && r.look(n) == there {
+		if n, err := strconv.ParseUint(e.Name(), 10, 64); err == nil && r.check(n) == opIntact {
 			r.last = max(r.last, n)
 		}
 	}
@@ -62,20 +61,20 @@ func readCreate(dir string, t tag) (reader, error) {
 
 func (r *createReader) newest() uint64 { return r.last }
 
-func (r *createReader) look(n uint64) fate {
-	data, err := os.ReadFile(filepath.Join(r.dir, nameOf(n)))
+func (r *createReader) check(n uint64) opState {
+	data, err := os.ReadFile(filepath.Join(r.dir, fileName(n)))
 	if errors.Is(err, fs.ErrNotExist) {
-		return gone
+		return opMissing
 	}
-	if got, whole := r.tag.number(data); err == nil && whole && got == n && len(data) == fileSize {
-		return there
+	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == fileSize {
+		return opIntact
 	}
-	return damaged
+	return opDamaged
 }
 
 func (r *createReader) Close() error { return nil }
 
-// directory is an open directory that is synced.
+// directory is a directory that is open for fsync.
 type directory struct {
 	root *os.Root
 	file *os.File
@@ -93,7 +92,7 @@ func openDirectory(path string) (directory, error) {
 	return directory{root, file}, nil
 }
 
-// writeSynced writes a new file, or an old one anew, and syncs it. Its name is not durable yet.
+// writeSynced creates or replaces a file and fsyncs it. The directory entry is not yet durable.
 func (d directory) writeSynced(name string, data []byte) error {
 	f, err := d.root.Create(name)
 	if err != nil {

@@ -7,15 +7,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deviceControl writes to the device without telling it to flush its cache.
+// deviceControl writes with O_DIRECT and never flushes the device's cache.
 type deviceControl struct {
 	file *os.File
 	tag  tag
-	data []byte // where a device can read it: a whole page
+	data []byte // page-aligned for O_DIRECT
 }
 
 func openDeviceCache(dir string, t tag) (writer, error) {
-	f, err := makeControl(dir, t, os.O_WRONLY|unix.O_DIRECT)
+	f, err := createControl(dir, t, os.O_WRONLY|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) {
 		return nil, errors.ErrUnsupported // by the file system
 	}

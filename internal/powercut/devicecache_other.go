@@ -4,5 +4,5 @@ package powercut
 
 import "errors"
 
-// openDeviceCache: only Linux is asked to go round the page cache.
+// openDeviceCache needs O_DIRECT, which is only used on Linux.
 func openDeviceCache(string, tag) (writer, error) { return nil, errors.ErrUnsupported }

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// done does so many operations of a kind.
-func done(t *testing.T, w writer, from, to uint64) {
+// writeRange performs the operations from through to.
+func writeRange(t *testing.T, w writer, from, to uint64) {
 	t.Helper()
 	for n := from; n <= to; n++ {
 		if err := w.write(n); err != nil {
@@ -21,45 +21,44 @@ func done(t *testing.T, w writer, from, to uint64) {
 	}
 }
 
-// found is what verifying finds of a kind in dir, of which so many operations were acknowledged.
-func found(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome, evidence) {
+// verifyKind verifies a kind in dir against a log with the given number of acknowledged operations.
+func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome, evidence) {
 	t.Helper()
 	test := &Test{ID: "test", Durable: map[string]History{}, Written: map[string]History{}, Last: 9}
-	told := test.Durable
-	if k.control() {
-		told = test.Written
+	histories := test.Durable
+	if k.isControl() {
+		histories = test.Written
 	}
-	told[k.name] = History{{1, 1}, {8, acknowledged}}
+	histories[k.name] = History{{1, 1}, {8, acknowledged}}
 	var c Cut
 	var seen evidence
 	if err := k.verify(dir, test, &c, &seen); err != nil {
 		t.Fatal(err)
 	}
-	if k.control() {
+	if k.isControl() {
 		return Outcome{}, seen
 	}
 	return c.Kinds[0], seen
 }
 
-// TestKinds does operations of each kind, and puts back what a volume has that forgot the last of
-// them.
+// TestKinds verifies each kind against its current files, an older snapshot and corrupted files.
 func TestKinds(t *testing.T) {
 	const kept, all = 20, 30
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
-			above := t.TempDir()
-			dir, before, empty := filepath.Join(above, k.name), filepath.Join(above, "before"), filepath.Join(above, "empty")
+			parent := t.TempDir()
+			dir, before, empty := filepath.Join(parent, k.name), filepath.Join(parent, "before"), filepath.Join(parent, "empty")
 			if err := errors.Join(os.Mkdir(dir, 0o700), os.Mkdir(empty, 0o700)); err != nil {
 				t.Fatal(err)
 			}
-			w, err := k.open(dir, tagOf("test"))
+			w, err := k.open(dir, newTag("test"))
 			if errors.Is(err, errors.ErrUnsupported) {
 				t.Skip("not on this file system")
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			done(t, w, 1, kept)
+			writeRange(t, w, 1, kept)
 			if lazy, ok := w.(lazyWriter); ok {
 				if err := lazy.sync(); err != nil {
 					t.Fatal(err)
@@ -68,10 +67,10 @@ func TestKinds(t *testing.T) {
 			if err := os.CopyFS(before, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
 			}
-			done(t, w, kept+1, all)
-			if k.control() {
-				_, now := found(t, k, dir, all)
-				_, then := found(t, k, before, all)
+			writeRange(t, w, kept+1, all)
+			if k.isControl() {
+				_, now := verifyKind(t, k, dir, all)
+				_, then := verifyKind(t, k, before, all)
 				if now.page+now.device != controlKept || then.page+then.device != controlLost {
 					t.Errorf("now %+v, then %+v", now, then)
 				}
@@ -87,9 +86,9 @@ func TestKinds(t *testing.T) {
 				{"all is there", dir, 0},
 				{"the last ones are gone", before, all - kept},
 				{"all is gone", empty, all},
-				{"the directory is gone", filepath.Join(above, "none"), all},
+				{"the directory is gone", filepath.Join(parent, "none"), all},
 			} {
-				got, _ := found(t, k, tt.dir, all)
+				got, _ := verifyKind(t, k, tt.dir, all)
 				want := Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
 				if tt.missing > 0 {
 					want.First, want.Last = 1, 1
@@ -104,19 +103,19 @@ func TestKinds(t *testing.T) {
 			if err := w.Close(); err != nil {
 				t.Error(err)
 			}
-			damage(t, before, uint64(kept))
-			if got, _ := found(t, k, before, kept); got.Lost() == 0 { // nats-server takes the end of a stream away
+			corrupt(t, before, uint64(kept))
+			if got, _ := verifyKind(t, k, before, kept); got.Lost() == 0 { // nats-server truncates a corrupt stream
 				t.Errorf("data were changed, and it says %+v", got)
 			}
 		})
 	}
 }
 
-// damage changes a byte of what an operation has written, in each file that has it. Of an encrypted
-// stream it is some byte.
-func damage(t *testing.T, dir string, n uint64) {
+// corrupt flips a bit of operation n in every file that contains it, or an arbitrary bit of an
+// encrypted stream.
+func corrupt(t *testing.T, dir string, n uint64) {
 	t.Helper()
-	written := tagOf("test").data(n, 32)
+	written := newTag("test").data(n, 32)
 	changed := 0
 	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -145,16 +144,15 @@ func damage(t *testing.T, dir string, n uint64) {
 	}
 }
 
-// TestUnsynced: of what was written after the last sync nothing was promised, and the loss is told
-// apart.
+// TestUnsynced checks that data lost after the last sync is counted separately.
 func TestUnsynced(t *testing.T) {
 	i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == "stream-default" })
 	dir := filepath.Join(t.TempDir(), "stream")
-	w, err := kinds[i].open(dir, tagOf("test"))
+	w, err := kinds[i].open(dir, newTag("test"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	done(t, w, 1, 50)
+	writeRange(t, w, 1, 50)
 	test := &Test{
 		ID: "test", Last: 10, Durable: map[string]History{"stream-default": {{2, 40}}},
 		Written: map[string]History{"stream-default": {{1, 40}, {3, 60}, {9, 90}}},
@@ -172,11 +170,11 @@ func TestUnsynced(t *testing.T) {
 	}
 }
 
-// TestRing goes through a ring several times. Whenever the power goes, what the window has must be
-// there, also where the next operation has begun and is not acknowledged.
+// TestRing wraps around a ring several times. At every point the retained operations must be intact,
+// even if the next one has begun.
 func TestRing(t *testing.T) {
 	const each = 4
-	k := kind{name: "ring", keeps: each - 1}
+	k := kind{name: "ring", retained: each - 1}
 	dir := t.TempDir()
 	files, err := ring{1, 64, each, []string{"0", "1"}}.openFiles(dir, os.O_WRONLY|os.O_CREATE)
 	if err != nil {
@@ -184,14 +182,14 @@ func TestRing(t *testing.T) {
 	}
 	w := ringWriter{files, true}
 	for n := uint64(1); n < 10*each; n++ {
-		file, offset := w.place(n)
+		file, offset := w.locate(n)
 		if offset == 0 { // the next operation begins
 			if err := w.files[file].Truncate(0); err != nil {
 				t.Fatal(err)
 			}
 		}
-		for _, arrived := range []uint64{n - 1, n / 2} { // of the log; its end may be missing
-			r, err := w.open(dir)
+		for _, arrived := range []uint64{n - 1, n / 2} { // the end of the log may be missing
+			r, err := w.openReader(dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -200,7 +198,7 @@ func TestRing(t *testing.T) {
 			}
 			var o Outcome
 			o.Acknowledged = arrived
-			o.look(r, k.window(r, History{{1, arrived}}, nil), nil, 0)
+			o.checkDurable(r, k.oldestRetained(r, History{{1, arrived}}, nil), nil, 0)
 			if o.Lost() > 0 {
 				t.Errorf("after operation %d, of which the log has %d: %+v", n-1, arrived, o)
 			}

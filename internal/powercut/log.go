@@ -14,38 +14,37 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// Line is a line of the log: JSON behind its checksum, so that no line counts that arrived in
-// part. Numbers stand for all operations up to them: who is late says less often more.
+// Line is one record of the log. It is encoded as a checksum and JSON, so that a partial line is
+// ignored. An operation number covers all earlier ones, so lines can be coalesced or lost.
 type Line struct {
-	Test string `json:"test"` // its id
-	// At is when it was told, in seconds since the test began; a clock that is set does not
-	// change it.
+	Test string `json:"test"` // ID
+	// At is the time since the start of the test in seconds, by the monotonic clock.
 	At    float64 `json:"at"`
 	Begin *Begin  `json:"begin,omitempty"` // in the first line
-	// Durable is up to which operation each kind was acknowledged to be durable, and Written up to
-	// which one it was only written. What did not change is left out.
+	// Durable holds, by kind, the last operation acknowledged as durable, and Written the last one that was
+	// only written. Unchanged kinds are omitted.
 	Durable map[string]uint64 `json:"durable,omitempty"`
 	Written map[string]uint64 `json:"written,omitempty"`
-	// End is why the test ended before the power did.
+	// End is the reason if the test ended before the power cut.
 	End string `json:"end,omitempty"`
 }
 
-// Begin is what is known when a test begins.
+// Begin describes a test at its start.
 type Begin struct {
-	Version string             `json:"version"` // storebench's
+	Version string             `json:"version"` // of storebench
 	Started time.Time          `json:"started"`
-	Boot    string             `json:"boot,omitempty"` // the start of the machine; empty where it has no name
+	Boot    string             `json:"boot,omitempty"` // boot ID; empty if the system has none
 	Volume  volume.Fingerprint `json:"volume"`
-	// Dir is the directory that was named, and Inode its number in the file system.
+	// Dir is the directory that the user named, and Inode its inode number.
 	Dir   string `json:"dir"`
 	Inode uint64 `json:"inode"`
-	// Changed is when that directory last got or lost a file: the test's own directory.
+	// Changed is the modification time of Dir after the scratch directory was created in it.
 	Changed time.Time `json:"changed"`
-	// Unseen is where on the volume no JetStream data could be looked for.
+	// Unseen lists the paths on the volume that could not be searched for JetStream data.
 	Unseen []string `json:"unseen,omitempty"`
 }
 
-// Encode returns the line with its end.
+// Encode returns the line with its checksum and a newline.
 func (l Line) Encode() ([]byte, error) {
 	text, err := json.Marshal(l)
 	if err != nil {
@@ -54,8 +53,8 @@ func (l Line) Encode() ([]byte, error) {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(text), text), nil
 }
 
-// parseLine reads a line without its end.
-func parseLine(text []byte) (l Line, whole bool) {
+// parseLine decodes a line and reports whether it is intact.
+func parseLine(text []byte) (l Line, ok bool) {
 	sum, rest, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" "))
 	want, err := strconv.ParseUint(string(sum), 16, 32)
 	if err != nil || uint32(want) != crc32.ChecksumIEEE(rest) {
@@ -65,32 +64,32 @@ func parseLine(text []byte) (l Line, whole bool) {
 	return l, err == nil && l.Test != ""
 }
 
-// maxLine is the length in bytes of the longest line that can be one of the log's.
+// maxLine is the maximum length of a line in bytes.
 const maxLine = 64 << 10
 
-// Log is what a witness has kept of one or several tests, one after the other.
+// Log holds the records of one or more consecutive tests, as saved on another machine.
 type Log struct {
 	Tests []*Test `json:"tests"`
-	// Broken counts lines that are cut, damaged or somebody else's.
+	// Broken counts the lines that are truncated, corrupt or from another program.
 	Broken int `json:"broken,omitempty"`
 }
 
-// Test is what a log has of a test, which ends with a power cut.
+// Test is the log of one test, which ends with a power cut.
 type Test struct {
 	ID      string             `json:"id"`
-	Begin   *Begin             `json:"begin,omitempty"` // nil where the log does not have its beginning
+	Begin   *Begin             `json:"begin,omitempty"` // nil if the first line is missing
 	Durable map[string]History `json:"durable"`         // by kind
 	Written map[string]History `json:"written"`
-	Last    float64            `json:"last"` // when it was last heard of, in seconds
+	Last    float64            `json:"last"` // time of the last line, in seconds
 	End     string             `json:"end,omitempty"`
 }
 
-// Read adds what a file has. An error is the reader's: no content is one.
-func (l *Log) Read(from io.Reader) error {
-	in := bufio.NewReaderSize(from, maxLine)
+// Read adds the lines from r. It returns only errors of r; invalid lines are counted in Broken.
+func (l *Log) Read(r io.Reader) error {
+	in := bufio.NewReaderSize(r, maxLine)
 	for {
 		text, err := in.ReadSlice('\n')
-		if line, whole := parseLine(text); whole {
+		if line, ok := parseLine(text); ok {
 			l.test(line.Test).add(line)
 		} else if len(bytes.TrimSpace(text)) > 0 {
 			l.Broken++
@@ -131,20 +130,20 @@ func (t *Test) add(l Line) {
 	}
 }
 
-// History is when which operation of a kind was told, the newest last.
-type History []Told
+// History records when the operations of one kind were reported, oldest first.
+type History []Ack
 
-// Told is an operation, and when it was told: in seconds since the test began.
-type Told struct {
+// Ack is an operation number and the time it was reported, in seconds since the start of the test.
+type Ack struct {
 	At float64 `json:"at"`
 	N  uint64  `json:"n"`
 }
 
-// fine is how far apart in seconds two entries of a History are at least, but for the newest, and
-// maxHistory is how many entries are remembered at least: those of five minutes.
+// A History keeps its entries historyResolution seconds apart, except for the newest, and retains at
+// least minHistory of them: five minutes.
 const (
-	fine       = 0.05
-	maxHistory = 6000
+	historyResolution = 0.05
+	minHistory        = 6000
 )
 
 func (h History) add(at float64, n uint64) History {
@@ -152,26 +151,25 @@ func (h History) add(at float64, n uint64) History {
 	switch {
 	case n <= h.newest().N:
 		return h
-	case last > 0 && h[last].At-h[last-1].At < fine:
-		h[last] = Told{at, n}
+	case last > 0 && h[last].At-h[last-1].At < historyResolution:
+		h[last] = Ack{at, n}
 		return h
-	case len(h) == 2*maxHistory:
-		h = h[:copy(h, h[maxHistory:])]
+	case len(h) == 2*minHistory:
+		h = h[:copy(h, h[minHistory:])]
 	}
-	return append(h, Told{at, n})
+	return append(h, Ack{at, n})
 }
 
-// newest is the last one told; the zero value for none.
-func (h History) newest() Told {
+// newest returns the last entry, or the zero value.
+func (h History) newest() Ack {
 	if len(h) == 0 {
-		return Told{}
+		return Ack{}
 	}
 	return h[len(h)-1]
 }
 
-// when an operation was told: the end for one that was not, and the first that is remembered for one
-// before that.
-func (h History) when(n uint64) float64 {
+// timeOf returns when operation n was reported, clamped to the retained entries.
+func (h History) timeOf(n uint64) float64 {
 	for _, t := range h {
 		if t.N >= n {
 			return t.At

@@ -8,8 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// lines is the log of these lines.
-func lines(t testing.TB, all ...Line) []byte {
+func encodeLines(t testing.TB, all ...Line) []byte {
 	t.Helper()
 	var log []byte
 	for _, l := range all {
@@ -22,7 +21,7 @@ func lines(t testing.TB, all ...Line) []byte {
 	return log
 }
 
-func read(t testing.TB, text []byte) Log {
+func readLog(t testing.TB, text []byte) Log {
 	t.Helper()
 	var l Log
 	if err := l.Read(bytes.NewReader(text)); err != nil {
@@ -31,7 +30,7 @@ func read(t testing.TB, text []byte) Log {
 	return l
 }
 
-// twoTests are the lines of two tests that one log has.
+// twoTests is a log of two tests.
 var twoTests = []Line{
 	{Test: "a", Begin: &Begin{Version: "1", Boot: "b1"}},
 	{Test: "a", At: 0.5, Durable: map[string]uint64{"append": 3, "rename": 1}},
@@ -42,9 +41,9 @@ var twoTests = []Line{
 }
 
 func TestLog(t *testing.T) {
-	text := lines(t, twoTests...)
+	text := encodeLines(t, twoTests...)
 	all := strings.SplitAfter(string(text), "\n")
-	want := read(t, text)
+	want := readLog(t, text)
 	if len(want.Tests) != 2 || want.Broken != 0 {
 		t.Fatalf("read %+v", want)
 	}
@@ -65,7 +64,7 @@ func TestLog(t *testing.T) {
 		{"with a long line", strings.Repeat("x", 3*maxLine) + "\n" + string(text), 3},
 		{"out of order", all[0] + all[2] + all[1] + strings.Join(all[3:], ""), 0},
 	} {
-		got := read(t, []byte(tt.text))
+		got := readLog(t, []byte(tt.text))
 		if got.Broken != tt.broken {
 			t.Errorf("%s: %d broken lines, want %d", tt.name, got.Broken, tt.broken)
 		}
@@ -77,11 +76,10 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// FuzzLogCut: whatever part of a log arrives, and whatever is joined to it, nothing counts as
-// acknowledged that was not.
-func FuzzLogCut(f *testing.F) {
-	text := lines(f, twoTests...)
-	whole := read(f, text)
+// FuzzLogTruncated checks that no truncation or splice of a log acknowledges more than the original.
+func FuzzLogTruncated(f *testing.F) {
+	text := encodeLines(f, twoTests...)
+	whole := readLog(f, text)
 	f.Add(0, 10, 20, []byte(nil))
 	f.Add(0, 250, 251, []byte("\n"))
 	f.Add(100, 260, 300, []byte("9"))
@@ -89,7 +87,7 @@ func FuzzLogCut(f *testing.F) {
 		clip := func(n int) int { return min(max(n, 0), len(text)) }
 		from, hole, on = clip(from), clip(hole), clip(on)
 		part := bytes.Join([][]byte{text[min(from, hole):hole], text[on:]}, between)
-		for _, got := range read(t, part).Tests {
+		for _, got := range readLog(t, part).Tests {
 			for _, test := range whole.Tests {
 				for kind, h := range got.Durable {
 					if got.ID == test.ID && h.newest().N > test.Durable[kind].newest().N {
@@ -101,12 +99,11 @@ func FuzzLogCut(f *testing.F) {
 	})
 }
 
-// FuzzLog: no file harms.
 func FuzzLog(f *testing.F) {
-	f.Add(lines(f, twoTests...))
+	f.Add(encodeLines(f, twoTests...))
 	f.Add([]byte("00000000 \n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		for _, test := range read(t, text).Tests {
+		for _, test := range readLog(t, text).Tests {
 			if test.ID == "" {
 				t.Error("a test without a name")
 			}
@@ -114,34 +111,33 @@ func FuzzLog(f *testing.F) {
 	})
 }
 
-// TestHistory: of a test that took hours the last minutes are remembered.
+// TestHistory checks that a long test retains its last minutes.
 func TestHistory(t *testing.T) {
 	var h History
-	const all = 3 * maxHistory
+	const all = 3 * minHistory
 	for n := range uint64(all) {
 		h = h.add(float64(n+1), n+1)
 		h = h.add(float64(n+2), n) // an older one
 	}
-	if len(h) > 2*maxHistory {
+	if len(h) > 2*minHistory {
 		t.Errorf("%d are kept", len(h))
 	}
-	for n, want := range map[uint64]float64{all + 1: all, all: all, all - maxHistory + 1: all - maxHistory + 1, 1: h[0].At} {
-		if got := h.when(n); got != want {
+	for n, want := range map[uint64]float64{all + 1: all, all: all, all - minHistory + 1: all - minHistory + 1, 1: h[0].At} {
+		if got := h.timeOf(n); got != want {
 			t.Errorf("operation %d was told at %v, want %v", n, got, want)
 		}
 	}
 }
 
-// TestHistoryIsCoarse: of what is told in one moment the newest is enough.
-func TestHistoryIsCoarse(t *testing.T) {
+func TestHistoryResolution(t *testing.T) {
 	var h History
 	for n := range uint64(1000) {
 		h = h.add(float64(n+1)/1000, n+1)
 	}
-	if len(h) > 22 || h.newest() != (Told{1, 1000}) {
+	if len(h) > 22 || h.newest() != (Ack{1, 1000}) {
 		t.Errorf("%d entries, the newest is %v", len(h), h.newest())
 	}
-	if got := h.when(500); got < 0.5 || got > 0.5+2*fine {
+	if got := h.timeOf(500); got < 0.5 || got > 0.5+2*historyResolution {
 		t.Errorf("operation 500 was told at %v", got)
 	}
 }

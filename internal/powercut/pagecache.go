@@ -5,24 +5,23 @@ import (
 	"path/filepath"
 )
 
-// controlFile has a number that is written and never flushed. A power cut brings back an older
-// one.
+// controlFile holds a number that is written but never synced, so a power cut reverts it.
 const controlFile = "control"
 
-// pageControl writes to the page cache, which the kernel writes out after half a minute or when
-// the machine is shut down.
+// pageControl writes to the page cache, which the kernel writes back after about 30 s or at shutdown.
 type pageControl struct {
 	file *os.File
 	tag  tag
 }
 
 func openPageCache(dir string, t tag) (writer, error) {
-	f, err := makeControl(dir, t, os.O_WRONLY)
+	f, err := createControl(dir, t, os.O_WRONLY)
 	return pageControl{f, t}, err
 }
 
-// makeControl makes the file with number 0, and opens it. To write to it again changes only data.
-func makeControl(dir string, t tag, flags int) (*os.File, error) {
+// createControl creates the control file with operation 0 and opens it. Later writes change no
+// metadata.
+func createControl(dir string, t tag, flags int) (*os.File, error) {
 	path := filepath.Join(dir, controlFile)
 	if err := os.WriteFile(path, t.data(0, fileSize), 0o600); err != nil {
 		return nil, err
@@ -38,5 +37,5 @@ func (w pageControl) write(n uint64) error {
 func (w pageControl) Close() error { return w.file.Close() }
 
 func readControl(dir string, t tag) (reader, error) {
-	return readState(filepath.Join(dir, controlFile), t.number)
+	return readState(filepath.Join(dir, controlFile), t.parse)
 }

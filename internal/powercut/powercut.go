@@ -1,16 +1,14 @@
-// Package powercut finds out whether a volume still has, after a power cut, what it had
-// acknowledged before.
+// Package powercut tests whether a volume keeps acknowledged writes across a power cut.
 //
-// Write does durable operations of several kinds and tells each one after it was acknowledged.
-// Somebody on another machine keeps what was told: the log (see Line). After the cut Verify
-// looks for all of it on the volume. What the log has is the least that must be there; more may
-// be, since its end was on the way when the power went.
+// Write performs durable operations of several kinds and reports each after it is acknowledged.
+// Another machine saves these reports as the log (see Line). After the cut, Verify checks that
+// everything in the log is on the volume. The volume may hold more, because the end of the log was
+// in flight.
 //
-// A kind of operation is a file of this package: how it is done, and how it is found again. Two of
-// them are controls, which are written and never flushed. They have to be gone: where they
-// are there, the power was not cut, and nothing was tested.
+// Each kind has a writer and a reader. Two kinds are controls that are never synced. If their last
+// writes survive, the power was not cut and nothing was tested.
 //
-// No single cut proves much. Result adds up the cuts of a log.
+// A single cut proves little, so Result combines all cuts of a log.
 package powercut
 
 import (
@@ -21,22 +19,20 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// kind is a kind of operation. Its operations are counted from 1, and follow each other.
+// kind is a type of operation. Its operations are sequential and numbered from 1.
 type kind struct {
 	name  string // in logs and results
-	title string // what is done, for a person
-	// keeps is how many of the newest operations can be found again, as later ones take the
-	// place of earlier ones.
-	keeps uint64
-	// open makes what the operations need in an empty directory. Whoever calls it makes that
-	// durable.
+	title string // for reports
+	// retained is the number of recent operations that can be verified; older ones are overwritten.
+	retained uint64
+	// open prepares an empty directory. The caller makes the result durable.
 	open func(dir string, t tag) (writer, error)
 	read func(dir string, t tag) (reader, error)
 }
 
-// writer does the operations of a kind.
+// writer performs the operations of a kind.
 type writer interface {
-	// write does operation n and returns once it is durable, as far as the volume says.
+	// write performs operation n and returns when the volume has acknowledged it.
 	write(n uint64) error
 	Close() error
 }
@@ -47,64 +43,64 @@ type lazyWriter interface {
 	sync() error
 }
 
-// reader finds operations of a kind again.
+// reader verifies the operations of a kind.
 type reader interface {
-	newest() uint64 // of those that are there; 0 for none
-	look(n uint64) fate
+	newest() uint64 // the last operation on the volume, or 0
+	check(n uint64) opState
 	Close() error
 }
 
-// fate is what has become of an operation.
-type fate int
+// opState is the state of an operation after a power cut.
+type opState int
 
 const (
-	there fate = iota
-	gone
-	damaged
+	opIntact opState = iota
+	opMissing
+	opDamaged
 )
 
-// The controls.
+// The names of the control kinds.
 const (
 	pageCache   = "page-cache"
 	deviceCache = "device-cache"
 )
 
-// kinds are all that there are.
 var kinds = []kind{
-	{"append", "append, fdatasync", appended - 1, openAppend, readAppend},
-	{"overwrite", "overwrite, fdatasync", overwritten - 1, openOverwrite, readOverwrite},
-	{"create", "new file, fsync of file and directory", created - 1, openCreate, readCreate},
-	{"rename", "rename over a state file, fsync of the directory", stands, openRename, readRename},
-	{"term-vote", "nats-server: term and vote", stands, openTermVote, readTermVote},
-	stream{always: true}.kind("stream-always", "nats-server: message, sync_interval always"),
-	stream{always: true, cipher: natsfs.CipherChaCha}.kind("stream-always-encrypted", "nats-server: encrypted message, sync_interval always"),
-	stream{}.kind("stream-default", "nats-server: message, up to the last sync"),
-	stream{cipher: natsfs.CipherChaCha}.kind("stream-default-encrypted", "nats-server: encrypted message, up to the last sync"),
-	{pageCache, "control: write without fsync", stands, openPageCache, readControl},
-	{deviceCache, "control: direct write without flush", stands, openDeviceCache, readControl},
+	{"append", "append, fdatasync", appendRecords - 1, openAppend, readAppend},
+	{"overwrite", "overwrite, fdatasync", overwriteRecords - 1, openOverwrite, readOverwrite},
+	{"create", "new file, fsync of file and directory", retainedFiles - 1, openCreate, readCreate},
+	{"rename", "rename over a state file, fsync of the directory", cumulative, openRename, readRename},
+	{"term-vote", "nats-server: term and vote", cumulative, openTermVote, readTermVote},
+	streamConfig{syncAlways: true}.kind("stream-always", "nats-server: message, sync_interval always"),
+	streamConfig{syncAlways: true, cipher: natsfs.CipherChaCha}.kind("stream-always-encrypted", "nats-server: encrypted message, sync_interval always"),
+	streamConfig{}.kind("stream-default", "nats-server: message, up to the last sync"),
+	streamConfig{cipher: natsfs.CipherChaCha}.kind("stream-default-encrypted", "nats-server: encrypted message, up to the last sync"),
+	{pageCache, "control: write without fsync", cumulative, openPageCache, readControl},
+	{deviceCache, "control: direct write without flush", cumulative, openDeviceCache, readControl},
 }
 
-// stands is for kinds whose newest operation stands for all. It bounds how many are counted as lost.
-const stands = 1 << 20
+// cumulative is the retention of kinds whose latest operation implies all earlier ones. It limits how
+// many are counted as lost.
+const cumulative = 1 << 20
 
-// control says whether a kind promises nothing.
-func (k kind) control() bool { return k.name == pageCache || k.name == deviceCache }
+// isControl reports whether the kind is never synced.
+func (k kind) isControl() bool { return k.name == pageCache || k.name == deviceCache }
 
-// DefaultSyncInterval is how often nats-server syncs its streams unless told otherwise.
+// DefaultSyncInterval is nats-server's default sync_interval.
 const DefaultSyncInterval = 2 * time.Minute
 
-// Need is the room in bytes that a test takes at most, its verification included.
-const Need = 192 << 20
+// MaxBytes is the space that a test needs, including its verification.
+const MaxBytes = 192 << 20
 
-// tag marks what a test writes, so that nothing of another one is taken for it.
+// tag marks the data of a test, so that data of another test is not mistaken for it.
 type tag uint64
 
-func tagOf(test string) tag {
+func newTag(test string) tag {
 	sum := sha256.Sum256([]byte(test))
 	return tag(binary.LittleEndian.Uint64(sum[:]))
 }
 
-// fill writes the number of an operation all over its data, so that a part that is older shows.
+// fill repeats the tag and operation number throughout data, so that a torn write is detected.
 func (t tag) fill(data []byte, n uint64) {
 	for at := 0; at < len(data); at += 16 {
 		binary.LittleEndian.PutUint64(data[at:], uint64(t))
@@ -119,9 +115,8 @@ func (t tag) data(n uint64, size int) []byte {
 	return data
 }
 
-// number is the operation that wrote all of the data. There is none where several did, or another
-// test.
-func (t tag) number(data []byte) (n uint64, whole bool) {
+// parse returns the operation that wrote data. ok is false if data is torn or from another test.
+func (t tag) parse(data []byte) (n uint64, ok bool) {
 	if len(data) < 16 || len(data)%16 != 0 {
 		return 0, false
 	}

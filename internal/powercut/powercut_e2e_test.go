@@ -19,13 +19,12 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// writeDir makes a process of this test binary a writer in the directory that it names, until it is
-// killed.
-const writeDir = "STOREBENCH_TEST_WRITE_DIR"
+// writeDirEnv makes the test binary write to the named directory until it is killed.
+const writeDirEnv = "STOREBENCH_TEST_WRITE_DIR"
 
 func TestMain(m *testing.M) {
 	faultfs.ServeIfChild()
-	if dir := os.Getenv(writeDir); dir != "" {
+	if dir := os.Getenv(writeDirEnv); dir != "" {
 		err := Write(context.Background(), Task{Dir: dir, Version: "test", SyncInterval: DefaultSyncInterval}, func(l Line) {
 			text, err := l.Encode()
 			if err == nil {
@@ -41,15 +40,15 @@ func TestMain(m *testing.M) {
 	os.Exit(volumetest.Run(m.Run))
 }
 
-// disk is a volume whose power can be cut, with what it does wrong.
+// disk is a block device whose power can be cut.
 type disk struct {
 	block *faultfs.Block
-	// over are faults of a file system over it; nil for none.
+	// over holds the faults of a FUSE layer on top, if any.
 	over []faultfs.Fault
 }
 
-// cut makes a test, kills its writer after that time, and cuts the power. What the log has is added. An
-// error is that of a file system that cannot be mounted any more.
+// cut runs a writer for the given time, kills it, appends its output to log and cuts the power. It
+// returns an error if the file system cannot be mounted again.
 func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	t.Helper()
 	dir, unmount := d.block.Path(), func() {}
@@ -64,16 +63,16 @@ func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 			}
 		}
 	}
-	told := &telling{began: make(chan struct{})}
+	output := &writerOutput{began: make(chan struct{})}
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), writeDir+"="+dir), told, os.Stderr
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), writeDirEnv+"="+dir), output, os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	select {
-	case <-told.began:
+	case <-output.began:
 	case err := <-ended:
 		t.Fatalf("the writer ended: %v", err)
 	}
@@ -81,34 +80,32 @@ func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	_ = cmd.Process.Kill()
 	<-ended
 	unmount()
-	log.Write(told.text.Bytes())
+	log.Write(output.text.Bytes())
 	return d.block.PowerCut(t.Context())
 }
 
-// telling is what a writer tells.
-type telling struct {
+type writerOutput struct {
 	text  bytes.Buffer
 	began chan struct{} // closed at the first line
 }
 
-func (l *telling) Write(p []byte) (int, error) {
+func (l *writerOutput) Write(p []byte) (int, error) {
 	if l.text.Len() == 0 {
 		close(l.began)
 	}
 	return l.text.Write(p)
 }
 
-// verified is what verifying says on the disk.
-func (d disk) verified(t *testing.T, log []byte) *Result {
+func (d disk) verify(t *testing.T, log []byte) *Result {
 	t.Helper()
-	r, err := Verify(t.Context(), d.block.Path(), read(t, log))
+	r, err := Verify(t.Context(), d.block.Path(), readLog(t, log))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-// diskKind is a disk that must be found, or an honest one, which must not be blamed.
+// diskKind is a set of faults and the status that they must produce.
 type diskKind struct {
 	name      string
 	all, over string // faults
@@ -121,8 +118,8 @@ var disks = []diskKind{
 	{"drops the sync of directories", "", "fsyncdir nothing", Lost},
 }
 
-// mostCuts is the maximum number of power cuts per disk.
-const mostCuts = 10
+// maxCuts is the maximum number of power cuts per disk.
+const maxCuts = 10
 
 // cutTally is the result of the power cuts of one disk.
 type cutTally struct {
@@ -133,27 +130,26 @@ type cutTally struct {
 }
 
 // cutUntilLoss cuts the power of a new disk until an acknowledged write is lost, at most the given number of times.
-func (kind diskKind) cutUntilLoss(t *testing.T, most int) cutTally {
-	var a cutTally
-	d := disk{block: volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: faults(t, kind.all)}), over: faults(t, kind.over)}
+func (kind diskKind) cutUntilLoss(t *testing.T, limit int) cutTally {
+	var tally cutTally
+	d := disk{block: volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: parseFaults(t, kind.all)}), over: parseFaults(t, kind.over)}
 	var log bytes.Buffer
-	for a.Cuts < most && !a.Lost {
-		a.Cuts++
+	for tally.Cuts < limit && !tally.Lost {
+		tally.Cuts++
 		if err := d.cut(t, &log, time.Second+rand.N(2*time.Second)); errors.Is(err, unix.EBUSY) {
 			t.Fatalf("its power could not be cut, which says nothing of the disk: %v", err)
 		} else if err != nil {
-			a.Lost, a.MountError = true, err.Error()
-			return a
+			tally.Lost, tally.MountError = true, err.Error()
+			return tally
 		}
-		r := d.verified(t, log.Bytes())
-		a.Lost = len(r.Of(Lost)) > 0
-		a.Untested = len(r.Of(Untested))
+		r := d.verify(t, log.Bytes())
+		tally.Lost = len(r.Of(Lost)) > 0
+		tally.Untested = len(r.Of(Untested))
 	}
-	return a
+	return tally
 }
 
-// faults are those of a text; nil for none.
-func faults(t *testing.T, text string) []faultfs.Fault {
+func parseFaults(t *testing.T, text string) []faultfs.Fault {
 	if text == "" {
 		return nil
 	}
@@ -165,12 +161,12 @@ func TestPowerCut(t *testing.T) {
 	for _, kind := range disks {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
-			most := mostCuts
+			limit := maxCuts
 			if kind.want == Kept {
-				most = 1
+				limit = 1
 			}
-			if a := kind.cutUntilLoss(t, most); a.Lost != (kind.want == Lost) || a.Untested > 0 {
-				t.Errorf("%+v", a)
+			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == Lost) || tally.Untested > 0 {
+				t.Errorf("%+v", tally)
 			}
 		})
 	}

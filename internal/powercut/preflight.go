@@ -11,20 +11,20 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// searchWait is how long JetStream data is looked for. That it ended early is told.
-const searchWait = 5 * time.Second
+// searchTimeout limits the search for JetStream data. An incomplete search is reported.
+const searchTimeout = 5 * time.Second
 
-// preflight refuses a volume that holds somebody's streams, or too little room. unseen is where no streams
-// could be looked for.
-func preflight(ctx context.Context, dir string) (unseen []string, err error) {
+// preflight rejects a volume that holds JetStream data or has too little free space. It returns the
+// paths that it could not search.
+func preflight(ctx context.Context, dir string) (unsearched []string, err error) {
 	if err := volume.CheckTarget(dir); err != nil {
 		return nil, err
 	}
-	if on, err := volume.Inspect(dir); err == nil && on.InMemory() {
+	if v, err := volume.Inspect(dir); err == nil && v.InMemory() {
 		return nil, fmt.Errorf("%w: %s is in memory, which no power cut leaves: name a directory on a disk", volume.ErrUnusable, dir)
 	}
-	ctx, stop := context.WithTimeout(ctx, searchWait)
-	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
 	guard, err := volume.LiveStores(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -34,16 +34,16 @@ func preflight(ctx context.Context, dir string) (unseen []string, err error) {
 		return nil, fmt.Errorf("JetStream data lies on this volume (%s: %s), and a power cut can damage it: use a volume without streams", s.Path, s.Why)
 	}
 	free, err := volume.FreeSpace(dir)
-	if err == nil && free.Bytes < Need {
-		err = fmt.Errorf("the test takes up to %d MiB, and %s has %d MiB: free some space, or use another volume", Need>>20, dir, free.Bytes>>20)
+	if err == nil && free.Bytes < MaxBytes {
+		err = fmt.Errorf("the test takes up to %d MiB, and %s has %d MiB: free some space, or use another volume", MaxBytes>>20, dir, free.Bytes>>20)
 	}
 	return guard.Blind, err
 }
 
-// beginOf is what is known of a test whose directory is durable.
-func beginOf(t Task, scratch *volume.Scratch) (*Begin, error) {
+// newBegin describes a test whose scratch directory is durable.
+func newBegin(t Task, scratch *volume.Scratch) (*Begin, error) {
 	dir := filepath.Dir(scratch.Path)
-	above, err := os.Stat(dir)
+	info, err := os.Stat(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -51,12 +51,12 @@ func beginOf(t Task, scratch *volume.Scratch) (*Begin, error) {
 	if err != nil {
 		return nil, err
 	}
-	on, err := volume.FingerprintOf(scratch.Path)
+	fingerprint, err := volume.FingerprintOf(scratch.Path)
 	if errors.Is(err, errors.ErrUnsupported) {
 		err = nil
 	}
 	return &Begin{
-		Version: t.Version, Started: scratch.Marker.Started, Boot: scratch.Marker.BootID, Volume: on,
-		Dir: dir, Inode: id.File, Changed: above.ModTime().UTC(),
+		Version: t.Version, Started: scratch.Marker.Started, Boot: scratch.Marker.BootID, Volume: fingerprint,
+		Dir: dir, Inode: id.File, Changed: info.ModTime().UTC(),
 	}, err
 }

@@ -10,8 +10,8 @@ import (
 // stateFile is what each rename replaces.
 const stateFile = "state"
 
-// renamer replaces a state file, as a server does with what must never be half written. Here the
-// name alone is at stake: the file's data were synced before.
+// renamer replaces a state file atomically, as nats-server does. The data is synced first, so only the
+// directory entry is tested.
 type renamer struct {
 	dir directory
 	tag tag
@@ -35,38 +35,38 @@ func (w renamer) write(n uint64) error {
 func (w renamer) Close() error { return w.dir.Close() }
 
 func readRename(dir string, t tag) (reader, error) {
-	return readState(filepath.Join(dir, stateFile), t.number)
+	return readState(filepath.Join(dir, stateFile), t.parse)
 }
 
-// state is what a file holds in which each operation takes the place of the one before.
-type state struct {
-	n     uint64
-	whole bool
+// stateReader verifies a file in which each operation replaces the previous one.
+type stateReader struct {
+	n      uint64
+	intact bool
 }
 
-// readState reads such a file. number is the operation that wrote it, and whether it is whole.
-func readState(path string, number func([]byte) (uint64, bool)) (reader, error) {
+// readState reads such a file. parse returns the operation that wrote it and whether it is intact.
+func readState(path string, parse func([]byte) (uint64, bool)) (reader, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return state{whole: true}, nil
+		return stateReader{intact: true}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	n, whole := number(data)
-	return state{n, whole}, nil
+	n, ok := parse(data)
+	return stateReader{n, ok}, nil
 }
 
-func (s state) newest() uint64 { return s.n }
+func (s stateReader) newest() uint64 { return s.n }
 
-func (s state) look(n uint64) fate {
+func (s stateReader) check(n uint64) opState {
 	switch {
-	case !s.whole:
-		return damaged
+	case !s.intact:
+		return opDamaged
 	case s.n < n:
-		return gone
+		return opMissing
 	}
-	return there
+	return opIntact
 }
 
-func (s state) Close() error { return nil }
+func (s stateReader) Close() error { return nil }

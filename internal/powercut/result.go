@@ -15,10 +15,10 @@ import (
 	"storebench/results/system"
 )
 
-// format is the version of the result's document.
-const format = 1
+// formatVersion is the version of the result's JSON format.
+const formatVersion = 1
 
-// Result is what the power cuts of a log have shown of a volume.
+// Result is the verification of all power cuts in a log.
 type Result struct {
 	Format   int                `json:"powercut"`
 	Verified time.Time          `json:"verified"`
@@ -27,32 +27,30 @@ type Result struct {
 	Broken   int                `json:"broken_lines,omitempty"` // of the log
 }
 
-// Cut is what one power cut has shown.
+// Cut is the verification of one power cut.
 type Cut struct {
 	Test    string    `json:"test"`
 	Started time.Time `json:"started,omitzero"`
-	Seconds float64   `json:"seconds"` // from the test's beginning to the last that the log has of it
+	Seconds float64   `json:"seconds"` // from the start of the test to its last line in the log
 	End     string    `json:"end,omitempty"`
 	Status  Status    `json:"status"`
 	Why     string    `json:"why,omitempty"`
 	Kinds   []Outcome `json:"kinds,omitempty"`
-	// Cache is what became of the device's cache: lost, as in a power cut, or kept. It is empty where a
-	// flush came in between.
+	// Cache is "lost" or "kept" for the device's cache, or empty if a later flush makes that unknown.
 	Cache string `json:"device_cache,omitempty"`
 }
 
-// Status is how a cut ended.
+// Status is the outcome of a cut.
 type Status string
 
 // The statuses.
 const (
-	Lost     Status = "lost"     // something that was acknowledged
-	Kept     Status = "kept"     // all of it
-	Untested Status = "untested" // nothing was shown
+	Lost     Status = "lost"     // acknowledged data was lost
+	Kept     Status = "kept"     // all acknowledged data survived
+	Untested Status = "untested" // the cut proves nothing
 )
 
-// Outcome is what became of the operations of a kind. Where earlier ones are replaced by later ones,
-// only the newest are looked for.
+// Outcome counts the lost operations of one kind, among those that were not yet overwritten.
 type Outcome struct {
 	Kind         string `json:"kind"`
 	Title        string `json:"title"`
@@ -61,31 +59,31 @@ type Outcome struct {
 	Missing      uint64 `json:"missing"`
 	Disordered   uint64 `json:"out_of_order"` // missing, though later ones are there
 	Damaged      uint64 `json:"damaged"`      // torn, or unreadable
-	// First and Last are when the first and the last one of these was acknowledged, in seconds before
-	// the end of the log.
+	// First and Last are when the first and last lost operations were acknowledged, in seconds before the
+	// end of the log.
 	First    float64   `json:"first_lost_seconds,omitempty"`
 	Last     float64   `json:"last_lost_seconds,omitempty"`
 	Unsynced *Unsynced `json:"unsynced,omitempty"`
 	Error    string    `json:"error,omitempty"` // why nothing could be read
 }
 
-// Lost is how many operations are not there as they were acknowledged.
+// Lost returns the number of acknowledged operations that are missing or damaged.
 func (o Outcome) Lost() uint64 { return o.Missing + o.Disordered + o.Damaged }
 
-// Unsynced is what became of what was written after the last sync, as far as it can be found again.
+// Unsynced counts the operations that were written after the last sync.
 type Unsynced struct {
 	Written uint64 `json:"written"`
 	Lost    uint64 `json:"lost"`
-	// Seconds is how long before the end of the log the first of them was written.
+	// Seconds is the time from the first lost operation to the end of the log.
 	Seconds float64 `json:"lost_seconds"`
 }
 
-// Of are the cuts with a status.
+// Of returns the cuts with status s.
 func (r *Result) Of(s Status) []Cut {
 	return slices.DeleteFunc(slices.Clone(r.Cuts), func(c Cut) bool { return c.Status != s })
 }
 
-// ReadResult reads the document of a result.
+// ReadResult reads a result from a JSON file.
 func ReadResult(name string) (*Result, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -93,18 +91,18 @@ func ReadResult(name string) (*Result, error) {
 	}
 	defer f.Close()
 	var r Result
-	err = json.NewDecoder(io.LimitReader(f, maxResult)).Decode(&r)
-	if err != nil || r.Format != format {
+	err = json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r)
+	if err != nil || r.Format != formatVersion {
 		return nil, errors.Join(fmt.Errorf("%s is no result of storebench powercut verify -o json", name), err)
 	}
 	return &r, nil
 }
 
-// maxResult is the length in bytes of the longest document, which thousands of cuts do not reach.
-const maxResult = 64 << 20
+// maxResultBytes is enough for thousands of cuts.
+const maxResultBytes = 64 << 20
 
-// Persistence is what the cuts say of the volume that they were made on. An error says why they say
-// nothing of this one.
+// Persistence summarizes the cuts for the volume here. It returns an error if they were made on another
+// volume or tested nothing.
 func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error) {
 	lost, kept := r.Of(Lost), r.Of(Kept)
 	same, known := r.Volume.Same(here)
@@ -125,24 +123,25 @@ func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error
 	if !last.Started.IsZero() {
 		p.How += ", last on " + last.Started.Format(time.DateOnly)
 	}
-	spared := 0 // as by a reset
+	cacheKept := 0 // such as after a reset
 	for _, c := range kept {
 		if c.Cache == string(controlKept) {
-			spared++
+			cacheKept++
 		}
 	}
-	if spared > 0 && len(lost) == 0 {
-		p.How += fmt.Sprintf("; %d did not test the device's cache", spared)
+	if cacheKept > 0 && len(lost) == 0 {
+		p.How += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
 	}
 	return p, nil
 }
 
-// confidence is that of what several cuts without a loss say.
+// confidence is the level of MaxLossProbability and CutsToDetect.
 const confidence = 0.95
 
-// LossAtMost is the share of all power cuts that can lose something, at most, after so many that lost
-// nothing.
-func LossAtMost(kept int) float64 { return 1 - math.Pow(1-confidence, 1/float64(kept)) }
+// MaxLossProbability returns the upper confidence bound of the probability that a cut loses data, after
+// kept cuts without loss.
+func MaxLossProbability(kept int) float64 { return 1 - math.Pow(1-confidence, 1/float64(kept)) }
 
-// CutsToFind is how many cuts find, as surely, a volume that loses something in this share of them.
-func CutsToFind(share float64) int { return int(math.Ceil(math.Log(1-confidence) / math.Log(1-share))) }
+// CutsToDetect returns the number of cuts needed to detect a volume that loses data with probability p
+// per cut.
+func CutsToDetect(p float64) int { return int(math.Ceil(math.Log(1-confidence) / math.Log(1-p))) }

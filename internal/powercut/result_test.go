@@ -12,7 +12,7 @@ import (
 	"storebench/results/system"
 )
 
-// TestPersistence: a result counts on the volume that it is of, and says why it does not elsewhere.
+// TestPersistence checks that a result applies only to the volume that it was made on.
 func TestPersistence(t *testing.T) {
 	on := volume.Fingerprint{UUID: "one", Serials: []string{"disk"}}
 	cut := func(s Status, day int) Cut {
@@ -53,7 +53,7 @@ func TestReadResult(t *testing.T) {
 		}
 		return path
 	}
-	text, err := json.Marshal(Result{Format: format, Cuts: []Cut{{Status: Kept}}})
+	text, err := json.Marshal(Result{Format: formatVersion, Cuts: []Cut{{Status: Kept}}})
 	if err != nil {
 		t.Fatal(err)
 	}

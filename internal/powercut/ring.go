@@ -12,26 +12,25 @@ import (
 
 // The number of records per file for the kinds append and overwrite.
 const (
-	appended    = 8192
-	overwritten = 1024
+	appendRecords    = 8192
+	overwriteRecords = 1024
 )
 
-func appendRing(t tag) ring    { return ring{t, 1 << 10, appended, []string{"0.log", "1.log"}} }
-func overwriteRing(t tag) ring { return ring{t, 4 << 10, overwritten, []string{"blocks"}} }
+func appendRing(t tag) ring    { return ring{t, 1 << 10, appendRecords, []string{"0.log", "1.log"}} }
+func overwriteRing(t tag) ring { return ring{t, 4 << 10, overwriteRecords, []string{"blocks"}} }
 
-// ring is a row of records in files, of which each operation writes the next, and the first again
-// after the last.
+// ring is a circular sequence of fixed-size records across one or more files.
 type ring struct {
-	tag    tag
-	record int64    // bytes
-	each   uint64   // records in a file
-	names  []string // of the files
+	tag            tag
+	recordSize     int64 // bytes
+	recordsPerFile uint64
+	names          []string // of the files
 }
 
-// place is where an operation's record lies: the file's number, and the offset in it.
-func (r ring) place(n uint64) (file int, offset int64) {
-	slot := (n - 1) % (r.each * uint64(len(r.names)))
-	return int(slot / r.each), int64(slot%r.each) * r.record
+// locate returns the file index and offset of operation n's record.
+func (r ring) locate(n uint64) (file int, offset int64) {
+	slot := (n - 1) % (r.recordsPerFile * uint64(len(r.names)))
+	return int(slot / r.recordsPerFile), int64(slot%r.recordsPerFile) * r.recordSize
 }
 
 type ringFiles struct {
@@ -63,7 +62,7 @@ func openAppend(dir string, t tag) (writer, error) {
 // journal, so durability depends on the device alone.
 func openOverwrite(dir string, t tag) (writer, error) {
 	r := overwriteRing(t)
-	if err := os.WriteFile(filepath.Join(dir, r.names[0]), make([]byte, r.record*overwritten), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, r.names[0]), make([]byte, r.recordSize*overwriteRecords), 0o600); err != nil {
 		return nil, err
 	}
 	files, err := r.openFiles(dir, os.O_WRONLY)
@@ -71,14 +70,14 @@ func openOverwrite(dir string, t tag) (writer, error) {
 }
 
 func (w ringWriter) write(n uint64) error {
-	file, offset := w.place(n)
+	file, offset := w.locate(n)
 	f := w.files[file]
 	if w.truncate && offset == 0 {
 		if err := f.Truncate(0); err != nil {
 			return err
 		}
 	}
-	if _, err := f.WriteAt(w.tag.data(n, int(w.record)), offset); err != nil {
+	if _, err := f.WriteAt(w.tag.data(n, int(w.recordSize)), offset); err != nil {
 		return err
 	}
 	return volume.SyncData(f)
@@ -89,8 +88,8 @@ type ringReader struct {
 	last uint64
 }
 
-func readAppend(dir string, t tag) (reader, error)    { return appendRing(t).open(dir) }
-func readOverwrite(dir string, t tag) (reader, error) { return overwriteRing(t).open(dir) }
+func readAppend(dir string, t tag) (reader, error)    { return appendRing(t).openReader(dir) }
+func readOverwrite(dir string, t tag) (reader, error) { return overwriteRing(t).openReader(dir) }
 
 // openFiles opens the files of the ring with the given flags.
 func (r ring) openFiles(dir string, flag int) (ringFiles, error) {
@@ -105,43 +104,43 @@ func (r ring) openFiles(dir string, flag int) (ringFiles, error) {
 	return opened, nil
 }
 
-func (r ring) open(dir string) (reader, error) {
+func (r ring) openReader(dir string) (reader, error) {
 	files, err := r.openFiles(dir, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
-	found := &ringReader{ringFiles: files}
-	buffer := make([]byte, r.record)
-	for slot := range r.each * uint64(len(r.names)) {
-		if n, whole, _ := found.at(slot+1, buffer); whole {
-			found.last = max(found.last, n)
+	rr := &ringReader{ringFiles: files}
+	buffer := make([]byte, r.recordSize)
+	for slot := range r.recordsPerFile * uint64(len(r.names)) {
+		if n, ok, _ := rr.readRecord(slot+1, buffer); ok {
+			rr.last = max(rr.last, n)
 		}
 	}
-	return found, nil
+	return rr, nil
 }
 
-// at reads the record at the place of an operation, whichever wrote it last. Behind the end of the
-// file there are zeros.
-func (r *ringReader) at(n uint64, buffer []byte) (got uint64, whole bool, err error) {
-	file, offset := r.place(n)
+// readRecord reads the record at the position of operation n and returns the operation that last wrote
+// it. Bytes past the end of the file read as zero.
+func (r *ringReader) readRecord(n uint64, buffer []byte) (got uint64, ok bool, err error) {
+	file, offset := r.locate(n)
 	read, err := r.files[file].ReadAt(buffer, offset)
 	clear(buffer[read:])
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	got, whole = r.tag.number(buffer)
-	return got, whole && err == nil, err
+	got, ok = r.tag.parse(buffer)
+	return got, ok && err == nil, err
 }
 
 func (r *ringReader) newest() uint64 { return r.last }
 
-func (r *ringReader) look(n uint64) fate {
-	buffer := make([]byte, r.record)
-	switch got, whole, err := r.at(n, buffer); {
-	case whole && got == n:
-		return there
-	case whole, err == nil && bytes.Count(buffer, []byte{0}) == len(buffer):
-		return gone
+func (r *ringReader) check(n uint64) opState {
+	buffer := make([]byte, r.recordSize)
+	switch got, ok, err := r.readRecord(n, buffer); {
+	case ok && got == n:
+		return opIntact
+	case ok, err == nil && bytes.Count(buffer, []byte{0}) == len(buffer):
+		return opMissing
 	}
-	return damaged
+	return opDamaged
 }

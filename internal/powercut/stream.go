@@ -11,51 +11,49 @@ import (
 )
 
 const (
-	// streamSize is how many bytes of messages a stream keeps, and streamed how many messages those are
-	// at least.
-	streamSize = 16 << 20
-	streamed   = 8192
-	// messageSize is that of the profiles.
+	// streamMaxBytes limits a stream, which then holds at least retainedMessages.
+	streamMaxBytes   = 16 << 20
+	retainedMessages = 8192
+	// messageSize matches the built-in profiles.
 	messageSize = 1 << 10
-	// copyDir is where a stream is opened again.
+	// copyDir holds the copy of a stream during verification.
 	copyDir = "copy"
 )
 
-// errNoCopy says nothing of the stream itself.
+// errNoCopy is an error of the verification, not evidence of data loss.
 var errNoCopy = errors.New("there is no room for a copy of a stream, which verifying needs: mount the volume writable, and free some space")
 
-// stream is how nats-server stores messages.
-type stream struct {
-	always bool // sync_interval
-	cipher natsfs.Cipher
+// streamConfig holds the server settings of a stream kind.
+type streamConfig struct {
+	syncAlways bool
+	cipher     natsfs.Cipher
 }
 
-func (s stream) kind(name, title string) kind {
-	return kind{name, title, streamed, s.open, s.read}
+func (s streamConfig) kind(name, title string) kind {
+	return kind{name, title, retainedMessages, s.open, s.read}
 }
 
-func (s stream) config(t tag) natsfs.StoreConfig {
+func (s streamConfig) storeConfig(t tag) natsfs.StoreConfig {
 	return natsfs.StoreConfig{
-		Name: "POWERCUT", Subjects: []string{"powercut"}, MaxBytes: streamSize, SyncAlways: s.always,
+		Name: "POWERCUT", Subjects: []string{"powercut"}, MaxBytes: streamMaxBytes, SyncAlways: s.syncAlways,
 		Cipher: s.cipher, Key: natsfs.KeyOf(fmt.Sprint("powercut ", t)),
 	}
 }
 
-// publisher stores messages.
 type publisher struct {
 	store *natsfs.Store
 	tag   tag
 }
 
-// lazyPublisher does so in default mode.
+// lazyPublisher is a publisher with the default sync_interval.
 type lazyPublisher struct{ publisher }
 
-func (s stream) open(dir string, t tag) (writer, error) {
-	store, err := natsfs.OpenStore(dir, s.config(t))
+func (s streamConfig) open(dir string, t tag) (writer, error) {
+	store, err := natsfs.OpenStore(dir, s.storeConfig(t))
 	if err != nil {
 		return nil, err
 	}
-	if s.always {
+	if s.syncAlways {
 		return publisher{store, t}, nil
 	}
 	return lazyPublisher{publisher{store, t}}, nil
@@ -73,31 +71,31 @@ func (w lazyPublisher) sync() error { return w.store.SyncBlocks() }
 
 func (w publisher) Close() error { return w.store.Close() }
 
-// subscriber reads messages from a copy of the stream: who opens one may change it, and the next
-// test must find it as the power cut left it.
-type subscriber struct {
+// streamReader reads a copy of the stream. Recovery may modify a store, and the original must stay as
+// the power cut left it.
+type streamReader struct {
 	store *natsfs.Store
 	copy  string
 	tag   tag
 }
 
-func (s stream) read(dir string, t tag) (reader, error) {
+func (s streamConfig) read(dir string, t tag) (reader, error) {
 	copied := filepath.Join(dir, "..", copyDir)
 	if err := os.RemoveAll(copied); err != nil {
-		return nil, notCopied(err)
+		return nil, wrapCopyError(err)
 	}
 	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-		return nil, errors.Join(notCopied(err), os.RemoveAll(copied))
+		return nil, errors.Join(wrapCopyError(err), os.RemoveAll(copied))
 	}
-	store, err := natsfs.OpenStore(copied, s.config(t))
+	store, err := natsfs.OpenStore(copied, s.storeConfig(t))
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(copied))
 	}
-	return subscriber{store, copied, t}, nil
+	return streamReader{store, copied, t}, nil
 }
 
-// notCopied marks an error of a volume that takes no copy.
-func notCopied(err error) error {
+// wrapCopyError wraps err in errNoCopy if the volume is full or read-only.
+func wrapCopyError(err error) error {
 	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		if errors.Is(err, full) {
 			return fmt.Errorf("%w: %w", errNoCopy, err)
@@ -106,19 +104,19 @@ func notCopied(err error) error {
 	return err
 }
 
-func (r subscriber) newest() uint64 { return r.store.State().LastSeq }
+func (r streamReader) newest() uint64 { return r.store.State().LastSeq }
 
-func (r subscriber) look(n uint64) fate {
+func (r streamReader) check(n uint64) opState {
 	data, err := r.store.LoadMsg(n)
 	if err == nil && data == nil {
-		return gone
+		return opMissing
 	}
-	if got, whole := r.tag.number(data); err == nil && whole && got == n && len(data) == messageSize {
-		return there
+	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == messageSize {
+		return opIntact
 	}
-	return damaged
+	return opDamaged
 }
 
-func (r subscriber) Close() error {
+func (r streamReader) Close() error {
 	return errors.Join(r.store.Abandon(), os.RemoveAll(r.copy))
 }

@@ -6,30 +6,30 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// candidate is whom all votes are for.
+// candidate receives every vote.
 const candidate = "storebnA"
 
-// voter writes the term and vote of a Raft group. A server whose vote went back may vote twice in a
-// term, and then there are two leaders.
+// voter writes the term and vote of a Raft group. A server that loses its vote may vote twice in a
+// term, which allows two leaders.
 type voter struct {
-	dir   string
-	slots *natsfs.Slots
+	dir       string
+	semaphore *natsfs.Slots
 }
 
 func openTermVote(dir string, _ tag) (writer, error) {
-	slots, err := natsfs.NewSlots(natsfs.DefaultSlots)
-	return voter{dir, slots}, err
+	semaphore, err := natsfs.NewSlots(natsfs.DefaultSlots)
+	return voter{dir, semaphore}, err
 }
 
 func (w voter) write(n uint64) error {
-	return w.slots.WriteTermVote(w.dir, natsfs.TermVote(n, candidate))
+	return w.semaphore.WriteTermVote(w.dir, natsfs.TermVote(n, candidate))
 }
 
 func (w voter) Close() error { return nil }
 
 func readTermVote(dir string, _ tag) (reader, error) {
 	return readState(filepath.Join(dir, natsfs.TermVoteFile), func(data []byte) (uint64, bool) {
-		term, vote, whole := natsfs.ParseTermVote(data)
-		return term, whole && vote == candidate
+		term, vote, ok := natsfs.ParseTermVote(data)
+		return term, ok && vote == candidate
 	})
 }

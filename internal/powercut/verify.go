@@ -14,10 +14,10 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// Verify looks for what a log has on the volume of dir. It changes nothing there but for a copy of
-// each stream, which it removes.
+// Verify checks the operations in log against the volume of dir. It writes only a temporary copy of
+// each stream.
 func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
-	above, err := os.Stat(dir) // before anything here can change it
+	info, err := os.Stat(dir) // before anything here can change it
 	if err != nil {
 		return nil, err
 	}
@@ -25,14 +25,14 @@ func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	here := ground{dir: dir, inode: id.File, changed: above.ModTime(), boot: volume.BootID(), now: time.Now()}
-	here.volume, err = volume.FingerprintOf(dir)
+	v := verifier{dir: dir, inode: id.File, changed: info.ModTime(), boot: volume.BootID(), now: time.Now()}
+	v.volume, err = volume.FingerprintOf(dir)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return nil, err
 	}
-	r := &Result{Format: format, Verified: here.now.UTC(), Volume: here.volume, Broken: log.Broken}
+	r := &Result{Format: formatVersion, Verified: v.now.UTC(), Volume: v.volume, Broken: log.Broken}
 	for _, t := range log.Tests {
-		cut, err := here.verify(ctx, t)
+		cut, err := v.verify(ctx, t)
 		if err != nil {
 			return nil, err
 		}
@@ -41,45 +41,45 @@ func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
 	return r, nil
 }
 
-// ground is where a test is looked for.
-type ground struct {
+// verifier describes the directory and machine after the power cut.
+type verifier struct {
 	dir     string
 	inode   uint64
-	changed time.Time // when dir last got or lost a file
+	changed time.Time // modification time of dir
 	boot    string
 	now     time.Time
 	volume  volume.Fingerprint
 }
 
-// verify looks for one test. An error is one of this program or its user: what the volume did is in
-// the Cut.
-func (g ground) verify(ctx context.Context, t *Test) (Cut, error) {
+// verify checks one test. Data loss is reported in the Cut; an error means that it could not be
+// checked.
+func (v verifier) verify(ctx context.Context, t *Test) (Cut, error) {
 	c := Cut{Test: t.ID, Seconds: t.Last, End: t.End}
 	if t.Begin != nil {
 		c.Started = t.Begin.Started
-		if same, known := t.Begin.Volume.Same(g.volume); known && !same {
+		if same, known := t.Begin.Volume.Same(v.volume); known && !same {
 			return c.untested("%s is on another volume than the test was (%v, and now %v): it was made anew, or another one is mounted there. If the old one cannot be mounted any more, it has lost what it acknowledged",
-				g.dir, t.Begin.Volume, g.volume), nil
+				v.dir, t.Begin.Volume, v.volume), nil
 		}
 	}
 	if len(t.Durable) == 0 {
 		return c.untested("the log has no acknowledged operation of it"), nil
 	}
-	scratch, err := volume.Reopen(filepath.Join(g.dir, volume.ScratchName(t.ID)))
+	scratch, err := volume.Reopen(filepath.Join(v.dir, volume.ScratchName(t.ID)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return g.missing(c, t), nil
+		return v.missingScratch(c, t), nil
 	case errors.Is(err, volume.ErrLocked):
 		return c.untested("its writer is still running: cut the power first"), nil
 	case errors.Is(err, volume.ErrUnmarked):
 		return c.lost("the marker of its directory was synced before all else, and is gone"), nil
-	case errors.Is(err, volume.ErrNotScratch), ofMachine(err):
+	case errors.Is(err, volume.ErrNotScratch), isLocalError(err):
 		return c, err
 	case err != nil:
 		return c.lost("its directory cannot be opened: %v", err), nil
 	}
 	defer scratch.Release()
-	seen := evidence{sameBoot: g.boot != "" && g.boot == scratch.Marker.BootID}
+	seen := evidence{sameBoot: v.boot != "" && v.boot == scratch.Marker.BootID}
 	for _, k := range kinds {
 		if err := ctx.Err(); err != nil {
 			return c, err
@@ -88,76 +88,76 @@ func (g ground) verify(ctx context.Context, t *Test) (Cut, error) {
 			return c, err
 		}
 	}
-	return c.judge(seen, t), nil
+	return c.evaluate(seen, t), nil
 }
 
-// missing judges a test whose whole directory is not there.
-func (g ground) missing(c Cut, t *Test) Cut {
+// missingScratch classifies a test whose scratch directory does not exist.
+func (v verifier) missingScratch(c Cut, t *Test) Cut {
 	switch {
 	case t.Begin == nil:
-		return c.untested("its directory is not in %s, and the beginning of the log is missing: name the directory that the test was made in", g.dir)
-	case g.inode != t.Begin.Inode:
-		return c.untested("it was made in %s, and not in %s: name that directory", t.Begin.Dir, g.dir)
-	case g.changed.After(t.Begin.Changed):
+		return c.untested("its directory is not in %s, and the beginning of the log is missing: name the directory that the test was made in", v.dir)
+	case v.inode != t.Begin.Inode:
+		return c.untested("it was made in %s, and not in %s: name that directory", t.Begin.Dir, v.dir)
+	case v.changed.After(t.Begin.Changed):
 		return c.untested("its directory is not in %s, which was changed since (%s): somebody removed it, or the volume lost it; make the test again, and verify before anything else is started",
-			g.dir, g.changed.UTC().Format(time.DateTime))
-	case g.now.Before(t.Begin.Changed):
-		return c.untested("its directory is not in %s, and the clock says that the test is still to come: set the clock, and make the test again", g.dir)
+			v.dir, v.changed.UTC().Format(time.DateTime))
+	case v.now.Before(t.Begin.Changed):
+		return c.untested("its directory is not in %s, and the clock says that the test is still to come: set the clock, and make the test again", v.dir)
 	}
-	return c.lost("its directory is gone, which was synced before all else; nobody has changed %s since", g.dir)
+	return c.lost("its directory is gone, which was synced before all else; nobody has changed %s since", v.dir)
 }
 
-// verify looks for the operations of a kind.
+// verify adds the outcome of the kind to c, or for a control to seen.
 func (k kind) verify(dir string, t *Test, c *Cut, seen *evidence) error {
 	durable, written := t.Durable[k.name], t.Written[k.name]
 	if len(durable) == 0 && len(written) == 0 {
 		return nil
 	}
-	r, err := k.read(dir, tagOf(t.ID))
-	if ofMachine(err) {
+	r, err := k.read(dir, newTag(t.ID))
+	if isLocalError(err) {
 		return err
 	}
 	if err != nil {
-		r = nothing{errors.Is(err, fs.ErrNotExist)}
+		r = unreadable{errors.Is(err, fs.ErrNotExist)}
 	}
 	defer r.Close()
-	if k.control() {
-		seen.control(k.name, r.look(written.newest().N) == there, t)
+	if k.isControl() {
+		seen.addControl(k.name, r.check(written.newest().N) == opIntact, t)
 		return nil
 	}
 	o := Outcome{Kind: k.name, Title: k.title, Acknowledged: durable.newest().N}
 	if err != nil {
 		o.Error = err.Error()
 	}
-	from := k.window(r, durable, written)
-	o.look(r, from, durable, t.Last)
-	o.unsynced(r, max(from, o.Acknowledged+1), written, t.Last)
+	from := k.oldestRetained(r, durable, written)
+	o.checkDurable(r, from, durable, t.Last)
+	o.checkUnsynced(r, max(from, o.Acknowledged+1), written, t.Last)
 	c.Kinds = append(c.Kinds, o)
 	return nil
 }
 
-// window is the first operation that can still be found again, if the volume lost nothing.
-func (k kind) window(r reader, durable, written History) uint64 {
+// oldestRetained returns the first operation that has not been overwritten.
+func (k kind) oldestRetained(r reader, durable, written History) uint64 {
 	newest := max(r.newest(), durable.newest().N, written.newest().N)
-	return max(newest, k.keeps) - k.keeps + 1
+	return max(newest, k.retained) - k.retained + 1
 }
 
-// ofMachine says whether an error says nothing of the volume.
-func ofMachine(err error) bool {
+// isLocalError reports whether err is caused by this process or machine rather than by data loss.
+func isLocalError(err error) bool {
 	return slices.ContainsFunc([]error{fs.ErrPermission, errNoCopy, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}, func(other error) bool { return errors.Is(err, other) })
 }
 
-// look looks for what was acknowledged to be durable.
-func (o *Outcome) look(r reader, from uint64, durable History, end float64) {
+// checkDurable counts the acknowledged operations, starting at from, that are not intact.
+func (o *Outcome) checkDurable(r reader, from uint64, durable History, end float64) {
 	var first, last uint64
 	for n := from; n <= o.Acknowledged; n++ {
 		o.Checked++
-		switch r.look(n) {
-		case there:
+		switch r.check(n) {
+		case opIntact:
 			continue
-		case damaged:
+		case opDamaged:
 			o.Damaged++
-		case gone:
+		case opMissing:
 			if n < r.newest() {
 				o.Disordered++
 			} else {
@@ -170,79 +170,79 @@ func (o *Outcome) look(r reader, from uint64, durable History, end float64) {
 		last = n
 	}
 	if first > 0 {
-		o.First, o.Last = end-durable.when(first), end-durable.when(last)
+		o.First, o.Last = end-durable.timeOf(first), end-durable.timeOf(last)
 	}
 }
 
-// unsynced looks for what was written after the last sync: nothing was promised of it.
-func (o *Outcome) unsynced(r reader, from uint64, written History, end float64) {
+// checkUnsynced counts the operations after the last sync, which may be lost legitimately.
+func (o *Outcome) checkUnsynced(r reader, from uint64, written History, end float64) {
 	if len(written) == 0 {
 		return
 	}
 	o.Unsynced = &Unsynced{}
 	for n := from; n <= written.newest().N; n++ {
 		o.Unsynced.Written++
-		if r.look(n) == there {
+		if r.check(n) == opIntact {
 			continue
 		}
 		if o.Unsynced.Lost == 0 {
-			o.Unsynced.Seconds = end - written.when(n)
+			o.Unsynced.Seconds = end - written.timeOf(n)
 		}
 		o.Unsynced.Lost++
 	}
 }
 
-// nothing is what is found where a kind's files cannot be read.
-type nothing struct{ gone bool }
+// unreadable is the reader of a kind whose files cannot be opened.
+type unreadable struct{ missing bool }
 
-func (nothing) newest() uint64 { return 0 }
+func (unreadable) newest() uint64 { return 0 }
 
-func (r nothing) look(uint64) fate {
-	if r.gone {
-		return gone
+func (r unreadable) check(uint64) opState {
+	if r.missing {
+		return opMissing
 	}
-	return damaged
+	return opDamaged
 }
 
-func (nothing) Close() error { return nil }
+func (unreadable) Close() error { return nil }
 
-// evidence is what shows whether the power was cut.
+// evidence indicates whether the power was really cut.
 type evidence struct {
 	sameBoot bool
-	page     control
-	device   control
+	page     controlState
+	device   controlState
 }
 
-// control is what became of what was never flushed.
-type control string
+// controlState is the state of data that was never synced.
+type controlState string
 
 const (
-	controlUnknown control = ""
-	controlLost    control = "lost"
-	controlKept    control = "kept"
+	controlUnknown controlState = ""
+	controlLost    controlState = "lost"
+	controlKept    controlState = "kept"
 )
 
-func (e *evidence) control(name string, kept bool, t *Test) {
-	found := controlLost
+func (e *evidence) addControl(name string, kept bool, t *Test) {
+	state := controlLost
 	if kept {
-		found = controlKept
+		state = controlKept
 	}
 	if name == pageCache {
-		e.page = found
+		e.page = state
 		return
 	}
-	// Any flush after it would have made it durable.
+	// A later flush would have made the control durable.
 	written := t.Written[name].newest().At
 	for _, h := range t.Durable {
 		if h.newest().At > written {
 			return
 		}
 	}
-	e.device = found
+	e.device = state
 }
 
-// judge says what a cut shows.
-func (c Cut) judge(seen evidence, t *Test) Cut {
+// evaluate sets the status of the cut.
+func (c Cut) evaluate(seen evidence, t *Test) Cut {
 	c.Cache = string(seen.device)
 	var lost, checked uint64
 	for _, o := range c.Kinds {

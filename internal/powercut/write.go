@@ -16,101 +16,101 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// A test takes turns: all kinds write at once, and then one of them does a single operation, after
-// which nothing is flushed any more. A cut in the first finds caches that ignore flushes. Only one in
-// the second finds what a later flush would have mended: a write that was to go past the cache
-// (FUA) and did not, and a directory that was not synced. Most of the time is for the second.
+// A test alternates between two phases. In the busy phase all kinds write concurrently; a cut there
+// detects caches that ignore flushes. In the quiet phase one kind performs a single operation and
+// nothing is flushed afterwards. Only a cut there detects what a later flush would hide: an ignored FUA
+// write, or a directory that was not synced. The quiet phase is therefore longer.
 const (
-	busyLeast, busyMost   = 300 * time.Millisecond, 600 * time.Millisecond
-	quietLeast, quietMost = 700 * time.Millisecond, 1300 * time.Millisecond
-	// pause is how long a writer waits between two operations, on average.
-	pause = 2 * time.Millisecond
-	// controlEvery is how often the page cache gets another number, and tellEvery how often a line
-	// is told at most.
-	controlEvery = 50 * time.Millisecond
-	tellEvery    = 5 * time.Millisecond
+	minBusy, maxBusy   = 300 * time.Millisecond, 600 * time.Millisecond
+	minQuiet, maxQuiet = 700 * time.Millisecond, 1300 * time.Millisecond
+	// meanPause is the mean time between two operations of a writer.
+	meanPause = 2 * time.Millisecond
+	// controlInterval is the time between two writes of the page cache control, and
+	// minReportInterval the minimum between two lines of the log.
+	controlInterval   = 50 * time.Millisecond
+	minReportInterval = 5 * time.Millisecond
 )
 
-// lastOnes are the kinds that do the single operations. Only a rename shows a directory that was not
-// synced, so most of them are renames.
-var lastOnes = []string{"rename", "term-vote", "rename", "term-vote", "rename", "term-vote", "append", "overwrite"}
+// quietKinds are chosen at random for the quiet phase. Only a rename detects an unsynced directory, so
+// most of them rename.
+var quietKinds = []string{"rename", "term-vote", "rename", "term-vote", "rename", "term-vote", "append", "overwrite"}
 
-// Task says what test to make.
+// Task configures a test.
 type Task struct {
 	Dir     string `json:"dir"`
-	Version string `json:"version"` // storebench's
-	// SyncInterval is how often streams in default mode are synced, as sync_interval in nats.conf.
+	Version string `json:"version"` // of storebench
+	// SyncInterval is the sync_interval of the streams that do not use "always".
 	SyncInterval time.Duration `json:"sync_interval"`
 }
 
-// Write makes a scratch directory, which stays, and writes in it until ctx ends or the volume gives
-// an error. It tells only what was acknowledged.
-func Write(ctx context.Context, t Task, tell func(Line)) error {
-	unseen, err := preflight(ctx, t.Dir)
+// Write writes to a new scratch directory until ctx ends or the volume returns an error, and leaves the
+// directory for Verify. It calls emit only with acknowledged operations.
+func Write(ctx context.Context, t Task, emit func(Line)) error {
+	unsearched, err := preflight(ctx, t.Dir)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
 	id := volume.NewRunID("powercut-", began)
-	scratch, err := volume.CreateScratch(ctx, volume.Place{Path: t.Dir}, volume.Marker{Version: t.Version, RunID: id, Started: began, Bytes: Need, Keep: true})
+	scratch, err := volume.CreateScratch(ctx, volume.Place{Path: t.Dir}, volume.Marker{Version: t.Version, RunID: id, Started: began, Bytes: MaxBytes, Keep: true})
 	if err != nil {
 		return err
 	}
 	defer scratch.Release()
-	w := &writing{id: id, began: began, tell: tell, news: make(chan struct{}, 1), interval: t.SyncInterval}
+	w := &session{id: id, start: began, emit: emit, pending: make(chan struct{}, 1), syncInterval: t.SyncInterval}
 	defer w.close()
 	begin, err := w.prepare(t, scratch)
 	if err != nil {
 		return errors.Join(err, scratch.Remove(ctx))
 	}
-	begin.Unseen = unseen
-	tell(Line{Test: id, Begin: begin})
+	begin.Unseen = unsearched
+	emit(Line{Test: id, Begin: begin})
 	return w.run(ctx)
 }
 
-// writing is a test under way.
-type writing struct {
-	id       string
-	began    time.Time
-	tell     func(Line)
-	interval time.Duration
-	hands    []*hand
+// session is a running test.
+type session struct {
+	id           string
+	start        time.Time
+	emit         func(Line)
+	syncInterval time.Duration
+	workers      []*kindWorker
 
 	mu               sync.Mutex
-	durable, written map[string]uint64 // not told yet
-	news             chan struct{}     // has one where there is something to tell
+	durable, written map[string]uint64 // not yet reported
+	pending          chan struct{}     // signals that durable or written has changed
 }
 
-// hand does the operations of a kind, one after the other.
-type hand struct {
+// kindWorker performs the operations of one kind in sequence.
+type kindWorker struct {
 	kind
 	writer
-	n      uint64    // the last one
+	n      uint64    // the last operation
 	synced time.Time // for a lazyWriter
 }
 
-// prepare opens all kinds and makes durable what they need.
-func (w *writing) prepare(t Task, scratch *volume.Scratch) (*Begin, error) {
+// prepare opens a writer for each supported kind and syncs their files.
+func (w *session) prepare(t Task, scratch *volume.Scratch) (*Begin, error) {
 	for _, k := range kinds {
 		if err := scratch.Root().Mkdir(k.name, 0o700); err != nil {
 			return nil, err
 		}
-		opened, err := k.open(scratch.Reach(k.name), tagOf(w.id))
+		opened, err := k.open(scratch.Reach(k.name), newTag(w.id))
 		if errors.Is(err, errors.ErrUnsupported) {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("prepare %s: %w", k.name, err)
 		}
-		w.hands = append(w.hands, &hand{kind: k, writer: opened, synced: time.Now()})
+		w.workers = append(w.workers, &kindWorker{kind: k, writer: opened, synced: time.Now()})
 	}
 	if err := syncTree(scratch.Root()); err != nil {
 		return nil, err
 	}
-	return beginOf(t, scratch)
+	return newBegin(t, scratch)
 }
 
-// syncTree syncs a directory and all below it.
+// syncTree fsyncs a directory tree.
 func syncTree(root *os.Root) error {
 	return fs.WalkDir(root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
@@ -124,111 +124,111 @@ func syncTree(root *os.Root) error {
 	})
 }
 
-// close closes what is open. How that ends is not part of the test.
-func (w *writing) close() {
-	for _, h := range w.hands {
-		_ = h.Close()
+// close closes the writers. Their errors do not matter to the test.
+func (w *session) close() {
+	for _, worker := range w.workers {
+		_ = worker.Close()
 	}
 }
 
-func (w *writing) run(ctx context.Context) error {
-	all, ctx := errgroup.WithContext(ctx)
-	all.Go(func() error { return w.report(ctx) })
-	all.Go(func() error { return w.control(ctx) })
-	all.Go(func() error {
+func (w *session) run(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return w.report(ctx) })
+	g.Go(func() error { return w.writeControl(ctx) })
+	g.Go(func() error {
 		for {
-			if err := w.busy(ctx); err != nil {
+			if err := w.busyPhase(ctx); err != nil {
 				return err
 			}
-			if err := w.quiet(ctx); err != nil {
+			if err := w.quietPhase(ctx); err != nil {
 				return err
 			}
 		}
 	})
-	return all.Wait()
+	return g.Wait()
 }
 
-// busy lets all kinds write at once.
-func (w *writing) busy(ctx context.Context) error {
-	until := time.Now().Add(between(busyLeast, busyMost))
-	var all errgroup.Group
-	for _, h := range w.hands {
-		if h.control() {
+// busyPhase runs all kinds concurrently.
+func (w *session) busyPhase(ctx context.Context) error {
+	until := time.Now().Add(randomDuration(minBusy, maxBusy))
+	var g errgroup.Group
+	for _, worker := range w.workers {
+		if worker.isControl() {
 			continue
 		}
-		all.Go(func() error {
+		g.Go(func() error {
 			for time.Now().Before(until) {
-				if err := w.do(h); err != nil {
+				if err := w.step(worker); err != nil {
 					return err
 				}
-				if err := sleep(ctx, between(0, 2*pause)); err != nil {
+				if err := sleep(ctx, randomDuration(0, 2*meanPause)); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 	}
-	return all.Wait()
+	return g.Wait()
 }
 
-// quiet has one kind do a single operation. The device's control comes after it, since any flush
-// would take that along.
-func (w *writing) quiet(ctx context.Context) error {
-	for _, name := range []string{lastOnes[rand.N(len(lastOnes))], deviceCache} {
-		if h := w.hand(name); h != nil {
-			if err := w.do(h); err != nil {
+// quietPhase performs a single operation. The device cache control follows it, because the operation's
+// flush would make the control durable.
+func (w *session) quietPhase(ctx context.Context) error {
+	for _, name := range []string{quietKinds[rand.N(len(quietKinds))], deviceCache} {
+		if worker := w.worker(name); worker != nil {
+			if err := w.step(worker); err != nil {
 				return err
 			}
 		}
 	}
-	return sleep(ctx, between(quietLeast, quietMost))
+	return sleep(ctx, randomDuration(minQuiet, maxQuiet))
 }
 
-// control writes to the page cache all the time.
-func (w *writing) control(ctx context.Context) error {
+// writeControl keeps writing the page cache control.
+func (w *session) writeControl(ctx context.Context) error {
 	for {
-		if err := w.do(w.hand(pageCache)); err != nil {
+		if err := w.step(w.worker(pageCache)); err != nil {
 			return err
 		}
-		if err := sleep(ctx, controlEvery); err != nil {
+		if err := sleep(ctx, controlInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// hand is that of a kind; nil where this machine does not have it.
-func (w *writing) hand(name string) *hand {
-	i := slices.IndexFunc(w.hands, func(h *hand) bool { return h.name == name })
+// worker returns the worker of a kind, or nil if it is not supported here.
+func (w *session) worker(name string) *kindWorker {
+	i := slices.IndexFunc(w.workers, func(worker *kindWorker) bool { return worker.name == name })
 	if i < 0 {
 		return nil
 	}
-	return w.hands[i]
+	return w.workers[i]
 }
 
-// do does the next operation of a kind, and notes what was acknowledged.
-func (w *writing) do(h *hand) error {
-	if err := h.write(h.n + 1); err != nil {
-		return fmt.Errorf("%s: %w", h.name, err)
+// step performs the next operation of a worker and records its acknowledgement.
+func (w *session) step(worker *kindWorker) error {
+	if err := worker.write(worker.n + 1); err != nil {
+		return fmt.Errorf("%s: %w", worker.name, err)
 	}
-	h.n++
-	lazy, isLazy := h.writer.(lazyWriter)
+	worker.n++
+	lazy, isLazy := worker.writer.(lazyWriter)
 	if !isLazy {
-		w.note(h.name, h.n, !h.control())
+		w.record(worker.name, worker.n, !worker.isControl())
 		return nil
 	}
-	w.note(h.name, h.n, false)
-	if time.Since(h.synced) < w.interval {
+	w.record(worker.name, worker.n, false)
+	if time.Since(worker.synced) < w.syncInterval {
 		return nil
 	}
-	h.synced = time.Now()
+	worker.synced = time.Now()
 	if err := lazy.sync(); err != nil {
-		return fmt.Errorf("%s: %w", h.name, err)
+		return fmt.Errorf("%s: %w", worker.name, err)
 	}
-	w.note(h.name, h.n, true)
+	w.record(worker.name, worker.n, true)
 	return nil
 }
 
-func (w *writing) note(kind string, n uint64, durable bool) {
+func (w *session) record(kind string, n uint64, durable bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	to := &w.written
@@ -240,31 +240,31 @@ func (w *writing) note(kind string, n uint64, durable bool) {
 	}
 	(*to)[kind] = n
 	select {
-	case w.news <- struct{}{}:
+	case w.pending <- struct{}{}:
 	default:
 	}
 }
 
-// report tells what was noted. Where that takes long, the next line has more.
-func (w *writing) report(ctx context.Context) error {
+// report emits the recorded operations. If emit is slow, they are coalesced.
+func (w *session) report(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-w.news:
+		case <-w.pending:
 		}
 		w.mu.Lock()
-		line := Line{Test: w.id, At: float64(time.Since(w.began).Milliseconds()) / 1000, Durable: w.durable, Written: w.written}
+		line := Line{Test: w.id, At: float64(time.Since(w.start).Milliseconds()) / 1000, Durable: w.durable, Written: w.written}
 		w.durable, w.written = nil, nil
 		w.mu.Unlock()
-		w.tell(line)
-		if err := sleep(ctx, tellEvery); err != nil {
+		w.emit(line)
+		if err := sleep(ctx, minReportInterval); err != nil {
 			return err
 		}
 	}
 }
 
-func between(least, most time.Duration) time.Duration { return least + rand.N(most-least) }
+func randomDuration(low, high time.Duration) time.Duration { return low + rand.N(high-low) }
 
 func sleep(ctx context.Context, d time.Duration) error {
 	select {

@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "write the table of docs/storage.md anew")
 
-// TestStorage holds the figures of docs/storage.md against the table.
+// TestStorage checks that the table in docs/storage.md matches types.yaml.
 func TestStorage(t *testing.T) {
 	const page, begin, end = "../../docs/storage.md", "<!-- volumes: begin -->\n", "<!-- volumes: end -->"
 	text, err := os.ReadFile(page)
@@ -41,7 +41,7 @@ func markdown(all []Type) string {
 	sizes := []measure.Size{16 << 30, 128 << 30, 1 << 40}
 	out := "| type |"
 	for _, size := range sizes {
-		out += " " + amount(float64(size)) + " |"
+		out += " " + formatBytes(float64(size)) + " |"
 	}
 	out += " published |\n|---|" + strings.Repeat("---|", len(sizes)) + "---|\n"
 	for _, typ := range all {
@@ -67,9 +67,9 @@ func (l Limits) markdown() string {
 	if l.Reads != l.Writes {
 		operations = fmt.Sprintf("%.4g reads, %.4g writes", l.Reads.Sustained, l.Writes.Sustained)
 	}
-	text := operations + ", " + amount(l.Bytes.Sustained) + "/s"
+	text := operations + ", " + formatBytes(l.Bytes.Sustained) + "/s"
 	if l.Writes.Credit > 0 {
-		text += fmt.Sprintf(" (%.6g IOPS, %s/s for %.0f min)", l.Writes.Burst, amount(cmp.Or(l.Bytes.Burst, l.Bytes.Sustained)), l.Writes.Lasts().Round(time.Minute).Minutes())
+		text += fmt.Sprintf(" (%.6g IOPS, %s/s for %.0f min)", l.Writes.Burst, formatBytes(cmp.Or(l.Bytes.Burst, l.Bytes.Sustained)), l.Writes.Lasts().Round(time.Minute).Minutes())
 	}
 	if l.Name != "" {
 		text = l.Name + ": " + text
@@ -77,8 +77,8 @@ func (l Limits) markdown() string {
 	return text
 }
 
-// amount writes bytes in the vendor's unit where that is short.
-func amount(bytes float64) string {
+// formatBytes uses the vendor's unit if the result is short.
+func formatBytes(bytes float64) string {
 	size := measure.Size(math.Round(bytes))
 	exact := size.String()
 	if len(exact) > len("1000MiB") {

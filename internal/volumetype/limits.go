@@ -7,83 +7,79 @@ import (
 	"storebench/results/measure"
 )
 
-// Limits are what a volume of one size may do.
+// Limits are the published limits of a volume of one size.
 type Limits struct {
-	Name          string // the vendor's for this size, such as P10, or ""
-	Reads, Writes Rate   // in operations a second; where they are equal it is one limit for both
-	Bytes         Rate   // read and written, in bytes a second
-	OperationSize int64  // a larger request counts as several of this size; 0: not published
+	Name          string // the vendor's tier, such as P10, if any
+	Reads, Writes Rate   // IOPS; if equal, they are one shared limit
+	Bytes         Rate   // throughput of reads and writes, in bytes per second
+	OperationSize int64  // a larger request counts as several operations; 0 if not published
 }
 
-// Rate is a limit for a second. A volume with a credit does Burst a second as long as there is any;
-// what goes beyond Sustained is taken from the credit, and what stays below refills it.
+// Rate is a token bucket. The volume delivers Burst per second while it has credit. Use above Sustained
+// drains the credit, and use below refills it.
 type Rate struct {
 	Sustained float64
 	Burst     float64 // 0 without a credit
 	Credit    float64 // operations or bytes in a full bucket
 }
 
-// minute returns how much a second the volume does for a minute, with a full credit.
-func (r Rate) minute() float64 {
+// overOneMinute returns the rate that a full credit sustains for one minute.
+func (r Rate) overOneMinute() float64 {
 	return math.Max(r.Sustained, math.Min(r.Burst, r.Sustained+r.Credit/60))
 }
 
-// Load is what a workload does in a second, as the device sees it.
+// Load is a workload's I/O per second at the device.
 type Load struct {
 	Reads, Writes float64 // operations
 	Bytes         float64 // read and written
 }
 
-// Need is what a workload needs of a volume.
+// Need is what a workload requires of a volume.
 type Need struct {
-	Sustained   Load // all the time, such as the median
-	WorstMinute Load // for which a volume may use its credit
+	Sustained   Load
+	WorstMinute Load // may be served from burst credit
 }
 
-// Short is a limit that is too low for a workload.
-type Short struct {
-	Bytes       bool    // bytes a second; else operations
-	WorstMinute bool    // the need is that of the worst minute
-	Has, Needed float64 // a second
+// shortfall is a limit that is too low for a workload.
+type shortfall struct {
+	Bytes         bool    // throughput rather than IOPS
+	WorstMinute   bool    // the need is that of the worst minute
+	Limit, Needed float64 // per second
 }
 
-// String says it in the words of a report: 100 IOPS of 420 needed.
-func (s Short) String() string {
-	has, needed := fmt.Sprintf("%.0f IOPS", math.Floor(s.Has)), fmt.Sprintf("%.0f", math.Ceil(s.Needed))
+// String returns a text such as "100 IOPS of 420 needed".
+func (s shortfall) String() string {
+	limit, needed := fmt.Sprintf("%.0f IOPS", math.Floor(s.Limit)), fmt.Sprintf("%.0f", math.Ceil(s.Needed))
 	if s.Bytes {
-		has, needed = measure.Size(s.Has).Human()+"/s", measure.Size(s.Needed).Human()+"/s"
+		limit, needed = measure.Size(s.Limit).Human()+"/s", measure.Size(s.Needed).Human()+"/s"
 	}
-	text := has + " of " + needed + " needed"
+	text := limit + " of " + needed + " needed"
 	if s.WorstMinute {
 		text += " in the worst minute"
 	}
 	return text
 }
 
-// Carries returns the limits that are too low for a need; none when the volume is enough by what is
-// published. The sustained need has to do without the credit; the worst minute may begin with a full one.
-//
-// Where reads and writes have limits of their own, they are taken to share the volume: a read uses
-// its part of the limit for reads, a write its part of that for writes. What the volume then has is
-// the number of operations in the proportion that is needed.
-func (l Limits) Carries(need Need) []Short {
-	var short []Short
-	add := func(s Short) {
-		if s.Needed > s.Has {
+// shortfalls returns the limits that are too low for need. The sustained load may not use burst credit;
+// the worst minute starts with a full one. Separate read and write limits are assumed to share the
+// volume, in the proportion of the load.
+func (l Limits) shortfalls(need Need) []shortfall {
+	var short []shortfall
+	add := func(s shortfall) {
+		if s.Needed > s.Limit {
 			short = append(short, s)
 		}
 	}
 	sustained, worst := need.Sustained, need.WorstMinute
-	add(Short{Has: mixed(sustained, l.Reads.Sustained, l.Writes.Sustained), Needed: sustained.Reads + sustained.Writes})
-	add(Short{Has: l.Bytes.Sustained, Needed: sustained.Bytes, Bytes: true})
-	add(Short{Has: mixed(worst, l.Reads.minute(), l.Writes.minute()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
-	add(Short{Has: l.Bytes.minute(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
+	add(shortfall{Limit: mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), Needed: sustained.Reads + sustained.Writes})
+	add(shortfall{Limit: l.Bytes.Sustained, Needed: sustained.Bytes, Bytes: true})
+	add(shortfall{Limit: mixedIOPS(worst, l.Reads.overOneMinute(), l.Writes.overOneMinute()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
+	add(shortfall{Limit: l.Bytes.overOneMinute(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
 	return short
 }
 
-// mixed returns how many operations a second of a load's proportion fit, given the limits of
-// reads and of writes.
-func mixed(load Load, reads, writes float64) float64 {
+// mixedIOPS returns the total IOPS at the read/write ratio of load, given the two limits.
+func mixedIOPS(load Load, reads, writes float64) float64 {
 	if reads == writes || load.Reads+load.Writes == 0 {
 		return writes
 	}

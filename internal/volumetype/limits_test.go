@@ -20,7 +20,7 @@ func limitsOf(t *testing.T, name string, size int64) Limits {
 	return l
 }
 
-func TestCarries(t *testing.T) {
+func TestShortfalls(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		typ  string
@@ -45,7 +45,7 @@ func TestCarries(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var got []string
-			for _, s := range limitsOf(t, tc.typ, tc.size).Carries(tc.need) {
+			for _, s := range limitsOf(t, tc.typ, tc.size).shortfalls(tc.need) {
 				got = append(got, s.String())
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {
@@ -56,7 +56,7 @@ func TestCarries(t *testing.T) {
 }
 
 // A small credit is spread over the minute.
-func TestMinute(t *testing.T) {
+func TestOverOneMinute(t *testing.T) {
 	for _, tc := range []struct {
 		rate Rate
 		want float64
@@ -66,7 +66,7 @@ func TestMinute(t *testing.T) {
 		{Rate{Sustained: 100, Burst: 3000, Credit: 60 * 2900}, 3000},
 		{Rate{Sustained: 100, Burst: 3000, Credit: 5.4e6}, 3000},
 	} {
-		if got := tc.rate.minute(); got != tc.want {
+		if got := tc.rate.overOneMinute(); got != tc.want {
 			t.Errorf("%+v does %g a second for a minute, want %g", tc.rate, got, tc.want)
 		}
 	}
@@ -99,7 +99,7 @@ func TestSmallest(t *testing.T) {
 	}
 }
 
-// Lasts returns for how long a full credit carries the burst; 0 without one.
+// Lasts returns how long a full credit sustains the burst rate.
 func (r Rate) Lasts() time.Duration {
 	if r.Credit == 0 {
 		return 0
@@ -107,7 +107,7 @@ func (r Rate) Lasts() time.Duration {
 	return seconds(r.Credit / (r.Burst - r.Sustained))
 }
 
-// Refills returns after how long without any load an empty credit is full; 0 without one.
+// Refills returns how long an empty credit takes to refill on an idle volume.
 func (r Rate) Refills() time.Duration {
 	if r.Credit == 0 {
 		return 0

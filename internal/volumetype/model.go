@@ -9,8 +9,8 @@ import (
 	"storebench/results/measure"
 )
 
-// What the simulated disk keeps up with in each second, on 2 CPUs that others use as well. With a limit of 16,000
-// operations single runs of fio were 44 % short.
+// The highest rates that the simulated disk sustains on 2 shared CPUs. At a limit of 16,000 IOPS, single
+// fio runs fell 44% short.
 const (
 	maxModelIOPS       = 10_000
 	maxModelThroughput = 500 << 20
@@ -63,10 +63,11 @@ func Faults(l Limits, balance int) []string {
 	return append(texts, rateFaults(l.Bytes, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
 }
 
-// rateFaults are one limit: what it does at most, and below that its burst credit.
+// rateFaults returns a fault for the peak rate and, if r has a burst credit, one for the sustained
+// rate.
 func rateFaults(r Rate, balance int, limit, amount func(float64) string) []string {
-	most := cmp.Or(r.Burst, r.Sustained)
-	texts := []string{limit(most) + " after " + amount(most)}
+	peak := cmp.Or(r.Burst, r.Sustained)
+	texts := []string{limit(peak) + " after " + amount(peak)}
 	if r.Credit == 0 {
 		return texts
 	}

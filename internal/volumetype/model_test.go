@@ -37,8 +37,8 @@ func TestLimitFaults(t *testing.T) {
 	}
 }
 
-// TestModelsParse: each type that the help names has a model of at least one size, and what a model
-// prints can be typed.
+// TestModelsParse checks that each type named in the help can be simulated at some size, and that its
+// faults parse.
 func TestModelsParse(t *testing.T) {
 	for _, name := range ModelNames() {
 		kind, err := Find(name)

@@ -1,6 +1,6 @@
-// Package volumetype knows what vendors publish of the types of volume that they sell: operations
-// and bytes a second by size, and what a burst credit adds. Latency is not in it: vendors publish
-// no more than a bound. The figures stand in types.yaml, each with its source.
+// Package volumetype holds the published IOPS, throughput and burst credits of cloud volume types, by
+// size. The values and their sources are in types.yaml. It does not model latency, for which vendors
+// publish at most a bound, or per-instance limits.
 //
 // An instance has limits of its own, for all of its volumes together. They are not looked at here.
 package volumetype
@@ -24,25 +24,25 @@ import (
 type Type struct {
 	Name        string       `yaml:"name"`
 	Title       string       `yaml:"title"`       // with its vendor
-	Note        string       `yaml:"note"`        // a sentence on what the limits do not say, or ""
-	Provisioned bool         `yaml:"provisioned"` // the limits are the most that can be bought; a volume has what was bought
-	NoModel     string       `yaml:"no-model"`    // why a simulated disk cannot stand for it, or ""
-	From        measure.Size `yaml:"from"`        // the smallest that is sold
+	Note        string       `yaml:"note"`        // a caveat, if any
+	Provisioned bool         `yaml:"provisioned"` // the limits are the maximum that can be provisioned
+	NoModel     string       `yaml:"no-model"`    // why it cannot be simulated, if so
+	From        measure.Size `yaml:"from"`        // the minimum size
 	Operation   measure.Size `yaml:"operation"`   // as Limits.OperationSize
 	Sources     []Source     `yaml:"sources"`
-	Steps       []Step       `yaml:"steps"`
+	Tiers       []Tier       `yaml:"steps"`
 }
 
-// Source is where figures were read.
+// Source is a vendor's document.
 type Source struct {
 	URL   string `yaml:"url"`
-	Dated string `yaml:"dated"` // a year, month or day, such as 2026-09-15: the text's, else that of the look at it
+	Dated string `yaml:"dated"` // year, month or day of publication, or else of retrieval
 }
 
 //go:embed types.yaml
 var data []byte
 
-// types is the table. It is a constant that a test parses as well, so its error is not looked at here.
+// types ignores the parse error, because the table is embedded and TestTable parses it.
 var types = sync.OnceValue(func() []Type {
 	all, _ := parse(data)
 	return all
@@ -62,8 +62,7 @@ func parse(data []byte) ([]Type, error) {
 // All returns every type of volume in the table, sorted by name.
 func All() []Type { return slices.Clone(types()) }
 
-// Names returns the names of All.
-func Names() []string {
+func names() []string {
 	var names []string
 	for _, t := range types() {
 		names = append(names, t.Name)
@@ -71,8 +70,7 @@ func Names() []string {
 	return names
 }
 
-// Find returns the type of a name such as gp3. Upper and lower case are the same. The error of an
-// unknown one names the nearest and all others.
+// Find returns the named type, ignoring case. Its error suggests the closest name.
 func Find(name string) (Type, error) {
 	for _, t := range types() {
 		if strings.EqualFold(t.Name, name) {
@@ -80,43 +78,42 @@ func Find(name string) (Type, error) {
 		}
 	}
 	hint := ""
-	if near := profiles.Nearest(name, Names()); near != "" {
+	if near := profiles.Nearest(name, names()); near != "" {
 		hint = "did you mean " + near + "? "
 	}
-	return Type{}, fmt.Errorf("type of volume %q is not known; %sknown are %s", name, hint, strings.Join(Names(), ", "))
+	return Type{}, fmt.Errorf("type of volume %q is not known; %sknown are %s", name, hint, strings.Join(names(), ", "))
 }
 
-// At returns the limits that are published for a volume of a size in bytes; an error where it is
-// not sold in that size.
+// At returns the limits for a size in bytes, or an error if that size is not offered.
 func (t Type) At(size int64) (Limits, error) {
-	last := t.Steps[len(t.Steps)-1]
+	last := t.Tiers[len(t.Tiers)-1]
 	if size < int64(t.From) || size > int64(last.To) {
 		return Limits{}, fmt.Errorf("%s is sold from %v to %v, not with %v", t.Name, t.From, last.To, measure.Size(size))
 	}
-	at := slices.IndexFunc(t.Steps, func(s Step) bool { return size <= int64(s.To) })
-	limits := t.Steps[at].limits(float64(size))
+	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.To) })
+	limits := t.Tiers[at].limits(float64(size))
 	limits.OperationSize = int64(t.Operation)
 	return limits, nil
 }
 
-// Smallest returns the smallest size, in whole GiB and of at least so many bytes, whose published limits are
-// enough for a need. Where none is, it returns 0 and why.
-func (t Type) Smallest(need Need, least int64) (size int64, short string) {
+// Smallest returns the smallest size in whole GiB that holds minBytes and meets need. If there is none,
+// it returns 0 and the reason.
+func (t Type) Smallest(need Need, minBytes int64) (size int64, reason string) {
 	const gib = 1 << 30
-	from, to := max(int64(t.From), least+gib-1)/gib, int64(t.Steps[len(t.Steps)-1].To)/gib
-	shortAt := func(n int64) string {
+	from, to := max(int64(t.From), minBytes+gib-1)/gib, int64(t.Tiers[len(t.Tiers)-1].To)/gib
+	shortfallAt := func(n int64) string {
 		limits, err := t.At(n * gib)
-		if err != nil { // the store is larger than what is sold
+		if err != nil { // the store exceeds the maximum size
 			return err.Error()
 		}
-		if all := limits.Carries(need); len(all) > 0 {
+		if all := limits.shortfalls(need); len(all) > 0 {
 			return all[0].String()
 		}
 		return ""
 	}
-	n := from + int64(sort.Search(int(max(0, to-from)), func(i int) bool { return shortAt(from+int64(i)) == "" }))
-	if short = shortAt(n); short != "" {
-		return 0, short
+	n := from + int64(sort.Search(int(max(0, to-from)), func(i int) bool { return shortfallAt(from+int64(i)) == "" }))
+	if reason = shortfallAt(n); reason != "" {
+		return 0, reason
 	}
 	return n * gib, ""
 }

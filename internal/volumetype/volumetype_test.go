@@ -17,7 +17,7 @@ const (
 	mb  = 1e6
 )
 
-// TestTable: what the vendors' pages say must be complete, and readable by people.
+// TestTable checks that every entry of types.yaml is complete.
 func TestTable(t *testing.T) {
 	all, err := parse(data)
 	if err != nil {
@@ -31,7 +31,7 @@ func TestTable(t *testing.T) {
 		if i > 0 && all[i-1].Name >= typ.Name {
 			t.Errorf("%s stands twice, or not in order", typ.Name)
 		}
-		if typ.Title == "" || typ.From <= 0 || len(typ.Steps) == 0 || len(typ.Sources) == 0 {
+		if typ.Title == "" || typ.From <= 0 || len(typ.Tiers) == 0 || len(typ.Sources) == 0 {
 			t.Errorf("%s lacks a title, a smallest size, steps or a source", typ.Name)
 		}
 		for _, s := range typ.Sources {
@@ -40,7 +40,7 @@ func TestTable(t *testing.T) {
 			}
 		}
 		last := typ.From - 1
-		for _, s := range typ.Steps {
+		for _, s := range typ.Tiers {
 			if s.To <= last {
 				t.Errorf("%s: the step to %v comes after that to %v", typ.Name, s.To, last)
 			}
@@ -52,7 +52,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestAt holds the formulas against figures that the sources give for single sizes.
+// TestAt checks the formulas against values that the vendors publish for specific sizes.
 func TestAt(t *testing.T) {
 	for _, tc := range []struct {
 		name                 string
@@ -96,12 +96,12 @@ func TestAt(t *testing.T) {
 		{"digitalocean", 100 * gib, "", 5000, 5000, 200 * mb},
 	} {
 		l := limitsOf(t, tc.name, tc.size)
-		for _, figure := range []struct {
+		for _, value := range []struct {
 			what      string
 			got, want float64
 		}{{"reads", l.Reads.Sustained, tc.reads}, {"writes", l.Writes.Sustained, tc.writes}, {"bytes", l.Bytes.Sustained, tc.bytes}} {
-			if math.Abs(figure.got-figure.want) > 1e-6*figure.want {
-				t.Errorf("%s of %v: %s %g a second, published is %g", tc.name, measure.Size(tc.size), figure.what, figure.got, figure.want)
+			if math.Abs(value.got-value.want) > 1e-6*value.want {
+				t.Errorf("%s of %v: %s %g a second, published is %g", tc.name, measure.Size(tc.size), value.what, value.got, value.want)
 			}
 		}
 		if l.Name != tc.step {
@@ -110,7 +110,7 @@ func TestAt(t *testing.T) {
 	}
 }
 
-// TestBurst: durations as AWS's table for gp2 has them, and Azure's half an hour.
+// TestBurst checks burst durations against AWS's gp2 table and Azure's 30 minutes.
 func TestBurst(t *testing.T) {
 	for _, tc := range []struct {
 		name           string
@@ -137,12 +137,12 @@ func TestBurst(t *testing.T) {
 	}
 }
 
-// TestLargerIsNoSlower: nobody gets less for a larger volume, all the time. A burst may end with a size:
-// Azure's E30 has one and E40 has none.
+// TestLargerIsNoSlower checks that sustained limits never fall with size. Burst limits may: Azure's E30
+// has one and E40 does not.
 func TestLargerIsNoSlower(t *testing.T) {
 	for _, typ := range All() {
 		var last Limits
-		for size := int64(typ.From); size <= int64(typ.Steps[len(typ.Steps)-1].To); size += max(gib, size/50/gib*gib) {
+		for size := int64(typ.From); size <= int64(typ.Tiers[len(typ.Tiers)-1].To); size += max(gib, size/50/gib*gib) {
 			l, err := typ.At(size)
 			if err != nil {
 				t.Fatal(err)
@@ -158,7 +158,7 @@ func TestLargerIsNoSlower(t *testing.T) {
 	}
 }
 
-func TestAtRefuses(t *testing.T) {
+func TestAtRejects(t *testing.T) {
 	for name, size := range map[string]int64{"gp2": 17 * tib, "st1": 100 * gib, "io2": 0, "gp3": -1} {
 		typ, err := Find(name)
 		if err != nil {
@@ -187,7 +187,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejects(t *testing.T) {
 	for _, text := range []string{"- {nmae: gp2}", "- {steps: [{bytes: {base: 1Mib/s}}]}", "- {from: many}", ""} {
 		if _, err := parse([]byte(text)); err == nil {
 			t.Errorf("%q is taken", text)

@@ -21,7 +21,7 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// TestMain makes this test binary two programs: a server of a cluster, and the tests.
+// TestMain also lets the test binary run as a server of the test cluster.
 func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, natscluster.Command) {
 		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
@@ -33,15 +33,14 @@ func TestMain(m *testing.M) {
 	os.Exit(volumetest.Run(m.Run))
 }
 
-// counts are what a server stores.
 type counts struct{ Streams, Consumers, Groups int }
 
 func (s Server) counts() counts { return counts{len(s.Streams), s.consumers(), s.Groups} }
 
-// TestCluster: of three real servers with known streams and consumers, which are not the same on each, all that can be
-// asked tells exact counts.
+// TestCluster checks that monitoring, the account API and the store give the exact counts for three
+// real servers with different streams.
 func TestCluster(t *testing.T) {
-	c, dirs := formed(t)
+	c, dirs := startCluster(t)
 	nc, err := c.Connect(0, false)
 	if err != nil {
 		t.Fatal(err)
@@ -66,9 +65,9 @@ func TestCluster(t *testing.T) {
 		{jetstream.StreamConfig{Name: "SESSIONS", Replicas: 3, Storage: jetstream.MemoryStorage}, 1, []int{0, 1, 2}},
 	} {
 		stream.config.Subjects = []string{strings.ToLower(stream.config.Name)}
-		soon(t, func() error { _, err := js.CreateStream(t.Context(), stream.config); return err })
+		waitUntilOK(t, func() error { _, err := js.CreateStream(t.Context(), stream.config); return err })
 		for i := range stream.consumers {
-			soon(t, func() error {
+			waitUntilOK(t, func() error {
 				_, err := js.CreateConsumer(t.Context(), stream.config.Name, jetstream.ConsumerConfig{Durable: fmt.Sprintf("C%d", i)})
 				return err
 			})
@@ -94,7 +93,7 @@ func TestCluster(t *testing.T) {
 		t.Fatalf("%v, %v", missing, err)
 	}
 	servers := map[string]Server{}
-	for _, s := range OfAccount("", "", streams, streams, time.Second) {
+	for _, s := range accountServers("", "", streams, streams, time.Second) {
 		servers[s.Name] = s
 	}
 
@@ -111,13 +110,13 @@ func TestCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want[i], OfServer(varz, jsz, jsz).counts()); diff != "" {
+		if diff := cmp.Diff(want[i], fromMonitoring(varz, jsz, jsz).counts()); diff != "" {
 			t.Errorf("%s, by its monitoring (-want +got):\n%s", node.Name, diff)
 		}
 		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
 			t.Errorf("%s, by the account (-want +got):\n%s", node.Name, diff)
 		}
-		store, err := ReadStore(t.Context(), filepath.Join(dirs[i], "jetstream"), nil)
+		store, err := readStore(t.Context(), filepath.Join(dirs[i], "jetstream"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +126,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-func formed(t *testing.T) (c *natscluster.Cluster, dirs [3]string) {
+func startCluster(t *testing.T) (c *natscluster.Cluster, dirs [3]string) {
 	t.Helper()
 	for i := range dirs {
 		dirs[i] = t.TempDir()
@@ -151,8 +150,8 @@ func formed(t *testing.T) (c *natscluster.Cluster, dirs [3]string) {
 	return c, dirs
 }
 
-// soon does what works as soon as the servers have heard of each other.
-func soon(t *testing.T, do func() error) {
+// waitUntilOK calls do until it succeeds, which it does once the servers have discovered each other.
+func waitUntilOK(t *testing.T, do func() error) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	err := do()

@@ -10,83 +10,84 @@ import (
 	"storebench/internal/nats/storedir"
 )
 
-// OfServer is a server as it answers at its monitoring port or in the system account, at two moments.
-func OfServer(v *monitor.Varz, before, after *monitor.Jsz) Server {
+// fromMonitoring converts a server's varz and two samples of its jsz.
+func fromMonitoring(v *monitor.Varz, before, after *monitor.Jsz) Server {
 	s := Server{Name: v.Name, Version: v.Version, Sync: "default", Groups: after.Assets, StoreDir: after.Config.StoreDir, ID: v.ID}
 	if after.Config.SyncAlways {
 		s.Sync = "always"
 	}
-	if slots, _, err := natsfs.SlotsOf(v.Version, max(1, v.Processors)); err == nil && !natsfs.TakesSlots(v.Version) {
-		s.Slots = slots
+	if size, _, err := natsfs.SlotsOf(v.Version, max(1, v.Processors)); err == nil && !natsfs.TakesSlots(v.Version) {
+		s.Slots = size
 	}
-	earlier, taken := streamsOf(before), uint64(0)
-	for id, one := range streamsOf(after) {
-		s.Streams = append(s.Streams, one)
-		taken += one.since(earlier[id])
+	previous, messages := fileStreams(before), uint64(0)
+	for id, stream := range fileStreams(after) {
+		s.Streams = append(s.Streams, stream)
+		messages += stream.messagesSince(previous[id])
 	}
-	if between := after.Now.Sub(before.Now).Seconds(); between > 0 {
-		rate := float64(taken) / between
-		s.Present = &rate
+	if elapsed := after.Now.Sub(before.Now).Seconds(); elapsed > 0 {
+		rate := float64(messages) / elapsed
+		s.CurrentRate = &rate
 	}
 	return s
 }
 
-// streamsOf are the streams on disk, by account and name.
-func streamsOf(j *monitor.Jsz) map[[2]string]Stream {
-	all := map[[2]string]Stream{}
+// fileStreams returns the streams with file storage, by account and name.
+func fileStreams(j *monitor.Jsz) map[[2]string]Stream {
+	streams := map[[2]string]Stream{}
 	for _, account := range j.Accounts {
 		for _, s := range account.Streams {
 			if s.Config == nil || s.Config.Storage == "memory" {
 				continue
 			}
-			one := ofConfig(*s.Config, s.State, s.Created)
-			one.Name, one.Consumers = s.Name, len(s.Consumers)
-			all[[2]string{account.Name, s.Name}] = one
+			stream := newStream(*s.Config, s.State, s.Created)
+			stream.Name, stream.Consumers = s.Name, len(s.Consumers)
+			streams[[2]string{account.Name, s.Name}] = stream
 		}
 	}
-	return all
+	return streams
 }
 
-func ofConfig(c monitor.StreamConfig, state monitor.StreamState, created time.Time) Stream {
+func newStream(c monitor.StreamConfig, state monitor.StreamState, created time.Time) Stream {
 	compression := "none"
 	if c.Compression == "s2" {
 		compression = "s2"
 	}
-	return Stream{Replicas: max(1, c.Replicas), Compression: compression, Created: created, Limits: c.Retention == "limits", State: state}
+	return Stream{Replicas: max(1, c.Replicas), Compression: compression, Created: created, LimitsRetention: c.Retention == "limits", State: state}
 }
 
-// since is how many messages the stream took since a look at it. One that was not there is new.
-func (s Stream) since(earlier Stream) uint64 {
+// messagesSince returns the number of messages stored since an earlier sample, which is zero for a new
+// stream.
+func (s Stream) messagesSince(earlier Stream) uint64 {
 	return s.State.Last - min(s.State.Last, earlier.State.Last)
 }
 
-// OfAccount are the servers that store an account's streams, at two moments. One that is in no cluster is
-// the one that the client is connected to.
-func OfAccount(connected, version string, before, after []monitor.AccountStream, between time.Duration) []Server {
-	earlier, servers := map[string]Stream{}, map[string]*Server{}
+// accountServers returns the servers that store an account's streams, from two samples. Streams without
+// a cluster belong to the connected server.
+func accountServers(connected, version string, before, after []monitor.AccountStream, elapsed time.Duration) []Server {
+	previous, servers := map[string]Stream{}, map[string]*Server{}
 	for _, s := range before {
-		earlier[s.Config.Name] = Stream{State: s.State}
+		previous[s.Config.Name] = Stream{State: s.State}
 	}
 	for _, s := range after {
-		one := ofConfig(s.Config.StreamConfig, s.State, s.Created)
-		one.Name = s.Config.Name
-		for _, name := range stores(s.Cluster, connected) {
+		stream := newStream(s.Config.StreamConfig, s.State, s.Created)
+		stream.Name = s.Config.Name
+		for _, name := range peerNames(s.Cluster, connected) {
 			if servers[name] == nil {
-				servers[name] = &Server{Name: name, Version: version, Groups: 1, Present: new(float64)}
+				servers[name] = &Server{Name: name, Version: version, Groups: 1, CurrentRate: new(float64)}
 			}
-			on, here := servers[name], one
+			server, replica := servers[name], stream
 			for _, c := range s.Consumers {
-				if at := stores(c.Cluster, connected); slices.Contains(at, name) {
-					here.Consumers++
-					on.Groups += min(1, len(at)-1)
+				if peers := peerNames(c.Cluster, connected); slices.Contains(peers, name) {
+					replica.Consumers++
+					server.Groups += min(1, len(peers)-1)
 				}
 			}
-			on.Groups += min(1, one.Replicas-1)
+			server.Groups += min(1, stream.Replicas-1)
 			if s.Config.Storage == "memory" { // only the terms and votes of its groups are on disk
 				continue
 			}
-			on.Streams = append(on.Streams, here)
-			*on.Present += float64(one.since(earlier[one.Name])) / between.Seconds()
+			server.Streams = append(server.Streams, replica)
+			*server.CurrentRate += float64(stream.messagesSince(previous[stream.Name])) / elapsed.Seconds()
 		}
 	}
 	var all []Server
@@ -96,10 +97,10 @@ func OfAccount(connected, version string, before, after []monitor.AccountStream,
 	return all
 }
 
-// stores are the servers that have a copy of a stream or a consumer.
-func stores(c *monitor.Cluster, alone string) (names []string) {
+// peerNames returns the servers that have a replica of a stream or consumer.
+func peerNames(c *monitor.Cluster, standalone string) (names []string) {
 	if c == nil {
-		return []string{alone}
+		return []string{standalone}
 	}
 	if c.Leader != "" {
 		names = append(names, c.Leader)
@@ -113,10 +114,10 @@ func stores(c *monitor.Cluster, alone string) (names []string) {
 // maxCountedBytes is the size of the largest store whose blocks are read to count its messages.
 const maxCountedBytes = 256 << 20
 
-// ReadStore returns the server that the store in dir belongs to. Message counts come from each
-// stream's index.db. A running server writes that only every few minutes, so if one is missing
-// and the store is small, the messages are counted in the blocks.
-func ReadStore(ctx context.Context, dir string, progress func(files, bytes int64)) (Server, error) {
+// readStore returns the server that the store in dir belongs to. Message counts come from each stream's
+// index.db. A running server writes that only every few minutes, so if one is missing and the store is
+// small, the messages are counted in the blocks.
+func readStore(ctx context.Context, dir string, progress func(files, bytes int64)) (Server, error) {
 	store, err := storedir.Read(ctx, dir, storedir.Options{Progress: progress})
 	if err != nil {
 		return Server{}, err
@@ -135,31 +136,31 @@ func ReadStore(ctx context.Context, dir string, progress func(files, bytes int64
 			return Server{}, err
 		}
 	}
-	return ofStore(store), nil
+	return storeServer(store), nil
 }
 
-// ofStore is the server that a store directory belongs to. Its version and its sync mode do not lie there.
-func ofStore(store *storedir.Store) Server {
+// storeServer converts a store, which records neither the server's version nor its sync mode.
+func storeServer(store *storedir.Store) Server {
 	s := Server{Groups: len(store.Groups), Cipher: "none", StoreDir: store.Dir}
 	peers := map[string]int{}
 	for _, g := range store.Groups {
 		peers[g.Name] = g.Peers
 	}
-	for _, of := range store.Streams {
-		one := Stream{Name: of.Name, Replicas: max(1, peers[of.Group]), Consumers: len(of.Consumers)}
-		if of.Config != nil {
-			one.Replicas, one.Compression, one.Limits = max(1, of.Config.Replicas), of.Config.Compression, of.Config.Retention == "limits"
+	for _, stored := range store.Streams {
+		stream := Stream{Name: stored.Name, Replicas: max(1, peers[stored.Group]), Consumers: len(stored.Consumers)}
+		if stored.Config != nil {
+			stream.Replicas, stream.Compression, stream.LimitsRetention = max(1, stored.Config.Replicas), stored.Config.Compression, stored.Config.Retention == "limits"
 		}
-		if of.Cipher != storedir.Plain {
-			s.Cipher = string(of.Cipher)
+		if stored.Cipher != storedir.Plain {
+			s.Cipher = string(stored.Cipher)
 		}
-		if held := of.Log.Holds(); held != nil {
-			one.State = monitor.StreamState{Messages: held.Msgs, Bytes: held.Bytes, First: held.First, Last: held.Last}
+		if held := stored.Log.Holds(); held != nil {
+			stream.State = monitor.StreamState{Messages: held.Msgs, Bytes: held.Bytes, First: held.First, Last: held.Last}
 		}
-		if state := of.Log.State; state != nil {
-			one.State.FirstTime, one.State.LastTime = state.FirstTime, state.LastTime
+		if state := stored.Log.State; state != nil {
+			stream.State.FirstTime, stream.State.LastTime = state.FirstTime, state.LastTime
 		}
-		s.Streams = append(s.Streams, one)
+		s.Streams = append(s.Streams, stream)
 	}
 	if s.Cipher == string(storedir.Unknown) {
 		s.Cipher = ""

@@ -31,11 +31,11 @@ const (
 // context of the nats CLI.
 type Source struct{ Location, Creds string }
 
-// isDirectory and isMonitor say how it is written. Anything else is a way to log in.
+// isDirectory reports whether the location is written like a path.
 func (p Source) isDirectory() bool {
 	host, _, _ := strings.Cut(p.Location, "/")
 	path := filepath.IsAbs(p.Location) || strings.HasPrefix(p.Location, ".") || filepath.Base(p.Location) != p.Location && !strings.Contains(host, ":")
-	return path && filepath.Ext(p.Location) != ".json" // that of a context
+	return path && filepath.Ext(p.Location) != ".json" // a context file
 }
 
 func (p Source) isMonitor() bool {
@@ -82,16 +82,16 @@ func (p Source) Find(ctx context.Context, report func(string, ...any)) (found Fo
 	return found, cmp.Or(err, ctx.Err())
 }
 
-// fromServers takes the server that writes the most of those that answer.
-func fromServers(ctx context.Context, asked []*monitor.Server, report func(string, ...any)) (found Found, err error) {
+// fromServers samples the servers and returns the busiest of those that respond.
+func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(string, ...any)) (found Found, err error) {
 	report("looking at the streams for %v", SampleInterval)
-	servers, errs := make([]Server, len(asked)), make([]error, len(asked))
-	var all sync.WaitGroup
-	for i, s := range monitor.Sharing(asked) {
-		all.Go(func() { servers[i], errs[i] = fromServer(ctx, s) })
+	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
+	var wg sync.WaitGroup
+	for i, s := range monitor.Sharing(endpoints) {
+		wg.Go(func() { servers[i], errs[i] = fromServer(ctx, s) })
 	}
-	all.Wait()
-	found = Choose(servers, time.Now())
+	wg.Wait()
+	found = chooseBusiest(servers, time.Now())
 	if len(found.Streams) == 0 {
 		return found, errors.Join(errs...)
 	}
@@ -105,45 +105,46 @@ func fromServers(ctx context.Context, asked []*monitor.Server, report func(strin
 
 func fromServer(ctx context.Context, s *monitor.Server) (found Server, err error) {
 	jsz := func() (*monitor.Jsz, error) {
-		ctx, stop := context.WithTimeout(ctx, listTimeout)
-		defer stop()
+		ctx, cancel := context.WithTimeout(ctx, listTimeout)
+		defer cancel()
 		return s.Jsz(ctx)
 	}
 	before, err := jsz()
 	if err != nil || before.Streams == 0 {
 		return found, err
 	}
-	pause(ctx, SampleInterval)
+	sleep(ctx, SampleInterval)
 	after, err := jsz()
 	if err != nil {
 		return found, err
 	}
-	within, stop := context.WithTimeout(ctx, varzTimeout)
-	defer stop()
-	varz, err := s.Varz(within)
-	if err != nil { // its version is asked for, then
+	varzCtx, cancel := context.WithTimeout(ctx, varzTimeout)
+	defer cancel()
+	varz, err := s.Varz(varzCtx)
+	if err != nil { // continue without the version
 		varz = &monitor.Varz{Name: s.Name}
 	}
-	return OfServer(varz, before, after), nil
+	return fromMonitoring(varz, before, after), nil
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }
 
-// fromAccount looks at all servers through the system account, or at the streams of any other account.
+// fromAccount samples all servers if login is for the system account, and otherwise the account's
+// streams.
 func fromAccount(ctx context.Context, login monitor.Login, report func(string, ...any)) (found Found, err error) {
 	client, err := monitor.Connect(login)
 	if err != nil {
 		return found, err
 	}
 	defer client.Close()
-	within, stop := context.WithTimeout(ctx, discoveryTimeout)
-	defer stop()
-	switch servers, err := client.Servers(within); {
+	discoveryCtx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	defer cancel()
+	switch servers, err := client.Servers(discoveryCtx); {
 	case err == nil:
 		return fromServers(ctx, servers, report)
 	case errors.Is(err, monitor.ErrRefused):
@@ -153,29 +154,29 @@ func fromAccount(ctx context.Context, login monitor.Login, report func(string, .
 	}
 }
 
-// fromStreams looks at those of the account that a client is in. They tell nothing of how servers are set up.
+// fromStreams samples the streams of the client's account, which do not reveal server settings.
 func fromStreams(ctx context.Context, client *monitor.System, report func(string, ...any)) (found Found, err error) {
 	report("looking at the streams for %v", SampleInterval)
 	streams := func(consumers bool) ([]monitor.AccountStream, []string, error) {
-		ctx, stop := context.WithTimeout(ctx, listTimeout)
-		defer stop()
+		ctx, cancel := context.WithTimeout(ctx, listTimeout)
+		defer cancel()
 		return client.Streams(ctx, consumers)
 	}
-	began := time.Now()
+	start := time.Now()
 	before, _, err := streams(false)
 	if err != nil {
 		return found, err
 	}
-	pause(ctx, SampleInterval)
-	between := time.Since(began)
-	after, silent, err := streams(true)
+	sleep(ctx, SampleInterval)
+	elapsed := time.Since(start)
+	after, unreachable, err := streams(true)
 	if err != nil {
 		return found, err
 	}
 	name, version := client.Connected()
-	found = Choose(OfAccount(name, version, before, after, between), time.Now())
-	if len(silent) > 0 {
-		found.Notes = append(found.Notes, "not seen, as they gave no answer: "+strings.Join(silent, ", "))
+	found = chooseBusiest(accountServers(name, version, before, after, elapsed), time.Now())
+	if len(unreachable) > 0 {
+		found.Notes = append(found.Notes, "not seen, as they gave no answer: "+strings.Join(unreachable, ", "))
 	}
 	found.Notes = append(found.Notes, "streams of other accounts are not seen: a context of the system account sees all")
 	return found, nil
@@ -192,26 +193,26 @@ func fromStore(ctx context.Context, dir string, report func(string, ...any)) (Fo
 	return *found, err
 }
 
-// sendStoreWorkload is the worker's side.
+// sendStoreWorkload runs in the worker process.
 func sendStoreWorkload(ctx context.Context, dir string, out *worker.Encoder) error {
 	store, err := storedir.Find(dir)
 	if err != nil {
 		return cmderr.AsUsage(err)
 	}
-	if whole, err := filepath.EvalSymlinks(store); err == nil {
-		store = whole
+	if resolved, err := filepath.EvalSymlinks(store); err == nil {
+		store = resolved
 	}
-	server, err := ReadStore(ctx, store, (&worker.Progress{Out: out}).ReportFiles)
+	server, err := readStore(ctx, store, (&worker.Progress{Out: out}).ReportFiles)
 	if err != nil {
 		return err
 	}
 	server.Name = dir
-	out.Send(worker.ProgressEvent[Found]{Result: &Found{Server: server, Of: 1, At: time.Now()}})
+	out.Send(worker.ProgressEvent[Found]{Result: &Found{Server: server, Candidates: 1, At: time.Now()}})
 	return nil
 }
 
-// addLocalSettings adds what this machine tells of the server that was found, if it runs here: its process the version and
-// the I/O slots, its store the cipher, and its monitoring port the sync mode.
+// addLocalSettings completes found if its server runs on this machine: the version and I/O semaphore
+// size come from its process, the cipher from its store, and the sync mode from its monitoring port.
 func addLocalSettings(ctx context.Context, found *Found, report func(string, ...any)) {
 	if found.StoreDir == "" {
 		return
@@ -223,15 +224,15 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 			continue
 		}
 		server, err := monitor.Found(p.Monitor)
-		switch ofStore := found.Cipher != ""; {
-		case ofStore && err == nil:
+		switch readFromStore := found.Cipher != ""; {
+		case readFromStore && err == nil:
 			if live, err := fromServer(ctx, server); err == nil && len(live.Streams) > 0 {
 				live.Cipher = found.Cipher
 				found.Server = live
 			}
-		case ofStore:
-		case err != nil || !isServer(ctx, server, found.ID):
-			continue // one of another machine has a store of that name
+		case readFromStore:
+		case err != nil || !hasServerID(ctx, server, found.ID):
+			continue // a remote server has a store with the same path
 		default:
 			store, err := fromStore(ctx, p.Reach(dir), report)
 			if err != nil {
@@ -244,7 +245,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 	}
 }
 
-func isServer(ctx context.Context, s *monitor.Server, id string) bool {
+func hasServerID(ctx context.Context, s *monitor.Server, id string) bool {
 	ctx, stop := context.WithTimeout(ctx, varzTimeout)
 	defer stop()
 	varz, err := s.Varz(ctx)

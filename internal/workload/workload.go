@@ -12,49 +12,49 @@ import (
 	"storebench/internal/nats/monitor"
 )
 
-// Server is a nats-server with what it stores on disk. What is empty, or 0, is not known.
+// Server is a nats-server and its streams with file storage. Zero values are unknown.
 type Server struct {
 	Name    string
 	Version string
 	Slots   int    // max_concurrent_io
-	Sync    string // as in profiles.Workload, as is the cipher
+	Sync    string // Sync and Cipher are as in profiles.Workload
 	Cipher  string
-	Groups  int // Raft groups, the meta group among them
-	// StoreDir is the directory of its accounts, as it sees that, and ID what the server calls itself.
+	Groups  int // Raft groups, including the meta group
+	// StoreDir is the JetStream directory as the server sees it, and ID its server ID.
 	StoreDir, ID string
 	Streams      []Stream
-	// Present is how many messages a second it takes now; nil where it was looked at only once.
-	Present *float64
+	// CurrentRate is in msg/s, or nil if there was only one sample.
+	CurrentRate *float64
 }
 
-// Stream is what a server stores of a stream.
+// Stream is one server's replica of a stream.
 type Stream struct {
-	Name        string
-	Replicas    int
-	Consumers   int // on this server
-	Compression string
-	Created     time.Time
-	Limits      bool // only limits remove messages, and so the oldest ones
-	State       monitor.StreamState
+	Name            string
+	Replicas        int
+	Consumers       int // on this server
+	Compression     string
+	Created         time.Time
+	LimitsRetention bool // messages are removed oldest first
+	State           monitor.StreamState
 }
 
-// overhead is what a record has besides the subject, the headers and the payload of its message
+// recordOverhead is the size of a stored message without its subject, headers and payload
 // (fileStoreMsgSize in nats-server's filestore.go).
-const overhead = 30
+const recordOverhead = 30
 
-// size is about how many bytes a message has, its subject included.
-func (s Stream) size() float64 {
+// meanSize estimates the mean message size in bytes, including the subject.
+func (s Stream) meanSize() float64 {
 	if s.State.Messages == 0 {
 		return 0
 	}
-	return max(1, float64(s.State.Bytes)/float64(s.State.Messages)-overhead)
+	return max(1, float64(s.State.Bytes)/float64(s.State.Messages)-recordOverhead)
 }
 
-// mean is how many messages a second the stream took until a time: of those that it holds or, where
-// that says little, since it was made.
-func (s Stream) mean(until time.Time) float64 {
+// meanRate returns the msg/s up to the given time: over the retained messages if they are contiguous,
+// and otherwise since the stream was created.
+func (s Stream) meanRate(until time.Time) float64 {
 	first, from := s.State.First, s.State.FirstTime
-	if !s.Limits || s.State.Messages < 2 {
+	if !s.LimitsRetention || s.State.Messages < 2 {
 		first, from = 1, s.Created
 	}
 	if from.IsZero() || s.State.Last < first || !until.After(from) {
@@ -63,14 +63,14 @@ func (s Stream) mean(until time.Time) float64 {
 	return float64(s.State.Last-first+1) / until.Sub(from).Seconds()
 }
 
-// mean is how many messages a second all streams took, and of which size they are.
-func (s Server) mean(until time.Time) (rate, size float64) {
+// meanLoad returns the total msg/s and the mean message size, weighted by rate.
+func (s Server) meanLoad(until time.Time) (rate, size float64) {
 	var bytes, weight float64
-	for _, one := range s.Streams {
-		x := one.mean(until)
-		rate += x
-		if of := one.size(); of > 0 {
-			bytes, weight = bytes+max(x, 1e-9)*of, weight+max(x, 1e-9)
+	for _, stream := range s.Streams {
+		streamRate := stream.meanRate(until)
+		rate += streamRate
+		if meanSize := stream.meanSize(); meanSize > 0 {
+			bytes, weight = bytes+max(streamRate, 1e-9)*meanSize, weight+max(streamRate, 1e-9)
 		}
 	}
 	if weight > 0 {
@@ -83,32 +83,32 @@ func (s Server) mean(until time.Time) (rate, size float64) {
 // logs, by replica count. Idle streams get a tiny weight so that they still count.
 func (s Server) bytesByReplicas(until time.Time) map[int]float64 {
 	rates := map[int]float64{}
-	for _, one := range s.Streams {
-		rates[one.Replicas] += max(1e-9, one.mean(until)*one.size()) * float64(min(2, max(1, one.Replicas)))
+	for _, stream := range s.Streams {
+		rates[stream.Replicas] += max(1e-9, stream.meanRate(until)*stream.meanSize()) * float64(min(2, max(1, stream.Replicas)))
 	}
 	return rates
 }
 
-// replicas is how many most of what is written has.
+// replicas returns the replica count that accounts for the most written bytes.
 func (s Server) replicas(until time.Time) int {
-	all, most := s.bytesByReplicas(until), 1
-	for n, bytes := range all {
-		if bytes > all[most] || bytes == all[most] && n > most {
-			most = n
+	rates, best := s.bytesByReplicas(until), 1
+	for n, bytes := range rates {
+		if bytes > rates[best] || bytes == rates[best] && n > best {
+			best = n
 		}
 	}
-	return most
+	return best
 }
 
 func (s Server) consumers() (n int) {
-	for _, one := range s.Streams {
-		n += one.Consumers
+	for _, stream := range s.Streams {
+		n += stream.Consumers
 	}
 	return n
 }
 
-// heaviest returns the server that writes the most: the volume must sustain any of them.
-func heaviest(servers []Server, at time.Time) Server {
+// busiestServer returns the server that writes the most: the volume must sustain any of them.
+func busiestServer(servers []Server, at time.Time) Server {
 	written := func(s Server) (total float64) {
 		rates := s.bytesByReplicas(at)
 		for _, n := range slices.Sorted(maps.Keys(rates)) { // a fixed order keeps ties exact

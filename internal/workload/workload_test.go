@@ -12,19 +12,19 @@ import (
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// streams are so many with replicas and consumers each, that took a rate of messages of 500 bytes for an hour.
+// streams returns n streams that each stored 500-byte messages at the given rate for an hour.
 func streams(n, replicas, consumers int, rate float64) (all []Stream) {
 	for i := range n {
-		taken := uint64(rate * 3600)
+		messages := uint64(rate * 3600)
 		all = append(all, Stream{
-			Name: fmt.Sprintf("R%d-%d", replicas, i), Replicas: replicas, Consumers: consumers, Compression: "none", Limits: true, Created: now.Add(-time.Hour),
-			State: monitor.StreamState{Messages: taken, Bytes: taken * (500 + overhead), First: 1, Last: taken, FirstTime: now.Add(-time.Hour), LastTime: now},
+			Name: fmt.Sprintf("R%d-%d", replicas, i), Replicas: replicas, Consumers: consumers, Compression: "none", LimitsRetention: true, Created: now.Add(-time.Hour),
+			State: monitor.StreamState{Messages: messages, Bytes: messages * (500 + recordOverhead), First: 1, Last: messages, FirstTime: now.Add(-time.Hour), LastTime: now},
 		})
 	}
 	return all
 }
 
-// TestWants: a workload is expressed in the values and ranges of the workload flags.
+// TestWants checks the values and ranges of the workload flags.
 func TestWants(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -33,9 +33,9 @@ func TestWants(t *testing.T) {
 	}{
 		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
 		{"one replica, and no cluster", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
-		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
-		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
-		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, Present: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
+		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
+		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
 		{"most is written to streams with replicas", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
 		{"most is written to streams without", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
 		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
@@ -53,22 +53,21 @@ func TestWants(t *testing.T) {
 	}
 }
 
-// TestChoose: a volume carries what the server above it stores, and so it is that of the one that writes the most.
-func TestChoose(t *testing.T) {
-	found := Choose([]Server{
+func TestChooseBusiest(t *testing.T) {
+	found := chooseBusiest([]Server{
 		{Name: "n0", Streams: streams(2, 3, 1, 100)},
 		{Name: "n1", Streams: slices.Concat(streams(2, 3, 1, 100), streams(1, 1, 0, 5))},
 		{Name: "n2", Streams: streams(9, 1, 9, 1)},
 		{Name: "without streams"},
 	}, now)
-	if found.Name != "n1" || found.Of != 3 {
-		t.Errorf("%s of %d", found.Name, found.Of)
+	if found.Name != "n1" || found.Candidates != 3 {
+		t.Errorf("%s of %d", found.Name, found.Candidates)
 	}
 	const want = "n1 stores 3 streams (2 with 3 replicas, 1 with 1 replica), 2 consumers, 0 Raft groups, and writes the most of 3 servers"
 	if got := found.Lines()[0]; got != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
-	if nothing := Choose([]Server{{Name: "empty"}}, now); nothing.Streams != nil {
+	if nothing := chooseBusiest([]Server{{Name: "empty"}}, now); nothing.Streams != nil {
 		t.Errorf("%+v", nothing)
 	}
 }
@@ -76,12 +75,12 @@ func TestChoose(t *testing.T) {
 func TestRatesNamesTheRateUsed(t *testing.T) {
 	busy := streams(4, 3, 10, 250)
 	for want, server := range map[string]Server{
-		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, Present: new(10.0)},
-		"none now, 1,000/s on average; using the average rate": {Streams: busy, Present: new(0.0)},
+		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, CurrentRate: new(10.0)},
+		"none now, 1,000/s on average; using the average rate": {Streams: busy, CurrentRate: new(0.0)},
 		"a store directory has no current rate":                {Streams: busy},
 		"the rate is unknown":                                  {Streams: []Stream{{Replicas: 1}}},
 	} {
-		if got := (Found{Server: server, At: now}).rates(); !strings.Contains(got, want) {
+		if got := (Found{Server: server, At: now}).describeRates(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -70,7 +70,7 @@ var encodedRun = regexp.MustCompile(`(?m)(^-----BEGIN .*$\n)(?:[A-Za-z0-9+/=]+\n
 
 const libraryStart = "<script>\n/*\nThe MIT License"
 
-// readable elides the embedded result file of a log and the uPlot library of an HTML page.
+// elideBlobs removes the embedded result file of a log and the uPlot library of an HTML page.
 func elideBlobs(data []byte) []byte {
 	if before, rest, ok := bytes.Cut(data, []byte(libraryStart)); ok {
 		return slices.Concat(before, []byte(libraryStart+"…\n"), rest[bytes.Index(rest, []byte("</script>")):])

@@ -12,7 +12,7 @@ import (
 	"storebench/results/measure"
 )
 
-// pageOf lays out a report with the verdict first, for HTML and Markdown, and for the text of
+// reportPage lays out a report with the verdict first, for HTML and Markdown, and for the text of
 // a plan. d collects the charts; it is nil for a format that has none.
 func reportPage(r Report, d *chartSet) page.Page {
 	if r.Run.Kind() == results.Benchmarking {

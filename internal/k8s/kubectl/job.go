@@ -11,20 +11,20 @@ import (
 	"storebench/internal/k8s/manifest"
 )
 
-// Job is what the cluster knows of one job.
+// Job is the status of one job.
 type Job struct {
 	Name    string
 	Pod     string
-	Node    string // that the pod runs on
-	Volume  string // behind its claim
+	Node    string
+	Volume  string // the PersistentVolume of its claim
 	State   State
-	Since   time.Time // when it began to measure
-	Why     Why       // it waits, or ended without a run
-	Message string    // that its last container left
-	Code    int       // with which that ended
+	Since   time.Time // when its container started
+	Why     Why       // why it is waiting, or ended without a result
+	Message string    // the termination message of its last container
+	Code    int       // the exit code of that container
 }
 
-// State is how far a job is.
+// State is the phase of a job.
 type State int
 
 // The states.
@@ -34,8 +34,8 @@ const (
 	Ended
 )
 
-// objects are of several kinds: a field that a kind does not have is empty.
-type objects struct{ Items []object }
+// objectList holds jobs, pods and claims. Fields that a kind lacks are empty.
+type objectList struct{ Items []object }
 
 type object struct {
 	Kind     string
@@ -47,14 +47,14 @@ type object struct {
 	Status struct {
 		Phase, Reason, Message string
 		Conditions             []condition
-		InitContainerStatuses  []container
-		ContainerStatuses      []container
+		InitContainerStatuses  []containerStatus
+		ContainerStatuses      []containerStatus
 	}
 }
 
 type condition struct{ Type, Status, Reason, Message string }
 
-type container struct {
+type containerStatus struct {
 	State struct {
 		Waiting    *struct{ Reason, Message string }
 		Running    *struct{ StartedAt time.Time }
@@ -74,68 +74,68 @@ func (o object) condition(kind string) (found condition) {
 	return found
 }
 
-// of are the objects of a kind that belong to another.
-func (all objects) of(kind, owner string) *object {
-	for i, o := range all.Items {
+// ownedBy returns the first object of a kind with the given owner, or nil.
+func (list objectList) ownedBy(kind, owner string) *object {
+	for i, o := range list.Items {
 		if o.Kind == kind && len(o.Metadata.OwnerReferences) > 0 && o.Metadata.OwnerReferences[0].Name == owner {
-			return &all.Items[i]
+			return &list.Items[i]
 		}
 	}
 	return nil
 }
 
-// ours selects what a run has in the cluster.
-func ours(run string) string {
+// runSelector returns the label selector for the objects of a run.
+func runSelector(run string) string {
 	return "app.kubernetes.io/name=storebench," + manifest.RunLabel + "=" + run
 }
 
-// Jobs are those of a run, in the order of their names.
+// Jobs returns the jobs of a run, sorted by name.
 func (k Kubectl) Jobs(ctx context.Context, run string) ([]Job, error) {
-	var all objects
-	if err := k.get(ctx, &all, "jobs,pods,persistentvolumeclaims", "-l", ours(run)); err != nil {
+	var list objectList
+	if err := k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", runSelector(run)); err != nil {
 		return nil, err
 	}
 	var jobs []Job
-	for _, o := range all.Items {
+	for _, o := range list.Items {
 		if o.Kind == "Job" {
-			jobs = append(jobs, k.job(ctx, all, o))
+			jobs = append(jobs, k.jobStatus(ctx, list, o))
 		}
 	}
 	slices.SortFunc(jobs, func(a, b Job) int { return cmp.Compare(a.Name, b.Name) })
 	return jobs, nil
 }
 
-// job puts together what there is of a job.
-func (k Kubectl) job(ctx context.Context, all objects, o object) Job {
+// jobStatus combines the status of a job, its pod and its claim.
+func (k Kubectl) jobStatus(ctx context.Context, list objectList, o object) Job {
 	j := Job{Name: o.Metadata.Name}
 	failed := o.condition("Failed")
-	pod := all.of("Pod", j.Name)
+	pod := list.ownedBy("Pod", j.Name)
 	switch {
 	case failed.Reason == "DeadlineExceeded", pod == nil && failed.Status == "True":
 		j.State, j.Why = Ended, Why{What: failed.Message}
 		return j
 	case pod == nil:
-		j.Why = k.why(ctx, j.Name)
+		j.Why = k.diagnose(ctx, j.Name)
 		return j
 	}
 	j.Pod, j.Node = pod.Metadata.Name, pod.Spec.NodeName
-	claim := all.of("PersistentVolumeClaim", j.Pod)
+	claim := list.ownedBy("PersistentVolumeClaim", j.Pod)
 	if claim != nil {
 		j.Volume = claim.Spec.VolumeName
 	}
-	j.read(*pod)
+	j.setFromPod(*pod)
 	if j.State == Waiting {
-		about := j.Pod
+		subject := j.Pod
 		if claim != nil && claim.Status.Phase == "Pending" {
-			about = claim.Metadata.Name
+			subject = claim.Metadata.Name
 		}
-		j.Why = k.why(ctx, about, pod.complaints()...)
+		j.Why = k.diagnose(ctx, subject, pod.pendingMessages()...)
 	}
 	return j
 }
 
-// read takes the state from a pod, whose containers run one after the other.
-func (j *Job) read(pod object) {
+// setFromPod sets the state from a pod, whose containers run in sequence.
+func (j *Job) setFromPod(pod object) {
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		switch {
 		case c.State.Running != nil:
@@ -151,53 +151,51 @@ func (j *Job) read(pod object) {
 	}
 	if phase := pod.Status.Phase; phase == "Succeeded" || phase == "Failed" {
 		j.State = Ended
-		if pod.Status.Message != "" { // of an eviction, or of a node that is gone
+		if pod.Status.Message != "" { // evicted, or the node is gone
 			j.Why = Why{What: pod.Status.Reason + ": " + pod.Status.Message}
 		}
 	}
 }
 
-// complaints are what a pod itself says of why it does not run.
-func (o object) complaints() (all []string) {
+// pendingMessages returns the messages in a pod's status that explain why it is not running.
+func (o object) pendingMessages() (messages []string) {
 	for _, c := range slices.Concat(o.Status.InitContainerStatuses, o.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil && w.Message != "" {
-			all = append(all, w.Reason+": "+w.Message)
+			messages = append(messages, w.Reason+": "+w.Message)
 		}
 	}
 	if c := o.condition("PodScheduled"); c.Status == "False" {
-		all = append(all, c.Message)
+		messages = append(messages, c.Message)
 	}
-	return all
+	return messages
 }
 
-// Create makes what the manifests say. It changes nothing that is there.
+// Create creates the objects in manifests. It never modifies existing ones.
 func (k Kubectl) Create(ctx context.Context, manifests []byte) error {
-	_, err := k.run(ctx, manifests, "create", requestWait, "-f", "-")
+	_, err := k.run(ctx, manifests, "create", requestTimeoutFlag, "-f", "-")
 	return err
 }
 
-// Log is the whole log of a container.
+// Log returns the complete log of a container.
 func (k Kubectl) Log(ctx context.Context, pod, container string) ([]byte, error) {
 	return k.run(ctx, nil, "logs", "--tail=-1", "-c", container, pod)
 }
 
 const (
-	// look is how often a run's objects are looked at.
-	look = 2 * time.Second
-	// removal is how long they may take to go: a pod has 30 s to end.
-	removal = 90 * time.Second
-	// removalTries is how often in a row kubectl may fail meanwhile: a second Ctrl-C ends it, too.
-	removalTries = 3
+	pollInterval = 2 * time.Second
+	// removeTimeout includes a pod's grace period of 30 s.
+	removeTimeout = 90 * time.Second
+	// maxRemoveFailures allows consecutive failures, because a second Ctrl-C also kills kubectl.
+	maxRemoveFailures = 3
 )
 
-// Others are the runs that have jobs in the namespace, each once: of somebody who waits for them, or
-// of a storebench that was killed.
+// Others returns the IDs of the runs that have jobs in the namespace, whether active or abandoned.
 func (k Kubectl) Others(ctx context.Context) (runs []string) {
-	var all objects
-	if k.get(ctx, &all, "jobs", "-l", manifest.RunLabel) != nil {
+	var list objectList
+	if k.get(ctx, &list, "jobs", "-l", manifest.RunLabel) != nil {
 		return nil
 	}
-	for _, o := range all.Items {
+	for _, o := range list.Items {
 		if run := o.Metadata.Labels[manifest.RunLabel]; !slices.Contains(runs, run) {
 			runs = append(runs, run)
 		}
@@ -205,13 +203,13 @@ func (k Kubectl) Others(ctx context.Context) (runs []string) {
 	return runs
 }
 
-// Removal is the command that does what Remove does.
+// Removal returns the kubectl command that is equivalent to Remove.
 func (k Kubectl) Removal(run string) string {
 	return k.Command("delete", "job", "--cascade=foreground", "-l", manifest.RunLabel+"="+run)
 }
 
-// Remove removes a run's jobs, with their pods, claims and volumes, and returns when they are gone. Its
-// error has the command for what may be left.
+// Remove deletes a run's jobs with their pods, claims and volumes, and waits until they are gone. Its
+// error includes the command to finish the cleanup.
 func (k Kubectl) Remove(ctx context.Context, run string) error {
 	if err := k.remove(ctx, run); err != nil {
 		return fmt.Errorf("what was made may still be in the cluster (%w); this removes it: `%s`", err, k.Removal(run))
@@ -220,17 +218,17 @@ func (k Kubectl) Remove(ctx context.Context, run string) error {
 }
 
 func (k Kubectl) remove(ctx context.Context, run string) error {
-	ctx, cancel := context.WithTimeout(ctx, removal)
+	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
 	for failures := 0; ; {
-		gone, err := k.removed(ctx, run)
+		gone, err := k.deleteOnce(ctx, run)
 		switch {
 		case gone:
 			return nil
 		case err == nil:
 			failures = 0
 		default:
-			if failures++; failures == removalTries || forbidden(err) {
+			if failures++; failures == maxRemoveFailures || isForbidden(err) {
 				return err
 			}
 		}
@@ -240,24 +238,24 @@ func (k Kubectl) remove(ctx context.Context, run string) error {
 	}
 }
 
-// removed asks for the removal, and says whether nothing is left.
-func (k Kubectl) removed(ctx context.Context, run string) (bool, error) {
-	if _, err := k.run(ctx, nil, "delete", "jobs", "--cascade=foreground", "--wait=false", requestWait, "-l", ours(run)); err != nil {
+// deleteOnce requests the deletion and reports whether nothing is left.
+func (k Kubectl) deleteOnce(ctx context.Context, run string) (bool, error) {
+	if _, err := k.run(ctx, nil, "delete", "jobs", "--cascade=foreground", "--wait=false", requestTimeoutFlag, "-l", runSelector(run)); err != nil {
 		return false, err
 	}
-	var all objects
-	err := k.get(ctx, &all, "jobs,pods,persistentvolumeclaims", "-l", ours(run))
-	return err == nil && len(all.Items) == 0, err
+	var list objectList
+	err := k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", runSelector(run))
+	return err == nil && len(list.Items) == 0, err
 }
 
-// Pause is the time between two looks.
+// Pause waits for the polling interval or until ctx ends.
 func Pause(ctx context.Context) error {
-	next := time.NewTimer(look)
-	defer next.Stop()
+	timer := time.NewTimer(pollInterval)
+	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-next.C:
+	case <-timer.C:
 		return nil
 	}
 }

@@ -1,5 +1,5 @@
-// Package kubectl drives the user's own kubectl: it starts jobs, says what they wait for, fetches
-// what they logged, and removes them. It touches only objects with the label of its run.
+// Package kubectl uses the user's kubectl to create, watch and delete jobs and to fetch their logs. It
+// modifies only objects with the label of its run.
 package kubectl
 
 import (
@@ -23,51 +23,49 @@ import (
 	"storebench/internal/page/html"
 )
 
-// Kubectl is the program of that name on the PATH, with the flags that say which cluster and
-// namespace are meant.
+// Kubectl runs kubectl from the PATH. Flags select the cluster and namespace.
 type Kubectl struct{ Flags []string }
 
 const (
-	// requestWait is how long the API server may take for one answer.
-	requestWait = "--request-timeout=30s"
-	// loginWait is after how long the user sees what kubectl says: it may ask for a login.
-	loginWait = 3 * time.Second
-	// endWait is how long kubectl may take to end once it is interrupted.
-	endWait = 2 * time.Second
+	requestTimeoutFlag = "--request-timeout=30s"
+	// After stderrDelay, kubectl's stderr is shown, because it may be prompting for a login.
+	stderrDelay = 3 * time.Second
+	// interruptTimeout is how long kubectl may take to exit after an interrupt.
+	interruptTimeout = 2 * time.Second
 )
 
-// Command is what the user types to have kubectl do something in the same cluster and namespace.
+// Command returns a kubectl command line for the same cluster and namespace.
 func (k Kubectl) Command(args ...string) string {
 	return html.Command(slices.Concat([]string{"kubectl"}, k.Flags, args)...)
 }
 
-// ErrNoKubectl is that there is none.
+// ErrNoKubectl means that kubectl is not installed.
 var ErrNoKubectl = errors.New("there is no kubectl on the PATH: install it (https://kubernetes.io/docs/tasks/tools), or apply what storebench k8s manifests writes where there is one")
 
-// refused is what kubectl said when it failed.
-type refused struct{ said string }
+// commandError is the error message of a failed kubectl command.
+type commandError struct{ message string }
 
-func (r refused) Error() string { return r.said }
+func (e commandError) Error() string { return e.message }
 
-// forbidden says whether the user may not do what was asked.
-func forbidden(err error) bool {
-	var r refused
-	return errors.As(err, &r) && strings.Contains(r.said, "(Forbidden)")
+// isForbidden reports whether the API server denied the request.
+func isForbidden(err error) bool {
+	var e commandError
+	return errors.As(err, &e) && strings.Contains(e.message, "(Forbidden)")
 }
 
-// run returns what kubectl writes to stdout.
+// run runs kubectl and returns its stdout.
 func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) ([]byte, error) {
 	path, err := exec.LookPath("kubectl")
 	if err != nil {
 		return nil, ErrNoKubectl
 	}
 	var out bytes.Buffer
-	var said speech
-	defer time.AfterFunc(loginWait, said.pass).Stop()
+	var stderr stderrBuffer
+	defer time.AfterFunc(stderrDelay, stderr.forward).Stop()
 	cmd := exec.CommandContext(ctx, path, slices.Concat(k.Flags, args)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(stdin), &out, &said
-	cmd.WaitDelay = endWait
-	if runtime.GOOS != "windows" { // where a process can only be killed
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(stdin), &out, &stderr
+	cmd.WaitDelay = interruptTimeout
+	if runtime.GOOS != "windows" { // Windows cannot send an interrupt
 		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	}
 	err = cmd.Run()
@@ -75,42 +73,42 @@ func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) ([]byte,
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
-		return nil, refused{cmp.Or(plain(said.text.String()), err.Error())}
+		return nil, commandError{cmp.Or(errorMessage(stderr.text.String()), err.Error())}
 	}
 	return out.Bytes(), nil
 }
 
-// speech is what kubectl writes to stderr.
-type speech struct {
+// stderrBuffer collects kubectl's stderr, and copies it to ours once forward is called.
+type stderrBuffer struct {
 	sync.Mutex
-	text   strings.Builder
-	passed bool // to the user, from now on
+	text       strings.Builder
+	forwarding bool
 }
 
-func (s *speech) Write(p []byte) (int, error) {
+func (s *stderrBuffer) Write(p []byte) (int, error) {
 	s.Lock()
 	defer s.Unlock()
-	if s.passed {
+	if s.forwarding {
 		_, _ = os.Stderr.Write(p)
 	}
 	return s.text.Write(p)
 }
 
-func (s *speech) pass() {
+func (s *stderrBuffer) forward() {
 	s.Lock()
 	defer s.Unlock()
-	s.passed = true
+	s.forwarding = true
 	fmt.Fprint(os.Stderr, s.text.String())
 }
 
-// logged begins the lines that kubectl logs about its own tries, and those that are beside the point.
-var logged = regexp.MustCompile(`^([EWI]\d{4}|Warning:) `)
+// logPrefix matches klog lines and warnings.
+var logPrefix = regexp.MustCompile(`^([EWI]\d{4}|Warning:) `)
 
-// plain is what kubectl says of an error, in one line.
-func plain(said string) string {
+// errorMessage reduces kubectl's stderr to one line without log noise.
+func errorMessage(stderr string) string {
 	var lines []string
-	for line := range strings.SplitSeq(said, "\n") {
-		if line = strings.TrimSpace(line); line != "" && !logged.MatchString(line) && !slices.Contains(lines, line) {
+	for line := range strings.SplitSeq(stderr, "\n") {
+		if line = strings.TrimSpace(line); line != "" && !logPrefix.MatchString(line) && !slices.Contains(lines, line) {
 			lines = append(lines, strings.TrimPrefix(line, "error: "))
 		}
 	}
@@ -119,7 +117,7 @@ func plain(said string) string {
 
 // get reads objects into list.
 func (k Kubectl) get(ctx context.Context, list any, args ...string) error {
-	data, err := k.run(ctx, nil, append([]string{"get", "-o", "json", requestWait}, args...)...)
+	data, err := k.run(ctx, nil, append([]string{"get", "-o", "json", requestTimeoutFlag}, args...)...)
 	if err != nil {
 		return err
 	}
@@ -137,63 +135,64 @@ type Class struct {
 	VolumeBindingMode string   `json:"volumeBindingMode"`
 }
 
-// Metadata is what every object has.
+// Metadata is the metadata of a Kubernetes object.
 type Metadata struct {
 	Name        string            `json:"name"`
 	Labels      map[string]string `json:"labels"`
 	Annotations map[string]string `json:"annotations"`
 }
 
-// Default says whether claims that name no class get this one.
+// Default reports whether c is the default storage class.
 func (c Class) Default() bool {
 	return c.Metadata.Annotations["storageclass.kubernetes.io/is-default-class"] == "true"
 }
 
-// Manual says whether somebody must make the volumes of the class by hand.
+// Manual reports whether volumes of the class must be provisioned by hand.
 func (c Class) Manual() bool { return c.Provisioner == "kubernetes.io/no-provisioner" }
 
-// Retains says whether volumes stay when their claims are gone.
+// Retains reports whether volumes outlive their claims.
 func (c Class) Retains() bool { return c.ReclaimPolicy == "Retain" }
 
-// ErrForbidden is in the error of what the user may not do.
+// ErrForbidden is wrapped by errors that are due to missing permissions.
 var ErrForbidden = errors.New("not allowed")
 
-// Classes are the storage classes of the cluster. It is the first question to it.
+// Classes lists the storage classes. It is the first request, so its error explains how to select a
+// cluster.
 func (k Kubectl) Classes(ctx context.Context) ([]Class, error) {
 	var list struct{ Items []Class }
 	err := k.get(ctx, &list, "storageclasses")
 	switch {
 	case err == nil, errors.Is(err, ErrNoKubectl), ctx.Err() != nil:
 		return list.Items, err
-	case forbidden(err):
+	case isForbidden(err):
 		return nil, fmt.Errorf("%w: %w", ErrForbidden, err)
 	}
 	return nil, fmt.Errorf("kubectl gets no answer from a cluster: %w; kubectl config get-contexts lists those that it knows, and --context names one", err)
 }
 
-// rights are what a check needs, as kubectl auth can-i takes them.
-var rights = [][]string{
+// requiredPermissions are arguments for kubectl auth can-i.
+var requiredPermissions = [][]string{
 	{"create", "jobs.batch"}, {"list", "jobs.batch"}, {"delete", "jobs.batch"},
 	{"list", "pods"}, {"get", "pods", "--subresource=log"}, {"list", "persistentvolumeclaims"},
 }
 
-// Allowed is an error that names the rights which the user lacks. A cluster that does not say is asked
-// no further: what it refuses later has an error of its own.
+// Allowed returns an error that lists the permissions the user lacks. If the cluster cannot answer,
+// later requests report their own errors.
 func (k Kubectl) Allowed(ctx context.Context) error {
-	missing := make([]string, len(rights))
-	var asked errgroup.Group
-	for i, right := range rights {
-		asked.Go(func() error {
-			// It says no on stdout, and what is no answer on stderr.
-			_, err := k.run(ctx, nil, append([]string{"auth", "can-i", requestWait}, right...)...)
-			if err == (refused{"exit status 1"}) {
-				missing[i] = strings.Replace(strings.Join(right, " "), " --subresource=", "/", 1)
+	missing := make([]string, len(requiredPermissions))
+	var g errgroup.Group
+	for i, permission := range requiredPermissions {
+		g.Go(func() error {
+			// A denial exits with status 1 and an empty stderr.
+			_, err := k.run(ctx, nil, append([]string{"auth", "can-i", requestTimeoutFlag}, permission...)...)
+			if err == (commandError{"exit status 1"}) {
+				missing[i] = strings.Replace(strings.Join(permission, " "), " --subresource=", "/", 1)
 			}
 			return nil
 		})
 	}
-	_ = asked.Wait() // none fails
-	missing = slices.DeleteFunc(missing, func(right string) bool { return right == "" })
+	_ = g.Wait() // none fails
+	missing = slices.DeleteFunc(missing, func(permission string) bool { return permission == "" })
 	if len(missing) > 0 {
 		return fmt.Errorf("%w to %s in this namespace: ask for the role edit in one (kubectl create rolebinding … --clusterrole=edit), and name it with --namespace", ErrForbidden, strings.Join(missing, ", "))
 	}

@@ -1,6 +1,5 @@
-// Package manifest writes what Kubernetes needs to check storage classes: for
-// each class, and each node or zone where the user names some, a job whose pod has
-// a claim of its own and runs the check on it. Whoever removes the job removes both.
+// Package manifest generates the Kubernetes manifests that check storage classes: one job per class and
+// node or zone. Each pod has an ephemeral claim, which is deleted with the job.
 package manifest
 
 import (
@@ -18,23 +17,23 @@ import (
 	"time"
 )
 
-// Options say what is to be checked, and with what.
+// Options configures the jobs.
 type Options struct {
 	Classes     []string // names of storage classes
 	Nodes       []string // one job for each, by the label kubernetes.io/hostname
 	Zones       []string // one job for each, by the label topology.kubernetes.io/zone
-	Image       string   // that has storebench as its entry point
-	Size        string   // of the claim, a quantity of Kubernetes such as 20Gi
-	CPU, Memory string   // of the pod, quantities
-	PeerMemory  string   // of Memory, for Raft peers that are not on the volume
-	Namespace   string   // empty: that of kubectl's context
+	Image       string   // with storebench as its entry point
+	Size        string   // of the claim, such as 20Gi
+	CPU, Memory string   // requests and limits of the pod
+	PeerMemory  string   // the part of Memory for Raft peers that are not on the volume
+	Namespace   string   // empty for that of the current context
 	Profile     string
-	Run         string        // whose jobs they are, for a label and in their names; empty: nobody's
-	Args        []string      // further ones for storebench check
-	Keep        time.Duration // how long a finished job stays
-	Deadline    time.Duration // after which a job that still runs, or waits, has failed
-	// Start, where it is set, is when the first volume is checked alone. The others follow, each
-	// a Turn later, and after the last one all are checked at the same time.
+	Run         string        // the run ID for labels and names; optional
+	Args        []string      // extra arguments of storebench check
+	Keep        time.Duration // ttlSecondsAfterFinished
+	Deadline    time.Duration // activeDeadlineSeconds
+	// Start, if set, schedules an interference test. From Start, each volume is checked alone for one Turn.
+	// Then all are checked at once.
 	Start time.Time
 	Turn  time.Duration
 }
@@ -42,18 +41,18 @@ type Options struct {
 //go:embed check.yaml.tmpl
 var checkText string
 
-var check = template.Must(template.New("check").Funcs(template.FuncMap{"quote": quote}).Parse(checkText))
+var checkTemplate = template.Must(template.New("check").Funcs(template.FuncMap{"quote": quote}).Parse(checkText))
 
-// login is a URL with a user, a password or a token.
-var login = regexp.MustCompile(`://[^/\s]*@`)
+// urlCredentials matches a URL with a user, password or token.
+var urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
 
-// quote writes a string so that YAML reads it back, whatever is in it.
+// quote quotes s as a JSON string, which is valid YAML.
 func quote(s string) (string, error) {
 	text, err := json.Marshal(s)
 	return string(text), err
 }
 
-// Each are the options of each job alone.
+// Each splits o into the options of single jobs.
 func (o Options) Each() (all []Options) {
 	classes, nodes, zones := o.Classes, o.Nodes, o.Zones
 	for _, class := range classes {
@@ -73,35 +72,34 @@ func (o Options) Each() (all []Options) {
 	return all
 }
 
-// Volume is how the volume of a single job is called: its class, and where it is.
+// Volume names the volume of a single job by its class and location.
 func (o Options) Volume() string {
 	return strings.Join(slices.Concat(o.Classes, o.Nodes, o.Zones), " ")
 }
 
-// JobName is that of a single job.
+// JobName returns the name of a single job.
 func (o Options) JobName() string { return o.job().Name }
 
-// Write writes the manifests as a stream of YAML documents. Its errors are the
-// user's to mend.
+// Write validates o and writes the manifests as a stream of YAML documents.
 func Write(w io.Writer, o Options) error {
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return err
 	}
 	var jobs []job
-	taken := map[string]string{}
-	for _, one := range o.Each() {
-		j := one.job()
-		if other, twice := taken[j.Name]; twice {
+	titles := map[string]string{}
+	for _, single := range o.Each() {
+		j := single.job()
+		if other, duplicate := titles[j.Name]; duplicate {
 			return fmt.Errorf("%s and %s would both be named %s: name each class, node and zone once", other, j.title(), j.Name)
 		}
-		taken[j.Name] = j.title()
+		titles[j.Name] = j.title()
 		jobs = append(jobs, j)
 	}
 	if !o.Start.IsZero() {
 		if len(jobs) < 2 {
 			return errors.New("one volume has none to slow it down: name at least two nodes, zones or storage classes")
 		}
-		o.takeTurns(jobs)
+		o.scheduleInterference(jobs)
 	}
 	for i, j := range jobs {
 		if i > 0 {
@@ -109,23 +107,21 @@ func Write(w io.Writer, o Options) error {
 				return err
 			}
 		}
-		if err := check.Execute(w, j); err != nil {
+		if err := checkTemplate.Execute(w, j); err != nil {
 			return fmt.Errorf("write the manifests of %s: %w", j.Class, err)
 		}
 	}
 	return nil
 }
 
-// RunLabel says whose the objects are, where somebody waits for them.
+// RunLabel is the label that holds Options.Run.
 const RunLabel = "storebench/run"
 
-// pair is a label with its value.
-type pair struct{ Name, Value string }
+type label struct{ Name, Value string }
 
-// location is where the pod of a job must run; the zero value is anywhere.
+// location constrains a pod to a node or zone. The zero value does not.
 type location struct{ kind, label, name string }
 
-// location is that of a single job.
 func (o Options) location() location {
 	switch {
 	case len(o.Nodes) > 0:
@@ -136,26 +132,26 @@ func (o Options) location() location {
 	return location{}
 }
 
-// job is what the template shows of one claim and job.
+// job is the template data of one job.
 type job struct {
 	Options
 	Name, Class, Location        string
-	Labels                       []pair
-	Selector                     *pair
-	When                         string     // it checks, where volumes take turns
-	Alone                        *container // runs before Check there
+	Labels                       []label
+	Selector                     *label
+	When                         string     // the schedule of an interference test
+	Alone                        *container // the init container of an interference test
 	Check                        container
 	KeepSeconds, DeadlineSeconds int64
 }
 
-// container is one that runs storebench check.
+// container runs storebench check.
 type container struct {
 	Options
 	Name string
 	Args []string
 }
 
-// job is that of the options of a single job.
+// job returns the template data for the options of a single job.
 func (o Options) job() job {
 	class, at := o.Classes[0], o.location()
 	kind, prefix := "check", "storebench"
@@ -166,19 +162,19 @@ func (o Options) job() job {
 		Options: o, Class: class, Name: objectName(prefix, o.Run, class, at.name),
 		KeepSeconds: int64(o.Keep / time.Second), DeadlineSeconds: int64(o.Deadline / time.Second),
 	}
-	j.Labels = []pair{
+	j.Labels = []label{
 		{"app.kubernetes.io/name", "storebench"},
 		{"app.kubernetes.io/component", kind},
 		{"app.kubernetes.io/instance", j.Name},
 	}
 	if o.Run != "" {
-		j.Labels = append(j.Labels, pair{RunLabel, o.Run})
+		j.Labels = append(j.Labels, label{RunLabel, o.Run})
 	}
 	// The report and the run go to the log, the verdict to the termination message.
 	args := []string{"--profile", o.Profile, "-o", "log", "-o", "brief=/dev/termination-log", "--label", "storage-class=" + class}
 	if at.name != "" {
 		j.Location = at.kind + " " + at.name
-		j.Selector = &pair{at.label, at.name}
+		j.Selector = &label{at.label, at.name}
 		args = append(args, "--label", at.kind+"="+at.name)
 	}
 	j.Check = container{o, "storebench", append(args, o.Args...)}
@@ -189,11 +185,10 @@ func (j job) title() string {
 	return strings.TrimSuffix("class "+j.Class+", "+j.Location, ", ")
 }
 
-// maxName is the longest name of a job: it becomes a label of its pod.
+// maxName is the maximum length of a job name, which becomes a label of its pod.
 const maxName = 63
 
-// objectName makes one name of some that Kubernetes takes elsewhere. Where it
-// had to be changed or cut, a hash tells it from its likes.
+// objectName joins parts into a valid name. If it must be changed or truncated, a hash keeps it unique.
 func objectName(parts ...string) string {
 	full := strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "-")
 	name := strings.Map(func(r rune) rune {
@@ -218,18 +213,18 @@ var (
 	imageName  = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9._/:@]*$`)
 )
 
-// check finds what Kubernetes would refuse.
-func (o Options) check() error {
+// validate rejects values that Kubernetes would reject, and credentials in arguments.
+func (o Options) validate() error {
 	if len(o.Classes) == 0 {
 		return fmt.Errorf("name at least one storage class, such as --storage-class gp3; kubectl get storageclass lists them")
 	}
 	if o.Keep < 0 || o.Deadline < time.Second {
 		return fmt.Errorf("a job is kept for %v and ended after %v: these must be at least 0s and 1s", o.Keep, o.Deadline)
 	}
-	if slices.ContainsFunc(o.Args, login.MatchString) {
+	if slices.ContainsFunc(o.Args, urlCredentials.MatchString) {
 		return errors.New("a flag after the two dashes has a password or token, which everybody would see who may read the job: give the workload with --rate, --size and --streams")
 	}
-	return checkNames([]given{
+	return validateFields([]field{
 		{"storage class", o.Classes, subdomain, "gp3"},
 		{"node", o.Nodes, labelValue, "worker-1"},
 		{"zone", o.Zones, labelValue, "eu-central-1a"},
@@ -242,19 +237,19 @@ func (o Options) check() error {
 	})
 }
 
-// given are values of one kind that Kubernetes must take.
-type given struct {
-	what   string
-	values []string
-	valid  *regexp.Regexp
-	like   string
+// field is an option with the pattern that its values must match.
+type field struct {
+	name    string
+	values  []string
+	valid   *regexp.Regexp
+	example string
 }
 
-func checkNames(groups []given) error {
-	for _, group := range groups {
-		for _, value := range group.values {
-			if !group.valid.MatchString(value) {
-				return fmt.Errorf("%s %q: Kubernetes would not take it; it looks like %s", group.what, value, group.like)
+func validateFields(fields []field) error {
+	for _, f := range fields {
+		for _, value := range f.values {
+			if !f.valid.MatchString(value) {
+				return fmt.Errorf("%s %q: Kubernetes would not take it; it looks like %s", f.name, value, f.example)
 			}
 		}
 	}

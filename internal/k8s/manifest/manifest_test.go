@@ -25,8 +25,7 @@ func options() Options {
 	}
 }
 
-// change returns options with something changed.
-func change(f func(*Options)) Options {
+func optionsWith(f func(*Options)) Options {
 	o := options()
 	f(&o)
 	return o
@@ -38,23 +37,22 @@ var accepted = []struct {
 	jobs    []string
 }{
 	{"one", options(), []string{"storebench-gp3"}},
-	{"many", change(func(o *Options) {
+	{"many", optionsWith(func(o *Options) {
 		o.Classes, o.Namespace = []string{"gp3", "premium", "local.path"}, "checks"
 		o.Args = []string{"--server-version", "2.12.4", "--threshold", `block-write{mode=open} p99 < 5ms`}
 	}), []string{"storebench-gp3", "storebench-premium", "storebench-local-path-aa9d2653"}},
-	{"nodes", change(func(o *Options) { o.Nodes = []string{"worker-1", "worker-2"} }), []string{"storebench-gp3-worker-1", "storebench-gp3-worker-2"}},
-	{"zones", change(func(o *Options) { o.Zones, o.Profile = []string{"eu-central-1a"}, "quick" }), []string{"storebench-gp3-eu-central-1a"}},
-	{"together", change(func(o *Options) {
+	{"nodes", optionsWith(func(o *Options) { o.Nodes = []string{"worker-1", "worker-2"} }), []string{"storebench-gp3-worker-1", "storebench-gp3-worker-2"}},
+	{"zones", optionsWith(func(o *Options) { o.Zones, o.Profile = []string{"eu-central-1a"}, "quick" }), []string{"storebench-gp3-eu-central-1a"}},
+	{"together", optionsWith(func(o *Options) {
 		o.Nodes, o.Args = []string{"worker-1", "worker-2"}, []string{"--duration", "30s"}
 		o.Start, o.Turn = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), time.Minute
 	}), []string{"storebench-together-gp3-worker-1", "storebench-together-gp3-worker-2"}},
-	{"run", change(func(o *Options) { o.Run = "5f1c20ab" }), []string{"storebench-5f1c20ab-gp3"}},
-	{"odd", change(func(o *Options) { o.Args = []string{"--label", "a=\"b\": {c}\n- #d\u2028%"} }), []string{"storebench-gp3"}},
+	{"run", optionsWith(func(o *Options) { o.Run = "5f1c20ab" }), []string{"storebench-5f1c20ab-gp3"}},
+	{"odd", optionsWith(func(o *Options) { o.Args = []string{"--label", "a=\"b\": {c}\n- #d\u2028%"} }), []string{"storebench-gp3"}},
 }
 
-// TestManifests decodes every manifest strictly into the types of Kubernetes and
-// holds it to what a check needs, and compares it with the file that a person
-// has looked at.
+// TestManifests decodes each manifest strictly into the Kubernetes types, checks its essential settings
+// and compares it with a golden file.
 func TestManifests(t *testing.T) {
 	for _, test := range accepted {
 		t.Run(test.name, func(t *testing.T) {
@@ -92,7 +90,7 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	}
 }
 
-// decode reads jobs; a field that the type does not have is an error.
+// decode rejects unknown fields.
 func decode(t *testing.T, stream []byte) (jobs []batch.Job) {
 	t.Helper()
 	for i, document := range bytes.Split(stream, []byte("\n---\n")) {
@@ -113,7 +111,6 @@ func names(jobs []batch.Job) []string {
 	return all
 }
 
-// checkClaim holds the claim to what is asked. Its labels find it while its pod is there.
 func checkClaim(t *testing.T, o Options, c *core.PersistentVolumeClaimTemplate) {
 	t.Helper()
 	size := c.Spec.Resources.Requests[core.ResourceStorage]
@@ -176,8 +173,7 @@ func checkPod(t *testing.T, o Options, p core.PodSpec) {
 	checkVolumes(t, o, p)
 }
 
-// checkVolumes looks for the claim below DIR and for memory that is shared by
-// processes.
+// checkVolumes checks that the claim, shared memory and /tmp are mounted.
 func checkVolumes(t *testing.T, o Options, p core.PodSpec) {
 	t.Helper()
 	at := map[string]string{}
@@ -201,9 +197,9 @@ func checkVolumes(t *testing.T, o Options, p core.PodSpec) {
 	}
 }
 
-// TestEach: alone, each job is the same as among the others.
+// TestEach checks that a job is the same whether it is written alone or with others.
 func TestEach(t *testing.T) {
-	o := change(func(o *Options) {
+	o := optionsWith(func(o *Options) {
 		o.Classes, o.Nodes, o.Zones = []string{"gp3", "local"}, []string{"a", "b"}, []string{"z"}
 	})
 	var all, each bytes.Buffer
@@ -228,11 +224,11 @@ func TestEach(t *testing.T) {
 	}
 }
 
-// TestTurns: each volume is checked once while no other is, and once with all others.
-func TestTurns(t *testing.T) {
+// TestInterference checks that each volume is checked once alone and once with all others.
+func TestInterference(t *testing.T) {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	var out bytes.Buffer
-	err := Write(&out, change(func(o *Options) { o.Classes, o.Start, o.Turn = []string{"gp3", "premium", "local"}, start, time.Minute }))
+	err := Write(&out, optionsWith(func(o *Options) { o.Classes, o.Start, o.Turn = []string{"gp3", "premium", "local"}, start, time.Minute }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,7 +248,7 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// startOf is when a container begins to measure.
+// startOf returns the --start-at time of a container.
 func startOf(t *testing.T, c core.Container) time.Time {
 	t.Helper()
 	at, err := time.Parse(time.RFC3339, c.Args[slices.Index(c.Args, "--start-at")+1])
@@ -262,27 +258,27 @@ func startOf(t *testing.T, c core.Container) time.Time {
 	return at
 }
 
-func TestRefuses(t *testing.T) {
+func TestValidate(t *testing.T) {
 	tests := []struct {
 		name    string
 		options Options
 		want    string
 	}{
-		{"no class", change(func(o *Options) { o.Classes = nil }), "name at least one storage class"},
-		{"an odd class", change(func(o *Options) { o.Classes = []string{"gp3\nkind: Secret"} }), "storage class"},
-		{"an empty class", change(func(o *Options) { o.Classes = []string{"gp3", ""} }), "storage class"},
-		{"a class twice", change(func(o *Options) { o.Classes = []string{"gp3", "gp3"} }), "once"},
-		{"an odd node", change(func(o *Options) { o.Nodes = []string{"a b"} }), "node"},
-		{"no image", change(func(o *Options) { o.Image = "" }), "image"},
-		{"an image with a blank", change(func(o *Options) { o.Image = "a b" }), "image"},
-		{"no size", change(func(o *Options) { o.Size = "" }), "size"},
-		{"a size of ours", change(func(o *Options) { o.Size = "20GiB" }), "20Gi"},
-		{"a negative size", change(func(o *Options) { o.Size = "-1Gi" }), "size"},
-		{"odd memory", change(func(o *Options) { o.Memory = "much" }), "memory"},
-		{"an odd namespace", change(func(o *Options) { o.Namespace = "A/B" }), "namespace"},
-		{"one volume in turns", change(func(o *Options) { o.Start = time.Now() }), "at least two"},
-		{"a password", change(func(o *Options) { o.Args = []string{"--workload-from=nats://me:s3cr3t@nats"} }), "has a password or token"},
-		{"no time", change(func(o *Options) { o.Deadline = 0 }), "at least 0s and 1s"},
+		{"no class", optionsWith(func(o *Options) { o.Classes = nil }), "name at least one storage class"},
+		{"an odd class", optionsWith(func(o *Options) { o.Classes = []string{"gp3\nkind: Secret"} }), "storage class"},
+		{"an empty class", optionsWith(func(o *Options) { o.Classes = []string{"gp3", ""} }), "storage class"},
+		{"a class twice", optionsWith(func(o *Options) { o.Classes = []string{"gp3", "gp3"} }), "once"},
+		{"an odd node", optionsWith(func(o *Options) { o.Nodes = []string{"a b"} }), "node"},
+		{"no image", optionsWith(func(o *Options) { o.Image = "" }), "image"},
+		{"an image with a blank", optionsWith(func(o *Options) { o.Image = "a b" }), "image"},
+		{"no size", optionsWith(func(o *Options) { o.Size = "" }), "size"},
+		{"a size of ours", optionsWith(func(o *Options) { o.Size = "20GiB" }), "20Gi"},
+		{"a negative size", optionsWith(func(o *Options) { o.Size = "-1Gi" }), "size"},
+		{"odd memory", optionsWith(func(o *Options) { o.Memory = "much" }), "memory"},
+		{"an odd namespace", optionsWith(func(o *Options) { o.Namespace = "A/B" }), "namespace"},
+		{"one volume in turns", optionsWith(func(o *Options) { o.Start = time.Now() }), "at least two"},
+		{"a password", optionsWith(func(o *Options) { o.Args = []string{"--workload-from=nats://me:s3cr3t@nats"} }), "has a password or token"},
+		{"no time", optionsWith(func(o *Options) { o.Deadline = 0 }), "at least 0s and 1s"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -294,7 +290,7 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// TestObjectName keeps names short, valid and apart.
+// TestObjectName checks that names are short, valid and distinct.
 func TestObjectName(t *testing.T) {
 	long := strings.Repeat("a", 70)
 	names := map[string]bool{}

@@ -9,16 +9,15 @@ import (
 	"text/template"
 )
 
-// Sidecar is a container that keeps watch on the volume of each nats-server of a
-// StatefulSet.
+// Sidecar configures a container that runs storebench monitor in each pod of a StatefulSet.
 type Sidecar struct {
 	StatefulSet string
-	Volume      string // of its pods, by its name there
-	Namespace   string // empty: that of kubectl's context
-	Image       string // that has storebench as its entry point
-	CPU, Memory string // quantities
-	User        int64  // that the nats-server runs as
-	Ready       bool   // the pod is ready only while the volume answers
+	Volume      string // the name of the volume in the pod
+	Namespace   string // empty for that of the current context
+	Image       string // with storebench as its entry point
+	CPU, Memory string // requests and limits
+	User        int64  // the UID of nats-server
+	Ready       bool   // add a readiness probe that fails while the volume hangs
 	Args        []string
 }
 
@@ -32,15 +31,14 @@ const (
 //go:embed sidecar.yaml.tmpl
 var sidecarText string
 
-var sidecar = template.Must(template.New("sidecar").Funcs(template.FuncMap{"quote": quote}).Parse(sidecarText))
+var sidecarTemplate = template.Must(template.New("sidecar").Funcs(template.FuncMap{"quote": quote}).Parse(sidecarText))
 
-// volumeName is that of a volume in a pod.
 var volumeName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// WriteSidecar writes a strategic merge patch that adds the container to the StatefulSet.
-// Its errors are the user's to mend.
+// WriteSidecar validates s and writes a strategic merge patch that adds the container to the
+// StatefulSet.
 func WriteSidecar(w io.Writer, s Sidecar) error {
-	err := checkNames([]given{
+	err := validateFields([]field{
 		{"StatefulSet", []string{s.StatefulSet}, subdomain, "nats"},
 		{"volume", []string{s.Volume}, volumeName, "nats-js"},
 		{"namespace", []string{cmp.Or(s.Namespace, "default")}, subdomain, "nats"},
@@ -56,7 +54,7 @@ func WriteSidecar(w io.Writer, s Sidecar) error {
 	}
 	args := []string{"monitor", sidecarDirectory, "--listen", fmt.Sprintf(":%d", sidecarPort)}
 	s.Args = append(args, s.Args...)
-	return sidecar.Execute(w, struct {
+	return sidecarTemplate.Execute(w, struct {
 		Sidecar
 		Name, Directory string
 		Port            int

@@ -18,8 +18,7 @@ func sidecarOf(change func(*Sidecar)) Sidecar {
 	return s
 }
 
-// TestSidecar holds the patch to what it may change. Kubernetes merges containers by their
-// names, so one that names a single container adds it and leaves all else as it is.
+// TestSidecar checks that the patch only adds one container. Kubernetes merges containers by name.
 func TestSidecar(t *testing.T) {
 	for name, s := range map[string]Sidecar{
 		"sidecar": sidecarOf(func(*Sidecar) {}),
@@ -73,7 +72,7 @@ func checkSidecar(t *testing.T, s Sidecar, c core.Container) {
 	}
 }
 
-func TestSidecarRefuses(t *testing.T) {
+func TestSidecarValidate(t *testing.T) {
 	for want, s := range map[string]Sidecar{
 		"StatefulSet": sidecarOf(func(s *Sidecar) { s.StatefulSet = "" }),
 		"volume":      sidecarOf(func(s *Sidecar) { s.Volume = "nats.js" }),

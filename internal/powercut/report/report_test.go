@@ -9,7 +9,7 @@ import (
 	"storebench/results"
 )
 
-// TestPowercutPage: one cut that lost something decides, and the page has all that is known of it.
+// TestPowercutPage checks the verdict and text for no cuts, a kept one and a lost one.
 func TestPowercutPage(t *testing.T) {
 	at := time.Date(2026, 12, 23, 2, 20, 56, 0, time.UTC)
 	kept := powercut.Cut{Test: "a", Started: at, Seconds: 31, Status: powercut.Kept, Cache: "kept",

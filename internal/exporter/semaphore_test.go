@@ -10,8 +10,8 @@ import (
 	"storebench/internal/nats/monitor"
 )
 
-// TestSlots: what a server does not tell, or no more, has no series.
-func TestSlots(t *testing.T) {
+// TestSemaphore checks that the series disappear when the server stops reporting them.
+func TestSemaphore(t *testing.T) {
 	varz := `{"server_id": "A", "disk_io_wait_stats": {"waits": 7, "wait_time": 1500000000}}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, varz) }))
 	defer server.Close()
@@ -19,10 +19,10 @@ func TestSlots(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newScene()
-	s.slots.server = at
+	s := newFixture()
+	s.semaphore.server = at
 	wait := func() float64 {
-		s.slots.ask(t.Context())
+		s.semaphore.poll(t.Context())
 		m := s.families(t, asText)["storebench_io_slot_wait_seconds_total"].GetMetric()
 		if len(m) == 0 {
 			return -1
@@ -38,7 +38,7 @@ func TestSlots(t *testing.T) {
 	}
 	server.Close()
 	wait()
-	if said := s.said.String(); strings.Count(said, "--monitor") != 1 {
+	if said := s.logged.String(); strings.Count(said, "--monitor") != 1 {
 		t.Errorf("a server that is gone is told by: %q", said)
 	}
 }

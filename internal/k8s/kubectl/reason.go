@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// Why is what keeps a job from its answer.
+// Why explains why a job has no result.
 type Why struct {
-	What string // as the cluster says it
-	Do   string // what mends it; empty where nobody knows
-	// Final says that to wait longer changes nothing.
+	What string // the cluster's message
+	Do   string // the fix, if known
+	// Final is set if waiting longer cannot help.
 	Final bool
-	// Everywhere says that it is not about the storage class: others would wait for the same.
+	// Everywhere is set if the problem affects every storage class.
 	Everywhere bool
 }
 
-// known are the usual reasons, by what the cluster says of them; what a person reads begins where it
-// fits. The first that fits is the one: a pod complains of several things while one is the matter.
-var known = []struct {
-	says              *regexp.Regexp
-	do                string
+// knownReasons lists the common messages in order of priority, because a pod may report several for one
+// cause. A message is shown from the start of the match.
+var knownReasons = []struct {
+	pattern           *regexp.Regexp
+	fix               string
 	final, everywhere bool
 }{
 	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`),
@@ -41,40 +41,40 @@ var known = []struct {
 	{regexp.MustCompile(`\d+/\d+ nodes are available: .*untolerated taint`), "name a node that takes the pod: --node", false, true},
 }
 
-// why finds the reason in what a pod complains of, and in the events of one object.
-func (k Kubectl) why(ctx context.Context, about string, complaints ...string) Why {
-	said := append(complaints, k.events(ctx, about)...)
-	for _, reason := range known {
-		for _, text := range said {
-			if at := reason.says.FindStringIndex(text); at != nil {
-				return Why{sentence(text[at[0]:]), reason.do, reason.final, reason.everywhere}
+// diagnose finds the reason in a pod's messages and the events of the named object.
+func (k Kubectl) diagnose(ctx context.Context, object string, podMessages ...string) Why {
+	messages := append(podMessages, k.events(ctx, object)...)
+	for _, reason := range knownReasons {
+		for _, text := range messages {
+			if at := reason.pattern.FindStringIndex(text); at != nil {
+				return Why{trimMessage(text[at[0]:]), reason.fix, reason.final, reason.everywhere}
 			}
 		}
 	}
-	if len(said) == 0 {
+	if len(messages) == 0 {
 		return Why{}
 	}
-	return Why{What: sentence(said[0])}
+	return Why{What: trimMessage(messages[0])}
 }
 
-// besides is what the scheduler and others go on to say, which helps nobody here.
-var besides = regexp.MustCompile(` no new claims to deallocate.*| preemption: .*| If volume creation is delayed.*`)
+// boilerplate matches unhelpful suffixes of messages.
+var boilerplate = regexp.MustCompile(` no new claims to deallocate.*| preemption: .*| If volume creation is delayed.*`)
 
-func sentence(said string) string {
-	return strings.TrimSuffix(besides.ReplaceAllString(strings.Join(strings.Fields(said), " "), ""), ".")
+func trimMessage(message string) string {
+	return strings.TrimSuffix(boilerplate.ReplaceAllString(strings.Join(strings.Fields(message), " "), ""), ".")
 }
 
-// events are what happened to an object, the newest first. Who may not read them gets none.
-func (k Kubectl) events(ctx context.Context, name string) (said []string) {
+// events returns the events of an object, newest first, or nil if they cannot be read.
+func (k Kubectl) events(ctx context.Context, name string) (messages []string) {
 	var list struct{ Items []event }
 	if k.get(ctx, &list, "events", "--field-selector", "involvedObject.name="+name) != nil {
 		return nil
 	}
 	slices.SortStableFunc(list.Items, func(a, b event) int { return b.at().Compare(a.at()) })
 	for _, e := range list.Items {
-		said = append(said, e.Reason+": "+e.Message)
+		messages = append(messages, e.Reason+": "+e.Message)
 	}
-	return said
+	return messages
 }
 
 type event struct {

@@ -12,10 +12,9 @@ import (
 	"storebench/results/measure"
 )
 
-// Step is how limits follow from the size, for sizes up to one. Reads and writes stand apart, or
-// together as operations.
-type Step struct {
-	Name       string       `yaml:"name"` // the vendor's for this size, such as P10, or ""
+// Tier gives the limits for sizes up to To. It sets either Operations, or Reads and Writes.
+type Tier struct {
+	Name       string       `yaml:"name"` // the vendor's tier, such as P10, if any
 	To         measure.Size `yaml:"to"`
 	Operations *Quantity    `yaml:"operations"`
 	Reads      *Quantity    `yaml:"reads"`
@@ -23,23 +22,24 @@ type Step struct {
 	Bytes      Quantity     `yaml:"bytes"`
 }
 
-// Quantity is a limit in operations or bytes a second, and what a credit adds: Credit operations or
-// bytes, or as many as carry the burst for so long.
+// Quantity is a limit in operations or bytes per second. Its burst credit is given as an amount
+// (Credit) or as a duration (Lasts).
 type Quantity struct {
-	Sum    `yaml:",inline"`
-	Burst  Sum           `yaml:"burst"`
-	Credit Sum           `yaml:"credit"`
-	Lasts  time.Duration `yaml:"lasts"`
+	Formula `yaml:",inline"`
+	Burst   Formula       `yaml:"burst"`
+	Credit  Formula       `yaml:"credit"`
+	Lasts   time.Duration `yaml:"lasts"`
 }
 
-// Sum is a sum of what each part of a volume brings, within bounds. A Most of 0 is no bound.
-type Sum struct {
+// Formula is linear in the size and IOPS of a volume, and clamped to Min and Max. A Max of 0 is
+// unlimited.
+type Formula struct {
 	Base         Number `yaml:"base"`
 	PerGiB       Number `yaml:"per-gib"`
 	PerTiB       Number `yaml:"per-tib"`
-	PerOperation Number `yaml:"per-operation"` // for each operation a second
-	Least        Number `yaml:"least"`
-	Most         Number `yaml:"most"`
+	PerOperation Number `yaml:"per-operation"` // per IOPS
+	Min          Number `yaml:"least"`
+	Max          Number `yaml:"most"`
 }
 
 // Number is a plain number, or a number of bytes with a unit.
@@ -52,7 +52,7 @@ func (n *Number) UnmarshalYAML(node *yaml.Node) error {
 		return nil
 	}
 	digits := strings.TrimRight(node.Value, "KMGTiB")
-	number, err := strconv.ParseFloat(digits, 64) // a Size would be rounded to bytes, and a sum of 0.28 MiB not be exact
+	number, err := strconv.ParseFloat(digits, 64) // a Size would round 0.28MiB to whole bytes
 	var unit measure.Size
 	if err == nil {
 		err = unit.UnmarshalText([]byte("1" + node.Value[len(digits):]))
@@ -64,8 +64,8 @@ func (n *Number) UnmarshalYAML(node *yaml.Node) error {
 	return nil
 }
 
-// limits are those of a volume of that many bytes.
-func (s Step) limits(size float64) Limits {
+// limits returns the limits for a size in bytes.
+func (s Tier) limits(size float64) Limits {
 	reads, writes := s.Reads, s.Writes
 	if s.Operations != nil {
 		reads, writes = s.Operations, s.Operations
@@ -84,10 +84,10 @@ func (q Quantity) rate(size, operations float64) Rate {
 	return r
 }
 
-func (s Sum) at(size, operations float64) float64 {
+func (s Formula) at(size, operations float64) float64 {
 	sum := float64(s.Base) + float64(s.PerGiB)*size/(1<<30) + float64(s.PerTiB)*size/(1<<40) + float64(s.PerOperation)*operations
-	if s.Most > 0 {
-		sum = math.Min(sum, float64(s.Most))
+	if s.Max > 0 {
+		sum = math.Min(sum, float64(s.Max))
 	}
-	return math.Max(sum, float64(s.Least))
+	return math.Max(sum, float64(s.Min))
 }
