@@ -119,8 +119,8 @@ func TestSettingsKeepThresholds(t *testing.T) {
 	}
 }
 
-// TestBuiltinLimitTexts checks the first sentence of each Why, which reports print as the impact.
-func TestBuiltinLimitTexts(t *testing.T) {
+// TestBuiltinThresholdTexts checks the first sentence of each Why, which reports print as the impact.
+func TestBuiltinThresholdTexts(t *testing.T) {
 	firstSentence := regexp.MustCompile(`^[A-Z].*?\.( |$)`)
 	for _, p := range embeddedProfiles(t) {
 		for _, l := range p.Thresholds {
@@ -153,7 +153,7 @@ limits:
 	for _, tc := range []struct {
 		sync                   string
 		failOnWarn             bool
-		limits                 []string
+		thresholds             []string
 		round, planned, budget time.Duration
 	}{
 		{"default", false, []string{"warn fsync p99 < 10ms", "warn fsync max < 2s"}, time.Second, 10 * time.Second, 20 * time.Second},
@@ -164,12 +164,12 @@ limits:
 		p.Workload.Sync = tc.sync
 		p.Resolve(tc.failOnWarn)
 		p.Resolve(!tc.failOnWarn) // has no effect
-		var limits []string
+		var thresholds []string
 		for _, l := range p.Thresholds {
-			limits = append(limits, string(l.Level)+" "+l.String())
+			thresholds = append(thresholds, string(l.Level)+" "+l.String())
 		}
-		if !slices.Equal(limits, tc.limits) {
-			t.Errorf("sync %s: limits %q, want %q", tc.sync, limits, tc.limits)
+		if !slices.Equal(thresholds, tc.thresholds) {
+			t.Errorf("sync %s: limits %q, want %q", tc.sync, thresholds, tc.thresholds)
 		}
 		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.planned) || p.MaxDuration != Duration(tc.budget) {
 			t.Errorf("sync %s: steps %v, planned %s, budget %s", tc.sync, p.Steps, p.Planned, p.MaxDuration)

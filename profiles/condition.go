@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Condition restricts a step or a limit to runs with one setting. The empty Condition
+// Condition restricts a step or a threshold to runs with one setting. The empty Condition
 // always holds.
 type Condition string
 
@@ -34,12 +34,12 @@ func (c Condition) overlaps(other Condition) bool {
 	return c == other || !strings.HasPrefix(string(other), setting+"=")
 }
 
-// Resolve removes the steps and limits whose condition does not hold, and clears the
+// Resolve removes the steps and thresholds whose condition does not hold, and clears the
 // conditions of the rest. Call it once the workload's sync mode is final; further calls
 // have no effect. It does not modify the slices that p shares with a copy.
 //
-// Planned and Budget are written for a run with default settings. If the remaining steps
-// take longer, Planned grows by the difference and Budget by twice the difference.
+// Planned and MaxDuration are written for a run with default settings. If the remaining steps
+// take longer, Planned grows by the difference and MaxDuration by twice the difference.
 func (p *Profile) Resolve(failOnWarn bool) {
 	syncAlways, before := p.Workload.Sync == "always", p.MeasuringTime()
 	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(syncAlways, failOnWarn) })
@@ -58,7 +58,7 @@ func (p *Profile) Resolve(failOnWarn bool) {
 	}
 }
 
-// condition records a fault if c is not a known condition.
+// condition records an error if c is unknown.
 func (v *validator) condition(field string, c Condition) {
 	if c == "" {
 		return

@@ -18,28 +18,28 @@ import (
 	"storebench/results/measure"
 )
 
-// profileFile is a profile as it is written, with thresholds and figures still as text.
+// profileFile is the YAML form of a profile, with thresholds and key metrics still as text.
 type profileFile struct {
-	Name        string       `yaml:"name"`
-	Version     int          `yaml:"version"`
-	Description string       `yaml:"description"`
-	Extends     string       `yaml:"extends"`
-	Remove      removals     `yaml:"remove"`
-	Workload    Workload     `yaml:"workload"`
-	Budget      Duration     `yaml:"budget"`
-	Planned     Duration     `yaml:"planned"`
-	Steady      bool         `yaml:"steady"`
-	Rounds      int          `yaml:"rounds"`
-	Steps       []Step       `yaml:"steps"`
-	Limits      []limitYAML  `yaml:"limits"`
-	Figures     []figureText `yaml:"figures"`
+	Name        string          `yaml:"name"`
+	Version     int             `yaml:"version"`
+	Description string          `yaml:"description"`
+	Extends     string          `yaml:"extends"`
+	Remove      removals        `yaml:"remove"`
+	Workload    Workload        `yaml:"workload"`
+	Budget      Duration        `yaml:"budget"`
+	Planned     Duration        `yaml:"planned"`
+	Soak        bool            `yaml:"steady"`
+	Rounds      int             `yaml:"rounds"`
+	Steps       []Step          `yaml:"steps"`
+	Thresholds  []thresholdYAML `yaml:"limits"`
+	KeyMetrics  []keyMetricText `yaml:"figures"`
 }
 
-// profile parses the thresholds and figures of f.
+// profile parses the thresholds and key metrics of f.
 func (f *profileFile) profile() (*Profile, []*FieldError) {
 	p := &Profile{
 		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Workload: f.Workload,
-		MaxDuration: f.Budget, Planned: f.Planned, Soak: f.Steady, Rounds: f.Rounds,
+		MaxDuration: f.Budget, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
 	}
 	for _, s := range f.Steps {
 		if len(s.Set) == 0 {
@@ -48,23 +48,23 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 		p.Steps = append(p.Steps, s)
 	}
 	var v validator
-	for i, text := range f.Limits {
+	for i, text := range f.Thresholds {
 		at := fmt.Sprintf("limits[%d]", i)
-		l, err := ParseThreshold(text.Limit)
+		l, err := ParseThreshold(text.Threshold)
 		l.Level, l.When, l.Title, l.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
 		v.require(l.Why != "", at+".why", "is missing; say what breaks and where the number comes from")
-		v.require(text.Limit != "", at+".limit", "is missing; %s", limitExample)
-		v.require(text.Limit == "" || err == nil, at+".limit", "%v", err)
+		v.require(text.Threshold != "", at+".limit", "is missing; %s", thresholdExample)
+		v.require(text.Threshold == "" || err == nil, at+".limit", "%v", err)
 		p.Thresholds = append(p.Thresholds, l)
 	}
-	for i, text := range f.Figures {
+	for i, text := range f.KeyMetrics {
 		at := fmt.Sprintf("figures[%d]", i)
 		text.Title = strings.TrimSpace(text.Title)
-		var figure KeyMetric
-		err := figure.read(text)
+		var keyMetric KeyMetric
+		err := keyMetric.read(text)
 		v.require(text.Title != "", at+".title", "is missing; say what a reader sees")
 		v.require(err == nil, at+".figure", "%v", err)
-		p.KeyMetrics = append(p.KeyMetrics, figure)
+		p.KeyMetrics = append(p.KeyMetrics, keyMetric)
 	}
 	return p, v.found
 }
@@ -175,8 +175,8 @@ func (e *fileError) Error() string {
 
 func (e *fileError) Unwrap() error { return e.err }
 
-// locate joins faults in the order of their lines. A missing field has the line of its parent.
-func locate(file string, root *yaml.Node, faults []*FieldError) error {
+// locate adds line numbers to errors and joins them in that order. A missing field has the line of its parent.
+func locate(file string, root *yaml.Node, fieldErrors []*FieldError) error {
 	line := func(f *FieldError) int {
 		n := root
 		for key := range strings.FieldsFuncSeq(f.Field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
@@ -184,9 +184,9 @@ func locate(file string, root *yaml.Node, faults []*FieldError) error {
 		}
 		return n.Line
 	}
-	slices.SortStableFunc(faults, func(a, b *FieldError) int { return cmp.Compare(line(a), line(b)) })
+	slices.SortStableFunc(fieldErrors, func(a, b *FieldError) int { return cmp.Compare(line(a), line(b)) })
 	var errs []error
-	for _, f := range faults {
+	for _, f := range fieldErrors {
 		errs = append(errs, &fileError{file, line(f), f})
 	}
 	return errors.Join(errs...)
@@ -202,7 +202,7 @@ var (
 	quoted       = regexp.MustCompile("(?s)['`\"].*['`\"]")
 )
 
-// yamlError converts an error of the YAML package to one line per fault, with file and line.
+// yamlError converts an error of the YAML package to one line per problem, with file and line.
 func yamlError(file string, err error) error {
 	at := func(message string, reword func(string) string) error {
 		line := 0
@@ -261,7 +261,7 @@ func describeType(name string) string {
 
 // keysOf returns the sorted YAML keys of the named struct type.
 func keysOf(name string) (keys []string) {
-	for _, section := range []any{profileFile{}, Workload{}, Step{}, limitYAML{}, figureText{}, removals{}} {
+	for _, section := range []any{profileFile{}, Workload{}, Step{}, thresholdYAML{}, keyMetricText{}, removals{}} {
 		if t := reflect.TypeOf(section); t.String() == name {
 			for field := range t.Fields() {
 				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")

@@ -12,17 +12,16 @@ import (
 	"storebench/profiles"
 )
 
-// TestLimitsAreDocumented holds docs/limits.md to the built-in profiles: its
-// table has every limit with its level in each profile, and no other.
-func TestLimitsAreDocumented(t *testing.T) {
-	documented := limitTable(t, "../docs/limits.md")
-	if diff := cmp.Diff(builtInLimits(t), documented.levels); diff != "" {
+// The table in docs/limits.md lists exactly the built-in thresholds, with their level in each profile.
+func TestThresholdsAreDocumented(t *testing.T) {
+	documented := readThresholdTable(t, "../docs/limits.md")
+	if diff := cmp.Diff(builtinThresholds(t), documented.levels); diff != "" {
 		t.Errorf("levels of limits (- profiles, + docs/limits.md):\n%s", diff)
 	}
-	for _, limit := range slices.Sorted(maps.Keys(documented.levels)) {
-		for column, text := range documented.words[limit] {
+	for _, threshold := range slices.Sorted(maps.Keys(documented.levels)) {
+		for column, text := range documented.words[threshold] {
 			if text == "" {
-				t.Errorf("docs/limits.md: %s: the column %q is empty", limit, column)
+				t.Errorf("docs/limits.md: %s: the column %q is empty", threshold, column)
 			}
 		}
 	}
@@ -31,8 +30,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 // columns are the profiles that the table has a column for.
 var columns = append(profiles.Names(), "plan")
 
-// builtInLimits is the level of each limit by its text and condition, and its profile.
-func builtInLimits(t *testing.T) map[string]map[string]string {
+// builtinThresholds returns the levels by threshold text and profile.
+func builtinThresholds(t *testing.T) map[string]map[string]string {
 	t.Helper()
 	levels := map[string]map[string]string{}
 	for _, name := range columns {
@@ -43,32 +42,32 @@ func builtInLimits(t *testing.T) map[string]map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, limit := range p.Thresholds {
-			key := limit.String() + " " + string(limit.When)
+		for _, threshold := range p.Thresholds {
+			key := threshold.String() + " " + string(threshold.When)
 			if levels[key] == nil {
 				levels[key] = map[string]string{}
 			}
-			levels[key][name] = string(limit.Level)
+			levels[key][name] = string(threshold.Level)
 		}
 	}
 	return levels
 }
 
-// documentedLimits is the table of limits: levels by limit and profile, and the
-// other columns by limit and heading.
-type documentedLimits struct {
+// documentedThresholds is the table of thresholds: levels by threshold and profile, and the
+// other columns by threshold and heading.
+type documentedThresholds struct {
 	levels, words map[string]map[string]string
 }
 
-// limitTable reads the table whose first heading is "limit". A dash stands for
-// a limit that a profile does not have.
-func limitTable(t *testing.T, path string) documentedLimits {
+// readThresholdTable parses the table whose first heading is "limit". A dash marks a threshold
+// that a profile does not have.
+func readThresholdTable(t *testing.T, path string) documentedThresholds {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := documentedLimits{levels: map[string]map[string]string{}, words: map[string]map[string]string{}}
+	table := documentedThresholds{levels: map[string]map[string]string{}, words: map[string]map[string]string{}}
 	var headings []string
 	for line := range strings.Lines(string(text)) {
 		cells := cellsOf(line)
@@ -87,16 +86,16 @@ func limitTable(t *testing.T, path string) documentedLimits {
 	return table
 }
 
-func (d documentedLimits) add(headings, cells []string) {
-	limit := strings.Trim(cells[0], "`") + " " + strings.Trim(cells[1], "`–")
-	d.levels[limit], d.words[limit] = map[string]string{}, map[string]string{}
+func (d documentedThresholds) add(headings, cells []string) {
+	threshold := strings.Trim(cells[0], "`") + " " + strings.Trim(cells[1], "`–")
+	d.levels[threshold], d.words[threshold] = map[string]string{}, map[string]string{}
 	for i, heading := range headings[1:] {
 		cell := cells[i+1]
 		switch {
 		case !slices.Contains(columns, heading):
-			d.words[limit][heading] = cell
+			d.words[threshold][heading] = cell
 		case cell != "–":
-			d.levels[limit][heading] = cell
+			d.levels[threshold][heading] = cell
 		}
 	}
 }

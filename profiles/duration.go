@@ -9,6 +9,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// Duration is a time.Duration whose text form is "1.5s".
+type Duration time.Duration
+
 // String returns the duration as "1.5s", "2m" or "1h30m".
 func (d Duration) String() string {
 	s := time.Duration(d).String()
@@ -21,11 +24,10 @@ func (d Duration) String() string {
 	return s
 }
 
-// MarshalText returns String.
+// MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads what time.ParseDuration does, but no number without a
-// unit: whether 55 means seconds or nanoseconds is not for us to guess.
+// UnmarshalText accepts the syntax of time.ParseDuration, but always requires a unit.
 func (d *Duration) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
 	if _, err := strconv.ParseFloat(s, 64); err == nil && strings.ContainsAny(s, "0123456789") {

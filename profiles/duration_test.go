@@ -38,7 +38,7 @@ func TestDurationText(t *testing.T) {
 	}
 }
 
-func TestDurationRefuses(t *testing.T) {
+func TestDurationErrors(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"plain number", "55", `write "55s" if seconds are meant`},
 		{"plain fraction", "1.5", `has no unit`},
@@ -61,7 +61,7 @@ func TestDurationRefuses(t *testing.T) {
 	}
 }
 
-func TestDurationInDocuments(t *testing.T) {
+func TestDurationEncoding(t *testing.T) {
 	type doc struct {
 		D profiles.Duration `json:"d" yaml:"d"`
 	}

@@ -6,12 +6,12 @@ import (
 	"storebench/profiles"
 )
 
-// A limit reads back as what it prints; a fault is shown where it is.
+// A threshold prints in canonical form, and a syntax error shows its position.
 func ExampleParseThreshold() {
-	limit, err := profiles.ParseThreshold("block-write.store{ mode = open } p99<10ms")
-	fmt.Println(limit, err)
-	fmt.Println(limit.Probe, limit.Metric, limit.Stat, limit.Op, limit.Bound, limit.Unit)
-	fmt.Println(limit.Passes(.002))
+	threshold, err := profiles.ParseThreshold("block-write.store{ mode = open } p99<10ms")
+	fmt.Println(threshold, err)
+	fmt.Println(threshold.Probe, threshold.Metric, threshold.Stat, threshold.Op, threshold.Bound, threshold.Unit)
+	fmt.Println(threshold.Passes(.002))
 	_, err = profiles.ParseThreshold("block-write p99 = 10ms")
 	fmt.Println(err)
 	// Output:

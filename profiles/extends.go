@@ -14,9 +14,9 @@ import (
 
 // removals are patterns for the inherited entries that a profile drops.
 type removals struct {
-	Steps   []string `yaml:"steps"`
-	Limits  []string `yaml:"limits"`
-	Figures []string `yaml:"figures"`
+	Steps      []string `yaml:"steps"`
+	Thresholds []string `yaml:"limits"`
+	KeyMetrics []string `yaml:"figures"`
 }
 
 // notInherited are the keys that identify a profile or only apply to its own file.
@@ -57,7 +57,7 @@ func resolve(s Source, read func(name string) (Source, error), chain []string) (
 	for _, list := range []struct {
 		key      string
 		patterns []string
-	}{{"steps", f.Remove.Steps}, {"limits", f.Remove.Limits}, {"figures", f.Remove.Figures}} {
+	}{{"steps", f.Remove.Steps}, {"limits", f.Remove.Thresholds}, {"figures", f.Remove.KeyMetrics}} {
 		for i, pattern := range list.patterns {
 			if !removeEntries(child(merged, list.key), pattern) {
 				return fail(fmt.Sprintf("remove.%s[%d]", list.key, i), "%q matches none of the %s of %s", pattern, list.key, f.Extends)
@@ -120,7 +120,7 @@ func mergeEntries(base, override *yaml.Node) {
 	}
 }
 
-// entryID identifies a step by its name, a figure by its text, and a threshold by its text
+// entryID identifies a step by its name, a key metric by its text, and a threshold by its text
 // without the bound and by its level, as in "fsync.throughput value warn". A condition is
 // appended after a space.
 func entryID(entry *yaml.Node) string {
@@ -131,8 +131,8 @@ func entryID(entry *yaml.Node) string {
 			continue
 		}
 		text := n.Value
-		if limit, err := ParseThreshold(text); key == "limit" && err == nil {
-			text = limit.selection()
+		if threshold, err := ParseThreshold(text); key == "limit" && err == nil {
+			text = threshold.selection()
 		}
 		parts = append(parts, text)
 	}

@@ -30,9 +30,9 @@ func extend(t *testing.T, keys string) *Profile {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, faults := f.profile()
-	if len(faults) > 0 {
-		t.Fatal(faults[0])
+	p, fieldErrors := f.profile()
+	if len(fieldErrors) > 0 {
+		t.Fatal(fieldErrors[0])
 	}
 	return p
 }

@@ -5,33 +5,31 @@ import (
 	"fmt"
 )
 
-// KeyMetric is a plain figure that a report gives of the volume: a statistic of a metric,
-// without a bound. The first ones of a profile stand in the answer.
+// KeyMetric is a statistic that reports show without a threshold. A profile's first ones appear
+// in the summary. Its syntax is:
 //
 //	probe ["." metric] ["{" label "=" value, … "}"] stat
 type KeyMetric struct {
-	// Title is what a reader sees; it may name parameters of the step, as a limit's may.
+	// Title is the label in reports. {name} expands to that parameter of the step.
 	Title string
-	// Required is the key of the workload that the figure is held against, such as
-	// raft-groups; empty where the workload asks for no such thing.
+	// Required is the workload key to compare the value with, such as raft-groups, or empty.
 	Required string
-	// Of says what is taken: a limit's probe, metric, labels and statistic.
+	// Of selects the probe, metric, labels and statistic.
 	Of Threshold
 }
 
-// ParseKeyMetric reads the text of a figure. Every error is a *ThresholdError.
+// ParseKeyMetric parses the text form of a key metric. Every error is a *ThresholdError.
 func ParseKeyMetric(s string) (KeyMetric, error) {
-	p := limitParser{text: s}
-	if fault := p.parse(p.probe, p.metric, p.labels, p.stat, p.end); fault != nil {
-		return KeyMetric{}, fault
+	p := thresholdParser{text: s}
+	if err := p.parse(p.probe, p.metric, p.labels, p.stat, p.end); err != nil {
+		return KeyMetric{}, err
 	}
-	p.limit.Text = p.limit.selection()
-	return KeyMetric{Of: p.limit}, nil
+	p.threshold.Text = p.threshold.selection()
+	return KeyMetric{Of: p.threshold}, nil
 }
 
-// Value is what the workload asks for by that key; ok is false where it is none of the
-// workload's numbers.
-func (w Workload) Value(key string) (wanted float64, ok bool) {
+// Value returns the number with the given YAML key, and reports whether key metrics may refer to it.
+func (w Workload) Value(key string) (value float64, ok bool) {
 	switch key {
 	case "messages-per-second":
 		return w.Rate, true
@@ -45,38 +43,38 @@ func (w Workload) Value(key string) (wanted float64, ok bool) {
 	return 0, false
 }
 
-// figureText is the form of a figure in a profile and in a document.
-type figureText struct {
-	Figure string `yaml:"figure" json:"figure"`
-	Title  string `yaml:"title" json:"title"`
-	Asked  string `yaml:"asked,omitempty" json:"asked,omitempty"`
+// keyMetricText is the form of a key metric in profiles and result files.
+type keyMetricText struct {
+	Selector string `yaml:"figure" json:"figure"`
+	Title    string `yaml:"title" json:"title"`
+	Required string `yaml:"asked,omitempty" json:"asked,omitempty"`
 }
 
-func (f KeyMetric) text() figureText { return figureText{f.Of.selection(), f.Title, f.Required} }
+func (f KeyMetric) text() keyMetricText { return keyMetricText{f.Of.selection(), f.Title, f.Required} }
 
-func (f *KeyMetric) read(v figureText) error {
-	parsed, err := ParseKeyMetric(v.Figure)
+func (f *KeyMetric) read(v keyMetricText) error {
+	parsed, err := ParseKeyMetric(v.Selector)
 	if err != nil {
 		return err
 	}
-	parsed.Title, parsed.Required = v.Title, v.Asked
+	parsed.Title, parsed.Required = v.Title, v.Required
 	*f = parsed
 	return nil
 }
 
-// MarshalYAML returns the form that profiles have: figure, title, asked.
+// MarshalYAML implements yaml.Marshaler.
 func (f KeyMetric) MarshalYAML() (any, error) { return f.text(), nil }
 
-// MarshalJSON returns the form that profiles have.
+// MarshalJSON implements json.Marshaler.
 func (f KeyMetric) MarshalJSON() ([]byte, error) { return json.Marshal(f.text()) }
 
-// UnmarshalJSON reads the form that profiles have.
+// UnmarshalJSON implements json.Unmarshaler.
 func (f *KeyMetric) UnmarshalJSON(data []byte) error {
-	var v figureText
+	var v keyMetricText
 	if err := json.Unmarshal(data, &v); err != nil {
 		return fmt.Errorf("figure: %w", err)
 	}
-	if v == (figureText{}) {
+	if v == (keyMetricText{}) {
 		return nil
 	}
 	if err := f.read(v); err != nil {
@@ -85,14 +83,14 @@ func (f *KeyMetric) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-func (v *validator) figures(p *Profile) {
+func (v *validator) keyMetrics(p *Profile) {
 	for i, f := range p.KeyMetrics {
 		at := fmt.Sprintf("figures[%d]", i)
 		_, known := p.Workload.Value(f.Required)
 		v.require(f.Required == "" || known, at+".asked", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
 		v.title(at+".title", f.Title)
 		if f.Of.Probe != "" {
-			reason := f.Of.unmet(p.Steps)
+			reason := f.Of.checkMatchesStep(p.Steps)
 			v.require(reason == "", at+".figure", "%s", reason)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestParseFigure(t *testing.T) {
+func TestParseKeyMetric(t *testing.T) {
 	for text, want := range map[string]string{
 		"fsync.fdatasync{step=fsync}   p99": "fsync.fdatasync{step=fsync} p99",
 		"block-write rate":                  "block-write rate",
@@ -26,8 +26,7 @@ func TestParseFigure(t *testing.T) {
 	}
 }
 
-// TestFigureJSON: a figure in a document reads back as the same.
-func TestFigureJSON(t *testing.T) {
+func TestKeyMetricJSON(t *testing.T) {
 	for _, f := range builtinProfile(t, Default).KeyMetrics {
 		data, err := json.Marshal(f)
 		if err != nil {
@@ -46,8 +45,8 @@ func TestFigureJSON(t *testing.T) {
 	}
 }
 
-// TestFigureFaults: what is wrong with a profile's figures and titles is told with its line.
-func TestFigureFaults(t *testing.T) {
+// Errors in key metrics and titles have a line number.
+func TestKeyMetricErrors(t *testing.T) {
 	const head = `name: p
 budget: 1s
 rounds: 1
@@ -73,8 +72,8 @@ steps: [{name: a, probe: fsync, duration: 1s}]
 	}
 }
 
-// TestBuiltinFigures: each limit of the built-in profiles has a title.
-func TestBuiltinFigures(t *testing.T) {
+// Every built-in threshold has a title.
+func TestBuiltinKeyMetrics(t *testing.T) {
 	for _, name := range Names() {
 		p := builtinProfile(t, name)
 		if len(p.KeyMetrics) == 0 {

@@ -15,17 +15,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Default is the name of the profile that is used when none is asked for.
+// Default is the name of the default profile.
 const Default = "raft"
 
 //go:embed *.yaml
 var builtin embed.FS
 
-// extension is that of a profile's file.
 const extension = ".yaml"
 
-// maxFile bounds a profile's file; the built-in ones have some 10 KiB.
-const maxFile = 1 << 20
+// maxFileSize is in bytes. The built-in profiles have about 10 KiB.
+const maxFileSize = 1 << 20
 
 // Names returns the names of the built-in profiles, sorted.
 func Names() []string {
@@ -59,9 +58,9 @@ func readEmbedded(name string) (Source, error) {
 	return Source{name + extension, data}, nil
 }
 
-// Load returns the built-in profile of a name, which may have its version (raft/1), else the one
-// in a file. A file with a built-in name is reached as ./raft. The error says what is wrong with
-// the file and, where it can, on which line.
+// Load returns the built-in profile with the given name and optional version (raft/1), or else the
+// profile in the file at that path. Use ./raft for a file with a built-in name. Errors include the
+// line number where possible.
 func Load(nameOrPath string) (*Profile, error) {
 	source, err := Read(nameOrPath)
 	if err != nil {
@@ -95,7 +94,7 @@ type Source struct {
 	Text []byte `json:"text"`
 }
 
-// Parse is Parse of the text.
+// Parse parses and validates the source.
 func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
 
 // Standalone returns a text of the profile that depends on no other: the source with its
@@ -137,7 +136,7 @@ func profileHint(name string) string {
 	return all
 }
 
-// readFile reads a whole file of a bounded size; a pipe is good enough.
+// readFile reads a file or a pipe of at most maxFileSize bytes.
 func readFile(path string) (data []byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -151,42 +150,40 @@ func readFile(path string) (data []byte, err error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("profile %s is a directory; name a file in it", path)
 	}
-	data, err = io.ReadAll(io.LimitReader(f, maxFile+1))
+	data, err = io.ReadAll(io.LimitReader(f, maxFileSize+1))
 	if err != nil {
 		return nil, fmt.Errorf("read profile: %w", err)
 	}
-	if len(data) > maxFile {
-		return nil, fmt.Errorf("profile %s is over %d bytes; is it the right file?", path, maxFile)
+	if len(data) > maxFileSize {
+		return nil, fmt.Errorf("profile %s is over %d bytes; is it the right file?", path, maxFileSize)
 	}
 	return data, nil
 }
 
-// Parse reads the profile in data, merges it into the one it extends, and validates it. It refuses unknown keys,
-// keys that come twice and values of a wrong type, then what Validate refuses,
-// then steps that cannot be done within the budget: each fault with file and
-// line, and all of one kind joined, so that one does not hide among what
-// merely follows from another.
+// Parse decodes a profile, merges it into the one it extends, and validates it. It checks the YAML,
+// then the values as Validate does, then that the steps fit into the budget. It returns all errors
+// of the first stage that fails, each with its file and line.
 func Parse(file string, data []byte) (*Profile, error) {
 	f, root, err := resolve(Source{file, data}, readEmbedded, nil)
 	if err != nil {
 		return nil, err
 	}
-	p, faults := f.profile()
-	if len(faults) == 0 {
-		faults = p.faults()
+	p, fieldErrors := f.profile()
+	if len(fieldErrors) == 0 {
+		fieldErrors = p.fieldErrors()
 	}
-	if len(faults) == 0 {
-		faults = p.overBudget()
+	if len(fieldErrors) == 0 {
+		fieldErrors = p.checkBudget()
 	}
-	if len(faults) > 0 {
-		return nil, locate(file, root, faults)
+	if len(fieldErrors) > 0 {
+		return nil, locate(file, root, fieldErrors)
 	}
 	p.identify()
 	return p, nil
 }
 
-// overBudget says that the steps cannot be done in time.
-func (p *Profile) overBudget() []*FieldError {
+// checkBudget returns an error if the steps take longer than the planned time.
+func (p *Profile) checkBudget() []*FieldError {
 	need, field := p.MeasuringTime(), "budget"
 	if p.Planned > 0 {
 		field = "planned"

@@ -50,7 +50,7 @@ func TestBuiltinProfiles(t *testing.T) {
 }
 
 // A profile that is shown can be saved, changed and used.
-func TestProfilePrintsBack(t *testing.T) {
+func TestProfileRoundTrip(t *testing.T) {
 	full := `
 name: full
 description: Every field is set.
@@ -106,19 +106,19 @@ func parse(t *testing.T, data string) *profiles.Profile {
 
 func TestLoadFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "mine.yaml")
-	if err := os.WriteFile(path, []byte(sound), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(validProfile), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p, err := profiles.Load(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(parse(t, sound), p); diff != "" {
+	if diff := cmp.Diff(parse(t, validProfile), p); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestLoadRefuses(t *testing.T) {
+func TestLoadErrors(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, data string) string {
 		path := filepath.Join(dir, name)
@@ -146,7 +146,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"another's keys twice", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: a key appears twice, first on line 1"},
 		{"a secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected a whole number"},
 		{"a secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: not YAML"},
-		{"two documents", file("two.yaml", sound+"---\nname: y\n"), "a second YAML document begins"},
+		{"two documents", file("two.yaml", validProfile+"---\nname: y\n"), "a second YAML document begins"},
 		{"huge", file("huge.yaml", strings.Repeat("#", 2<<20)), "is it the right file?"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -164,8 +164,8 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// sound is a profile without faults; its lines are counted in the tests below.
-const sound = `name: mine
+// validProfile has no errors. The tests below depend on its line numbers.
+const validProfile = `name: mine
 description: A test.
 workload:
   messages-per-second: 100
@@ -193,7 +193,7 @@ limits:
     why: it breaks
 `
 
-func TestParseRefuses(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
 		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are budget, description, extends, figures, limits, name, planned, remove, rounds, steady, steps, version, workload)`},
@@ -257,13 +257,13 @@ func TestParseRefuses(t *testing.T) {
 		{"limit about no step", "limit: block-write p99", "limit: block-write{step=wrote} p99", `m.yaml:24: limits[0].limit: "block-write{step=wrote} p99 < 10ms" is about none of the steps write`},
 		{"limit about no value", "limit: block-write p99", "limit: block-write{mode=closed} p99", `m.yaml:24: limits[0].limit: "block-write{mode=closed} p99 < 10ms" is about none of the steps write`},
 		{"limit twice", "    why: it breaks\n", "    why: it breaks\n  - {limit: block-write p99<10ms, level: warn, why: again}\n", `m.yaml:27: limits[1].limit: "block-write p99 < 10ms" is limits[0] already`},
-		{"no steps", sound[strings.Index(sound, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
+		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if !strings.Contains(sound, tc.old) {
+			if !strings.Contains(validProfile, tc.old) {
 				t.Fatalf("%q is not in the profile", tc.old)
 			}
-			_, err := profiles.Parse("m.yaml", []byte(strings.Replace(sound, tc.old, tc.new, 1)))
+			_, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, tc.old, tc.new, 1)))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error is\n%v\nwant one with\n%s", err, tc.want)
 			}
@@ -271,8 +271,8 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-func TestParseJoinsFaults(t *testing.T) {
-	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "level: fail", "levle: fail").Replace(sound)
+func TestParseJoinsErrors(t *testing.T) {
+	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "level: fail", "levle: fail").Replace(validProfile)
 	_, err := profiles.Parse("m.yaml", []byte(data))
 	want := `m.yaml:14: expected a whole number
 m.yaml:19: unknown key "dureation" (did you mean "duration"?)
@@ -283,7 +283,7 @@ m.yaml:25: unknown key "levle" (did you mean "level"?)`
 }
 
 func TestValidateNamesFields(t *testing.T) {
-	p := parse(t, sound)
+	p := parse(t, validProfile)
 	p.Workload.Semaphore, p.Steps[1].Duration = 9000, 0
 	err := p.Validate()
 	var fault *profiles.FieldError
@@ -315,8 +315,8 @@ func TestStepVariants(t *testing.T) {
 	}
 }
 
-func TestMeasuring(t *testing.T) {
-	p := parse(t, sound)
+func TestMeasuringTime(t *testing.T) {
+	p := parse(t, validProfile)
 	p.Steps[0].Set["slots"] = "4,6,16"
 	p.Steps[0].Warmup = profiles.Duration(100 * time.Millisecond)
 	p.Steps[1].Rounds = 4
@@ -326,7 +326,7 @@ func TestMeasuring(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add([]byte(sound))
+	f.Add([]byte(validProfile))
 	f.Add([]byte("a: &a [*a]\n"))
 	f.Add([]byte("steps: &s [{name: a, set: *s}]\n"))
 	f.Add([]byte("--- !!binary x"))
@@ -356,7 +356,7 @@ func TestRaftGroups(t *testing.T) {
 		"streams: 20\n  consumers: 0":                      21,
 		"streams: 4\n  consumers: 43\n  raft-groups: 1900": 1900,
 	} {
-		p, err := profiles.Parse("m.yaml", []byte(strings.Replace(sound, "streams: 1\n  consumers: 0\n  raft-groups: 10", text, 1)))
+		p, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, "streams: 1\n  consumers: 0\n  raft-groups: 10", text, 1)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,7 +112,7 @@ var singleValues = []string{
 
 // Override is a threshold that a user adds to a profile.
 type Override struct {
-	Metric    string // ID of the metric; empty in the long form, where Limit selects the measurements
+	Metric    string // ID of the metric; empty in the long form, where Threshold selects the measurements
 	Threshold Threshold
 }
 
@@ -140,24 +140,24 @@ func ParseOverride(text string) (Override, error) {
 	}
 	var err error
 	t.Threshold, err = ParseThreshold(text)
-	if fault, ok := errors.AsType[*ThresholdError](err); ok {
-		if fault.Hint == limitExample || strings.Contains(fault.Reason, "name of a") {
-			fault.Hint = "expected METRIC.STAT<BOUND, such as fsync.p99<10ms"
+	if parseErr, ok := errors.AsType[*ThresholdError](err); ok {
+		if parseErr.Hint == thresholdExample || strings.Contains(parseErr.Reason, "name of a") {
+			parseErr.Hint = "expected METRIC.STAT<BOUND, such as fsync.p99<10ms"
 		}
-		return t, fmt.Errorf("%s; %s", fault.Reason, fault.Hint)
+		return t, fmt.Errorf("%s; %s", parseErr.Reason, parseErr.Hint)
 	}
 	return t, err
 }
 
-// Apply returns limits with t in place of those on the same statistic of the same measurements,
-// at any level. steps are the steps that the limits evaluate, with all their parameters. It is an
+// Apply returns thresholds with t in place of those on the same statistic of the same measurements,
+// at any level. steps are the steps that the thresholds evaluate, with all their parameters. It is an
 // error if none of them measures t.
-func (t Override) Apply(limits []Threshold, steps []Step) ([]Threshold, error) {
+func (t Override) Apply(thresholds []Threshold, steps []Step) ([]Threshold, error) {
 	if t.Metric == "" {
 		if !slices.ContainsFunc(steps, t.Threshold.MayMatch) {
 			return nil, fmt.Errorf("no step measures it; expected one of %s", strings.Join(measuredIDs(steps), ", "))
 		}
-		return replaceLimits(limits, []Threshold{t.Threshold}, func(old Threshold) ([]Threshold, bool) { return nil, maps.Equal(old.Labels, t.Threshold.Labels) }), nil
+		return replaceThresholds(thresholds, []Threshold{t.Threshold}, func(old Threshold) ([]Threshold, bool) { return nil, maps.Equal(old.Labels, t.Threshold.Labels) }), nil
 	}
 	metric, own := findMetric(t.Metric, steps)
 	if len(own) == 0 {
@@ -170,15 +170,15 @@ func (t Override) Apply(limits []Threshold, steps []Step) ([]Threshold, error) {
 	others := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
 		return slices.ContainsFunc(own, func(o Step) bool { return o.Name == s.Name })
 	})
-	limit := t.Threshold
-	limit.Probe, limit.Metric, limit.Labels = metric.of.Probe, metric.of.Metric, maps.Clone(metric.of.Labels)
-	limit.Text = limit.String()
-	added := []Threshold{limit}
-	if slices.ContainsFunc(others, limit.MayMatch) { // an earlier metric claims some of the selection
-		added = limit.perStep(own)
+	threshold := t.Threshold
+	threshold.Probe, threshold.Metric, threshold.Labels = metric.of.Probe, metric.of.Metric, maps.Clone(metric.of.Labels)
+	threshold.Text = threshold.String()
+	added := []Threshold{threshold}
+	if slices.ContainsFunc(others, threshold.MayMatch) { // an earlier metric claims some of the selection
+		added = threshold.perStep(own)
 	}
-	// A limit that also covers the steps of another metric stays in force for those.
-	return replaceLimits(limits, added, func(old Threshold) ([]Threshold, bool) {
+	// A threshold that also covers the steps of another metric stays in force for those.
+	return replaceThresholds(thresholds, added, func(old Threshold) ([]Threshold, bool) {
 		return old.perStep(others), slices.ContainsFunc(own, old.MayMatch)
 	}), nil
 }
@@ -225,13 +225,13 @@ func (l Threshold) perStep(steps []Step) []Threshold {
 	return all
 }
 
-// replaceLimits returns limits with added, which share a statistic, in place of the limits on that
-// statistic that overlap reports; rest is what remains of such a limit. The added limits take the
+// replaceThresholds returns thresholds with added, which share a statistic, in place of the thresholds on that
+// statistic that overlap reports; rest is what remains of such a threshold. The added thresholds take the
 // position, title and rationale of the first one replaced.
-func replaceLimits(limits, added []Threshold, overlap func(old Threshold) (rest []Threshold, ok bool)) []Threshold {
+func replaceThresholds(thresholds, added []Threshold, overlap func(old Threshold) (rest []Threshold, ok bool)) []Threshold {
 	var all []Threshold
 	like := added[0]
-	for _, old := range limits {
+	for _, old := range thresholds {
 		rest, ok := overlap(old)
 		if !ok || old.Probe != like.Probe || old.Metric != like.Metric || old.Stat != like.Stat || old.Op.HigherIsBetter() != like.Op.HigherIsBetter() {
 			all = append(all, old)

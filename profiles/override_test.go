@@ -18,25 +18,25 @@ var thresholdSteps = []profiles.Step{
 	{Name: "dir-sync", Probe: "dir-sync"},
 }
 
-// applyThreshold applies text to limits at level warn, and returns each resulting level and limit.
+// applyThreshold applies text to thresholds at level warn, and returns each resulting level and threshold.
 func applyThreshold(t *testing.T, text string, have []string) ([]string, error) {
 	t.Helper()
-	var limits []profiles.Threshold
+	var thresholds []profiles.Threshold
 	for _, text := range have {
 		l, err := profiles.ParseThreshold(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		l.Level = profiles.LevelWarn
-		limits = append(limits, l)
+		thresholds = append(thresholds, l)
 	}
 	threshold, err := profiles.ParseOverride(text)
 	if err != nil {
 		return nil, err
 	}
-	limits, err = threshold.Apply(limits, thresholdSteps)
+	thresholds, err = threshold.Apply(thresholds, thresholdSteps)
 	var all []string
-	for _, l := range limits {
+	for _, l := range thresholds {
 		all = append(all, string(l.Level)+" "+l.Text)
 	}
 	return all, err

@@ -1,72 +1,68 @@
-// Package profiles says what a volume must sustain: a workload, the steps that test
-// it, and the limits. The built-in profiles are the YAML files in this directory.
+// Package profiles defines what a volume must sustain: a workload, the steps that test it, and
+// the thresholds. The built-in profiles are the YAML files in this directory.
 package profiles
 
 import (
 	"cmp"
-	"time"
 
 	"storebench/results/measure"
 )
 
-// Profile is a set of steps and limits with the workload they stand for. Load
-// and Parse return one that nobody else holds: the caller may change it.
+// Profile is a workload with its steps and thresholds. Load and Parse return a new value, which
+// the caller may modify.
 type Profile struct {
 	Name string `yaml:"name" json:"name"`
-	// Version is raised when the profile asks for something else, so that its name and version
-	// say what a run was held against (ID). 0 is none.
+	// Version increases whenever the requirements change, so that ID identifies them. 0 is unversioned.
 	Version int `yaml:"version,omitempty" json:"version,omitempty"`
-	// Hash is of what the profile asks as it is written; empty for one that no file has.
+	// Hash covers the requirements as written. It is empty if the profile was not parsed.
 	Hash string `yaml:"-" json:"hash,omitempty"`
-	// Changed says that more or less was asked than the profile has: by flags, or because a
-	// file names a version whose content it does not have.
+	// Changed is set if flags changed the requirements, or if they differ from the published
+	// version that the file names.
 	Changed     bool     `yaml:"-" json:"changed,omitempty"`
 	Description string   `yaml:"description" json:"description"`
 	Workload    Workload `yaml:"workload" json:"workload"`
-	// MaxDuration is the most that the whole run takes, and its deadline, such as 3 min.
+	// MaxDuration is the time budget of the whole run.
 	MaxDuration Duration `yaml:"budget" json:"budget"`
-	// Planned is what the planned rounds take on a healthy volume, such as 87 s; 0 is the
-	// whole budget. The rest of the budget is for limits that are undecided after them.
+	// Planned is how long the planned rounds take on a healthy volume; 0 is MaxDuration. The rest
+	// of the budget is for extra rounds of undecided steps.
 	Planned Duration `yaml:"planned,omitempty" json:"planned,omitempty"`
-	// Soak says that the steps take turns until the budget ends, whatever is decided by
-	// then: it is the hours that are tested. The number of rounds grows with the budget.
+	// Soak runs the steps in turn until the budget ends, even if all thresholds are decided.
 	Soak bool `yaml:"steady,omitempty" json:"steady,omitempty"`
-	// Rounds is how many rounds a step has, typically 5, 3 in a quick profile.
+	// Rounds is the default number of rounds per step.
 	Rounds     int         `yaml:"rounds" json:"rounds"`
 	Steps      []Step      `yaml:"steps" json:"steps"`
 	Thresholds []Threshold `yaml:"limits" json:"limits"`
-	// KeyMetrics are what a report says in plain numbers of what the volume carries.
+	// KeyMetrics are the values that summarize the volume in reports.
 	KeyMetrics []KeyMetric `yaml:"figures,omitempty" json:"figures,omitempty"`
 }
 
-// Workload is what the operator's server does to the disk. Findings name it, and
-// headroom is relative to it. The values in the comments are those of the profile raft.
+// Workload is the load on one nats-server. Headroom is relative to it. The values in the comments
+// are those of the profile raft.
 type Workload struct {
 	Rate        float64      `yaml:"messages-per-second" json:"messages_per_second"`   // over all streams: 1,000
 	MessageSize measure.Size `yaml:"message-size" json:"message_size"`                 // of the payload: 1 KiB
-	Streams     int          `yaml:"streams" json:"streams"`                           // that are written at once: 4
-	Consumers   int          `yaml:"consumers" json:"consumers"`                       // in all streams together: 43
-	Replicas    int          `yaml:"replicas,omitempty" json:"replicas,omitempty"`     // of each stream and consumer: 3, which 0 stands for, too; 1: not replicated
-	Groups      int          `yaml:"raft-groups" json:"raft_groups"`                   // on this server: 48; 0 in a profile that leaves it to RaftGroups
-	Publishers  int          `yaml:"publishers,omitempty" json:"publishers,omitempty"` // that store messages at once; 0: as many as each probe has
-	Stored      measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"`         // in all streams together; 0 where nothing is said of it
+	Streams     int          `yaml:"streams" json:"streams"`                           // written concurrently: 4
+	Consumers   int          `yaml:"consumers" json:"consumers"`                       // over all streams: 43
+	Replicas    int          `yaml:"replicas,omitempty" json:"replicas,omitempty"`     // per stream and consumer; 0 means 3
+	Groups      int          `yaml:"raft-groups" json:"raft_groups"`                   // on this server; 0 derives it, see RaftGroups
+	Publishers  int          `yaml:"publishers,omitempty" json:"publishers,omitempty"` // concurrent; 0 uses each probe's default
+	Stored      measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"`         // over all streams; 0 if unspecified
 	Sync        string       `yaml:"sync" json:"sync"`                                 // default or always
 	Cipher      string       `yaml:"cipher" json:"cipher"`                             // none, chacha or aes
 	Compression string       `yaml:"compression" json:"compression"`                   // none or s2
-	// Semaphore is max_concurrent_io; 0 is today's default.
+	// Semaphore is max_concurrent_io; 0 is the server's default.
 	Semaphore int `yaml:"io-semaphore" json:"max_concurrent_io"`
 }
 
-// Replicas are those of a stream where a workload names none.
+// Replicas is the default number of replicas.
 const Replicas = 3
 
-// Replicated says whether streams and consumers have replicas, and with them Raft groups.
+// Replicated reports whether streams and consumers have replicas, and thus Raft groups.
 func (w Workload) Replicated() bool { return w.Replicas != 1 }
 
-// RaftGroups is how many Raft groups the server has: where no number is given, the meta
-// group and, with replicas, one for each stream and each consumer. A stream or
-// a consumer with one replica has none (createRaftGroup in nats-server's
-// jetstream_cluster.go), and in a cluster of more than three servers not each has them all.
+// RaftGroups returns the number of Raft groups on the server. The default is the meta group plus
+// one per replicated stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go).
+// In a cluster of more than three servers, each has fewer.
 func (w Workload) RaftGroups() int {
 	if !w.Replicated() {
 		return cmp.Or(w.Groups, 1)
@@ -74,8 +70,8 @@ func (w Workload) RaftGroups() int {
 	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
 }
 
-// WriteThroughput is how many bytes of messages the server writes a second: each message goes into its
-// stream, and with replicas into the stream's Raft log as well.
+// WriteThroughput returns the message bytes written per second. A replicated message is written
+// twice: to the Raft log and to the stream.
 func (w Workload) WriteThroughput() float64 {
 	once := w.Rate * float64(w.MessageSize)
 	if w.Replicated() {
@@ -84,8 +80,8 @@ func (w Workload) WriteThroughput() float64 {
 	return once
 }
 
-// StateWriteRate is how often a second a consumer that reads writes its state: after a delivery and after an
-// acknowledgement, and at most every 100 ms (flushLoop of consumerFileStore in nats-server's filestore.go).
+// StateWriteRate returns the state writes per second of an active consumer: one per delivery and
+// per ack, but at most one every 100 ms (consumerFileStore.flushLoop in nats-server's filestore.go).
 func (w Workload) StateWriteRate() float64 { return min(10, 2*w.Rate/float64(max(1, w.Streams))) }
 
 // Step is a probe with its parameters, as a profile runs it.
@@ -100,19 +96,18 @@ type Step struct {
 	Set map[string]string `yaml:"set,omitempty" json:"set,omitempty"`
 	// Duration is how long one round measures, at the profile's own budget.
 	Duration Duration `yaml:"duration" json:"duration"`
-	// Warmup is how long it runs before that; what it does then is not counted.
+	// Warmup precedes each round and is not measured.
 	Warmup Duration `yaml:"warmup,omitempty" json:"warmup,omitempty"`
-	// Rounds is the profile's when 0.
+	// Rounds overrides the profile's unless it is 0.
 	Rounds int `yaml:"rounds,omitempty" json:"rounds,omitempty"`
-	// Background steps have no planned rounds: they run beside those of all others, and need
-	// no duration. Only a canary can.
+	// Background steps run concurrently with all others, and have no rounds or duration of their
+	// own. Only the canary probe supports this.
 	Background bool `yaml:"beside,omitempty" json:"beside,omitempty"`
-	// Informative steps are measured and shown and change neither the status
-	// nor the exit code.
+	// Informative steps are reported but do not affect the verdict.
 	Informative bool `yaml:"informative,omitempty" json:"informative,omitempty"`
 }
 
-// RoundsOf is how many rounds the step has in a profile.
+// RoundsOf returns the number of planned rounds of s in p.
 func (s Step) RoundsOf(p *Profile) int {
 	if s.Background {
 		return 0
@@ -120,10 +115,10 @@ func (s Step) RoundsOf(p *Profile) int {
 	return cmp.Or(s.Rounds, p.Rounds)
 }
 
-// Level says what a limit that is not met does to the verdict.
+// Level is the effect of a failed threshold on the verdict.
 type Level string
 
-// The levels of a limit.
+// The levels of a threshold.
 const (
 	LevelFail Level = "fail"
 	LevelWarn Level = "warn"
@@ -133,15 +128,13 @@ const (
 //
 //	probe ["." metric] ["{" label "=" value, … "}"] stat op bound
 //
-// Its text form prints back what was parsed. It holds when every measurement
-// that it matches holds.
+// It passes if every matching measurement passes.
 type Threshold struct {
 	Level Level  `json:"level"`
 	Why   string `json:"why"` // what breaks in NATS, and the source of the number
-	// When restricts the limit to some runs; see Profile.Resolve.
+	// When restricts the threshold to some runs; see Profile.Resolve.
 	When Condition `json:"when,omitempty"`
-	// Title is what a person reads in place of the text, where there is one.
-	// {name} stands for the value of the step's parameter of that name.
+	// Title, if set, replaces the text in reports. {name} expands to that parameter of the step.
 	Title  string            `json:"title,omitempty"`
 	Probe  string            `json:"probe"`
 	Metric string            `json:"metric,omitempty"` // empty: the probe's first
@@ -164,15 +157,12 @@ const (
 	GreaterEqual Op = ">="
 )
 
-// HigherIsBetter says whether more is better.
+// HigherIsBetter reports whether o sets a lower bound.
 func (o Op) HigherIsBetter() bool { return o == Greater || o == GreaterEqual }
 
-// Stat is what is taken of a measurement: a quantile, or one of the named ones.
+// Stat is a statistic of a measurement.
 type Stat struct {
 	Name string // min, mean, max, rate, value, or quantile
 	// Quantile is in 0 to 1 when Name is quantile: p99.9 is 0.999.
 	Quantile float64
 }
-
-// Duration is a time.Duration that reads and writes itself as "1.5s".
-type Duration time.Duration

@@ -22,30 +22,28 @@ const (
 // namedStats are the statistics with a name; quantiles are written p99.
 var namedStats = []string{StatMin, StatMean, StatMax, StatRate, StatValue}
 
-// statWords are the words that a mistyped statistic is compared with.
+// statWords are the suggestions for a mistyped statistic.
 var statWords = append([]string{"p50", "p90", "p99", "p99.9", "p99.99"}, namedStats...)
 
-// statSynonyms are what other tools call the same thing.
+// statSynonyms maps the names that other tools use to ours.
 var statSynonyms = map[string]string{
 	"avg": StatMean, "average": StatMean, "median": "p50",
 	"minimum": StatMin, "maximum": StatMax, "p0": StatMin, "p100": StatMax,
 	"throughput": StatRate, "count": StatValue,
 }
 
-// String returns the statistic as limits write it: max, p50, p99.9. The zero
-// Stat is "".
+// String returns the text form, such as max or p99.9. It is empty for the zero Stat.
 func (s Stat) String() string {
 	if s.Name != StatQuantile {
 		return s.Name
 	}
-	return "p" + shifted(s.Quantile, 2)
+	return "p" + formatShifted(s.Quantile, 2)
 }
 
-// MarshalText returns String.
+// MarshalText implements encoding.TextMarshaler.
 func (s Stat) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what String writes; "" is the zero Stat. It refuses an
-// unknown statistic and a quantile that is not strictly inside 0 to 100.
+// UnmarshalText is the inverse of String. A percentile must be strictly between 0 and 100.
 func (s *Stat) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*s = Stat{}
@@ -59,7 +57,7 @@ func (s *Stat) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// parseStat reads a statistic; reason and hint say what is wrong with it.
+// parseStat parses a statistic. reason and hint are set if it is invalid.
 func parseStat(text string) (s Stat, reason, hint string) {
 	if slices.Contains(namedStats, text) {
 		return Stat{Name: text}, "", ""
@@ -87,7 +85,7 @@ func statHint(text string) string {
 	return "known are " + strings.Join(namedStats, ", ") + " and quantiles such as p50 or p99.9"
 }
 
-// isDecimal says whether a text is digits with at most one dot between them.
+// isDecimal reports whether text is digits with an optional fraction.
 func isDecimal(text string) bool {
 	whole, fraction, dotted := strings.Cut(text, ".")
 	return isDigits(whole) && (!dotted || isDigits(fraction))
@@ -97,10 +95,9 @@ func isDigits(text string) bool {
 	return text != "" && strings.Trim(text, "0123456789") == ""
 }
 
-// shifted writes f × 10^places exactly: it moves the dot in f's shortest text,
-// so that the text with the exponent -places reads back as f. f is finite and
-// not negative.
-func shifted(f float64, places int) string {
+// formatShifted formats f × 10^places without rounding error, by moving the decimal point in the
+// shortest text of f. f must be finite and not negative.
+func formatShifted(f float64, places int) string {
 	if f == 0 {
 		return "0"
 	}
@@ -117,8 +114,7 @@ func shifted(f float64, places int) string {
 	}
 }
 
-// Unit is that of the statistic of a metric in a unit: a rate counts operations a second, and
-// every other one has the metric's.
+// Unit returns the unit of s for a metric in the given unit.
 func (s Stat) Unit(metric measure.Unit) measure.Unit {
 	if s.Name == StatRate {
 		return measure.PerSecond

@@ -2,17 +2,15 @@ package profiles
 
 import "strings"
 
-// maxNearest is the longest word, in runes, for which Nearest looks: nobody
-// mistypes a name of ours at that length, and the work grows with the square.
-const maxNearest = 64
+// maxSuggestLength, in runes, bounds the cost of Nearest on untrusted input.
+const maxSuggestLength = 64
 
-// Nearest returns the known word that the given one was probably meant to be,
-// or "" when none is near: one that a third of its letters wrong (at least one)
-// turns into it, else one that begins with it. Upper and lower case are the
-// same. Of equally near ones the first known wins.
+// Nearest returns the known word that word is probably a typo of, or "". That is the closest one
+// within an edit distance of a third of word's length (at least 1), or else the first that starts
+// with word. It ignores case, and prefers earlier words in a tie.
 func Nearest(word string, known []string) string {
 	w := []rune(strings.ToLower(word))
-	if len(w) == 0 || len(w) > maxNearest {
+	if len(w) == 0 || len(w) > maxSuggestLength {
 		return ""
 	}
 	best, bestDistance := "", min(max(1, len(w)/3), len(w)-1)+1
@@ -32,9 +30,7 @@ func Nearest(word string, known []string) string {
 	return ""
 }
 
-// editDistance is the fewest letters to insert, delete, replace or swap with
-// their neighbour that turn one word into the other: Levenshtein's distance
-// with Damerau's swap, the commonest slip of fingers.
+// editDistance returns the Damerau-Levenshtein distance (optimal string alignment).
 func editDistance(a, b []rune) int {
 	d := make([][]int, len(a)+1) // d[i][j] of the first i and j letters
 	for i := range d {
@@ -59,8 +55,7 @@ func editDistance(a, b []rune) int {
 	return d[len(a)][len(b)]
 }
 
-// didYouMean is the tail of an error about an unknown word: the nearest known
-// one, or all of them.
+// didYouMean returns a hint for an unknown word: the nearest known one, or all of them.
 func didYouMean(word string, known []string) string {
 	if near := Nearest(word, known); near != "" {
 		return "did you mean " + near + "?"

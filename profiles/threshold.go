@@ -13,17 +13,15 @@ import (
 	"storebench/results/measure"
 )
 
-// stepLabel is the label that stands for the step's name.
+// stepLabel is the label that matches a step's name.
 const stepLabel = "step"
 
-// String returns the canonical text: labels sorted, one space between the
-// parts, the bound in the unit that shows it best. ParseThreshold reads it back as
-// the same limit. Level, Why and Title are not part of it.
+// String returns the canonical text, which ParseThreshold accepts. It omits Level, Why and Title.
 func (l Threshold) String() string {
 	return fmt.Sprintf("%s %s %s", l.selection(), l.Op, formatBound(l.Bound, l.Unit))
 }
 
-// selection is the part of the text before the comparison.
+// selection returns the text before the operator.
 func (l Threshold) selection() string {
 	var b strings.Builder
 	b.WriteString(l.Probe)
@@ -41,7 +39,7 @@ func (l Threshold) selection() string {
 	return b.String()
 }
 
-// Passes says whether x, in the bound's base unit, keeps the bound.
+// Passes reports whether x, in base units, satisfies the threshold.
 func (l Threshold) Passes(x float64) bool {
 	switch l.Op {
 	case Less:
@@ -54,15 +52,14 @@ func (l Threshold) Passes(x float64) bool {
 	return x >= l.Bound
 }
 
-// Subject is a metric of a step, which limits may be about.
+// Subject identifies a measurement that thresholds can apply to.
 type Subject struct {
 	Step, Probe, Metric string
 	Labels              map[string]string
 }
 
-// Matches says whether the limit is about something: its probe, its metric and every
-// label. A label's value may hold the wildcards of path.Match; the label "step" is the
-// step's name.
+// Matches reports whether the probe, the metric and all labels of l match s. Label values are
+// path.Match patterns, and the label "step" matches the step's name.
 func (l Threshold) Matches(s Subject) bool {
 	if s.Probe != l.Probe || s.Metric != l.Metric {
 		return false
@@ -79,8 +76,8 @@ func (l Threshold) Matches(s Subject) bool {
 	return true
 }
 
-// MayMatch says whether a step, with several values of a parameter perhaps, could measure
-// what the limit is about. Labels that are none of its parameters may come from its probe.
+// MayMatch reports whether a variant of s could produce a matching measurement. It ignores labels
+// that s does not set, since the probe may add them.
 func (l Threshold) MayMatch(s Step) bool {
 	if s.Probe != l.Probe {
 		return false
@@ -106,8 +103,8 @@ func matchValue(pattern, value string) bool {
 	return err == nil && ok
 }
 
-// CheckUnit says whether the bound can be compared with a metric in a unit. A bound
-// without a unit is a count or a ratio, for a rate operations per second.
+// CheckUnit returns an error if the bound is not comparable with a metric in the given unit.
+// A bound without a unit is a count, a ratio or a rate.
 func (l Threshold) CheckUnit(metric measure.Unit) error {
 	want := l.Stat.Unit(metric)
 	if l.Unit == want || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
@@ -131,8 +128,8 @@ func unitExample(u measure.Unit) string {
 	}
 }
 
-// UnmarshalJSON reads a limit and checks that its text says the same as its
-// parts: a document that shows one limit and judges by another is refused.
+// UnmarshalJSON rejects a threshold whose text and fields differ, so that a result file cannot
+// show one threshold and apply another.
 func (l *Threshold) UnmarshalJSON(data []byte) error {
 	if bytes.Equal(data, []byte("null")) {
 		return nil
@@ -162,16 +159,16 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// limitYAML is the form of a limit in a profile.
-type limitYAML struct {
-	Limit string    `yaml:"limit"`
-	When  Condition `yaml:"when,omitempty"`
-	Title string    `yaml:"title,omitempty"`
-	Level Level     `yaml:"level"`
-	Why   string    `yaml:"why"`
+// thresholdYAML is the form of a threshold in a profile.
+type thresholdYAML struct {
+	Threshold string    `yaml:"limit"`
+	When      Condition `yaml:"when,omitempty"`
+	Title     string    `yaml:"title,omitempty"`
+	Level     Level     `yaml:"level"`
+	Why       string    `yaml:"why"`
 }
 
-// MarshalYAML returns the form that profiles have: limit, when, title, level, why.
+// MarshalYAML implements yaml.Marshaler.
 func (l Threshold) MarshalYAML() (any, error) {
-	return limitYAML{Limit: l.String(), When: l.When, Title: l.Title, Level: l.Level, Why: l.Why}, nil
+	return thresholdYAML{Threshold: l.String(), When: l.When, Title: l.Title, Level: l.Level, Why: l.Why}, nil
 }

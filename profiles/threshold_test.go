@@ -17,53 +17,53 @@ func quantile(q float64) profiles.Stat {
 	return profiles.Stat{Name: profiles.StatQuantile, Quantile: q}
 }
 
-// limitOf gives a limit with what ParseThreshold always sets.
-func limitOf(l profiles.Threshold, text string) profiles.Threshold {
+// thresholdOf adds the fields that ParseThreshold always sets.
+func thresholdOf(l profiles.Threshold, text string) profiles.Threshold {
 	l.Level, l.Text = profiles.LevelFail, text
 	return l
 }
 
-func TestParseLimit(t *testing.T) {
+func TestParseThreshold(t *testing.T) {
 	type labels = map[string]string
-	type limit = profiles.Threshold
+	type threshold = profiles.Threshold
 	for _, tc := range []struct {
 		name, text, canonical string
-		want                  limit
+		want                  threshold
 	}{
 		{"milliseconds", "block-write p99 < 10ms", "",
-			limit{Probe: "block-write", Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
+			threshold{Probe: "block-write", Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
 		{"metric and label", "block-write.store{mode=open} p99 < 10ms", "",
-			limit{Probe: "block-write", Metric: "store", Labels: labels{"mode": "open"}, Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
+			threshold{Probe: "block-write", Metric: "store", Labels: labels{"mode": "open"}, Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
 		{"labels are sorted", " block-write{ step = block-write-max , mode=closed } rate>1000 /s ", "block-write{mode=closed,step=block-write-max} rate > 1000/s",
-			limit{Probe: "block-write", Labels: labels{"step": "block-write-max", "mode": "closed"}, Stat: profiles.Stat{Name: "rate"}, Op: ">", Bound: 1000, Unit: measure.PerSecond}},
+			threshold{Probe: "block-write", Labels: labels{"step": "block-write-max", "mode": "closed"}, Stat: profiles.Stat{Name: "rate"}, Op: ">", Bound: 1000, Unit: measure.PerSecond}},
 		{"bytes per second", "fsync.throughput value > 50MB/s", "",
-			limit{Probe: "fsync", Metric: "throughput", Stat: profiles.Stat{Name: "value"}, Op: ">", Bound: 50e6, Unit: measure.BytesPerSecond}},
+			threshold{Probe: "fsync", Metric: "throughput", Stat: profiles.Stat{Name: "value"}, Op: ">", Bound: 50e6, Unit: measure.BytesPerSecond}},
 		{"bytes", "catch-up.memory max <= 1.5gib", "catch-up.memory max <= 1.5GiB",
-			limit{Probe: "catch-up", Metric: "memory", Stat: profiles.Stat{Name: "max"}, Op: "<=", Bound: 3 << 29, Unit: measure.Bytes}},
+			threshold{Probe: "catch-up", Metric: "memory", Stat: profiles.Stat{Name: "max"}, Op: "<=", Bound: 3 << 29, Unit: measure.Bytes}},
 		{"count", "term-vote.groups_elected value >= 2000", "",
-			limit{Probe: "term-vote", Metric: "groups_elected", Stat: profiles.Stat{Name: "value"}, Op: ">=", Bound: 2000}},
+			threshold{Probe: "term-vote", Metric: "groups_elected", Stat: profiles.Stat{Name: "value"}, Op: ">=", Bound: 2000}},
 		{"percent", "cpu-steal mean < 1%", "cpu-steal mean < 0.01",
-			limit{Probe: "cpu-steal", Stat: profiles.Stat{Name: "mean"}, Op: "<", Bound: .01}},
+			threshold{Probe: "cpu-steal", Stat: profiles.Stat{Name: "mean"}, Op: "<", Bound: .01}},
 		{"microseconds in Latin-1", "a min<7µs", "a min < 7us",
-			limit{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
 		{"microseconds in Greek", "a min<7μs", "a min < 7us",
-			limit{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
 		{"nanoseconds", "a p50 < 250ns", "",
-			limit{Probe: "a", Stat: quantile(.5), Op: "<", Bound: 250e-9, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.5), Op: "<", Bound: 250e-9, Unit: measure.Seconds}},
 		{"minutes", "a max < 1.5m", "a max < 90s",
-			limit{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 90, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 90, Unit: measure.Seconds}},
 		{"hours", "a max < 2h", "a max < 7200s",
-			limit{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 7200, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 7200, Unit: measure.Seconds}},
 		{"zero", "a max <= 0ms", "a max <= 0s",
-			limit{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<=", Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<=", Unit: measure.Seconds}},
 		{"quantile with a fraction", "a p99.99 < 1s", "",
-			limit{Probe: "a", Stat: quantile(.9999), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.9999), Op: "<", Bound: 1, Unit: measure.Seconds}},
 		{"quantile with zeros", "a p099.90 < 1s", "a p99.9 < 1s",
-			limit{Probe: "a", Stat: quantile(.999), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.999), Op: "<", Bound: 1, Unit: measure.Seconds}},
 		{"small quantile", "a p0.5 < 1s", "",
-			limit{Probe: "a", Stat: quantile(.005), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.005), Op: "<", Bound: 1, Unit: measure.Seconds}},
 		{"wildcard", "term-vote.election{slots=40*,step=election-?torm} max < 4s", "",
-			limit{Probe: "term-vote", Metric: "election", Labels: labels{"slots": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 4, Unit: measure.Seconds}},
+			threshold{Probe: "term-vote", Metric: "election", Labels: labels{"slots": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 4, Unit: measure.Seconds}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			canonical := tc.canonical
@@ -74,7 +74,7 @@ func TestParseLimit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(limitOf(tc.want, canonical), got); diff != "" {
+			if diff := cmp.Diff(thresholdOf(tc.want, canonical), got); diff != "" {
 				t.Error(diff)
 			}
 			again, err := profiles.ParseThreshold(got.String())
@@ -85,7 +85,7 @@ func TestParseLimit(t *testing.T) {
 	}
 }
 
-func TestParseLimitRefuses(t *testing.T) {
+func TestParseThresholdErrors(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"mistyped statistic", "block-write pp99 < 10ms", `
 unknown statistic "pp99" (did you mean p99?)
@@ -288,12 +288,12 @@ func mustParse(t *testing.T, text string) profiles.Threshold {
 	return l
 }
 
-func TestLimitMatches(t *testing.T) {
+func TestThresholdMatches(t *testing.T) {
 	m := profiles.Subject{Step: "election-storm", Probe: "term-vote", Metric: "election",
 		Labels: map[string]string{"slots": "4096", "role": "voter"}}
 	for _, tc := range []struct {
-		name, limit string
-		want        bool
+		name, threshold string
+		want            bool
 	}{
 		{"metric named", "term-vote.election max < 4s", true},
 		{"metric left out", "term-vote max < 4s", false},
@@ -310,18 +310,18 @@ func TestLimitMatches(t *testing.T) {
 		{"other step", "term-vote.election{step=term-vote} max < 4s", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := mustParse(t, tc.limit).Matches(m); got != tc.want {
-				t.Errorf("%s matches: %v, want %v", tc.limit, got, tc.want)
+			if got := mustParse(t, tc.threshold).Matches(m); got != tc.want {
+				t.Errorf("%s matches: %v, want %v", tc.threshold, got, tc.want)
 			}
 		})
 	}
 }
 
-func TestLimitCheckUnit(t *testing.T) {
+func TestThresholdCheckUnit(t *testing.T) {
 	for _, tc := range []struct {
-		limit  string
-		metric measure.Unit
-		want   string // in the error; empty: none
+		threshold string
+		metric    measure.Unit
+		want      string // in the error; empty: none
 	}{
 		{"a p99 < 10ms", measure.Seconds, ""},
 		{"a p99 < 10", measure.Seconds, "such as 10ms"},
@@ -335,8 +335,8 @@ func TestLimitCheckUnit(t *testing.T) {
 		{"a value > 50s", measure.Count, "such as 1000"},
 		{"a value > 50ms", measure.PerSecond, "such as 1000/s"},
 	} {
-		t.Run(tc.limit+" of "+string(tc.metric), func(t *testing.T) {
-			err := mustParse(t, tc.limit).CheckUnit(tc.metric)
+		t.Run(tc.threshold+" of "+string(tc.metric), func(t *testing.T) {
+			err := mustParse(t, tc.threshold).CheckUnit(tc.metric)
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
 				t.Errorf("error is %v, want %q", err, tc.want)
 			}
@@ -344,7 +344,7 @@ func TestLimitCheckUnit(t *testing.T) {
 	}
 }
 
-func TestLimitInDocuments(t *testing.T) {
+func TestThresholdEncoding(t *testing.T) {
 	in := mustParse(t, "block-write.store{mode=open,step=b*} p99.9 <= 12.5ms")
 	in.Level, in.Why = profiles.LevelWarn, "because: it breaks\nand hurts"
 	for _, tc := range []struct {
@@ -378,7 +378,7 @@ func TestLimitInDocuments(t *testing.T) {
 	}
 }
 
-func TestLimitUnmarshalJSON(t *testing.T) {
+func TestThresholdUnmarshalJSON(t *testing.T) {
 	for _, tc := range []struct{ name, data, want string }{
 		{"zero limit", `{"level":"","why":"","probe":"","stat":"","op":"","bound":0,"text":""}`, ""},
 		{"null", `null`, ""},
@@ -397,7 +397,7 @@ func TestLimitUnmarshalJSON(t *testing.T) {
 	}
 }
 
-func FuzzParseLimit(f *testing.F) {
+func FuzzParseThreshold(f *testing.F) {
 	for _, s := range []string{
 		"block-write.store{mode=open} p99 < 10ms", "a{b=c, d=[x]*} rate >= 1000/s", "a p99.9<=1.5GiB",
 		"a value > 50MB/s", "a mean < 1%", "a max < 7µs", "a{", "a p100 < 1s", "", "a\xff", "a min < 0h",

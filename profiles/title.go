@@ -1,12 +1,14 @@
 package profiles
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
-// placeholder is a parameter's name in a title.
 var placeholder = regexp.MustCompile(`\{([a-z][a-z0-9-]*)\}`)
 
-// Fill puts values of parameters in the place of their names in braces: "{groups} Raft
-// groups" becomes "2,000 Raft groups". A name without a value stays as it is.
+// Fill expands the parameter names in a title: "{groups} Raft groups" becomes "2,000 Raft groups".
+// A name without a value is left unchanged.
 func Fill(title string, value func(parameter string) (string, bool)) string {
 	return placeholder.ReplaceAllStringFunc(title, func(name string) string {
 		if filled, ok := value(name[1 : len(name)-1]); ok {
@@ -16,7 +18,7 @@ func Fill(title string, value func(parameter string) (string, bool)) string {
 	})
 }
 
-// Placeholders are the names of the parameters that a title holds.
+// Placeholders returns the parameter names in a title.
 func Placeholders(title string) (names []string) {
 	for _, found := range placeholder.FindAllStringSubmatch(title, -1) {
 		names = append(names, found[1])
@@ -24,10 +26,8 @@ func Placeholders(title string) (names []string) {
 	return names
 }
 
-// title notes braces in a title that hold no parameter's name.
+// title rejects braces that are not placeholders.
 func (v *validator) title(field, title string) {
 	rest := placeholder.ReplaceAllString(title, "")
-	v.require(!braces.MatchString(rest), field, "has braces without a parameter's name between them: write {groups}, say")
+	v.require(!strings.ContainsAny(rest, "{}"), field, "has braces without a parameter's name between them: write {groups}, say")
 }
-
-var braces = regexp.MustCompile(`[{}]`)

@@ -15,9 +15,9 @@ import (
 	"storebench/results/measure"
 )
 
-// FieldError is a value of a profile that cannot be used.
+// FieldError is an invalid value in a profile.
 type FieldError struct {
-	Field  string // its place, such as "steps[2].duration"
+	Field  string // its path, such as "steps[2].duration"
 	Reason string // what is wrong and what to write instead
 }
 
@@ -26,31 +26,29 @@ func (e *FieldError) Error() string { return e.Field + ": " + e.Reason }
 
 // Bounds of a workload, from nats-server v2.15.3.
 const (
-	maxReplicas = 5    // StreamMaxReplicas in stream.go
-	minSlots    = 4    // max_concurrent_io: minConcurrentIOs in dios.go
-	maxSlots    = 8192 // and maxConcurrentIOs
+	maxReplicas  = 5    // StreamMaxReplicas in stream.go
+	minSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
+	maxSemaphore = 8192 // and maxConcurrentIOs
 	// A server refuses a max_payload over its max_pending, which is 64 MiB
 	// unless set (MAX_PENDING_SIZE in const.go).
 	maxMessageSize measure.Size = 64 << 20
 )
 
-// maxVariants bounds what the commas of one step's values multiply to.
+// maxVariants is per step.
 const maxVariants = 64
 
-// Validate says what in a profile cannot be used, all of it, as joined
-// *FieldErrors. It looks at the whole profile, before steps are left out: a
-// limit must be about some step. What a probe's parameters and metrics are is
-// not known here, nor is the budget compared with the steps (Measuring).
+// Validate returns a joined *FieldError for each invalid value, and for each threshold that
+// matches no step. It checks neither the probes' own parameters and metrics nor the budget.
 func (p *Profile) Validate() error {
 	var errs []error
-	for _, f := range p.faults() {
+	for _, f := range p.fieldErrors() {
 		errs = append(errs, f)
 	}
 	return errors.Join(errs...)
 }
 
-// MeasuringTime is how long all rounds of all variants of all steps measure and
-// warm up, one after another. Before Resolve it counts the steps of a run with default settings.
+// MeasuringTime returns the total duration and warm-up of all planned rounds. Before Resolve it
+// counts the steps of a run with default settings.
 func (p *Profile) MeasuringTime() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
@@ -66,15 +64,15 @@ func (p *Profile) MeasuringTime() time.Duration {
 	return time.Duration(total)
 }
 
-// PlannedTime is what the planned rounds take on a healthy volume.
+// PlannedTime returns how long the planned rounds take on a healthy volume.
 func (p *Profile) PlannedTime() time.Duration {
 	return time.Duration(cmp.Or(p.Planned, p.MaxDuration))
 }
 
-// validator gathers faults; its methods look at one part each.
+// validator collects errors.
 type validator struct{ found []*FieldError }
 
-// require notes a fault unless a condition holds.
+// require records an error unless ok is set, and returns ok.
 func (v *validator) require(ok bool, field, format string, args ...any) bool {
 	if !ok {
 		v.found = append(v.found, &FieldError{Field: field, Reason: fmt.Sprintf(format, args...)})
@@ -82,7 +80,7 @@ func (v *validator) require(ok bool, field, format string, args ...any) bool {
 	return ok
 }
 
-func (p *Profile) faults() []*FieldError {
+func (p *Profile) fieldErrors() []*FieldError {
 	var v validator
 	v.name("name", p.Name)
 	v.require(p.Version >= 0, "version", "must be 1 or more, or left out")
@@ -92,8 +90,8 @@ func (p *Profile) faults() []*FieldError {
 	v.workload(p.Workload)
 	v.require(len(p.Steps) > 0, "steps", "must have at least one step")
 	v.steps(p.Steps)
-	v.limits(p)
-	v.figures(p)
+	v.thresholds(p)
+	v.keyMetrics(p)
 	return v.found
 }
 
@@ -120,14 +118,13 @@ func (v *validator) workload(w Workload) {
 	v.value(at+"io-semaphore", "io-semaphore", strconv.Itoa(w.Semaphore))
 }
 
-// parameterChecks say what is wrong with a value ("" if nothing) of the
-// parameters that a workload has too, and of those by which every probe means
-// the same. All others are the probe's to judge.
+// parameterChecks validate the parameters that mean the same in the workload and in all probes.
+// Each returns why a value is invalid, or "". Probes validate their other parameters.
 var parameterChecks = map[string]func(string) string{
 	"sync":         oneOf("default", "always"),
 	"cipher":       oneOf("none", "chacha", "aes"),
 	"compression":  oneOf("none", "s2"),
-	"io-semaphore": slots,
+	"io-semaphore": semaphoreSize,
 	"concurrency":  atLeastOne,
 	"streams":      atLeastOne,
 	"groups":       atLeastOne,
@@ -135,7 +132,7 @@ var parameterChecks = map[string]func(string) string{
 	"message-size": positiveSize,
 }
 
-// value notes what is wrong with the value of a parameter.
+// value applies parameterChecks.
 func (v *validator) value(field, parameter, value string) {
 	if check, known := parameterChecks[parameter]; known {
 		reason := check(value)
@@ -156,16 +153,15 @@ func oneOf(known ...string) func(string) string {
 	}
 }
 
-// serverVersion is a nats-server version in place of slots: those that it takes
-// by itself on the machine that runs the check.
+// serverVersion matches a nats-server version, which stands for its default semaphore size.
 var serverVersion = regexp.MustCompile(`^v?2\.[0-9]+(\.[0-9]+)?$`)
 
-func slots(value string) string {
+func semaphoreSize(value string) string {
 	n, err := strconv.Atoi(value)
-	if err == nil && (n == 0 || n >= minSlots && n <= maxSlots) || serverVersion.MatchString(value) {
+	if err == nil && (n == 0 || n >= minSemaphore && n <= maxSemaphore) || serverVersion.MatchString(value) {
 		return ""
 	}
-	return fmt.Sprintf("must be 0 (the server's default), %d to %d, or a server's version such as 2.12.12, not %q", minSlots, maxSlots, value)
+	return fmt.Sprintf("must be 0 (the server's default), %d to %d, or a server's version such as 2.12.12, not %q", minSemaphore, maxSemaphore, value)
 }
 
 func atLeastOne(value string) string {
@@ -222,7 +218,6 @@ func (v *validator) parameters(at string, s Step) {
 	v.require(n <= maxVariants, at, "makes %d variants of the step; at most %d are taken", n, maxVariants)
 }
 
-// splitValues parts the values of a parameter at its commas.
 func splitValues(text string) []string {
 	values := strings.Split(text, ",")
 	for i := range values {
@@ -231,21 +226,19 @@ func splitValues(text string) []string {
 	return values
 }
 
-// variantCount is how many variants the values with commas make, or some
-// number over maxVariants.
+// variantCount returns the number of variants. It stops counting above maxVariants.
 func (s Step) variantCount() int {
 	n := 1
 	for _, text := range s.Set {
 		if n *= 1 + strings.Count(text, ","); n > maxVariants {
-			return n // too many already, and soon beyond an int
+			return n // avoids an overflow
 		}
 	}
 	return n
 }
 
-// Variants returns the parameters of every variant of the step: each value of
-// a parameter with commas together with each of the others'. The last parameter
-// in the alphabet varies fastest. A step without such values has one.
+// Variants returns the Cartesian product of the step's comma-separated parameter values. The
+// alphabetically last parameter varies fastest.
 func (s Step) Variants() []map[string]string {
 	variants := []map[string]string{{}}
 	for _, name := range slices.Sorted(maps.Keys(s.Set)) {
@@ -262,14 +255,14 @@ func (s Step) Variants() []map[string]string {
 	return variants
 }
 
-func (v *validator) limits(p *Profile) {
+func (v *validator) thresholds(p *Profile) {
 	texts := make([]string, len(p.Thresholds))
 	for i, l := range p.Thresholds {
 		at := fmt.Sprintf("limits[%d]", i)
 		v.require(l.Level == LevelFail || l.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(l.Level))
 		v.title(at+".title", l.Title)
 		v.condition(at+".when", l.When)
-		if !v.require(l.Probe != "", at+".limit", "is missing; "+limitExample) {
+		if !v.require(l.Probe != "", at+".limit", "is missing; "+thresholdExample) {
 			continue
 		}
 		texts[i] = l.String()
@@ -278,13 +271,13 @@ func (v *validator) limits(p *Profile) {
 				break
 			}
 		}
-		reason := l.unmet(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(l.When) }))
+		reason := l.checkMatchesStep(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(l.When) }))
 		v.require(reason == "", at+".limit", "%s", reason)
 	}
 }
 
-// unmet says why no step can have what the limit is about; empty if one can.
-func (l Threshold) unmet(steps []Step) string {
+// checkMatchesStep returns why l matches none of the steps, or "".
+func (l Threshold) checkMatchesStep(steps []Step) string {
 	var probes, names []string
 	for _, s := range steps {
 		probes = append(probes, s.Probe)

@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// published are the hashes of the built-in profiles by name and version, those of earlier
-// versions too: what somebody quotes as raft/1 has to stay what it was.
+// published are the hashes of all released versions of the built-in profiles, which must not change.
 var published = map[string]string{
 	"full/1":                  "0348fcea46ce7c70",
 	"incident-catchup/1":      "d983b2cd97ba887a",
@@ -21,8 +20,7 @@ var published = map[string]string{
 	"soak/1":                  "ba174921728e78d7",
 }
 
-// ID is what names a profile where somebody quotes a run: raft/1. A profile without a version
-// is known by its name alone.
+// ID returns the name and version, such as raft/1, and notes any changes.
 func (p Profile) ID() string {
 	id := p.versioned()
 	if p.Changed {
@@ -38,12 +36,12 @@ func (p Profile) versioned() string {
 	return fmt.Sprintf("%s/%d", p.Name, p.Version)
 }
 
-// asks is a hash of what a profile asks as it is written: its workload, steps and limits, with
-// the times and rounds that they have. Comments, texts, figures and any order are no part of it.
-func (p Profile) asks() string {
-	parts := []string{part(p.Workload), part([]any{p.MaxDuration, p.Planned, p.Soak, p.Rounds})}
+// contentHash hashes the workload, durations, steps and thresholds. It ignores descriptions,
+// key metrics and order.
+func (p Profile) contentHash() string {
+	parts := []string{canonical(p.Workload), canonical([]any{p.MaxDuration, p.Planned, p.Soak, p.Rounds})}
 	for _, s := range p.Steps {
-		parts = append(parts, part(s))
+		parts = append(parts, canonical(s))
 	}
 	for _, l := range p.Thresholds {
 		parts = append(parts, string(l.Level)+" "+l.String()+string(l.When))
@@ -53,8 +51,8 @@ func (p Profile) asks() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// part is a text that is equal for equal values.
-func part(value any) string {
+// canonical returns a text that is equal for equal values.
+func canonical(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil { // an infinite rate, which Validate refuses
 		return fmt.Sprint(value)
@@ -62,10 +60,9 @@ func part(value any) string {
 	return string(text)
 }
 
-// identify gives a profile that was read its hash. One that names a published version and asks
-// for something else is no longer that version.
+// identify sets Hash, and Changed if the content differs from the published version.
 func (p *Profile) identify() {
-	p.Hash = p.asks()
+	p.Hash = p.contentHash()
 	if known, is := published[p.versioned()]; is {
 		p.Changed = known != p.Hash
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestPublishedVersions: who quotes a run as raft/1 relies on what raft/1 asks.
+// A published version such as raft/1 never changes.
 func TestPublishedVersions(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		name := p.Name
@@ -23,7 +23,7 @@ func TestPublishedVersions(t *testing.T) {
 	}
 }
 
-// TestLoadVersion: what a report names can be asked for.
+// Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
 	if p, err := Load("raft/1"); err != nil || p.ID() != "raft/1" {
 		t.Errorf("%v, %v", p, err)
@@ -36,7 +36,7 @@ func TestLoadVersion(t *testing.T) {
 	}
 }
 
-// TestHash says what makes another profile of one, and what does not.
+// The hash covers the requirements and nothing else.
 func TestHash(t *testing.T) {
 	const written = `
 name: mine
@@ -93,7 +93,7 @@ func parsed(t *testing.T, text string) *Profile {
 	return p
 }
 
-// TestCopiedProfile: a file that was made of a built-in one, and changed, does not pass for it.
+// A modified copy of a built-in profile is marked as changed.
 func TestCopiedProfile(t *testing.T) {
 	text, err := os.ReadFile("raft.yaml")
 	if err != nil {
