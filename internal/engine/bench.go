@@ -52,12 +52,12 @@ const (
 	defaultConcurrency = "1,8,64"
 	maxCells           = 64 // per probe
 
-	// Without a budget, the rounds share defaultMeasuring within these bounds, and the
-	// deadline allows each of them slowRound besides its probe's own allowance.
-	defaultMeasuring = 36 * time.Second
+	// Without a budget, the rounds share defaultBenchTime within these bounds, and the
+	// deadline allows each of them roundAllowance besides its probe's own allowance.
+	defaultBenchTime = 36 * time.Second
 	minDefaultRound  = 400 * time.Millisecond
 	maxDefaultRound  = 2 * time.Second
-	slowRound        = 10 * time.Second
+	roundAllowance   = 10 * time.Second
 
 	// With a budget, the rounds take budgetShare of it; the rest is for preparing stores.
 	budgetShare = 0.7
@@ -330,7 +330,7 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 // no warm-up: on a slow volume most operations would begin in it and go unrecorded.
 func (b *Bench) setDurations(p *plan, o *Options) error {
 	rounds := time.Duration(len(p.steps)) * time.Duration(b.Rounds)
-	each := min(max(defaultMeasuring/rounds, minDefaultRound), maxDefaultRound)
+	each := min(max(defaultBenchTime/rounds, minDefaultRound), maxDefaultRound)
 	if o.Budget > 0 {
 		each = time.Duration(budgetShare*float64(o.Budget-runner.CleanupTime))/rounds - runner.RoundOverhead
 		if each < minRound {
@@ -341,7 +341,7 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 	deadline := runner.CleanupTime
 	for _, s := range p.steps {
 		s.Duration = each.Truncate(10 * time.Millisecond)
-		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Extra + slowRound)
+		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Extra + roundAllowance)
 	}
 	o.Budget = cmp.Or(o.Budget, deadline)
 	o.Profile.MaxDuration = profiles.Duration(o.Budget)

@@ -18,8 +18,8 @@ func vary(texts ...string) []Override {
 	return all
 }
 
-// benched plans a benchmark over the test profile's workload, which is not encrypted.
-func benched(b Bench, budget time.Duration, semaphores ...string) (*plan, error) {
+// planBench plans a benchmark over the test profile's workload, which is not encrypted.
+func planBench(b Bench, budget time.Duration, semaphores ...string) (*plan, error) {
 	b.Rounds = 3
 	o := Options{Profile: testProfile(), Budget: budget, CPUs: 6, Semaphores: semaphores}
 	o.Profile.Workload.Cipher = "none"
@@ -53,7 +53,7 @@ func TestBenchParameters(t *testing.T) {
 		{Bench{Workload: given("streams"), Vary: vary("concurrency=4,8")}, "full-state concurrency=8 io-semaphore=4", "streams=8"},
 		{Bench{Vary: vary("cipher=none,aes")}, "last-checksum cipher=aes io-semaphore=4", "cipher=aes"},
 	} {
-		p, err := benched(test.bench, 0, "4", "2.12.12")
+		p, err := planBench(test.bench, 0, "4", "2.12.12")
 		if err != nil {
 			t.Fatalf("%s: %v", test.cell, err)
 		}
@@ -67,7 +67,7 @@ func TestBenchParameters(t *testing.T) {
 
 func TestBenchSchedule(t *testing.T) {
 	for budget, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 2170 * time.Millisecond} {
-		p, err := benched(Bench{}, budget, "4", "16", "4096")
+		p, err := planBench(Bench{}, budget, "4", "16", "4096")
 		must(t, err)
 		if len(p.steps) != 30 || p.steps[0].Duration != want {
 			t.Errorf("budget %v: %d cells with rounds of %v, want 30 of %v", budget, len(p.steps), p.steps[0].Duration, want)
@@ -75,7 +75,7 @@ func TestBenchSchedule(t *testing.T) {
 	}
 }
 
-func TestBenchRefuses(t *testing.T) {
+func TestBenchErrors(t *testing.T) {
 	fsync := []string{"fsync"}
 	for want, b := range map[string]Bench{
 		`did you mean "fsync"`:                   {Probes: []string{"fsnc"}},
@@ -92,7 +92,7 @@ func TestBenchRefuses(t *testing.T) {
 		"--duration 1m0s is too short":           {Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
 		"--predict concurrency=3: 4 is measured": {Probes: fsync, Vary: vary("concurrency=1,2,4"), Predict: &vary("concurrency=3")[0]},
 	} {
-		if _, err := benched(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
+		if _, err := planBench(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a usage error with %q", err, want)
 		}
 	}

@@ -93,8 +93,8 @@ func lookupDimension(name string, known []string) (dimension, error) {
 	return dimensions[slices.IndexFunc(dimensions, func(d dimension) bool { return d.name == name })], nil
 }
 
-// of returns the dimension's record in the result file.
-func (d dimension) of(w profiles.Workload) results.Dimension {
+// result returns the dimension's record in the result file.
+func (d dimension) result(w profiles.Workload) results.Dimension {
 	larger := w
 	d.set(&larger, 2*d.get(w))
 	return results.Dimension{

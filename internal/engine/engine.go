@@ -93,7 +93,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 const smallerWorkload = "a smaller workload, --min-free"
 
 // checkedProfile validates the profile of a run that has thresholds. It returns a copy whose
-// thresholds and figures are in canonical form.
+// thresholds and key metrics are in canonical form.
 func checkedProfile(o Options) (p profiles.Profile, err error) {
 	if err := checkConcurrency(o); err != nil {
 		return p, err
@@ -106,7 +106,7 @@ func checkedProfile(o Options) (p profiles.Profile, err error) {
 	if p.Thresholds, err = checkThresholds(p.Thresholds); err != nil {
 		return p, err
 	}
-	p.KeyMetrics, err = checkFigures(p.KeyMetrics)
+	p.KeyMetrics, err = checkKeyMetrics(p.KeyMetrics)
 	return p, err
 }
 

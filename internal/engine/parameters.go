@@ -21,8 +21,8 @@ import (
 // semaphoreParameter is the size of the I/O semaphore. Its values may also be server versions.
 const semaphoreParameter = "io-semaphore"
 
-// statesParameter is the rate of consumer state writes.
-const statesParameter = "updates-per-second"
+// stateRateParameter is the rate of consumer state writes.
+const stateRateParameter = "updates-per-second"
 
 // checkOverrides rejects an override for a probe that the profile does not use, or for a
 // parameter that none of its probes has.
@@ -141,7 +141,7 @@ func (s stepSpec) parameters(o Options) (set map[string]string, named map[string
 		assign(semaphoreParameter, strings.Join(o.Semaphores, ","))
 	}
 	for _, ov := range o.Set {
-		if (ov.Probe == "" || ov.Probe == s.Probe) && s.has(ov.Parameter) {
+		if ov.appliesTo(s) {
 			assign(ov.Parameter, ov.Value)
 		}
 	}
@@ -179,7 +179,7 @@ func workloadParameters(w profiles.Workload, version string) map[string]string {
 		"cipher":       w.Cipher,
 		"compression":  w.Compression,
 	}
-	set[statesParameter] = strconv.FormatFloat(max(0.01, w.StateWriteRate()), 'g', 3, 64)
+	set[stateRateParameter] = strconv.FormatFloat(max(0.01, w.StateWriteRate()), 'g', 3, 64)
 	if w.Semaphore > 0 {
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}

@@ -27,19 +27,27 @@ type stepSpec struct {
 	probe probes.Probe // with its defaults
 }
 
+func newStepSpec(step profiles.Step) (stepSpec, error) {
+	probe, err := probes.New(step.Probe)
+	if err != nil {
+		return stepSpec{}, cmderr.Usagef("step %s: %w", step.Name, err)
+	}
+	return stepSpec{step, probe}, nil
+}
+
 // newPlan expands a profile's steps into variants and checks every name and
 // value, so that a typo is found before anything is written.
 func newPlan(o Options) (*plan, error) {
 	p := &plan{}
 	for _, step := range o.Profile.Steps {
-		probe, err := probes.New(step.Probe)
+		spec, err := newStepSpec(step)
 		if err != nil {
-			return nil, cmderr.Usagef("step %s: %w", step.Name, err)
+			return nil, err
 		}
-		if _, can := probe.(*probes.Canary); step.Background && !can {
+		if _, isCanary := spec.probe.(*probes.Canary); step.Background && !isCanary {
 			return nil, cmderr.Usagef("step %s: only the probe canary runs beside the rounds of others", step.Name)
 		}
-		p.specs = append(p.specs, stepSpec{step, probe})
+		p.specs = append(p.specs, spec)
 	}
 	scale := p.durationFactor(o)
 	for _, step := range p.specs {
@@ -78,31 +86,27 @@ func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runn
 	if o.AllowLive {
 		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().RateLimited })
 	}
-	why := ""
+	reason := ""
 	variants = slices.DeleteFunc(variants, func(s *runner.Step) bool {
 		info := s.Info()
 		switch {
 		case info.InvalidReason != "":
-			why = info.InvalidReason
+			reason = info.InvalidReason
 		case info.Linked && o.Server.Program != "":
-			why = "only the linked-in nats-server supports it, and --nats-server names another"
+			reason = "only the linked-in nats-server supports it, and --nats-server names another"
 		default:
 			return false
 		}
 		return true
 	})
-	if why != "" {
-		p.notes = append(p.notes, fmt.Sprintf("step %s was left out%s: %s", step, inPart(variants), why))
+	switch {
+	case reason == "":
+	case len(variants) == 0:
+		p.notes = append(p.notes, fmt.Sprintf("step %s was left out: %s", step, reason))
+	default:
+		p.notes = append(p.notes, fmt.Sprintf("step %s was left out in part: %s", step, reason))
 	}
 	return variants
-}
-
-// inPart qualifies that note if some variants remain.
-func inPart(left []*runner.Step) string {
-	if len(left) == 0 {
-		return ""
-	}
-	return " in part"
 }
 
 // semaphores returns the I/O semaphore sizes that the verdict is for. It omits the fixed size of
@@ -192,7 +196,7 @@ func Validate(p *profiles.Profile) error {
 	if _, err := checkThresholds(p.Thresholds); err != nil {
 		return err
 	}
-	if _, err := checkFigures(p.KeyMetrics); err != nil {
+	if _, err := checkKeyMetrics(p.KeyMetrics); err != nil {
 		return err
 	}
 	_, err := newPlan(Options{Profile: p, CPUs: 1})

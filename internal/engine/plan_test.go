@@ -64,7 +64,7 @@ func (p *plan) step(t *testing.T, title string) *runner.Step {
 	return p.steps[i]
 }
 
-func TestPlanChooses(t *testing.T) {
+func TestPlanSelection(t *testing.T) {
 	queues := testProfile() // with an informative step that does not set the semaphore
 	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"work-queue": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
 	tests := []struct {
@@ -102,7 +102,7 @@ func TestPlanChooses(t *testing.T) {
 }
 
 // A canary has no planned rounds and takes no time from the other steps.
-func TestPlanBeside(t *testing.T) {
+func TestPlanCanary(t *testing.T) {
 	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
@@ -120,17 +120,17 @@ func TestPlanBeside(t *testing.T) {
 		t.Error("a second canary runs beside live data")
 	}
 	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms,20ms"}}}} {
-		if o.Profile = profile; !cmderr.IsUsage(refusal(o)) {
-			t.Errorf("%+v: %v, want a usage error", o, refusal(o))
+		if o.Profile = profile; !cmderr.IsUsage(planError(o)) {
+			t.Errorf("%+v: %v, want a usage error", o, planError(o))
 		}
 	}
 	profile.Steps[0].Background = true
-	if err := refusal(Options{Profile: profile}); !cmderr.IsUsage(err) {
+	if err := planError(Options{Profile: profile}); !cmderr.IsUsage(err) {
 		t.Errorf("fsync beside others: %v, want a usage error", err)
 	}
 }
 
-func refusal(o Options) error {
+func planError(o Options) error {
 	_, err := newPlan(o)
 	return err
 }
@@ -286,14 +286,14 @@ func TestBuiltinPlansFit(t *testing.T) {
 	}
 }
 
-func TestPlanRefuses(t *testing.T) {
+func TestPlanErrors(t *testing.T) {
 	set := func(probe, parameter, value string) Options {
 		return Options{Set: []Override{{probe, parameter, value}}}
 	}
 	tests := []struct {
 		name    string
 		options Options
-		says    string
+		wantErr string
 	}{
 		{"a glob's typo", Options{Only: []string{"stom"}}, `did you mean "storm"?`},
 		{"a glob that reaches nothing", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
@@ -321,8 +321,8 @@ func TestPlanRefuses(t *testing.T) {
 			if !cmderr.IsUsage(err) {
 				t.Fatalf("error %v, want a usage error", err)
 			}
-			if !strings.Contains(err.Error(), test.says) {
-				t.Errorf("error %q, want %q in it", err, test.says)
+			if !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("error %q, want %q in it", err, test.wantErr)
 			}
 		})
 	}
@@ -334,7 +334,7 @@ func TestPlanTargets(t *testing.T) {
 		name    string
 		targets []string
 		steps   []*runner.Step
-		says    string // empty if it is accepted
+		wantErr string // empty if it is accepted
 	}{
 		{"none", nil, nil, ""},
 		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
@@ -347,11 +347,11 @@ func TestPlanTargets(t *testing.T) {
 			p := planned(t, Options{})
 			p.steps = append(p.steps, test.steps...)
 			err := p.checkTargets(Options{Targets: test.targets})
-			if test.says == "" && err == nil {
+			if test.wantErr == "" && err == nil {
 				return
 			}
-			if test.says == "" || !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("error %v, want a usage error and %q in it", err, test.says)
+			if test.wantErr == "" || !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("error %v, want a usage error and %q in it", err, test.wantErr)
 			}
 		})
 	}

@@ -63,7 +63,7 @@ func (m Search) plan(o Options, thresholds []profiles.Threshold) (*plan, *result
 		if known.fixed || len(m.Dimensions) > 0 && !named {
 			continue
 		}
-		d := known.of(profile.Workload)
+		d := known.result(profile.Workload)
 		switch steps := affectedSteps(p.steps, d, thresholds); {
 		case len(steps) == 0 && named:
 			return nil, nil, untestedError(&profile, known)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"storebench/internal/cmderr"
-	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 )
@@ -57,11 +56,10 @@ func checkGlobs(o Options) error {
 func allSteps(o Options) ([]results.Step, error) {
 	var steps []results.Step
 	for _, step := range o.Profile.Steps {
-		probe, err := probes.New(step.Probe)
+		s, err := newStepSpec(step)
 		if err != nil {
-			return nil, cmderr.Usagef("step %s: %w", step.Name, err)
+			return nil, err
 		}
-		s := stepSpec{step, probe}
 		variants, err := expand(o, s, 1)
 		if err != nil {
 			return nil, fmt.Errorf("step %s: %w", step.Name, err)
@@ -83,11 +81,10 @@ func checkConcurrency(o Options) error {
 		return nil
 	}
 	for _, step := range o.Profile.Steps {
-		probe, err := probes.New(step.Probe)
+		s, err := newStepSpec(step)
 		if err != nil {
-			return cmderr.Usagef("step %s: %w", step.Name, err)
+			return err
 		}
-		s := stepSpec{step, probe}
 		if !selected(o, step) || !s.has(publishersParameter) {
 			continue
 		}

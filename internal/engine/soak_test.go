@@ -7,7 +7,7 @@ import (
 	"storebench/profiles"
 )
 
-// hourly is a steady profile with a turn a minute.
+// hourly returns a soak profile with one round per minute.
 func hourly() *profiles.Profile {
 	p := testProfile()
 	p.Soak, p.MaxDuration, p.Rounds = true, profiles.Duration(time.Hour), 60
@@ -15,9 +15,8 @@ func hourly() *profiles.Profile {
 	return p
 }
 
-// A longer budget has more rounds of the same length; only the shortest and the longest
-// runs have others.
-func TestSteadyRounds(t *testing.T) {
+// A longer budget adds rounds of the same length. Only extreme budgets change the length.
+func TestSoakRounds(t *testing.T) {
 	for _, test := range []struct {
 		budget time.Duration
 		rounds int
@@ -37,8 +36,8 @@ func TestSteadyRounds(t *testing.T) {
 	}
 }
 
-// A benchmark takes the workload of a steady profile, but is not steady itself.
-func TestBenchOfSteadyProfile(t *testing.T) {
+// A benchmark takes the workload of a soak profile, but is not a soak.
+func TestBenchOfSoakProfile(t *testing.T) {
 	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6}
 	b := &Bench{Probes: []string{"fsync"}, Vary: vary("concurrency=1,4"), Rounds: 3}
 	if _, _, err := b.plan(&o); err != nil {

@@ -27,7 +27,7 @@ func crashRestarts(steps []*runner.Step) []*runner.Step {
 		if s.Parameters[storedParameter] == "" || s.Parameters["of"] != "server" || seen[format] {
 			continue
 		}
-		restart, err := withParameter(s, variantPlus(s, "after a kill"), "state", "killed")
+		restart, err := withParameter(s, variantWithSuffix(s, "after a kill"), "state", "killed")
 		if err != nil {
 			continue // the probe has no such state
 		}
@@ -53,7 +53,7 @@ func (o Options) withBothCiphers(steps []*runner.Step) []*runner.Step {
 		same := func(known *runner.Step) bool {
 			return known.Parameters[cipher] == other && known.Parameters["compression"] == s.Parameters["compression"]
 		}
-		if added, err := withParameter(s, variantPlus(s, cipher+"="+other), cipher, other); err == nil && !slices.ContainsFunc(all, same) {
+		if added, err := withParameter(s, variantWithSuffix(s, cipher+"="+other), cipher, other); err == nil && !slices.ContainsFunc(all, same) {
 			all = append(all, added)
 		}
 	}
@@ -84,11 +84,11 @@ func storedBytes(s *runner.Step) float64 {
 }
 
 // A check measures storeSizes stores, each twice the size of the last. The largest is at most
-// largestStore within the profile's own budget, and at most storeShare of the free space.
+// maxStoreSize within the profile's own budget, and at most maxStoreFraction of the free space.
 const (
-	storeSizes   = 3
-	largestStore = 256 << 20
-	storeShare   = .25
+	storeSizes       = 3
+	maxStoreSize     = 256 << 20
+	maxStoreFraction = .25
 )
 
 // storeTime is how long those restarts take on a healthy volume.
@@ -97,12 +97,12 @@ const storeTime = 15 * time.Second
 // addStoreSteps adds restarts from which that of the workload's store can be extrapolated.
 func (d *profileDriver) addStoreSteps(r *runner.Runner, free int64) {
 	store, err := lookupDimension("store", Dimensions())
-	dim := store.of(d.profile.Workload)
+	dim := store.result(d.profile.Workload)
 	if err != nil || dim.Required == 0 {
 		return
 	}
 	longer := max(1, float64(d.req.Budget)/float64(d.profile.MaxDuration))
-	largest := min(dim.Required, longer*largestStore, storeShare*float64(free))
+	largest := min(dim.Required, longer*maxStoreSize, maxStoreFraction*float64(free))
 	if whole := float64(int64(largest) >> 22 << 22); whole > 0 { // makes all sizes whole MiB
 		largest = whole
 	}

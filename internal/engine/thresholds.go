@@ -53,8 +53,8 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 }
 
 // WithThresholds applies the values of --threshold to the thresholds of a run with the given steps.
-func WithThresholds(limits []profiles.Threshold, thresholds []string, steps []results.Step) ([]profiles.Threshold, error) {
-	limits, err := checkThresholds(limits)
+func WithThresholds(thresholds []profiles.Threshold, overrides []string, steps []results.Step) ([]profiles.Threshold, error) {
+	thresholds, err := checkThresholds(thresholds)
 	if err != nil {
 		return nil, err
 	}
@@ -64,15 +64,15 @@ func WithThresholds(limits []profiles.Threshold, thresholds []string, steps []re
 			evaluated = append(evaluated, profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 		}
 	}
-	for _, text := range thresholds {
-		if limits, err = withThreshold(limits, text, evaluated); err != nil {
+	for _, text := range overrides {
+		if thresholds, err = withThreshold(thresholds, text, evaluated); err != nil {
 			return nil, cmderr.Usagef("--threshold %q: %w", text, err)
 		}
 	}
-	return limits, nil
+	return thresholds, nil
 }
 
-func withThreshold(limits []profiles.Threshold, text string, steps []profiles.Step) ([]profiles.Threshold, error) {
+func withThreshold(thresholds []profiles.Threshold, text string, steps []profiles.Step) ([]profiles.Threshold, error) {
 	t, err := profiles.ParseOverride(text)
 	if err != nil {
 		return nil, err
@@ -83,25 +83,25 @@ func withThreshold(limits []profiles.Threshold, text string, steps []profiles.St
 			return nil, err
 		}
 	}
-	if limits, err = t.Apply(limits, steps); err != nil {
+	if thresholds, err = t.Apply(thresholds, steps); err != nil {
 		return nil, err
 	}
-	for i := range limits {
-		if limits[i], err = checkThreshold(limits[i]); err != nil {
+	for i := range thresholds {
+		if thresholds[i], err = checkThreshold(thresholds[i]); err != nil {
 			return nil, err
 		}
 	}
-	return limits, nil
+	return thresholds, nil
 }
 
 // checkThresholds rejects thresholds with an unknown probe, metric, label or unit. It returns them
 // with default metrics filled in and label values in canonical form.
-func checkThresholds(limits []profiles.Threshold) ([]profiles.Threshold, error) {
-	checked := make([]profiles.Threshold, 0, len(limits))
-	for _, limit := range limits {
-		full, err := checkThreshold(limit)
+func checkThresholds(thresholds []profiles.Threshold) ([]profiles.Threshold, error) {
+	checked := make([]profiles.Threshold, 0, len(thresholds))
+	for _, threshold := range thresholds {
+		full, err := checkThreshold(threshold)
 		if err != nil {
-			return nil, cmderr.Usagef("limit %q: %w", limit, err)
+			return nil, cmderr.Usagef("limit %q: %w", threshold, err)
 		}
 		checked = append(checked, full)
 	}
@@ -116,54 +116,54 @@ func hasThreshold(s *runner.Step, thresholds []profiles.Threshold, match func(pr
 }
 
 // supportedThresholds drops the thresholds that cannot be evaluated with server, with a note for each.
-func supportedThresholds(limits []profiles.Threshold, server Server) (kept []profiles.Threshold, notes []string) {
-	for _, limit := range limits {
-		why := server.unsupported(limit)
-		if why == "" {
-			kept = append(kept, limit)
+func supportedThresholds(thresholds []profiles.Threshold, server Server) (kept []profiles.Threshold, notes []string) {
+	for _, threshold := range thresholds {
+		reason := server.unsupported(threshold)
+		if reason == "" {
+			kept = append(kept, threshold)
 			continue
 		}
-		notes = append(notes, fmt.Sprintf("the limit %s is not judged: %s", limit, why))
+		notes = append(notes, fmt.Sprintf("the limit %s is not judged: %s", threshold, reason))
 	}
 	return kept, notes
 }
 
 // unsupported returns why a threshold cannot be evaluated with s, or "". For example, a quiet log
 // proves nothing about pauses shorter than those that the server logs.
-func (s Server) unsupported(limit profiles.Threshold) string {
+func (s Server) unsupported(threshold profiles.Threshold) string {
 	switch {
 	case s.Program == "":
 		return ""
-	case limit.Bound < probes.LogsFrom.Seconds() && onMetric(limit, func(i probes.Info) []string { return i.Logged }):
+	case threshold.Bound < probes.LogsFrom.Seconds() && onMetric(threshold, func(i probes.Info) []string { return i.Logged }):
 		return fmt.Sprintf("nats-server logs only pauses of %v and more; only the one linked in can log shorter ones", probes.LogsFrom)
-	case s.PicksSuccessor && (limit.Metric == probes.LeadersMoved || limit.Metric == probes.SteppedDown):
+	case s.PicksSuccessor && (threshold.Metric == probes.LeadersMoved || threshold.Metric == probes.SteppedDown):
 		return fmt.Sprintf("nats-server %s picks the new leader itself, so this cannot be timed", s.Version)
-	case s.NoRaftz && onMetric(limit, func(i probes.Info) []string { return i.Raftz }):
+	case s.NoRaftz && onMetric(threshold, func(i probes.Info) []string { return i.Raftz }):
 		return fmt.Sprintf("nats-server %s has no /raftz, which shows how far its Raft groups are", s.Version)
 	}
 	return ""
 }
 
 // onMetric reports whether a threshold is on one of the metrics that the function selects.
-func onMetric(limit profiles.Threshold, metrics func(probes.Info) []string) bool {
-	probe, err := probes.New(limit.Probe)
-	return err == nil && slices.Contains(metrics(probe.Info()), limit.Metric)
+func onMetric(threshold profiles.Threshold, metrics func(probes.Info) []string) bool {
+	probe, err := probes.New(threshold.Probe)
+	return err == nil && slices.Contains(metrics(probe.Info()), threshold.Metric)
 }
 
 // checkThreshold is checkThresholds for one threshold.
-func checkThreshold(limit profiles.Threshold) (profiles.Threshold, error) {
-	limit, metric, err := checkSelection(limit, limit.Title)
+func checkThreshold(threshold profiles.Threshold) (profiles.Threshold, error) {
+	threshold, metric, err := checkSelection(threshold, threshold.Title)
 	if err != nil {
-		return limit, err
+		return threshold, err
 	}
-	limit.Text = limit.String() // a result file is rejected if the text and the fields differ
-	return limit, limit.CheckUnit(metric.Unit)
+	threshold.Text = threshold.String() // a result file is rejected if the text and the fields differ
+	return threshold, threshold.CheckUnit(metric.Unit)
 }
 
-// checkFigures validates and completes figures as checkThresholds does thresholds.
-func checkFigures(figures []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
+// checkKeyMetrics validates and completes key metrics as checkThresholds does thresholds.
+func checkKeyMetrics(keyMetrics []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
 	var checked []profiles.KeyMetric
-	for _, f := range figures {
+	for _, f := range keyMetrics {
 		of, _, err := checkSelection(f.Of, f.Title)
 		if err != nil {
 			return nil, cmderr.Usagef("figure %q: %w", f.Title, err)
@@ -174,25 +174,25 @@ func checkFigures(figures []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
 	return checked, nil
 }
 
-// checkSelection validates the probe, metric and labels of a threshold or figure, and the
+// checkSelection validates the probe, metric and labels of a threshold or key metric, and the
 // placeholders in its title.
-func checkSelection(limit profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
-	probe, err := probes.New(limit.Probe)
+func checkSelection(threshold profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
+	probe, err := probes.New(threshold.Probe)
 	if err != nil {
-		return limit, probes.Metric{}, fmt.Errorf("%w%s", err, didYouMean(limit.Probe, probes.Names()))
+		return threshold, probes.Metric{}, fmt.Errorf("%w%s", err, didYouMean(threshold.Probe, probes.Names()))
 	}
-	metric, err := metricOf(probe.Info(), limit.Metric)
+	metric, err := metricOf(probe.Info(), threshold.Metric)
 	if err != nil {
-		return limit, metric, err
+		return threshold, metric, err
 	}
-	limit.Metric = metric.Name
+	threshold.Metric = metric.Name
 	for _, name := range profiles.Placeholders(title) {
 		if _, has := probes.Value(probe, name); !has {
-			return limit, metric, fmt.Errorf("%w parameter %q of probe %s in the title %q", probes.ErrUnknown, name, limit.Probe, title)
+			return threshold, metric, fmt.Errorf("%w parameter %q of probe %s in the title %q", probes.ErrUnknown, name, threshold.Probe, title)
 		}
 	}
-	limit.Labels, err = canonicalLabels(limit.Labels, probe)
-	return limit, metric, err
+	threshold.Labels, err = canonicalLabels(threshold.Labels, probe)
+	return threshold, metric, err
 }
 
 func metricOf(info probes.Info, name string) (probes.Metric, error) {

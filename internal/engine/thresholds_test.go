@@ -52,8 +52,8 @@ func TestCheckThresholds(t *testing.T) {
 	}
 }
 
-func TestCheckThresholdsRefuses(t *testing.T) {
-	tests := []struct{ name, text, says string }{
+func TestCheckThresholdsErrors(t *testing.T) {
+	tests := []struct{ name, text, wantErr string }{
 		{"a probe's typo", "block-wrte p99 < 10ms", `did you mean "block-write"?`},
 		{"no probe at all", "xyzzy p99 < 10ms", "there are: block-sync"},
 		{"a metric's typo", "block-write.stor p99 < 10ms", `did you mean "store"?`},
@@ -71,8 +71,8 @@ func TestCheckThresholdsRefuses(t *testing.T) {
 			if !cmderr.IsUsage(err) {
 				t.Fatalf("error %v, want a usage error", err)
 			}
-			if !strings.Contains(err.Error(), test.says) || !strings.Contains(err.Error(), test.text) {
-				t.Errorf("error %q, want %q and the limit in it", err, test.says)
+			if !strings.Contains(err.Error(), test.wantErr) || !strings.Contains(err.Error(), test.text) {
+				t.Errorf("error %q, want %q and the limit in it", err, test.wantErr)
 			}
 		})
 	}
@@ -105,8 +105,8 @@ func TestBuiltinProfilesAreValid(t *testing.T) {
 	}
 }
 
-// TestBuiltinLimitsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
-func TestBuiltinLimitsHaveMetrics(t *testing.T) {
+// TestBuiltinThresholdsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
+func TestBuiltinThresholdsHaveMetrics(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		limits, err := checkThresholds(p.Thresholds)
 		must(t, err)
@@ -160,7 +160,7 @@ func TestSupportedThresholds(t *testing.T) {
 func TestWithThresholds(t *testing.T) {
 	tests := map[string]struct {
 		added []string
-		want  []string // level and text of the limits on block-sync.stall, in order
+		want  []string // level and text of the thresholds on block-sync.stall, in order
 	}{
 		"none": {nil, []string{"fail block-sync.stall max < 2s", "warn block-sync.stall max < 100ms"}},
 		"one takes the place of both levels": {

@@ -18,13 +18,13 @@ func newVariant(s *runner.Step, variant string) *runner.Step {
 	return other
 }
 
-// variantPlus returns the variant name of s with a suffix.
-func variantPlus(s *runner.Step, suffix string) string {
+// variantWithSuffix returns the variant name of s with a suffix.
+func variantWithSuffix(s *runner.Step, suffix string) string {
 	return strings.TrimSpace(s.Variant + " " + suffix)
 }
 
 // retryOf returns a step that measures s again from the start.
-func retryOf(s *runner.Step) *runner.Step { return newVariant(s, variantPlus(s, "again")) }
+func retryOf(s *runner.Step) *runner.Step { return newVariant(s, variantWithSuffix(s, "again")) }
 
 // withParameter returns a new variant of s with one parameter changed.
 func withParameter(s *runner.Step, variant, parameter, value string) (*runner.Step, error) {

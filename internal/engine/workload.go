@@ -83,9 +83,9 @@ func (d dimension) parse(text string) (float64, error) {
 const maxStreams = 64
 
 // scaleThresholds multiplies the lower bounds in the given unit, and rounds them to three digits.
-func scaleThresholds(limits []profiles.Threshold, unit measure.Unit, times float64) {
-	for i := range limits {
-		l := &limits[i]
+func scaleThresholds(thresholds []profiles.Threshold, unit measure.Unit, times float64) {
+	for i := range thresholds {
+		l := &thresholds[i]
 		if l.Unit == unit && strings.HasPrefix(string(l.Op), ">") {
 			l.Bound, _ = strconv.ParseFloat(strconv.FormatFloat(l.Bound*times, 'g', 3, 64), 64) // cannot fail
 			l.Text = l.String()
@@ -114,7 +114,7 @@ func (p *plan) requireTested(profile *profiles.Profile, name string) error {
 	if err != nil || slices.Contains([]string{"streams", "consumers", "replicas"}, name) {
 		return err
 	}
-	if len(affectedSteps(p.steps, d.of(profile.Workload), profile.Thresholds)) == 0 {
+	if len(affectedSteps(p.steps, d.result(profile.Workload), profile.Thresholds)) == 0 {
 		return untestedError(profile, d)
 	}
 	return nil

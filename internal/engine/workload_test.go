@@ -88,7 +88,7 @@ func TestFlushes(t *testing.T) {
 	}
 }
 
-func TestApplyWorkloadRefuses(t *testing.T) {
+func TestApplyWorkloadErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"streams=2000":          `--streams 2000: expected 1 to 64; for the Raft load of more, use --streams 64 --raft-groups 2044`,
 		"streams=70,replicas=1": `--streams 70: expected 1 to 64`,

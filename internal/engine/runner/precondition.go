@@ -41,13 +41,13 @@ func (r *Runner) precondition(ctx context.Context) {
 func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, size(bytes))})
-	begin, sampler := time.Now(), measure.StartContext(nil)
+	start, sampler := time.Now(), measure.StartContext(nil)
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve, Seed: r.rand.Uint64()}
 	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})
-	took := time.Since(begin)
+	elapsed := time.Since(start)
 	err = discountCPUWait(err, sampler.Stop().CPULost())
-	r.Deadline = r.Deadline.Add(took)
+	r.Deadline = r.Deadline.Add(elapsed)
 	if slices.Contains(t.Facts.MountOptions, "discard") {
 		r.warn("%s discards what is removed (mount option discard), so preconditioned blocks may be new again", t)
 	}
@@ -57,7 +57,7 @@ func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
 	case err != nil:
 		return fmt.Errorf("preconditioning: %w", err)
 	}
-	r.Note("the scratch area on %s (%s) was written once before measuring, in %v", t, size(bytes), took.Round(100*time.Millisecond))
+	r.Note("the scratch area on %s (%s) was written once before measuring, in %v", t, size(bytes), elapsed.Round(100*time.Millisecond))
 	return nil
 }
 

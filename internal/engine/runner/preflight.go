@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,17 +46,10 @@ func (r *Runner) checkDistinct() error {
 			}
 		}
 		if t.role == roleMemory && !t.Facts.InMemory() {
-			r.Note("%s is not in memory (%s), so its disk is part of what the Raft probes see", t, orUnknown(t.Facts.FileSystem))
+			r.Note("%s is not in memory (%s), so its disk is part of what the Raft probes see", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
 		}
 	}
 	return nil
-}
-
-func orUnknown(fileSystem string) string {
-	if fileSystem == "" {
-		return "its file system is unknown"
-	}
-	return fileSystem
 }
 
 func (t *target) same(other *target) bool {
@@ -110,7 +104,7 @@ func (r *Runner) checkLiveData(guard volume.Guard) error {
 func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 	removed := false
 	for _, old := range t.Leftovers {
-		ending := old.Locked && old.Dead
+		exiting := old.Locked && old.Dead
 		switch {
 		case old.Locked && old.Marker.Canary:
 			r.Note("a canary (storebench monitor) writes to %s meanwhile", t)
@@ -120,10 +114,10 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		case !old.Removable() && (old.Foreign || old.Marker.Keep || t.role == roleMemory):
 			r.warn("%s was not removed: %s", old.Path, leftover.WhyKept(old))
 			continue
-		case !old.Removable() && !ending:
+		case !old.Removable() && !exiting:
 			return fmt.Errorf("%s: %s", old.Path, leftover.WhyKept(old))
 		}
-		if err := leftover.Remove(ctx, old, volume.Asked{}, r.capped(task.StallTimeout)); err != nil {
+		if err := leftover.Remove(ctx, old, volume.Asked{}, r.capToBudget(task.StallTimeout)); err != nil {
 			return fmt.Errorf("the leftover %s of run %s cannot be removed: %w", old.Path, old.Marker.RunID, err)
 		}
 		r.warn("%s", leftover.Removed(old))
@@ -210,17 +204,17 @@ func (r *Runner) checkVolumeSpace(t *target) error {
 // checkSharedSpace adds the needs of other runs on the same file system. What they have already
 // written counts twice, since they may remove and rewrite it.
 func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
-	var theirs int64
-	var who []string
+	var otherBytes int64
+	var owners []string
 	for _, other := range others {
 		if other.Bytes > 0 {
-			theirs += other.Bytes
-			who = append(who, other.String())
+			otherBytes += other.Bytes
+			owners = append(owners, other.String())
 		}
 	}
-	if need := r.needOn(t).Bytes; theirs > 0 && t.Facts.AvailableBytes-theirs-need < t.reserve {
+	if need := r.needOn(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
 		return fmt.Errorf("%s has %s %s; this run needs up to %s of it, others that write there up to %s (%s), and %s stays free: wait for their end, free some space, or ask for less (%s)",
-			t.Facts.Path, size(t.Facts.AvailableBytes), t.Facts.Room().Available(), size(need), size(theirs), strings.Join(who, "; "), size(t.reserve), r.Hints.LessSpace)
+			t.Facts.Path, size(t.Facts.AvailableBytes), t.Facts.Room().Available(), size(need), size(otherBytes), strings.Join(owners, "; "), size(t.reserve), r.Hints.LessSpace)
 	}
 	return nil
 }
@@ -234,17 +228,17 @@ func (t *target) lacksInodes(need probes.Footprint) bool {
 func (r *Runner) checkMemorySpace(t *target) error {
 	f, need := t.Facts, r.needOn(t)
 	total := need.Bytes + t.reserve
-	wanted := fmt.Sprintf("the %s of a Raft group that are not on the volume need up to %s there", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), size(t.need.Bytes+t.reserve))
+	requirement := fmt.Sprintf("the %s of a Raft group that are not on the volume need up to %s there", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), size(t.need.Bytes+t.reserve))
 	if need != t.need {
-		wanted += fmt.Sprintf(" (%s with what else this run writes to the same file system)", size(total))
+		requirement += fmt.Sprintf(" (%s with what else this run writes to the same file system)", size(total))
 	}
 	switch {
 	case f.AvailableBytes < total:
-		return cmderr.Usagef("%s has %s available, and %s: give it more room (in a container mount an emptyDir of medium Memory there, or a larger --shm-size), name a larger directory with --memory-dir%s", f.Path, size(f.AvailableBytes), wanted, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %s available, and %s: give it more room (in a container mount an emptyDir of medium Memory there, or a larger --shm-size), name a larger directory with --memory-dir%s", f.Path, size(f.AvailableBytes), requirement, r.Hints.NoMemoryDir)
 	case t.lacksInodes(need):
-		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: name another directory with --memory-dir%s", f.Path, f.InodesFree, wanted, need.Files, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: name another directory with --memory-dir%s", f.Path, f.InodesFree, requirement, need.Files, r.Hints.NoMemoryDir)
 	case t.FreeMemory > 0 && t.FreeMemory < total:
-		return cmderr.Usagef("%s is in memory, of which this machine or a limit on this container has %s left, and %s: give it more memory, name a directory on a disk with --memory-dir%s", f.Path, size(t.FreeMemory), wanted, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s is in memory, of which this machine or a limit on this container has %s left, and %s: give it more memory, name a directory on a disk with --memory-dir%s", f.Path, size(t.FreeMemory), requirement, r.Hints.NoMemoryDir)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func TestCheckSpace(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := runnerOf(Config{}, "/disk", raftStep("raft", "leader", test.peer))
+			r := newTestRunner(Config{}, "/disk", raftStep("raft", "leader", test.peer))
 			r.Reserve = test.reserve
 			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
 			err := r.checkSpace()
@@ -91,7 +91,7 @@ func TestCheckDistinct(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := runnerOf(Config{Targets: []string{"/b"}}, "/a", raftStep("raft", "leader", smallPeer))
+			r := newTestRunner(Config{Targets: []string{"/b"}}, "/a", raftStep("raft", "leader", smallPeer))
 			r.targets[0].inspection = at("/a", id(1, 1), "8:1", "sda", "ext4")
 			r.targets[1].inspection, r.targets[2].inspection = test.target, test.memory
 			err := r.checkDistinct()

@@ -22,12 +22,12 @@ var (
 	// errOverBudget ends a round that overran the budget while the volume was responsive. With
 	// more time it might have finished, so it is not a stall.
 	errOverBudget = errors.New("the round did not fit into the rest of the budget")
-	// errNoTimeToForm is errOverBudget for a round in which even a healthy cluster might not have formed.
-	errNoTimeToForm = errors.New("the Raft group had too little of the budget left to form")
+	// errFormationOverBudget is errOverBudget for a round in which even a healthy cluster might not have formed.
+	errFormationOverBudget = errors.New("the Raft group had too little of the budget left to form")
 )
 
-// formTimeout is how long a healthy cluster may take to form (formBound in probes).
-const formTimeout = 20 * time.Second
+// formationTimeout is how long a healthy cluster may take to form; the probes use the same value.
+const formationTimeout = 20 * time.Second
 
 // Halted returns the reason why no more rounds may start, or nil.
 func (r *Runner) Halted() error { return r.halted }
@@ -55,7 +55,7 @@ func (r *Runner) Round(ctx context.Context, s *Step) bool {
 		return false
 	}
 	if !r.HasTime(s) {
-		r.outOfTime(s)
+		r.stopOutOfTime(s)
 		return false
 	}
 	s.Done++
@@ -71,8 +71,8 @@ func (r *Runner) Round(ctx context.Context, s *Step) bool {
 	p.Done = true
 	r.progress(p)
 	if err != nil {
-		r.failed(ctx, s, err)
-		r.updated(s)
+		r.recordFailure(ctx, s, err)
+		r.notifyUpdate(s)
 	}
 	return true
 }
@@ -87,22 +87,22 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	s.abortedDir = ""
 	sampler := measure.StartContext(nil, p.PID())
 	full := s.Warmup + s.Duration + s.Info().Extra + r.StallTimeout
-	timeout := r.capped(full)
+	timeout := r.capToBudget(full)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
 		r.record(s, m.Event.Measurements)
 		r.record(CanaryOf(r.Steps), m.Event.Canary)
 		s.Peak = max(s.Peak, m.Event.PeakMemory)
 		if m.Event.Aborted {
 			s.abortedDir = in.Name
-			r.aborted(s)
+			r.recordAbort(s)
 		}
 	})
 	cpuLost := sampler.Stop().CPULost()
 	err = discountCPUWait(errors.Join(err, r.reap(p, s, err, cpuLost)), cpuLost)
 	if isStall(err) && timeout < full && !errors.Is(err, worker.ErrBlocked) && r.responsive(ctx, s) {
 		cause := errOverBudget
-		if s.Raft && timeout < s.Warmup+s.Duration+formTimeout {
-			cause = errNoTimeToForm
+		if s.Raft && timeout < s.Warmup+s.Duration+formationTimeout {
+			cause = errFormationOverBudget
 		}
 		return fmt.Errorf("%w: it was ended after %v", cause, timeout.Round(time.Millisecond))
 	}
@@ -153,57 +153,57 @@ func (r *Runner) clusterInput(s *Step) *clusterInput {
 func (r *Runner) record(s *Step, measured []measure.Measurement) {
 	if s != nil && len(measured) > 0 {
 		s.merge(dedupCPUWait(measured))
-		r.updated(s)
+		r.notifyUpdate(s)
 	}
 }
 
-func (r *Runner) updated(s *Step) {
+func (r *Runner) notifyUpdate(s *Step) {
 	if r.OnUpdate != nil {
 		r.OnUpdate(s)
 	}
 }
 
-// outOfTime stops a step, with an incident if it had too few rounds.
-func (r *Runner) outOfTime(s *Step) {
+// stopOutOfTime stops a step, with an incident if it had too few rounds.
+func (r *Runner) stopOutOfTime(s *Step) {
 	s.Stopped = true
 	if s.Done < s.Rounds && !(r.OneRoundSuffices && s.Done > 0) {
-		r.incident(results.OutOfTime, s.Title(), s.Done+1, fmt.Errorf("%d of %d rounds fitted into the budget of %v", s.Done, s.Rounds, r.Budget))
+		r.addIncident(results.OutOfTime, s.Title(), s.Done+1, fmt.Errorf("%d of %d rounds fitted into the budget of %v", s.Done, s.Rounds, r.Budget))
 	}
 }
 
-// aborted stops a step whose round ended with writes in flight. An informative step does not
+// recordAbort stops a step whose round ended with writes in flight. An informative step does not
 // affect the verdict, so it gets no incident.
-func (r *Runner) aborted(s *Step) {
+func (r *Runner) recordAbort(s *Step) {
 	if r.ContinueAfterAbort {
 		return
 	}
 	s.Stopped = true
 	if !s.Informative {
-		r.incident(results.Aborted, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
+		r.addIncident(results.Aborted, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
 	}
 }
 
-// failed records the error of a round, and stops the step or halts the run.
-func (r *Runner) failed(ctx context.Context, s *Step, err error) {
+// recordFailure records the error of a round, and stops the step or halts the run.
+func (r *Runner) recordFailure(ctx context.Context, s *Step, err error) {
 	we, fromWorker := errors.AsType[*worker.Error](err)
 	switch {
 	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errStarved):
 		r.halt(s.Title(), s.Done, err)
-	case errors.Is(err, errNoTimeToForm):
+	case errors.Is(err, errFormationOverBudget):
 		s.Done--
-		r.outOfTime(s)
+		r.stopOutOfTime(s)
 	case errors.Is(err, errOverBudget):
-		r.aborted(s)
+		r.recordAbort(s)
 	case ctx.Err() != nil:
 		r.halt(s.Title(), s.Done, context.Cause(ctx))
 	case fromWorker && we.Kind == task.KindVolume:
 		s.Stopped = true
-		r.incident(results.VolumeError, s.Title(), s.Done, we)
+		r.addIncident(results.VolumeError, s.Title(), s.Done, we)
 	case fromWorker && we.Kind == task.KindSpace:
 		r.halt(s.Title(), s.Done, fmt.Errorf("%w: %s", errFull, we.Text))
 	default:
 		s.Stopped = true
-		r.incident(results.ToolError, s.Title(), s.Done, err)
+		r.addIncident(results.ToolError, s.Title(), s.Done, err)
 	}
 }
 
@@ -230,5 +230,5 @@ func (r *Runner) halt(step string, round int, cause error) {
 	default:
 		kind, r.result.Interrupted = results.Interrupted, true
 	}
-	r.incident(kind, step, round, cause)
+	r.addIncident(kind, step, round, cause)
 }

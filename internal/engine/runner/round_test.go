@@ -28,12 +28,12 @@ func TestSpaceGuardOnEveryTarget(t *testing.T) {
 	const more = 1 << 62 // than there is
 	for i, name := range []string{"volume", "target", "memory"} {
 		t.Run(name, func(t *testing.T) {
-			r := opened(t, runnerOf(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
+			r := opened(t, newTestRunner(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
 			requireGuard(t, r, r.targets[i], func(g *target) { g.reserve = more }, "available")
 		})
 	}
 	t.Run("inodes", func(t *testing.T) {
-		r := opened(t, runnerOf(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
+		r := opened(t, newTestRunner(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
 		if r.primary().Facts.Inodes == 0 {
 			t.Skip("it has no fixed number of inodes")
 		}
@@ -41,10 +41,10 @@ func TestSpaceGuardOnEveryTarget(t *testing.T) {
 	})
 }
 
-// requireGuard checks that the run is canceled after ask has raised a target's reserve.
-func requireGuard(t *testing.T, r *Runner, g *target, ask func(*target), contains string) {
+// requireGuard checks that the run is canceled after raiseReserve has raised a target's reserve.
+func requireGuard(t *testing.T, r *Runner, g *target, raiseReserve func(*target), contains string) {
 	t.Helper()
-	ask(g)
+	raiseReserve(g)
 	ctx, stop := context.WithCancelCause(t.Context())
 	r.watchAll(stop)
 	<-ctx.Done()
@@ -197,7 +197,7 @@ func TestRoundErrors(t *testing.T) {
 		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
 		{"budget ended in the round", errOverBudget, results.Aborted, results.Inconclusive, false},
-		{"budget ended before the cluster formed", errNoTimeToForm, results.OutOfTime, results.Inconclusive, false},
+		{"budget ended before the cluster formed", errFormationOverBudget, results.OutOfTime, results.Inconclusive, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			profile, err := profiles.Load("quick")

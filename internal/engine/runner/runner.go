@@ -177,7 +177,7 @@ func (r *Runner) Run(ctx context.Context, d Driver) (*results.Run, error) {
 			err = context.Cause(ctx)
 		}
 	case errors.As(err, new(stalledError)):
-		r.incident(results.Stalled, "", 0, err)
+		r.addIncident(results.Stalled, "", 0, err)
 		err = nil
 	}
 	r.close(ctx.Err() != nil)
@@ -249,8 +249,8 @@ func (r *Runner) Shuffled(steps []*Step) []*Step {
 	return order
 }
 
-// capped limits a timeout to the rest of the budget and its grace period.
-func (r *Runner) capped(timeout time.Duration) time.Duration {
+// capToBudget limits a timeout to the rest of the budget and its grace period.
+func (r *Runner) capToBudget(timeout time.Duration) time.Duration {
 	return max(minTimeout, min(timeout, time.Until(r.Deadline)+gracePeriod))
 }
 
@@ -303,7 +303,7 @@ func (r *Runner) warn(format string, args ...any) {
 	}
 }
 
-func (r *Runner) incident(kind results.IncidentKind, step string, round int, cause error) {
+func (r *Runner) addIncident(kind results.IncidentKind, step string, round int, cause error) {
 	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
 	r.result.Incidents = append(r.result.Incidents, results.Incident{
 		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(cause), Frozen: errors.Is(cause, worker.ErrFrozen),

@@ -31,7 +31,7 @@ func (r *Runner) Simulate(ctx context.Context, d Driver, facts system.Volume, pe
 			Step: s.Step, Probe: s.Instance,
 			Record:       func(m []measure.Measurement) { r.record(s, m) },
 			RecordCanary: func(m []measure.Measurement) { r.record(canary, m) },
-			Abort:        func() { r.aborted(s) },
+			Abort:        func() { r.recordAbort(s) },
 		}
 		if canary != nil {
 			round.Canary = canary.Instance.(*probes.Canary)

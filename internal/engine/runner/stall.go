@@ -46,7 +46,7 @@ func isStall(err error) bool { return errors.Is(err, worker.ErrTimeout) && !erro
 func (r *Runner) reap(p process, s *Step, outcome error, cpuLost float64) error {
 	grace := task.ExitGrace
 	if outcome == nil {
-		grace = r.capped(r.StallTimeout)
+		grace = r.capToBudget(r.StallTimeout)
 	}
 	pid := p.PID()
 	switch {
@@ -109,7 +109,7 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 		const samplingError = 2 * worker.PollInterval
 		longest, now := stop()
 		if longest += samplingError; longest >= longWait {
-			r.incident(results.Waited, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
+			r.addIncident(results.Waited, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
 		}
 		return now+samplingError >= longWait
 	}
@@ -127,10 +127,10 @@ func (r *Runner) finalSync(ctx context.Context) {
 	}
 	defer p.Stop(task.ExitGrace)
 	defer r.watchWaits(r.primary(), p, true)("in the last sync")
-	timeout := max(r.capped(task.StallTimeout), longWait+responseTimeout)
+	timeout := max(r.capToBudget(task.StallTimeout), longWait+responseTimeout)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[task.None]) {})
 	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == task.KindVolume {
-		r.incident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
+		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
 	}
 }
 

@@ -50,7 +50,7 @@ func TestStallOutsideRounds(t *testing.T) {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
-			r, target, want := runnerOf(Config{}, v.Path()), "", results.Waited
+			r, target, want := newTestRunner(Config{}, v.Path()), "", results.Waited
 			t.Cleanup(func() {
 				for _, g := range r.targets {
 					if g.supervisor != nil {
@@ -65,7 +65,7 @@ func TestStallOutsideRounds(t *testing.T) {
 				must(t, r.startSupervisors(t.Context()))
 			case "during the run":
 				target = v.Path()
-				r = opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", smallPeer)))
+				r = opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", smallPeer)))
 				if !r.supervisorInput(r.targets[1]).Canary { // statfs alone succeeds on a hung block device
 					t.Error("nothing writes to the target between rounds")
 				}
@@ -98,7 +98,7 @@ func TestStallInFinalSync(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-			r := opened(t, runnerOf(Config{}, v.Path()))
+			r := opened(t, newTestRunner(Config{}, v.Path()))
 			if !visible {
 				r.primary().Facts.Device.Name = ""
 			}
@@ -152,7 +152,7 @@ func TestBlockedWorkerUnderCPUContention(t *testing.T) {
 // A failed background write is a volume error, although no system call of a step failed.
 func TestWritebackError(t *testing.T) {
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 32 << 20, Dir: t.TempDir()})
-	r := runnerOf(Config{}, v.Path())
+	r := newTestRunner(Config{}, v.Path())
 	r.primary().Facts.Path = v.Path()
 	f, err := os.Create(v.Path() + "/state")
 	must(t, err)
@@ -172,7 +172,7 @@ func TestWritebackError(t *testing.T) {
 
 // Preconditioning checks the reserve before each piece, since others may write meanwhile.
 func TestPreconditionKeepsReserve(t *testing.T) {
-	r := opened(t, runnerOf(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
+	r := opened(t, newTestRunner(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
 	g := r.primary()
 	g.reserve, g.need.Bytes = 20<<20, 1<<30
 	err := r.preconditionOne(t.Context(), g)

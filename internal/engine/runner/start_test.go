@@ -12,7 +12,7 @@ import (
 // Measuring and the budget start at the requested time.
 func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := runnerOf(Config{}, t.TempDir())
+		r := newTestRunner(Config{}, t.TempDir())
 		at := time.Now().Add(90*time.Second + 300*time.Millisecond)
 		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), Off: .01}
 		r.awaitStart(t.Context())

@@ -106,7 +106,7 @@ func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 
 // awaitBaselines delays the load until the idle latency of each live volume is known.
 func (r *Runner) awaitBaselines(ctx context.Context, cancel context.CancelCauseFunc, baselines <-chan struct{}) {
-	timeout := time.After(r.capped(task.StallTimeout))
+	timeout := time.After(r.capToBudget(task.StallTimeout))
 	for _, t := range r.targets {
 		if !r.guardsLiveData(t) {
 			continue
@@ -177,7 +177,7 @@ func (r *Runner) close(interrupted bool) {
 	for i, err := range errs {
 		t, timedOut := r.targets[i], errors.Is(err, worker.ErrTimeout)
 		if t.stillBlocked() && timedOut && r.halted == nil && !interrupted {
-			r.incident(results.Stalled, "", 0, t.annotate(fmt.Errorf("removing the scratch directory: %w", err)))
+			r.addIncident(results.Stalled, "", 0, t.annotate(fmt.Errorf("removing the scratch directory: %w", err)))
 		}
 		switch {
 		case timedOut:

@@ -159,7 +159,7 @@ func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 
 // setupTimeouts bound the inspection of a target and the creation of its scratch directory.
 func (r *Runner) setupTimeouts() worker.Timeouts {
-	return worker.Timeouts{Total: r.capped(MaxStallTimeout), Idle: r.capped(task.StallTimeout)}
+	return worker.Timeouts{Total: r.capToBudget(MaxStallTimeout), Idle: r.capToBudget(task.StallTimeout)}
 }
 
 func (r *Runner) inspectAll(ctx context.Context) error {
@@ -177,7 +177,7 @@ func (r *Runner) inspect(ctx context.Context, t *target) error {
 		err = fmt.Errorf("%s: %w (--memory-dir names another)", t, err)
 	}
 	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
-		r.incident(results.Waited, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
+		r.addIncident(results.Waited, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
 	}
 	r.describeTargets()
 	return err

@@ -65,8 +65,8 @@ func emptyDir(t *testing.T) string {
 	return dir
 }
 
-// runnerOf returns a Runner that has done nothing yet.
-func runnerOf(c Config, dir string, steps ...*Step) *Runner {
+// newTestRunner returns a Runner that has done nothing yet.
+func newTestRunner(c Config, dir string, steps ...*Step) *Runner {
 	c.Dir, c.Budget = dir, time.Minute
 	policy := Policy{StallTimeout: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
 	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
@@ -126,7 +126,7 @@ func requireNote(t *testing.T, r *Runner, words string) {
 // Each target gets a locked scratch directory, which rounds use and cleanup removes.
 func TestTargets(t *testing.T) {
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
+	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
 	name := "storebench-" + r.result.ID
 	for _, d := range []string{dir, target, memory} {
 		if diff := cmp.Diff([]string{name}, entries(t, d)); diff != "" {
@@ -181,7 +181,7 @@ func TestTargetsOfSteps(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := runnerOf(Config{Targets: test.targets}, "a", test.steps...)
+			r := newTestRunner(Config{Targets: test.targets}, "a", test.steps...)
 			var roles []role
 			for _, g := range r.targets {
 				roles = append(roles, g.role)
@@ -224,7 +224,7 @@ func TestOneDirectoryTwice(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := runnerOf(test.options, dir, raftStep("raft", "leader", smallPeer))
+			r := newTestRunner(test.options, dir, raftStep("raft", "leader", smallPeer))
 			err := openUnguarded(t, r)
 			if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.contains) {
 				t.Errorf("error %v, want a usage error and %q in it", err, test.contains)
@@ -257,7 +257,7 @@ func TestBadTargets(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := runnerOf(test.options, dir, raftStep("raft", "leader", test.peer), raftStep("raft-b", "follower", smallPeer), raftStep("raft-b", "leader", smallPeer))
+			r := newTestRunner(test.options, dir, raftStep("raft", "leader", test.peer), raftStep("raft-b", "follower", smallPeer), raftStep("raft-b", "leader", smallPeer))
 			err := openUnguarded(t, r)
 			if err == nil || cmderr.IsUsage(err) != test.usage {
 				t.Fatalf("error %v, want a usage error: %v", err, test.usage)
@@ -277,7 +277,7 @@ func TestBadTargets(t *testing.T) {
 // The scratch directories are removed even if their supervisor processes were killed.
 func TestSupervisorKilled(t *testing.T) {
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := opened(t, runnerOf(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	r := opened(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
 	for _, g := range r.targets {
 		process, err := os.FindProcess(g.supervisor.PID())
 		must(t, err)
@@ -300,7 +300,7 @@ func TestKilledRunsTargets(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
 		must(t, dead.Release())
 	}
-	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
 	for _, d := range []string{dir, target, memory} {
 		requireNote(t, r, "removed "+d)
 		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, entries(t, d)); diff != "" {
@@ -310,21 +310,21 @@ func TestKilledRunsTargets(t *testing.T) {
 }
 
 // Only one run may use a volume at a time, but runs share the memory directory.
-func TestBesideALivingRun(t *testing.T) {
+func TestConcurrentRuns(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there are no locks on directories")
 	}
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
 	step := raftStep("raft", "leader", smallPeer)
 	other := scratchIn(t, memory)
-	r := opened(t, runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
+	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
 	requireNote(t, r, "was not removed")
 	r.close(false)
 	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, entries(t, memory)); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
 	scratchIn(t, target)
-	r = runnerOf(Config{Targets: []string{target}, MemoryDir: memory}, dir, step)
+	r = newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step)
 	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "holds it") {
 		t.Errorf("a target under another run: %v", err)
 	}
@@ -336,7 +336,7 @@ func TestLockFails(t *testing.T) {
 		t.Skip("there are no locks on directories")
 	}
 	dir, target := emptyDir(t), emptyDir(t)
-	r := runnerOf(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
+	r := newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
 	must(t, errors.Join(r.inspectAll(t.Context()), r.checkDistinct(), r.checkSpace()))
 	late := scratchIn(t, target)
 	if err := r.startSupervisors(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {

@@ -11,14 +11,14 @@ import (
 
 // Host describes this machine without its name.
 func Host() results.Host {
-	seen := host.Own()
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: seen.Limits, Clock: seen.Clock}
+	facts := host.Own()
+	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: facts.Clock}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])
 	}
-	if seen.Memory != nil {
-		h.Memory = seen.Memory.Total
+	if facts.Memory != nil {
+		h.Memory = facts.Memory.Total
 	}
 	return h
 }

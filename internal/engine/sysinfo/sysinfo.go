@@ -55,23 +55,23 @@ func Collect(ctx context.Context, dir string) (system.Volume, host.Facts, error)
 func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
 	var on system.Volume
 	var err error
-	answered := make(chan struct{})
+	volumeDone := make(chan struct{})
 	go func() {
-		defer close(answered)
+		defer close(volumeDone)
 		if dir != "" {
 			on, err = Volume(ctx, dir)
 		}
 	}()
 	var devices []string
 	select {
-	case <-answered:
+	case <-volumeDone:
 		if err != nil {
 			return machine, func() (system.Volume, host.Facts, error) { return on, machine, err }
 		}
 		devices = on.Devices()
 	case <-time.After(deviceTimeout):
-		if seen, err := volume.Glance(dir); err == nil {
-			devices = seen.Devices()
+		if mounted, err := volume.Glance(dir); err == nil {
+			devices = mounted.Devices()
 		}
 	}
 	machine, failed := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
@@ -79,29 +79,29 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 		machine.Unread = append(machine.Unread, host.Unread{What: "the machine", Why: failed.Error(), Incomplete: true})
 	}
 	return machine, func() (system.Volume, host.Facts, error) {
-		whole := machine
-		whole.Servers = slices.Clone(machine.Servers)
-		measureStores(ctx, &whole)
-		<-answered
+		complete := machine
+		complete.Servers = slices.Clone(machine.Servers)
+		measureStores(ctx, &complete)
+		<-volumeDone
 		if err == nil {
 			err = context.Cause(ctx)
 		}
-		return on, whole, err
+		return on, complete, err
 	}
 }
 
 // Volume returns the facts of dir's volume alone.
 func Volume(ctx context.Context, dir string) (system.Volume, error) {
-	return volumeWithin(ctx, dir, volumeTimeout)
+	return volumeWithTimeout(ctx, dir, volumeTimeout)
 }
 
-func volumeWithin(ctx context.Context, dir string, timeout time.Duration) (system.Volume, error) {
-	slow := errors.New("the volume is slow")
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, slow)
+func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (system.Volume, error) {
+	errSlow := errors.New("the volume is slow")
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errSlow)
 	defer cancel()
 	on, err := volumeTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
 	switch {
-	case errors.Is(err, slow):
+	case errors.Is(err, errSlow):
 		// Under CPU contention this deadline can precede the idle timeout, so the volume may be hung.
 		on.Path, on.Incomplete = cmp.Or(on.Path, dir), true
 		on.Notes = append(on.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
@@ -119,7 +119,7 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 	var all errgroup.Group
 	all.SetLimit(parallelStores)
 	share := min(storesTimeout, parallelStores*storesTimeout/time.Duration(max(1, len(machine.Servers))))
-	large := fmt.Errorf("it was not read within %v: it is large, or its volume is slow", share.Round(time.Millisecond))
+	errTooLarge := fmt.Errorf("it was not read within %v: it is large, or its volume is slow", share.Round(time.Millisecond))
 	failed := make([]error, len(machine.Servers))
 	for i := range machine.Servers {
 		s := &machine.Servers[i]
@@ -127,9 +127,9 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			continue
 		}
 		all.Go(func() error {
-			within, stop := context.WithTimeoutCause(ctx, share, large)
+			storeCtx, stop := context.WithTimeoutCause(ctx, share, errTooLarge)
 			defer stop()
-			s.Store, failed[i] = storeTask.Call(within, s.StoreDir, storePath{Root: s.Reach(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
+			s.Store, failed[i] = storeTask.Call(storeCtx, s.StoreDir, storePath{Root: s.Reach(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
 			return nil
 		})
 	}
@@ -139,12 +139,12 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			continue
 		}
 		s := machine.Servers[i]
-		lost := host.Unread{What: fmt.Sprintf("the store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
-		lost.Hangs, lost.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, large)
-		if !lost.Hangs && !lost.Incomplete {
-			lost.Remedy = "run it as root or as the user of nats-server"
+		unread := host.Unread{What: fmt.Sprintf("the store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
+		unread.Hangs, unread.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, errTooLarge)
+		if !unread.Hangs && !unread.Incomplete {
+			unread.Remedy = "run it as root or as the user of nats-server"
 		}
-		machine.Unread = append(machine.Unread, lost)
+		machine.Unread = append(machine.Unread, unread)
 	}
 }
 
@@ -158,8 +158,8 @@ var (
 
 // inspectVolume sends increasingly complete facts, the first without touching the volume.
 func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) error {
-	if seen, err := volume.Glance(dir); err == nil {
-		out.Send(seen)
+	if mounted, err := volume.Glance(dir); err == nil {
+		out.Send(mounted)
 	}
 	info, err := os.Stat(dir)
 	switch {
@@ -178,14 +178,14 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	if found.InMemory() {
 		return nil
 	}
-	took, err := volume.DirectRead(found) // everything so far may have come from a cache
+	latency, err := volume.DirectRead(found) // everything so far may have come from a cache
 	switch {
 	case errors.Is(err, volume.ErrNotSupported):
 		found.Notes = append(found.Notes, "whether its disk answers: there is nothing on it that this user may read past the page cache; run it as root")
 	case err != nil:
 		found.Fault = err.Error()
 	default:
-		found.Answer = took.Seconds()
+		found.Answer = latency.Seconds()
 	}
 	out.Send(found)
 	return nil
@@ -203,8 +203,8 @@ func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]
 }
 
 // readConfig reads a server's configuration file.
-func readConfig(file string, most int64, variable func(string) (string, bool)) (host.Settings, error) {
-	c, err := config.Source{Variable: variable, Open: openAsServer, Most: most}.Read(file)
+func readConfig(file string, maxBytes int64, lookupEnv func(string) (string, bool)) (host.Settings, error) {
+	c, err := config.Source{Variable: lookupEnv, Open: openAsServer, Most: maxBytes}.Read(file)
 	return host.Settings{
 		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, Slots: c.Slots,
 		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath,
@@ -233,8 +233,8 @@ func defaultSemaphore(s *host.Server) {
 	} else if s.CPUs > 0 {
 		cores = max(1, int(s.CPUs))
 	}
-	if slots, _, err := natsfs.SlotsOf(s.Version, cores); err == nil {
-		s.Slots = slots
+	if size, _, err := natsfs.SlotsOf(s.Version, cores); err == nil {
+		s.Slots = size
 	}
 }
 

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 // If the overall deadline precedes the idle timeout, the facts are marked as incomplete.
 func TestVolumeDeadline(t *testing.T) {
 	dir := t.TempDir()
-	on, err := volumeWithin(t.Context(), dir, time.Millisecond)
+	on, err := volumeWithTimeout(t.Context(), dir, time.Millisecond)
 	if err != nil || !on.Incomplete || on.Silent || on.Path != dir || len(on.Notes) != 1 {
 		t.Errorf("%+v, %v", on, err)
 	}

@@ -2,7 +2,6 @@ package task
 
 import "syscall"
 
-// systemFaults are further errors of Linux's block layer (blk_errors in
-// block/blk-core.c: a medium error, a target, a link, a checksum), of ext4 and
-// XFS on what is damaged (EFSCORRUPTED is EUCLEAN, EFSBADCRC is EBADMSG).
+// systemFaults are the errors of Linux's block layer (blk_errors in block/blk-core.c), and those
+// of ext4 and XFS for corruption (EFSCORRUPTED is EUCLEAN, EFSBADCRC is EBADMSG).
 var systemFaults = []error{syscall.ENODATA, syscall.EREMOTEIO, syscall.ENOLINK, syscall.EILSEQ, syscall.EUCLEAN, syscall.EBADMSG}

@@ -17,6 +17,7 @@ import (
 	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/scripttest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"
 )
@@ -24,8 +25,8 @@ import (
 // Path is the built program. Main sets it.
 var Path string
 
-// Main builds the Path, runs a package's tests (m.Run) as volumetest.Run does,
-// and returns the exit code. It must be the first call of TestMain.
+// Main builds storebench, runs a package's tests with volumetest.Run, and returns the exit code.
+// It must be the first call in TestMain.
 func Main(tests func() int) int {
 	ServeIfChild()
 	return volumetest.Run(func() int {
@@ -39,9 +40,7 @@ func Main(tests func() int) int {
 	})
 }
 
-// ServeIfChild serves a volume or a server of a cluster where this test binary was started
-// as one, and does not return then. It must be the first call of a TestMain whose tests
-// start clusters of it.
+// ServeIfChild does not return if this test binary was started as a volume server or a cluster node.
 func ServeIfChild() {
 	faultfs.ServeIfChild()
 	if len(os.Args) != 2 || os.Args[1] != natscluster.Command {
@@ -54,38 +53,34 @@ func ServeIfChild() {
 	os.Exit(0)
 }
 
-// Outcome is what a user gets of a run of the program.
+// Outcome is the result of a command.
 type Outcome struct {
 	Code           int
 	Stdout, Stderr string
 	Took           time.Duration
 }
 
-// Run runs the Path, with its saved runs kept out of the user's.
+// Run runs storebench and waits for it.
 func Run(t *testing.T, args ...string) Outcome {
 	t.Helper()
 	return Finish(t, Command(t, Path, args...))
 }
 
-// Wide is how many columns a page has, so that what a test looks for stands on one line.
-const Wide = "400"
-
-// Command prepares a program of any name.
+// Command returns a command with a timeout, its own state directory, and unwrapped output.
 func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+Wide, Mark(t))
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+scripttest.Columns, Mark(t))
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 
-// Mark is a variable that all processes of a test's commands inherit, so that those that
-// are left can be found.
+// Mark returns an environment variable that identifies the processes of a test.
 func Mark(t *testing.T) string { return fmt.Sprintf("PROGRAMTEST=%d %s", os.Getpid(), t.Name()) }
 
-// Finish runs a prepared program to its end.
+// Finish runs cmd and captures its output.
 func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -99,13 +94,13 @@ func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
 	return Outcome{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String(), time.Since(begin)}
 }
 
-// Judged is the document that a run wrote, with the verdict in it.
+// Judged is a result file with its verdict.
 type Judged struct {
 	results.Run
 	Verdict results.Verdict `json:"verdict"`
 }
 
-// Document reads a run's document.
+// Document reads a result file.
 func Document(t *testing.T, path string) Judged {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -159,18 +154,17 @@ func Empty(t *testing.T, dir string) {
 	}
 }
 
-// WaitFor polls a condition of another process, which has no other way to tell.
-func WaitFor(t *testing.T, what string, within time.Duration, holds func() bool) {
+// WaitFor polls condition until it is true, and fails the test after timeout.
+func WaitFor(t *testing.T, what string, timeout time.Duration, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(within); !holds(); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, within)
+			t.Fatalf("%s: not within %v", what, timeout)
 		}
 	}
 }
 
-// WorkingOn says whether a round is under way below dir: its directory stands
-// in the scratch directory.
+// WorkingOn returns a function that reports whether a round is running in dir.
 func WorkingOn(dir string) func() bool {
 	return func() bool {
 		rounds, err := filepath.Glob(filepath.Join(dir, "storebench-*", "*", "writer-0"))

@@ -1,5 +1,4 @@
-// Package natstest builds nats-server as a program of its own, for tests of what is
-// asked of an installed one.
+// Package natstest builds a nats-server binary for tests.
 package natstest
 
 import (
@@ -11,11 +10,11 @@ import (
 	"testing"
 )
 
-// Program is a nats-server of the version that this module depends on. It is built
-// once in a process, in the directory for temporary files.
+// Program returns the path of a nats-server of the version in go.mod. It is built once per
+// process, in the temporary directory.
 func Program(t testing.TB) string {
 	t.Helper()
-	path, err := linked()
+	path, err := build()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +23,7 @@ func Program(t testing.TB) string {
 
 const module = "github.com/nats-io/nats-server/v2"
 
-var linked = sync.OnceValues(func() (string, error) {
+var build = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(os.TempDir(), "nats-server")
 	if out, err := exec.Command("go", "build", "-o", path, module).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build nats-server: %w\n%s", err, out)

@@ -2,7 +2,9 @@
 package runtest
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,7 +19,7 @@ const ms = time.Millisecond
 // Started is the start time of every run.
 var Started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// Limit is a limit as the engine puts it into a run.
+// Limit parses a threshold and sets its level.
 func Limit(t testing.TB, text string, level profiles.Level) profiles.Threshold {
 	t.Helper()
 	l, err := profiles.ParseThreshold(text)
@@ -28,9 +30,9 @@ func Limit(t testing.TB, text string, level profiles.Level) profiles.Threshold {
 	return l
 }
 
-// New is a run of one step, named disk, of a probe of that name whose metric
-// is write, held against limits at level fail.
-func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
+// New returns a run with one step, whose name and probe are "disk" and whose metric is "write".
+// The thresholds have level fail.
+func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Run {
 	t.Helper()
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1",
@@ -44,7 +46,7 @@ func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
 	if len(rounds) > 0 {
 		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
 	}
-	for _, text := range limits {
+	for _, text := range thresholds {
 		run.Profile.Thresholds = append(run.Profile.Thresholds, Limit(t, text, profiles.LevelFail))
 	}
 	return run
@@ -52,38 +54,37 @@ func New(t testing.TB, rounds []measure.Round, limits ...string) *results.Run {
 
 // Batch is a number of operations that all took the same time.
 type Batch struct {
-	n    int
-	took time.Duration
+	n       int
+	latency time.Duration
 }
 
 // Ops returns a batch of n operations.
-func Ops(n int, took time.Duration) Batch { return Batch{n, took} }
+func Ops(n int, latency time.Duration) Batch { return Batch{n, latency} }
 
-// Latencies is a round of a second over which operations of each kind are
-// spread evenly.
+// Latencies returns a one-second round over which each batch is spread evenly.
 func Latencies(kinds ...Batch) measure.Round {
 	recorder := measure.NewRecorder(1, time.Second)
 	for _, k := range kinds {
 		for i := range k.n {
-			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(k.n), k.took)
+			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(k.n), k.latency)
 		}
 	}
 	return measure.Round{Start: Started, Elapsed: 1, Distribution: recorder.Distribution()}
 }
 
-// Lost is the round with operations that have no latency.
+// Lost returns r after applying change to its distribution, to add failed or missed operations.
 func Lost(r measure.Round, change func(*measure.Distribution)) measure.Round {
 	change(r.Distribution)
 	return r
 }
 
-// WithContext is the round with what was seen beside it.
+// WithContext returns r with the context c.
 func WithContext(r measure.Round, c measure.Context) measure.Round {
 	r.Context = c
 	return r
 }
 
-// Values are rounds of one value each.
+// Values returns a round for each value.
 func Values(all ...float64) []measure.Round {
 	var rounds []measure.Round
 	for _, x := range all {
@@ -92,16 +93,12 @@ func Values(all ...float64) []measure.Round {
 	return rounds
 }
 
-// Repeat repeats a round.
+// Repeat returns n copies of r.
 func Repeat(n int, r measure.Round) []measure.Round {
-	var rounds []measure.Round
-	for range n {
-		rounds = append(rounds, r)
-	}
-	return rounds
+	return slices.Repeat([]measure.Round{r}, n)
 }
 
-// Full is a run with every part of the document in it.
+// Full returns a run that sets every part of the result file.
 func Full(t testing.TB) *results.Run {
 	slow := Lost(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
 		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
@@ -123,20 +120,20 @@ func Full(t testing.TB) *results.Run {
 	return run
 }
 
-// Plan is a plan of one dimension with two steps; each value has the longest latency
-// of a round in milliseconds, 0 where it was not measured.
+// Plan returns a search of one dimension with steps a and b. They map each value to its max
+// latency in milliseconds, or to 0 if it was not measured.
 func Plan(t *testing.T, a, b map[float64]int) *results.Run {
 	t.Helper()
 	l := Limit(t, "writes.write max < 10ms", profiles.LevelFail)
 	l.Title, l.Why = "Longest write", ""
 	run := &results.Run{Profile: profiles.Profile{Thresholds: []profiles.Threshold{l}}}
 	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000}
-	for name, tried := range map[string]map[float64]int{"a": a, "b": b} {
-		for value, took := range tried {
+	for name, points := range map[string]map[float64]int{"a": a, "b": b} {
+		for value, latency := range points {
 			step := results.Step{Name: name, Probe: "writes", Variant: d.Text(value), Rounds: 1}
-			if took > 0 {
+			if latency > 0 {
 				recorder := measure.NewRecorder(1, time.Second)
-				recorder.Shard(0).Record(time.Second, time.Duration(took)*time.Millisecond)
+				recorder.Shard(0).Record(time.Second, time.Duration(latency)*time.Millisecond)
 				step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{{Elapsed: 1, Distribution: recorder.Distribution()}}}}
 			}
 			run.Steps = append(run.Steps, step)
@@ -147,28 +144,26 @@ func Plan(t *testing.T, a, b map[float64]int) *results.Run {
 	return run
 }
 
-// Bench is a benchmark of a probe named disk. rates returns the throughput of each
-// round of a cell; one of 0 is a round in which nothing ended.
+// Bench returns a benchmark of the probe "disk". rates returns the throughput of each round of
+// a cell; 0 is a round in which no operation completed.
 func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *results.Run {
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1", Started: Started, Ended: Started, MaxDuration: 60,
 		Bench: &results.Bench{Operations: []results.BenchOp{{Probe: "disk", Axes: axes, Metric: "write"}}},
 	}
-	places := []map[string]string{{}}
+	cells := []map[string]string{{}}
 	for _, a := range axes {
 		var next []map[string]string
-		for _, at := range places {
+		for _, at := range cells {
 			for _, value := range a.Values {
-				place := map[string]string{a.Parameter: value}
-				for k, v := range at {
-					place[k] = v
-				}
-				next = append(next, place)
+				cell := maps.Clone(at)
+				cell[a.Parameter] = value
+				next = append(next, cell)
 			}
 		}
-		places = next
+		cells = next
 	}
-	for _, at := range places {
+	for _, at := range cells {
 		step := results.Step{Name: "disk", Probe: "disk", Variant: results.FormatParameters(at), Labels: at, Parameters: at, Loop: measure.ClosedLoop}
 		var rounds []measure.Round
 		for _, rate := range rates(at) {

@@ -13,7 +13,7 @@ import (
 // Terminal is a pseudo-terminal. A program uses TTY; what is written to Keys is its input.
 type Terminal struct {
 	TTY, Keys *os.File
-	shown     chan string
+	output    chan string
 }
 
 // OpenTerminal opens a pseudo-terminal and starts to record its output.
@@ -35,12 +35,12 @@ func OpenTerminal(t *testing.T) *Terminal {
 	if err != nil {
 		t.Fatalf("no pseudo-terminal: %v", err)
 	}
-	shown := make(chan string, 1)
+	output := make(chan string, 1)
 	go func() {
 		all, _ := bufio.NewReader(keys).ReadString(endMarker[0])
-		shown <- strings.TrimSuffix(all, endMarker)
+		output <- strings.TrimSuffix(all, endMarker)
 	}()
-	return &Terminal{tty, keys, shown}
+	return &Terminal{tty, keys, output}
 }
 
 // endMarker is written last, because closing a terminal may discard unread output.
@@ -52,5 +52,5 @@ func (term *Terminal) Close() string {
 	if _, err := term.TTY.WriteString(endMarker); err != nil {
 		term.TTY.Close() // the reader ends at that, too
 	}
-	return <-term.shown
+	return <-term.output
 }

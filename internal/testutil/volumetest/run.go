@@ -17,7 +17,7 @@ const runPrefix = "volumetest-" // of the directory of a run
 // Run runs a package's tests (m.Run) in their own temporary directory and returns the
 // exit code. It is 1 if they leave a mount, a loop device, a cgroup or a process behind.
 func Run(tests func() int) int {
-	if err := clearKilled(); err != nil {
+	if err := removeAbandoned(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
@@ -30,15 +30,15 @@ func Run(tests func() int) int {
 		return 1
 	}
 	code := tests()
-	if err := errors.Join(Leftovers(dir), cgroups(), children(), os.RemoveAll(dir)); err != nil {
+	if err := errors.Join(Leftovers(dir), leftoverCgroups(), leftoverChildren(), os.RemoveAll(dir)); err != nil {
 		fmt.Fprintln(os.Stderr, "the tests left something behind:", err)
 		return 1
 	}
 	return code
 }
 
-// newDir makes the directory of a run and claims it. Another run may take it for one
-// of a killed run between the two.
+// newDir creates and locks a run's directory. It repeats both if another run removes the
+// directory in between.
 func newDir() (dir string, err error) {
 	for range 10 {
 		if dir, err = os.MkdirTemp("", runPrefix); err != nil {
@@ -51,8 +51,7 @@ func newDir() (dir string, err error) {
 	return "", err
 }
 
-// Leftovers looks for mounts and loop devices below dir. Where there is no
-// /proc there are none that this project makes.
+// Leftovers returns an error for each mount and loop device below dir.
 func Leftovers(dir string) error {
 	var errs []error
 	mounts, err := os.ReadFile("/proc/self/mounts")
@@ -74,8 +73,8 @@ func Leftovers(dir string) error {
 	return errors.Join(errs...)
 }
 
-// cgroups looks for those that this process has made.
-func cgroups() error {
+// leftoverCgroups returns an error for each cgroup that this process created.
+func leftoverCgroups() error {
 	var errs []error
 	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/*"} { // version 2, version 1
 		left, err := filepath.Glob(filepath.Join(root, faultfs.CgroupPrefix()+"*"))
@@ -87,8 +86,8 @@ func cgroups() error {
 	return errors.Join(errs...)
 }
 
-// children looks for children of this process.
-func children() error {
+// leftoverChildren returns an error if this process still has children after 3 s.
+func leftoverChildren() error {
 	for wait := 0; ; wait++ {
 		tasks, err := filepath.Glob("/proc/self/task/*/children")
 		errs := []error{err}

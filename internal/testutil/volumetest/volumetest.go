@@ -8,8 +8,7 @@ import (
 	"storebench/internal/faultfs"
 )
 
-// Block makes a block volume of 512 MiB, when config sets no other size, and
-// closes it when the test ends.
+// Block creates a block volume, by default of 512 MiB, and closes it when the test ends.
 func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 	t.Helper()
 	Need(t, "loop", faultfs.CanBlock(config.FS))
@@ -24,8 +23,7 @@ func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 	return b
 }
 
-// File makes a file volume over a temporary directory, when config sets no
-// other, and closes it when the test ends.
+// File creates a FUSE volume, by default over a temporary directory, and closes it when the test ends.
 func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
 	t.Helper()
 	Need(t, "fuse", faultfs.CanFile())
@@ -40,7 +38,7 @@ func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
 	return f
 }
 
-// Faults parses the texts of faults and ends the test on a bad one.
+// Faults parses faults or fails the test.
 func Faults(t testing.TB, texts ...string) []faultfs.Fault {
 	t.Helper()
 	faults, err := faultfs.ParseFaults(texts...)
@@ -58,7 +56,7 @@ func Need(t testing.TB, what string, err error) {
 	}
 }
 
-// closeVolume ends the volume's faults first: a process that waits for one keeps it busy.
+// closeVolume clears the faults first, because a process that is blocked by one keeps the volume busy.
 func closeVolume(t testing.TB, v interface {
 	SetFaults(...faultfs.Fault) error
 	Close() error

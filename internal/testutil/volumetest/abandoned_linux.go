@@ -19,10 +19,9 @@ func claim(dir string) error {
 	return err
 }
 
-// clearKilled takes down the mounts of runs that were killed, and removes their
-// directories. A volume whose server is gone would stop later tests: mkfs.btrfs
-// looks at all that is mounted, and gives up at one that does not answer.
-func clearKilled() error {
+// removeAbandoned unmounts and removes the directories of test runs that were killed. A dead FUSE
+// mount would break later tests, because mkfs.btrfs inspects every mount.
+func removeAbandoned() error {
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), runPrefix+"*"))
 	errs := []error{err}
 	for _, dir := range dirs {
@@ -47,7 +46,7 @@ func lockDir(dir string) (fd int, err error) {
 	return fd, nil
 }
 
-// clearDir removes dir once nothing is mounted in it any more.
+// clearDir unmounts everything below dir and removes it.
 func clearDir(dir string) error {
 	real, err := filepath.EvalSymlinks(dir)
 	if err != nil {

@@ -10,15 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What a killed run has mounted is taken down by the next run; what a living one has
-// mounted is not.
-func TestClearKilled(t *testing.T) {
+// The mounts of a killed run are removed, and those of a live run are not.
+func TestRemoveAbandoned(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	dir, err := os.MkdirTemp("", runPrefix)
 	if err != nil {
 		t.Fatal(err)
 	}
-	living, err := lockDir(dir)
+	lock, err := lockDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,16 +28,16 @@ func TestClearKilled(t *testing.T) {
 	Need(t, "loop", unix.Mount("none", mount, "tmpfs", 0, "size=1m")) // both need root
 	t.Cleanup(func() { _ = unix.Unmount(mount, unix.MNT_DETACH) })
 
-	if err := clearKilled(); err != nil {
+	if err := removeAbandoned(); err != nil {
 		t.Fatal(err)
 	}
 	if Leftovers(dir) == nil {
 		t.Fatal("the mount of a living run is gone")
 	}
-	if err := unix.Close(living); err != nil { // as at the end of its process
+	if err := unix.Close(lock); err != nil { // as at the end of its process
 		t.Fatal(err)
 	}
-	if err := clearKilled(); err != nil {
+	if err := removeAbandoned(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir); !os.IsNotExist(err) {
