@@ -28,7 +28,7 @@ func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
 		}
 		return nil, nil
 	}
-	threshold, err := parseThreshold(cmp.Or(f.failOn, defaultRegression))
+	threshold, err := parseRegression(cmp.Or(f.failOn, defaultRegression))
 	if err != nil {
 		return nil, err
 	}

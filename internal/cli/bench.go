@@ -21,8 +21,8 @@ type benchFlags struct {
 	rounds          int
 }
 
-// notForBench are the shared flags that bench rejects, with what to use instead.
-var notForBench = [][2]string{
+// benchRejectedFlags are the shared flags that bench rejects, with what to use instead.
+var benchRejectedFlags = [][2]string{
 	{"threshold", "bench gives no verdict; use storebench check"},
 	{"fail-on", "bench gives no verdict; use storebench check"},
 	{"baseline", "bench gives no verdict; use storebench compare"},
@@ -73,8 +73,8 @@ There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
 	f.out.addHistogram(cmd)
 	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from")
-	for _, refused := range notForBench {
-		flags.Lookup(refused[0]).Hidden = true
+	for _, rejected := range benchRejectedFlags {
+		flags.Lookup(rejected[0]).Hidden = true
 	}
 	return cmd
 }
@@ -101,9 +101,9 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 
 // bench returns the matrix that the flags describe.
 func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
-	for _, refused := range notForBench {
-		if cmd.Flags().Changed(refused[0]) {
-			return nil, usagef("--%s: %s", refused[0], refused[1])
+	for _, rejected := range benchRejectedFlags {
+		if cmd.Flags().Changed(rejected[0]) {
+			return nil, usagef("--%s: %s", rejected[0], rejected[1])
 		}
 	}
 	b = &engine.Bench{Probes: expandProbes(f.only), Metric: f.metric, Rounds: f.rounds, Workload: map[string]string{}}
@@ -115,20 +115,20 @@ func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
 	if cmd.Flags().Changed("publishers") {
 		return nil, usagef("--publishers: use --concurrency with bench")
 	}
-	if b.Vary, err = assignments("vary", "cipher=none,aes", f.vary); err != nil {
+	if b.Vary, err = parseOverrides("vary", "cipher=none,aes", f.vary); err != nil {
 		return nil, err
 	}
 	if f.concurrency != "" {
 		b.Vary = append(b.Vary, engine.Override{Parameter: results.ConcurrencyAxis, Value: f.concurrency})
 	}
-	if b.Set, err = assignments("set", "block-size=8MiB", f.set); err != nil || f.predict == "" {
+	if b.Set, err = parseOverrides("set", "block-size=8MiB", f.set); err != nil || f.predict == "" {
 		return b, err
 	}
-	wanted, err := assignments("predict", "stream-size=9GB", []string{f.predict})
+	target, err := parseOverrides("predict", "stream-size=9GB", []string{f.predict})
 	if err != nil {
 		return nil, err
 	}
-	b.Predict = &wanted[0]
+	b.Predict = &target[0]
 	return b, nil
 }
 
@@ -145,8 +145,8 @@ func expandProbes(names []string) (all []string) {
 	return all
 }
 
-// assignments parses [PROBE.]NAME=VALUE.
-func assignments(flag, example string, texts []string) ([]engine.Override, error) {
+// parseOverrides parses [PROBE.]NAME=VALUE.
+func parseOverrides(flag, example string, texts []string) ([]engine.Override, error) {
 	var all []engine.Override
 	for _, text := range texts {
 		name, value, ok := strings.Cut(text, "=")
@@ -167,8 +167,8 @@ func (o *outputs) addHistogram(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "draw the latency distribution of each cell of a benchmark")
 }
 
-// benchCode is the exit code of a benchmark, which has no verdict.
-func benchCode(run *results.Run) error {
+// benchExitError returns the exit code of a benchmark, which has no verdict.
+func benchExitError(run *results.Run) error {
 	had := func(kinds ...results.IncidentKind) bool {
 		return slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return slices.Contains(kinds, in.Kind) })
 	}

@@ -24,10 +24,10 @@ type checkFlags struct {
 	profile, natsConfig, serverVersion string
 	workload                           map[string]string // values of the workload flags, by dimension
 	from                               workload.Source   // source of the workload
-	only, skip, set, limits            []string
+	only, skip, set, thresholds        []string
 	targets                            []string
 	role                               string
-	concurrency, slots                 string
+	concurrency, semaphores            string
 	cipher, compression, sync          string
 	budget                             time.Duration
 	startAt, powercut                  string
@@ -63,7 +63,7 @@ Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
   storebench check /mnt/new --baseline last-month.json -o junit=storage.xml`,
 		SuggestFor: []string{"run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
-		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+		RunE:       f.run,
 	}
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
@@ -86,7 +86,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
-	if err := checkNamed(cmd, "target"); err != nil {
+	if err := rejectEmpty(cmd, "target"); err != nil {
 		return err
 	}
 	req, err := f.request(cmd, args)
@@ -170,7 +170,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	return req, req.ApplyCriteria(engine.Criteria{
-		Workload: f.workload, Thresholds: f.limits, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failWarn,
+		Workload: f.workload, Thresholds: f.thresholds, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failWarn,
 	})
 }
 
@@ -196,7 +196,7 @@ func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 
 // directories returns the directory to check and those on other volumes. The first --target is
 // the one to check only if neither an argument nor nats.conf names it.
-func (f *checkFlags) directories(args []string, config *config.Config) (dir string, further []string, err error) {
+func (f *checkFlags) directories(args []string, config *config.Config) (dir string, targets []string, err error) {
 	if len(args) == 0 && len(f.targets) > 0 && (config == nil || config.StoreDir == "") {
 		return f.targets[0], f.targets[1:], nil
 	}
@@ -220,7 +220,7 @@ func targetDir(args []string, config *config.Config) (string, error) {
 // applySettings applies nats.conf, the server flags and the parameter overrides to req.
 func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) error {
 	err := req.ApplyServer(engine.ServerSettings{
-		Config: config, ConfigFile: f.natsConfig, Version: f.serverVersion, Semaphores: f.slots,
+		Config: config, ConfigFile: f.natsConfig, Version: f.serverVersion, Semaphores: f.semaphores,
 		Cipher: f.cipher, Compression: f.compression, Sync: f.sync,
 	})
 	if err != nil {

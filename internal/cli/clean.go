@@ -31,7 +31,7 @@ it is mounted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			out := cmd.OutOrStdout()
-			some, err := removeAbandoned(out)
+			unmounted, err := removeAbandoned(out)
 			if err != nil {
 				return err
 			}
@@ -48,7 +48,7 @@ it is mounted.`,
 				}
 				fmt.Fprintf(out, "removed  %s%s\n", html.Visible(c.Path), of)
 			}
-			if err == nil && len(cleaned) == 0 && !some {
+			if err == nil && len(cleaned) == 0 && !unmounted {
 				fmt.Fprintf(out, "nothing was left behind in %s\n", html.Visible(args[0]))
 			}
 			if err != nil && cmd.Context().Err() != nil {

@@ -97,7 +97,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 			damaged, errs = append(damaged, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(c.Err)}), append(errs, c.Err)
 			continue
 		}
-		path, err := saveNamed(cmd.Context(), dir, c.Run)
+		path, err := saveInDir(cmd.Context(), dir, c.Run)
 		if err != nil {
 			path, errs = "", append(errs, err)
 		}
@@ -121,8 +121,8 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 // safeName matches the run IDs and labels that may become part of a file name. They are untrusted.
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
-// saveNamed saves a run under its storage class, if it has that label, and its ID.
-func saveNamed(ctx context.Context, dir string, run *results.Run) (string, error) {
+// saveInDir saves a run under its storage class, if it has that label, and its ID.
+func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error) {
 	if !safeName.MatchString(run.ID) {
 		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
 	}

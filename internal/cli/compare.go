@@ -63,7 +63,7 @@ nothing to compare; with --fail-on-regression also 3 regression and
 func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	ctx := cmd.Context()
 	o := compare.Options{Tool: tool(), Reference: f.reference, Interference: f.interference}
-	if o.Threshold, err = parseThreshold(f.failOnRegression); err != nil {
+	if o.Threshold, err = parseRegression(f.failOnRegression); err != nil {
 		return err
 	}
 	sides, err := f.findSides(cmd, args)
@@ -89,7 +89,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 		groups = compare.Sides(first, second)
 		o.Reference = groups[0].Name
 	} else if groups, warnings = compare.ByVolume(first, second, f.by); len(groups) < 2 {
-		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumes(first)), "\n")), unread)
+		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), unread)
 	}
 	for _, file := range unreadable {
 		groups = append(groups, compare.Group{Name: file.path, Reason: strings.TrimPrefix(errorText(file.err), file.path+": ")})
@@ -104,12 +104,12 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	var code error
 	if c.Threshold != nil {
-		code = diagnosisCode(*c.Status, false)
+		code = statusExitError(*c.Status, false)
 	}
 	if unread != nil && exitCode(code) != exitFail {
 		code = codeError(exitTool) // the report names each file
 	}
-	return ending(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c)), code)
+	return finalError(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c)), code)
 }
 
 // findSides returns the files on both sides of the arguments. The second side is nil if the
@@ -170,8 +170,8 @@ func (f *compareFlags) read(ctx context.Context, paths []string) (sources []comp
 	return sources, unreadable
 }
 
-// tooFewVolumes returns the error message for runs that form fewer than two candidates.
-func tooFewVolumes(sources []compare.Source) string {
+// tooFewVolumesMessage returns the error message for runs that form fewer than two candidates.
+func tooFewVolumesMessage(sources []compare.Source) string {
 	const message = "expected runs of at least two volumes"
 	if labels := compare.VaryingLabels(sources); len(labels) > 0 {
 		return message + "; to tell these apart use --by " + strings.Join(labels, ",")
@@ -179,8 +179,8 @@ func tooFewVolumes(sources []compare.Source) string {
 	return message + ", or two sides: BASE... -- NEW..."
 }
 
-// parseThreshold parses a percentage such as 20% as a fraction. It returns nil for an empty string.
-func parseThreshold(text string) (*float64, error) {
+// parseRegression parses a percentage such as 20% as a fraction. It returns nil for an empty string.
+func parseRegression(text string) (*float64, error) {
 	if text == "" {
 		return nil, nil
 	}

@@ -13,17 +13,15 @@ import (
 	"storebench/internal/worker"
 )
 
-// openTimeout bounds the look at where an output goes, which may lie on a dead
-// volume, and the opening of a pipe, which may have no reader.
+// openTimeout bounds resolving an output path, which may be on a hung volume, and opening a pipe,
+// which may have no reader.
 const openTimeout = worker.IdleTimeout
 
 // destination is where an output goes; the zero value is stdout.
 type destination struct {
 	file string // absolute
-	// open is a pipe, a device or a descriptor of the shell's. It is opened before
-	// the run, because a worker, to which files are left, inherits none of the
-	// shell's descriptors. A write to it takes as long as its reader does, as with
-	// stdout. It is nil for a file.
+	// open is a pipe, a device or an inherited descriptor, and nil for a regular file. This process
+	// writes to it without a timeout, as to stdout; workers do not inherit descriptors.
 	open *os.File
 }
 
@@ -34,14 +32,13 @@ func (p destination) String() string {
 	return p.file
 }
 
-// writeOpen writes where the descriptor stands. Whether a file of the shell's begins
-// anew is the shell's choice, by > or >>, as with stdout.
+// writeOpen writes at the current offset, so that the shell's > and >> work as usual.
 func (p destination) writeOpen(data []byte) error {
 	_, err := p.open.Write(data)
 	return errors.Join(err, p.open.Close())
 }
 
-// findDestination settles before the run whether a file can be written at its end.
+// findDestination checks before the run that file can be written.
 func findDestination(ctx context.Context, file string) (destination, error) {
 	if file == "" || file == "-" {
 		return destination{}, nil
@@ -56,14 +53,14 @@ func findDestination(ctx context.Context, file string) (destination, error) {
 	if err != nil || found.Regular {
 		return destination{file: found.Path}, err
 	}
-	f, err := openWithin(found.Path, openTimeout)
+	f, err := openWithTimeout(found.Path, openTimeout)
 	if err != nil {
 		return destination{}, usagef("%s: %w", file, err)
 	}
 	return destination{found.Path, f}, nil
 }
 
-// inheritedDestination is the destination behind a descriptor of the shell's.
+// inheritedDestination returns the destination for a descriptor that the shell opened.
 func inheritedDestination(number int, file string) (destination, error) {
 	if number == 1 {
 		return destination{}, nil
@@ -75,22 +72,21 @@ func inheritedDestination(number int, file string) (destination, error) {
 	return destination{"/dev/fd/" + strconv.Itoa(number), f}, nil
 }
 
-// openWithin opens a pipe or a device. An open that takes longer is left behind
-// with its goroutine.
-func openWithin(path string, wait time.Duration) (*os.File, error) {
-	type answer struct {
+// openWithTimeout opens a pipe or a device. After a timeout it abandons the blocked goroutine.
+func openWithTimeout(path string, timeout time.Duration) (*os.File, error) {
+	type result struct {
 		file *os.File
 		err  error
 	}
-	answers := make(chan answer, 1)
+	done := make(chan result, 1)
 	go func() {
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		answers <- answer{f, err}
+		done <- result{f, err}
 	}()
 	select {
-	case a := <-answers:
+	case a := <-done:
 		return a.file, a.err
-	case <-time.After(wait):
-		return nil, fmt.Errorf("it could not be opened within %v; a pipe needs a reader", wait)
+	case <-time.After(timeout):
+		return nil, fmt.Errorf("it could not be opened within %v; a pipe needs a reader", timeout)
 	}
 }

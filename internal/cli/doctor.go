@@ -24,7 +24,7 @@ type doctorFlags struct {
 }
 
 func newDoctor() *cobra.Command {
-	out := outputs{private: true, doing: "looking at servers, logs and stores, twice"}
+	out := outputs{private: true, activity: "looking at servers, logs and stores, twice"}
 	f := doctorFlags{Options: doctor.Options{Tool: tool(), Waiting: workerIdle}}
 	cmd := &cobra.Command{
 		Use:   "doctor [WHAT...]",
@@ -64,7 +64,7 @@ failed, 2 usage, 130 Ctrl-C.`,
 			if err := f.check(cmd, alone, args); err != nil {
 				return err
 			}
-			if out.reads(f.to.file, f.bundle, "out") {
+			if out.isInput(f.to.file, f.bundle, "out") {
 				return usagef("--out %s: it would replace what this command reads: name another file", f.bundle)
 			}
 			if err := out.check(cmd.Context()); err != nil {
@@ -88,11 +88,11 @@ failed, 2 usage, 130 Ctrl-C.`,
 				return err
 			}
 			c := checkup.Check(seen)
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(c))
+			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(c))
 			if f.bundle != "" {
-				unwritten = errors.Join(unwritten, f.writeBundle(cmd.Context(), c))
+				writeErr = errors.Join(writeErr, f.writeBundle(cmd.Context(), c))
 			}
-			return ending(unwritten, diagnosisCode(c.Verdict, out.failOn == failWarn))
+			return finalError(writeErr, statusExitError(c.Verdict, out.failOn == failWarn))
 		},
 	}
 	out.addTo(cmd, pageFormats)
@@ -149,5 +149,5 @@ func (f *doctorFlags) writeBundle(ctx context.Context, c *checkup.Checkup) error
 	case f.to.open != nil:
 		return f.to.writeOpen(data)
 	}
-	return save(ctx, f.to.file, data, forOwner)
+	return save(ctx, f.to.file, data, privateMode)
 }

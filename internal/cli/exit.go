@@ -54,24 +54,24 @@ func errorText(err error) string {
 	return cmderr.Message(err)
 }
 
-// ending is what the shell gets after a report: the verdict's code, also when an
-// output could not be written. A pass that was not written is the tool's failure.
-func ending(unwritten, verdict error) error {
-	if unwritten == nil || verdict == nil {
-		return errors.Join(unwritten, verdict)
+// finalError returns the verdict's exit error even if the report could not be written. A pass that
+// could not be written is a tool error.
+func finalError(writeErr, verdict error) error {
+	if writeErr == nil || verdict == nil {
+		return errors.Join(writeErr, verdict)
 	}
-	fmt.Fprintf(os.Stderr, "storebench: %s\n", errorText(unwritten))
+	fmt.Fprintf(os.Stderr, "storebench: %s\n", errorText(writeErr))
 	return verdict
 }
 
-// verdictCode is the exit code of a run's verdict. To failWarn a limit at level warn is as one at
-// level fail: broken it is a failure, undecided it is inconclusive.
-func verdictCode(run *results.Run, v results.Verdict, failOn string) error {
+// verdictExitError returns the exit code of a verdict, or nil for 0. With failWarn, thresholds at
+// level warn count like those at level fail.
+func verdictExitError(run *results.Run, v results.Verdict, failOn string) error {
 	switch {
 	case run.Interrupted:
 		return codeError(exitInterrupted)
 	case run.Bench != nil:
-		return benchCode(run)
+		return benchExitError(run)
 	case failOn == failNever:
 		return nil
 	case v.Status == results.Fail, failOn == failWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
@@ -82,8 +82,8 @@ func verdictCode(run *results.Run, v results.Verdict, failOn string) error {
 	return nil
 }
 
-// diagnosisCode is the exit code of a diagnosis.
-func diagnosisCode(s results.Status, failOnWarn bool) error {
+// statusExitError returns the exit code of a status, or nil for 0.
+func statusExitError(s results.Status, failOnWarn bool) error {
 	switch {
 	case s == results.Fail, s == results.Warn && failOnWarn:
 		return codeError(exitFail)

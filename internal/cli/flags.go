@@ -44,12 +44,12 @@ func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	normalizeFlag(cmd, "concurrency", listOf(count(1, maxConcurrency), "1,8,64"))
 	flags.DurationVar(&f.budget, "duration", f.budget, "maximum run `TIME`, such as 90 (seconds) or 5m")
 	flags.StringArrayVar(&f.set, "set", nil, "set a probe parameter, `PROBE.NAME=VALUE`[,VALUE]; see storebench probes show (repeatable)")
-	f.addRun(cmd)
+	f.addRunFlags(cmd)
 
-	f.out.addJudging(cmd, &f.limits)
+	f.out.addVerdictFlags(cmd, &f.thresholds)
 	f.baseline.addTo(cmd)
 	f.out.addTo(cmd, render.Names())
-	f.out.addDetail(cmd)
+	f.out.addVerbosityFlags(cmd)
 
 	addHelpAll(cmd)
 	markRare(cmd, "publishers", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
@@ -82,6 +82,6 @@ func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
 	normalizeFlag(cmd, "cipher", oneOf("none", "chacha", "aes"))
 	flags.StringVar(&f.compression, "compression", "", "stream compression `MODE`: none or s2")
 	normalizeFlag(cmd, "compression", oneOf("none", "s2"))
-	flags.StringVar(&f.slots, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096")
+	flags.StringVar(&f.semaphores, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096")
 	normalizeFlag(cmd, "io-semaphore", listOf(semaphoreSize, "4,16,4096"))
 }

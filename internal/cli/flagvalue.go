@@ -141,14 +141,14 @@ func duration(text string) (string, error) {
 }
 
 // count accepts a whole number from least to most.
-func count(least, most int) normalizer {
+func count(minValue, maxValue int) normalizer {
 	return func(text string) (string, error) {
 		x, ok := parseNumber(text)
-		if !ok || x != math.Trunc(x) || x < float64(least) || x > float64(most) {
-			if most == math.MaxInt32 {
-				return "", fmt.Errorf("expected a whole number, %d or more", least)
+		if !ok || x != math.Trunc(x) || x < float64(minValue) || x > float64(maxValue) {
+			if maxValue == math.MaxInt32 {
+				return "", fmt.Errorf("expected a whole number, %d or more", minValue)
 			}
-			return "", fmt.Errorf("expected a whole number from %d to %d", least, most)
+			return "", fmt.Errorf("expected a whole number from %d to %d", minValue, maxValue)
 		}
 		return strconv.Itoa(int(x)), nil
 	}
@@ -197,4 +197,21 @@ func semaphoreSize(text string) (string, error) {
 		return text, nil
 	}
 	return count(natsfs.MinSlots, natsfs.MaxSlots)(text)
+}
+
+// rejectEmpty rejects flags with an empty value, as from an unset shell variable.
+func rejectEmpty(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
+		flag := cmd.Flags().Lookup(name)
+		given := []string{flag.Value.String()}
+		if list, is := flag.Value.(interface{ GetSlice() []string }); is {
+			given = list.GetSlice()
+		}
+		for _, value := range given {
+			if flag.Changed && strings.TrimSpace(value) == "" {
+				return usagef("--%s is given as %q: name one, or leave the flag out", name, value)
+			}
+		}
+	}
+	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func newInfo() *cobra.Command {
-	out := outputs{private: true, doing: "looking at the volume and the machine"}
+	out := outputs{private: true, activity: "looking at the volume and the machine"}
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "info DIR",

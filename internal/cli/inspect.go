@@ -81,7 +81,7 @@ failed, 2 usage, or STOREDIR is no store.`,
 			}
 			show := newProgress(os.Stderr, false, "looking at the store")
 			here, _ := sysinfo.Machine(cmd.Context(), "")
-			i, err := doctor.StoreTask{Dir: args[0], Options: flags.Options, Volume: on, Servers: here.Servers}.Inspect(cmd.Context(), show.say)
+			i, err := doctor.StoreTask{Dir: args[0], Options: flags.Options, Volume: on, Servers: here.Servers}.Inspect(cmd.Context(), show.setStatus)
 			show.end()
 			if err == nil {
 				err = flags.rehearse(cmd.Context(), i, rehearse)
@@ -97,13 +97,13 @@ failed, 2 usage, or STOREDIR is no store.`,
 			}
 			i.Server.Version, i.Top = cmp.Or(flags.version, i.Server.Version), flags.top
 			i.AddDefects()
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
+			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), func(f render.Format, w io.Writer) error {
 				if f.Name == "csv" {
 					return i.CSV(w)
 				}
 				return page.Write(w, f.Name, i)
 			})
-			return ending(unwritten, inspectionCode(i, out.failOn == failWarn))
+			return finalError(writeErr, inspectionCode(i, out.failOn == failWarn))
 		},
 	}
 	out.addTo(cmd, []string{"text", "json", "html", "markdown", "csv"})

@@ -47,7 +47,7 @@ func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehe
 			return o, usagef("--%s is for --rehearse: give that, too", name)
 		}
 	}
-	if err := checkNamed(cmd, "nats-server", "nats-config", "max-memory"); err != nil || !f.wanted {
+	if err := rejectEmpty(cmd, "nats-server", "nats-config", "max-memory"); err != nil || !f.wanted {
 		return o, err
 	}
 	if len(f.servers) > 2 || f.time <= 0 {
@@ -122,7 +122,7 @@ func (f *inspectFlags) rehearse(ctx context.Context, i *store.Inspection, opts r
 	}
 	show := newProgress(os.Stderr, false, "rehearsing a restart")
 	const grace = 2 * worker.ExitGrace // its view goes with the worker
-	report, err := worker.CallWithProgress[rehearsal.Report](ctx, i.Store.Dir, rehearseRestart, rehearsalTask{i.Store.Dir, opts}, grace, show.say)
+	report, err := worker.CallWithProgress[rehearsal.Report](ctx, i.Store.Dir, rehearseRestart, rehearsalTask{i.Store.Dir, opts}, grace, show.setStatus)
 	show.end()
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 const finishedJobTTL = 24 * time.Hour
 
 func newK8s() *cobra.Command {
-	return parent("k8s", "Choose a storage class of a Kubernetes cluster, and watch its volumes", newK8sCheck(), newManifests(), newCollect())
+	return newParent("k8s", "Choose a storage class of a Kubernetes cluster, and watch its volumes", newK8sCheck(), newManifests(), newCollect())
 }
 
 func newManifests() *cobra.Command {
@@ -69,7 +69,7 @@ follows two dashes then goes to storebench monitor.`,
 			if err := checkPods(o); err != nil {
 				return err
 			}
-			if err := eitherManifest(cmd.Flags(), watch); err != nil {
+			if err := checkManifestFlags(cmd.Flags(), watch); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("start-at") && !together {
@@ -83,32 +83,31 @@ follows two dashes then goes to storebench monitor.`,
 				if cmd.Flags().Changed("memory") {
 					s.Memory = o.Memory
 				}
-				return writeWhole(cmd, func(w io.Writer) error { return manifest.WriteSidecar(w, s) })
+				return writeBuffered(cmd, func(w io.Writer) error { return manifest.WriteSidecar(w, s) })
 			}
 			o.Args, o.Keep = args, finishedJobTTL
 			if together {
-				if err := takeTurns(&o, startAt); err != nil {
+				if err := scheduleTurns(&o, startAt); err != nil {
 					return err
 				}
 			}
-			return writeWhole(cmd, func(w io.Writer) error { return manifest.Write(w, o) })
+			return writeBuffered(cmd, func(w io.Writer) error { return manifest.Write(w, o) })
 		},
 	}
 	flags := cmd.Flags()
-	podFlags(flags, &o)
+	addPodFlags(flags, &o)
 	flags.Lookup("cpu").Usage += "; the default for the sidecar is 100m"
 	flags.Lookup("memory").Usage += "; the default for the sidecar is 128Mi"
 	flags.StringVar(&o.Namespace, "namespace", "", "namespace (default: that of kubectl's context)")
 	flags.DurationVar(&o.Deadline, "deadline", 15*time.Minute, "how long a job may take, including the wait for its volume")
-	flags.BoolVar(&together, "together", false, "check each volume alone, one after the other, and then all at the same time")
-	flags.StringVar(&startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
+	addTogetherFlags(flags, &together, &startAt)
 	flags.BoolVar(&watch, "watch", false, "write a sidecar for running nats-servers instead of jobs")
-	sidecarFlags(flags, &s)
+	addSidecarFlags(flags, &s)
 	return cmd
 }
 
-// podFlags are those that say what is checked, and with what.
-func podFlags(flags *pflag.FlagSet, o *manifest.Options) {
+// addPodFlags adds the flags that select the volumes and configure the pods.
+func addPodFlags(flags *pflag.FlagSet, o *manifest.Options) {
 	flags.StringSliceVar(&o.Classes, "storage-class", nil, "storage classes to check")
 	flags.StringVar(&o.Image, "image", os.Getenv(imageEnv), "container image with storebench as its entry point; deploy/Containerfile builds one (default: $"+imageEnv+")")
 	flags.StringVar(&o.Size, "size", "20Gi", "size of the claims; some classes are faster when larger, so use the size that the server will have")
@@ -120,10 +119,15 @@ func podFlags(flags *pflag.FlagSet, o *manifest.Options) {
 	flags.StringVar(&o.PeerMemory, "peer-memory", "2Gi", "how much of this memory the Raft servers that are not on the volume may use")
 }
 
-// imageEnv names the image for every command, where a team has built one.
+func addTogetherFlags(flags *pflag.FlagSet, together *bool, startAt *string) {
+	flags.BoolVar(together, "together", false, "check each volume alone, one after the other, and then all at the same time")
+	flags.StringVar(startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
+}
+
+// imageEnv is the environment variable with the default of --image.
 const imageEnv = "STOREBENCH_IMAGE"
 
-// checkPods refuses what no pod can be made of.
+// checkPods validates the image and the profile.
 func checkPods(o manifest.Options) error {
 	if o.Image == "" {
 		return usagef("--image is missing: name the container image with storebench, such as registry.example.com/storebench:1.0; docker build -f deploy/Containerfile makes one, and the nodes must be able to pull it")
@@ -134,12 +138,12 @@ func checkPods(o manifest.Options) error {
 	return nil
 }
 
-// turnRoom is what a check may take beyond its budget, with the start of the next container
-// and its first look at the volume, which must not fall into another volume's turn.
-const turnRoom = 30 * time.Second
+// turnMargin is added to a check's budget for container startup and preflight, which must not
+// overlap with another volume's turn.
+const turnMargin = 30 * time.Second
 
-// takeTurns plans when the volumes are checked alone, and then at the same time.
-func takeTurns(o *manifest.Options, startAt string) error {
+// scheduleTurns sets the start time and turn length for --together.
+func scheduleTurns(o *manifest.Options, startAt string) error {
 	profile, err := profiles.Load(o.Profile)
 	if err != nil {
 		return err
@@ -147,7 +151,7 @@ func takeTurns(o *manifest.Options, startAt string) error {
 	if profile.Rounds < compare.MinRounds {
 		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --probe fsync,block-write --duration 30s for a short check", o.Profile, profile.Rounds, compare.MinRounds)
 	}
-	if o.Turn, err = turnOf(*o); err != nil {
+	if o.Turn, err = turnDuration(*o); err != nil {
 		return err
 	}
 	if o.Start, err = parseStart(startAt, time.Now()); err != nil {
@@ -157,9 +161,8 @@ func takeTurns(o *manifest.Options, startAt string) error {
 	return nil
 }
 
-// turnOf is how long a check takes at most. It reads what is meant for storebench check, whose
-// budget says so.
-func turnOf(o manifest.Options) (time.Duration, error) {
+// turnDuration returns the maximum duration of a check. It validates the flags after "--".
+func turnDuration(o manifest.Options) (time.Duration, error) {
 	check := newCheck()
 	normalizeDurations(check)
 	if err := check.ParseFlags(o.Args); err != nil {
@@ -183,11 +186,11 @@ func turnOf(o manifest.Options) (time.Duration, error) {
 	profile.Workload.Sync = cmp.Or(check.Flags().Lookup("sync").Value.String(), profile.Workload.Sync)
 	profile.Resolve(false) // sync always takes longer
 	budget, err := check.Flags().GetDuration("duration")
-	return cmp.Or(budget, time.Duration(profile.MaxDuration)) + turnRoom, err
+	return cmp.Or(budget, time.Duration(profile.MaxDuration)) + turnMargin, err
 }
 
-// sidecarFlags are those that say something of the sidecar alone.
-func sidecarFlags(flags *pflag.FlagSet, s *manifest.Sidecar) {
+// addSidecarFlags adds the flags that apply only with --watch.
+func addSidecarFlags(flags *pflag.FlagSet, s *manifest.Sidecar) {
 	s.CPU, s.Memory = "100m", "128Mi"
 	flags.StringVar(&s.StatefulSet, "statefulset", "nats", "with --watch: that of the nats-servers")
 	flags.StringVar(&s.Volume, "volume", "nats-js", "with --watch: the volume of their JetStream stores, by its name in the pod")
@@ -195,8 +198,8 @@ func sidecarFlags(flags *pflag.FlagSet, s *manifest.Sidecar) {
 	flags.BoolVar(&s.Ready, "ready", false, "with --watch: a pod whose volume gives no answer is not ready, so that its services send it no new clients and a rolling update waits")
 }
 
-// eitherManifest refuses flags that say nothing of what is to be written.
-func eitherManifest(flags *pflag.FlagSet, watch bool) error {
+// checkManifestFlags rejects job flags with --watch, and sidecar flags without it.
+func checkManifestFlags(flags *pflag.FlagSet, watch bool) error {
 	relation := "without"
 	others := []string{"statefulset", "volume", "user", "ready"}
 	if watch {
@@ -211,8 +214,8 @@ func eitherManifest(flags *pflag.FlagSet, watch bool) error {
 	return nil
 }
 
-// writeWhole writes all of it to stdout, or nothing where the user made a mistake.
-func writeWhole(cmd *cobra.Command, write func(io.Writer) error) error {
+// writeBuffered prints the output of write only if it succeeds. Its failure is a usage error.
+func writeBuffered(cmd *cobra.Command, write func(io.Writer) error) error {
 	var out bytes.Buffer
 	if err := write(&out); err != nil {
 		return asUsage(err)

@@ -25,7 +25,7 @@ import (
 	"storebench/results/compare"
 )
 
-// k8sCheckFlags are the flags of k8s check as they were typed.
+// k8sCheckFlags are the flags of k8s check.
 type k8sCheckFlags struct {
 	pods                           manifest.Options
 	context, kubeconfig, namespace string
@@ -69,22 +69,21 @@ Exit codes: 0 a class sustains the workload, 1 tool, kubectl or cluster error,
 		},
 	}
 	flags := cmd.Flags()
-	podFlags(flags, &f.pods)
+	addPodFlags(flags, &f.pods)
 	flags.Lookup("storage-class").Usage += ", or all; without it they are listed"
 	flags.StringVar(&f.context, "context", "", "context of kubectl (default: the current one)")
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "file with the contexts (default: that of kubectl)")
 	flags.StringVarP(&f.namespace, "namespace", "n", "", "namespace of the jobs (default: that of kubectl's context)")
 	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "how long a pod may wait for its volume, a node and the image")
-	flags.BoolVar(&f.together, "together", false, "check each volume alone, one after the other, and then all at the same time")
-	flags.StringVar(&f.startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
+	addTogetherFlags(flags, &f.together, &f.startAt)
 	flags.StringVar(&f.dir, "dir", "", "where the runs are saved (default: a directory beside the runs of storebench check)")
 	f.out.addTo(cmd, pageFormats)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "show no progress")
 	return cmd
 }
 
-// leftoverKeep is how long Kubernetes keeps a job that nobody removed once it has ended.
-const leftoverKeep = time.Hour
+// abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not remove.
+const abandonedJobTTL = time.Hour
 
 func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	turn, err := f.prepare(cmd)
@@ -103,7 +102,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	case len(f.pods.Classes) == 0:
 		return f.out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(classList{classes, client.Flags}))
 	default:
-		if f.pods.Classes, err = chosen(f.pods.Classes, classes); err != nil {
+		if f.pods.Classes, err = selectClasses(f.pods.Classes, classes); err != nil {
 			return err
 		}
 	}
@@ -118,7 +117,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	}
 	return f.runAndReport(cmd, &k8s.Check{
 		Kubectl: client, Pods: f.pods, Classes: classes, Tool: tool(), Together: f.together,
-		RunTime: turn, StartTimeout: f.wait, Dir: f.dir, Save: saveNamed, ErrorText: errorText,
+		RunTime: turn, StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
 	})
 }
 
@@ -145,16 +144,16 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 		if err != nil {
 			return errors.Join(err, check.CleanupErr())
 		}
-		return ending(check.CleanupErr(), codeError(exitInterrupted))
+		return finalError(check.CleanupErr(), codeError(exitInterrupted))
 	}
-	unwritten := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c))
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c))
 	if ctx.Err() != nil {
-		return ending(unwritten, codeError(exitInterrupted))
+		return finalError(writeErr, codeError(exitInterrupted))
 	}
-	return ending(unwritten, diagnosisCode(*c.Status, false))
+	return finalError(writeErr, statusExitError(*c.Status, false))
 }
 
-// prepare finds mistakes before the cluster is asked, and says how long a check takes at most.
+// prepare validates the flags without contacting the cluster, and returns the maximum duration of a check.
 func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (turn time.Duration, err error) {
 	if err := f.out.check(cmd.Context()); err != nil || len(f.pods.Classes) == 0 {
 		return 0, err
@@ -165,7 +164,7 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (turn time.Duration, err err
 	if err := checkPods(f.pods); err != nil {
 		return 0, err
 	}
-	if turn, err = turnOf(f.pods); err != nil {
+	if turn, err = turnDuration(f.pods); err != nil {
 		return 0, err
 	}
 	f.pods.Run = fmt.Sprintf("%08x", rand.Uint32())
@@ -175,17 +174,17 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (turn time.Duration, err err
 		}
 		f.dir = filepath.Join(f.dir, "k8s-"+f.pods.Run)
 	}
-	f.pods.Keep, f.pods.Deadline = leftoverKeep, f.wait+turn
+	f.pods.Keep, f.pods.Deadline = abandonedJobTTL, f.wait+turn
 	if f.together {
 		f.pods.Deadline = f.wait
-		err = takeTurns(&f.pods, f.startAt)
+		err = scheduleTurns(&f.pods, f.startAt)
 	}
-	// A reader that goes must not end the program: what it made would stay in the cluster.
+	// A closed pipe must not kill the program, which would leave its jobs in the cluster.
 	signal.Ignore(syscall.SIGPIPE)
 	return turn, err
 }
 
-// kubectl has the flags that the user gave for it.
+// kubectl returns a client with the user's connection flags.
 func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
 	var k kubectl.Kubectl
 	for _, flag := range [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.namespace}} {
@@ -196,35 +195,35 @@ func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
 	return k
 }
 
-// chosen are the classes that the user named, or all.
-func chosen(asked []string, there []kubectl.Class) ([]string, error) {
+// selectClasses expands "all", and rejects classes that the cluster does not have.
+func selectClasses(requested []string, available []kubectl.Class) ([]string, error) {
 	var names []string
-	for _, class := range there {
+	for _, class := range available {
 		names = append(names, class.Metadata.Name)
 	}
 	if len(names) == 0 {
 		return nil, usagef("the cluster has no storage class: install a provisioner, such as the CSI driver of its provider")
 	}
-	if slices.Equal(asked, []string{"all"}) {
+	if slices.Equal(requested, []string{"all"}) {
 		return names, nil
 	}
-	for _, name := range asked {
+	for _, name := range requested {
 		if !slices.Contains(names, name) {
 			near := profiles.Nearest(name, names)
 			return nil, usagef("the cluster has no storage class %q%s: it has %s", name, page.If(near != "", " (did you mean %q?)", near), page.Names(names))
 		}
 	}
-	return asked, nil
+	return requested, nil
 }
 
-// classList is what there is to choose from.
+// classList is the output of k8s check without --storage-class.
 type classList struct {
 	Classes []kubectl.Class `json:"storage_classes"`
 
-	flags []string // that say which cluster this is
+	flags []string // kubectl flags that select the cluster
 }
 
-// Page tells the classes as kubectl does, and how to check them.
+// Page lists the classes, and the command that checks them.
 func (l classList) Page() page.Page {
 	p := page.Page{Command: "k8s check", Lines: page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}}
 	if len(l.Classes) == 0 {

@@ -16,7 +16,7 @@ import (
 )
 
 func newLogs() *cobra.Command {
-	out := outputs{private: true, doing: "reading the logs"}
+	out := outputs{private: true, activity: "reading the logs"}
 	var since, until, node string
 	var follow bool
 	cmd := &cobra.Command{
@@ -146,9 +146,9 @@ func followLogs(cmd *cobra.Command, lines *logs.Lines, names []string, out *outp
 		return err, fatal
 	}
 	warn := func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "storebench: %s\n", errorText(err)) }
-	d, unwritten, err := doctor.Follow(cmd.Context(), lines, names, cmd.InOrStdin(), doctor.FollowOutput{Write: write, Warn: warn})
+	d, writeErr, err := doctor.Follow(cmd.Context(), lines, names, cmd.InOrStdin(), doctor.FollowOutput{Write: write, Warn: warn})
 	if err != nil {
-		return errors.Join(err, unwritten)
+		return errors.Join(err, writeErr)
 	}
-	return ending(unwritten, diagnosisCode(d.Verdict, out.failOn == failWarn))
+	return finalError(writeErr, statusExitError(d.Verdict, out.failOn == failWarn))
 }

@@ -15,8 +15,8 @@ import (
 // Main runs the command in os.Args and returns its exit code.
 func Main() int {
 	faultfs.ServeIfChild()
-	// A shell's name for the working directory may have links in it. With that name, ../FILE would be
-	// another file here than for every other program.
+	// $PWD may contain symbolic links, with which filepath.Abs would resolve ../FILE differently
+	// from the kernel.
 	_ = os.Unsetenv("PWD")
 	worker.OnIdle = printWaiting
 	ctx, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)

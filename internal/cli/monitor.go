@@ -10,10 +10,10 @@ import (
 	"storebench/results/measure"
 )
 
-// Bounds of a canary: more would be a load.
+// These bounds keep the canary's load negligible.
 const (
-	shortestWatch = 100 * time.Millisecond
-	largestWatch  = measure.Size(1 << 20)
+	minCanaryInterval = 100 * time.Millisecond
+	maxCanarySize     = measure.Size(1 << 20)
 )
 
 func newMonitor() *cobra.Command {
@@ -43,10 +43,10 @@ failed, 2 usage.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := &o.Canary
 			switch {
-			case c.Every < shortestWatch:
-				return usagef("--every %v: the shortest is %v, more often would be a load", c.Every, shortestWatch)
-			case size <= 0 || size > largestWatch:
-				return usagef("--size %s: it takes up to %s, more would be a load", size.Human(), largestWatch.Human())
+			case c.Every < minCanaryInterval:
+				return usagef("--every %v: the shortest is %v, more often would be a load", c.Every, minCanaryInterval)
+			case size <= 0 || size > maxCanarySize:
+				return usagef("--size %s: it takes up to %s, more would be a load", size.Human(), maxCanarySize.Human())
 			case reserve < 0:
 				return usagef("--min-free %s: it takes a size such as 64MiB", reserve.Human())
 			}

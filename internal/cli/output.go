@@ -22,20 +22,20 @@ import (
 	"storebench/results/render"
 )
 
-// outputs is the one way out: -o FORMAT[=FILE], repeatable.
+// outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE].
 type outputs struct {
 	histogram      bool
-	names          []string // of the formats that can tell what there is to tell
+	names          []string // of the supported formats
 	specs          []string
 	quiet, verbose bool
 	summary        bool // --json
 	failOn         string
-	failOns        []string          // what --fail-on takes; nil where the command has none
-	doing          string            // what takes long before there is something to tell
-	private        bool              // they can name accounts and streams, so new files are for their owner alone
+	failOnLevels   []string          // valid values of --fail-on; nil without that flag
+	activity       string            // text of the spinner
+	private        bool              // new files get privateMode, since they may name accounts and streams
 	flags          *pflag.FlagSet    // of the command
-	baseline       *compare.Baseline // that a report is compared with, or nil
-	found          []string          // files that it reads in directories or by patterns
+	baseline       *compare.Baseline // may be nil
+	found          []string          // input files found through directories and patterns
 	parsed         []output
 }
 
@@ -48,7 +48,7 @@ type output struct {
 // renderer writes a command's report in a format.
 type renderer func(f render.Format, w io.Writer) error
 
-// pageFormats are those in which a document is told.
+// pageFormats are the formats of a page.Document.
 var pageFormats = []string{"text", "json", "html", "markdown"}
 
 // pageRenderer returns the renderer of a document.
@@ -56,8 +56,7 @@ func pageRenderer(d page.Document) renderer {
 	return func(f render.Format, w io.Writer) error { return page.Write(w, f.Name, d) }
 }
 
-// addTo adds the flags of a command that tells something in formats of these
-// names.
+// addTo adds the flags that select among the named formats.
 func (o *outputs) addTo(cmd *cobra.Command, names []string) {
 	o.names = names
 	flags := cmd.Flags()
@@ -72,7 +71,7 @@ func (o *outputs) addTo(cmd *cobra.Command, names []string) {
 // summaryFormat is the format that --json prints.
 const summaryFormat = "summary"
 
-// formatByExtension gives the format of -o FILE.
+// formatByExtension selects the format of -o FILE.
 var formatByExtension = map[string]string{
 	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit", ".prom": "prometheus", ".csv": "csv",
 }
@@ -97,36 +96,35 @@ func (o *outputs) split(spec string) (format, file string, err error) {
 	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s", spec, strings.Join(o.extensions(), ", "), strings.Join(o.names, ", "))
 }
 
-// addDetail adds the flags that say how much a person wants to read.
-func (o *outputs) addDetail(cmd *cobra.Command) {
+func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the verdict, and no progress")
 	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print every threshold, measurement and round")
 }
 
-// What --fail-on takes.
+// Values of --fail-on.
 const (
 	failFail  = "fail"
 	failWarn  = "warn"
-	failNever = "never" // where a verdict can be asked for and not be the point
+	failNever = "never"
 )
 
-// addFailOn adds the flag that says from which status on a diagnosis is a failure for the shell.
+// addFailOn adds --fail-on to a diagnostic command.
 func (o *outputs) addFailOn(cmd *cobra.Command) {
-	o.failOns = []string{failFail, failWarn}
+	o.failOnLevels = []string{failFail, failWarn}
 	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn")
 }
 
 func (o *outputs) checkFailOn() error {
-	if o.failOns != nil && !slices.Contains(o.failOns, o.failOn) {
-		return usagef("--fail-on %q: it takes %s", o.failOn, strings.Join(o.failOns, " or "))
+	if o.failOnLevels != nil && !slices.Contains(o.failOnLevels, o.failOn) {
+		return usagef("--fail-on %q: it takes %s", o.failOn, strings.Join(o.failOnLevels, " or "))
 	}
 	return nil
 }
 
-// check finds every mistake before anything is measured. Plain text goes to
-// stdout unless something else does.
+// check validates the flags and resolves the destinations before anything is measured. Text goes
+// to stdout unless another format does.
 func (o *outputs) check(ctx context.Context) error {
-	statusLine.begin(os.Stderr, cmp.Or(o.doing, "reading"))
+	statusLine.begin(os.Stderr, cmp.Or(o.activity, "reading"))
 	if o.quiet && o.verbose {
 		return usagef("--quiet and --verbose are opposites: give one")
 	}
@@ -134,7 +132,7 @@ func (o *outputs) check(ctx context.Context) error {
 		return err
 	}
 	o.parsed = nil
-	taken := map[string]bool{}
+	used := map[string]bool{}
 	specs := o.specs
 	if o.summary {
 		specs = append(slices.Clip(specs), summaryFormat)
@@ -153,16 +151,16 @@ func (o *outputs) check(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("-o: %w", err)
 		}
-		if taken[out.file] {
+		if used[out.file] {
 			return usagef("-o %s: two outputs go to %s", spec, out.destination)
 		}
-		if o.reads(out.file, named, "output") {
+		if o.isInput(out.file, named, "output") {
 			return usagef("-o %s: it would replace what this command reads: name another file", spec)
 		}
-		taken[out.file] = true
+		used[out.file] = true
 		o.parsed = append(o.parsed, out)
 	}
-	if !taken[""] {
+	if !used[""] {
 		text, err := render.Find("text")
 		if err != nil {
 			return err
@@ -172,10 +170,10 @@ func (o *outputs) check(ctx context.Context) error {
 	return nil
 }
 
-// reads says whether the command was given the file that a flag names, as an argument or by another flag: as it is named,
-// or where its links lead.
-func (o *outputs) reads(file, named, flag string) bool {
-	named, _ = filepath.Abs(named) // else it fits none
+// isInput reports whether an output file is also an argument, or the value of a flag other than
+// the given one. named is the path as given, and file has its symbolic links resolved.
+func (o *outputs) isInput(file, named, flag string) bool {
+	named, _ = filepath.Abs(named) // on error it matches nothing
 	given := slices.Concat(o.flags.Args(), o.found)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
@@ -193,23 +191,17 @@ func (o *outputs) reads(file, named, flag string) bool {
 	})
 }
 
-// saves says whether the run document itself goes to a file of the user's. What
-// went into a pipe or a device is not there to be judged again.
-func (o *outputs) saves() bool {
-	for _, out := range o.parsed {
-		if out.format.Name == "json" && out.file != "" && out.open == nil {
-			return true
-		}
-	}
-	return false
+// savesResult reports whether an output saves the result as a regular file, which report can read later.
+func (o *outputs) savesResult() bool {
+	return slices.ContainsFunc(o.parsed, func(out output) bool { return out.format.Name == "json" && out.file != "" && out.open == nil })
 }
 
 // diagnose writes a diagnosis; its error is the exit code of the status.
 func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.Status) error {
-	return ending(o.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(d)), diagnosisCode(status, o.failOn == failWarn))
+	return finalError(o.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(d)), statusExitError(status, o.failOn == failWarn))
 }
 
-// report tells a report in as much detail as the user wants, and by what --fail-on says.
+// report returns the renderer of a run's report.
 func (o *outputs) report(r render.Report) renderer {
 	r.WarningsFail = o.failOn == failWarn
 	r.Histogram = o.histogram
@@ -234,50 +226,57 @@ func (o *outputs) comparison(c *compare.Comparison) renderer {
 	return func(f render.Format, w io.Writer) error { return f.Compare(w, view) }
 }
 
-// write tells it in every format: what goes to stdout first, because a file may
-// lie on the dead volume. Files are saved at the same time, so that it is waited for once.
-func (o *outputs) write(ctx context.Context, stdout io.Writer, tell renderer) error {
+// write renders every output. stdout is first, because a file may be on a hung volume. Files are
+// saved concurrently, so that their timeouts do not add up.
+func (o *outputs) write(ctx context.Context, stdout io.Writer, renderTo renderer) error {
 	statusLine.end()
-	failed := make([]error, len(o.parsed))
+	errs := make([]error, len(o.parsed))
 	for i, out := range o.parsed {
 		if out.file == "" {
-			failed[i] = tell(out.format, stdout)
+			errs[i] = renderTo(out.format, stdout)
 		}
 	}
-	mode := forAll
+	mode := publicMode
 	if o.private {
-		mode = forOwner
+		mode = privateMode
 	}
-	var saving sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, out := range o.parsed {
 		if out.file == "" {
 			continue
 		}
-		data, err := encodeFile(out.file, func(w io.Writer) error { return tell(out.format, w) })
+		data, err := encodeFile(out.file, func(w io.Writer) error { return renderTo(out.format, w) })
 		switch {
 		case err != nil:
-			failed[i] = err
+			errs[i] = err
 		case out.open != nil:
-			failed[i] = out.writeOpen(data)
+			errs[i] = out.writeOpen(data)
 		default:
-			saving.Go(func() { failed[i] = save(ctx, out.file, data, mode) })
+			wg.Go(func() { errs[i] = save(ctx, out.file, data, mode) })
 		}
 	}
-	saving.Wait()
-	return errors.Join(append(failed, o.annotate(tell))...)
+	wg.Wait()
+	return errors.Join(append(errs, o.annotate(renderTo))...)
 }
 
-// annotate shows on the page of a job in GitHub Actions what is not met, unless an output does so already. It goes
-// to stderr, where Actions looks as well: whoever takes stdout gets what was asked for.
-func (o *outputs) annotate(tell renderer) error {
+// annotate prints GitHub Actions annotations when running there, unless an output already does.
+// It uses stderr, which Actions also reads, to leave stdout unchanged.
+func (o *outputs) annotate(renderTo renderer) error {
 	const name = "github"
-	asked := func(out output) bool { return out.format.Name == name }
-	if os.Getenv("GITHUB_ACTIONS") != "true" || !slices.Contains(o.names, name) || slices.ContainsFunc(o.parsed, asked) {
+	isGitHub := func(out output) bool { return out.format.Name == name }
+	if os.Getenv("GITHUB_ACTIONS") != "true" || !slices.Contains(o.names, name) || slices.ContainsFunc(o.parsed, isGitHub) {
 		return nil
 	}
 	format, err := render.Find(name)
 	if err != nil {
 		return err
 	}
-	return tell(format, os.Stderr)
+	return renderTo(format, os.Stderr)
+}
+
+// addVerdictFlags adds --threshold and --fail-on.
+func (o *outputs) addVerdictFlags(cmd *cobra.Command, thresholds *[]string) {
+	o.failOnLevels = []string{failFail, failWarn, failNever}
+	cmd.Flags().StringArrayVar(thresholds, "threshold", nil, "add or replace a threshold; `EXPR` is such as 'fsync.p99<10ms' or 'write_throughput>100MB/s' (repeatable)")
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "`LEVEL` that exits 3: fail, warn or never")
 }

@@ -45,7 +45,7 @@ Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
   storebench plan /mnt/new --requirements --rate 5k --streams 20 --consumers 100`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
-		RunE:       func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+		RunE:       f.run,
 	}
 	f.budget = 5 * time.Minute
 	f.addSharedFlags(cmd)
@@ -61,7 +61,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
-	if err := checkNamed(cmd, "dimension"); err != nil {
+	if err := rejectEmpty(cmd, "dimension"); err != nil {
 		return err
 	}
 	mode, err := f.mode(cmd)

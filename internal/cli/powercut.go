@@ -27,7 +27,7 @@ import (
 )
 
 func newPowercut() *cobra.Command {
-	cmd := parent("powercut", "Test whether a volume keeps through a power cut what it acknowledged (Linux)", newPowercutWrite(), newPowercutVerify())
+	cmd := newParent("powercut", "Test whether a volume keeps through a power cut what it acknowledged (Linux)", newPowercutWrite(), newPowercutVerify())
 	cmd.Long = `Only a power cut shows whether a volume keeps what it acknowledged. Write to it, with the log on
 another machine; cut the power; start the machine again, and verify.`
 	cmd.Example = `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'
@@ -45,7 +45,7 @@ func requireLinux() error {
 }
 
 func newPowercutWrite() *cobra.Command {
-	every := powercut.DefaultSyncInterval
+	interval := powercut.DefaultSyncInterval
 	cmd := &cobra.Command{
 		Use:   "write DIR",
 		Short: "Write to a volume until its power is cut, and print what it acknowledged",
@@ -67,17 +67,17 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 			if err := requireLinux(); err != nil {
 				return err
 			}
-			if every < time.Second {
-				return usagef("--sync-interval %v: it takes at least 1s", every)
+			if interval < time.Second {
+				return usagef("--sync-interval %v: it takes at least 1s", interval)
 			}
 			if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			task := powercut.Task{Dir: args[0], Version: tool().Version, SyncInterval: every}
+			task := powercut.Task{Dir: args[0], Version: tool().Version, SyncInterval: interval}
 			return writeUntilCut(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
-	cmd.Flags().DurationVar(&every, "sync-interval", every, "how often streams in default mode are synced, as sync_interval in your nats.conf")
+	cmd.Flags().DurationVar(&interval, "sync-interval", interval, "how often streams in default mode are synced, as sync_interval in your nats.conf")
 	return cmd
 }
 
@@ -102,13 +102,13 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 // powercutWrite is the name of the worker handler.
 const powercutWrite = "powercut-write"
 
-// logTimeout is how long the reader of the log may take for a line: ssh may first ask for a password.
+// logTimeout bounds the write of one log line. It is long because ssh may prompt for a password.
 const logTimeout = time.Minute
 
 // writeUntilCut runs the writes in a worker and copies its acknowledgements to log.
 func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
 	fmt.Fprintln(stderr, "this test ends with a power cut; everything on this machine goes through it")
-	signal.Ignore(syscall.SIGPIPE) // a log that breaks is told
+	signal.Ignore(syscall.SIGPIPE) // a broken log pipe is reported as an error
 	p, err := worker.Start[powercut.Line]("the volume of "+t.Dir, powercutWrite, t)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 		if ctx.Err() != nil {
 			end = "interrupted"
 		}
-		_ = writeLogLine(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // it may have gone with the power
+		_ = writeLogLine(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // the log may be gone
 	}
 	fmt.Fprintln(stderr, "the test has ended before the power was cut; what the log has can be verified all the same once it was")
 	return err
@@ -152,8 +152,7 @@ cut the power after 10 s or more; then start the machine, and: storebench powerc
 // logError is a failure to write the log.
 type logError struct{ error }
 
-// writeLogLine writes a line to the log. A reader that takes none any more would stop the test
-// unseen.
+// writeLogLine writes a line with a timeout, since a blocked reader would silently stall the test.
 func writeLogLine(log io.Writer, l powercut.Line) error {
 	text, err := l.Encode()
 	if err != nil {
@@ -175,7 +174,7 @@ func writeLogLine(log io.Writer, l powercut.Line) error {
 	return nil
 }
 
-// sendPowercut is the worker's side.
+// sendPowercut runs in a worker and sends each acknowledgement.
 func sendPowercut(ctx context.Context, t powercut.Task, out *worker.Encoder) error {
 	err := powercut.Write(ctx, t, func(l powercut.Line) { out.Send(l) })
 	if errors.Is(err, volume.ErrUnusable) {
@@ -204,7 +203,7 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 			if err := cmp.Or(requireLinux(), out.check(cmd.Context())); err != nil {
 				return err
 			}
-			log, err := readAcknowledged(cmd.Context(), cmd.InOrStdin(), args[1:])
+			log, err := readPowercutLogs(cmd.Context(), cmd.InOrStdin(), args[1:])
 			if err != nil {
 				return err
 			}
@@ -220,10 +219,9 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 	return cmd
 }
 
-// readAcknowledged reads the logs.
-func readAcknowledged(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
+func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
 	for _, name := range names {
-		if err := readOneLog(ctx, input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}, &log); err != nil {
+		if err := readPowercutLog(ctx, input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}, &log); err != nil {
 			return log, err
 		}
 	}
@@ -233,7 +231,7 @@ func readAcknowledged(ctx context.Context, stdin io.Reader, names []string) (log
 	return log, nil
 }
 
-func readOneLog(ctx context.Context, file input.Log, log *powercut.Log) error {
+func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) error {
 	f, err := file.Open(ctx, false, func() {})
 	if err != nil {
 		return err
@@ -257,7 +255,7 @@ type verifyTask struct {
 	Log powercut.Log `json:"log"`
 }
 
-// sendVerification is the worker's side.
+// sendVerification runs in a worker and verifies the volume against the log.
 func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) error {
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return usagef("%s is no directory: name the one that the test was made in", t.Dir)
@@ -275,8 +273,8 @@ const (
 	findFingerprint = "find-fingerprint"
 )
 
-// addPowerCuts gives a run what the power cuts of a file have shown of its volume, or says why they
-// count for nothing there. A volume that gives no answer is the run's to judge.
+// addPowerCuts adds the power loss test in file to req, or a note on why it does not apply to the
+// volume. A hung volume is not an error here: the run reports it.
 func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 	if file == "" {
 		return nil
@@ -285,20 +283,20 @@ func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 	if err != nil {
 		return err
 	}
-	here, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
-	var shown system.Persistence
+	fingerprint, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
+	var persistence system.Persistence
 	if err == nil {
-		shown, err = r.Persistence(here)
+		persistence, err = r.Persistence(fingerprint)
 	}
 	if err != nil {
 		req.Notes = append(req.Notes, fmt.Sprintf("the power cuts of %s do not count here: %v", file, err))
 		return nil
 	}
-	req.PowerCuts = &shown
+	req.PowerCuts = &persistence
 	return nil
 }
 
-// sendFingerprint is the worker's side.
+// sendFingerprint runs in a worker and identifies the volume of dir.
 func sendFingerprint(_ context.Context, dir string, out *worker.Encoder) error {
 	found, err := volume.FingerprintOf(dir)
 	out.Send(found)

@@ -13,7 +13,7 @@ import (
 )
 
 func newProbes() *cobra.Command {
-	cmd := parent("probes", "List and explain the probes",
+	cmd := newParent("probes", "List and explain the probes",
 		&cobra.Command{
 			Use: "list", Short: "List the probes", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProbes(cmd.OutOrStdout()) },

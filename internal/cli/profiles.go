@@ -17,7 +17,7 @@ import (
 )
 
 func newProfiles() *cobra.Command {
-	cmd := parent("profiles", "List, show and validate profiles",
+	cmd := newParent("profiles", "List, show and validate profiles",
 		&cobra.Command{
 			Use: "list", Short: "List the built-in profiles", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) },
@@ -94,7 +94,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	}
 	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultSlots) {
 		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
-			return nil, usagef("--io-semaphore %s: a profile has one number", f.slots)
+			return nil, usagef("--io-semaphore %s: a profile has one number", f.semaphores)
 		}
 	}
 	if len(f.workload) > 0 {
@@ -111,10 +111,10 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	return p.YAML()
 }
 
-// readProfile is the name of the work.
+// readProfile names the worker task that reads a profile.
 const readProfile = "read-profile"
 
-// readSource is profiles.Read for what the user names. Only a file needs a worker.
+// readSource is profiles.Read, through a worker unless the profile is built in.
 func readSource(ctx context.Context, name string) (profiles.Source, error) {
 	if slices.Contains(profiles.Names(), name) {
 		return profiles.Read(name)

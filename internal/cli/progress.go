@@ -41,7 +41,7 @@ type progressView struct {
 	from, to time.Time  // start of the first round and estimated end of the run
 }
 
-// newProgress begins with a message on what comes first.
+// newProgress starts a progress display with an initial message.
 func newProgress(out *os.File, quiet bool, message string) *progressView {
 	statusLine.end()
 	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
@@ -51,14 +51,14 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	v.bar = progress.NewWriter()
 	v.bar.SetOutputWriter(out)
 	if width, _, err := term.GetSize(int(out.Fd())); err == nil {
-		// Of a bar on two lines one would stay at each drawing. A terminal shows ^C before it.
+		// A wrapped bar would leave a line behind at each update. Leave space for an echoed ^C.
 		v.bar.SetTerminalWidth(width - len("^C"))
 	}
 	v.bar.SetUpdateFrequency(100 * time.Millisecond)
 	v.bar.SetAutoStop(true) // when the tracker is done
 	v.bar.SetMessageLength(44)
 	v.bar.SetStyle(progress.StyleBlocks)
-	v.bar.Style().Options.KeepTrackersTogether = true // notes stand above the bar, also at the end
+	v.bar.Style().Options.KeepTrackersTogether = true // keeps notes above the bar
 	v.bar.Style().Options.PercentIndeterminate = "    "
 	v.bar.Style().Visibility.Value = false
 	v.bar.Style().Visibility.Speed = false
@@ -90,7 +90,7 @@ var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !barShown.Load() {
-		statusLine.end() // this says more
+		statusLine.end() // the message replaces the spinner
 		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.Visible(name))
 	}
 }
@@ -111,7 +111,7 @@ func (v *progressView) observe(p runner.Progress) {
 		v.mu.Lock()
 		v.step = ""
 		v.mu.Unlock()
-		v.say("%s", p.Step)
+		v.setStatus("%s", p.Step)
 	default:
 		v.setEstimate(p)
 		if v.bar != nil {
@@ -168,20 +168,19 @@ func (v *progressView) println(line string) {
 	fmt.Fprintln(v.out, line)
 }
 
-// say puts a message beside the bar, if there is one.
-func (v *progressView) say(format string, args ...any) {
+// setStatus shows a message next to the bar, if there is one.
+func (v *progressView) setStatus(format string, args ...any) {
 	if v.bar != nil {
 		v.tracker.UpdateMessage(fmt.Sprintf(format, args...))
 	}
 }
 
-// log puts a line above the bar. A terminal that has just shown ^C has its cursor behind that.
+// log prints a line above the bar, overwriting any echoed ^C.
 func (v *progressView) log(line string) {
 	v.bar.Log("%s", "\r"+text.EraseLine.Sprint()+line)
 }
 
-// end takes the bar away. Nothing is drawn afterwards: it would erase what a report or an
-// error has written by then.
+// end removes the bar and waits until drawing has stopped, which would otherwise erase later output.
 func (v *progressView) end() {
 	if v.bar == nil {
 		return

@@ -9,7 +9,7 @@ import (
 
 func newReport() *cobra.Command {
 	var out outputs
-	var limits []string
+	var thresholds []string
 	cmd := &cobra.Command{
 		Use:   "report [RUN]",
 		Short: "Judge and show a saved run again, on any machine",
@@ -24,7 +24,7 @@ everything comes from the run document. Without RUN it takes the newest saved ru
 			if err := out.checkFailOn(); err != nil {
 				return err
 			}
-			path, err := savedRun(cmd.Context(), args)
+			path, err := resolveRunPath(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -32,28 +32,21 @@ everything comes from the run document. Without RUN it takes the newest saved ru
 			if err != nil {
 				return err
 			}
-			if run.Profile.Thresholds, err = engine.WithThresholds(run.Profile.Thresholds, limits, run.Steps); err != nil {
+			if run.Profile.Thresholds, err = engine.WithThresholds(run.Profile.Thresholds, thresholds, run.Steps); err != nil {
 				return err
 			}
-			run.Profile.Changed = run.Profile.Changed || len(limits) > 0
+			run.Profile.Changed = run.Profile.Changed || len(thresholds) > 0
 			if err := out.check(cmd.Context()); err != nil {
 				return err
 			}
 			report := render.NewReport(run)
-			unwritten := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
-			return ending(unwritten, verdictCode(run, report.Verdict, out.failOn))
+			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+			return finalError(writeErr, verdictExitError(run, report.Verdict, out.failOn))
 		},
 	}
 	out.addTo(cmd, render.Names())
-	out.addDetail(cmd)
+	out.addVerbosityFlags(cmd)
 	out.addHistogram(cmd)
-	out.addJudging(cmd, &limits)
+	out.addVerdictFlags(cmd, &thresholds)
 	return cmd
-}
-
-// addJudging adds the flags that decide how a run is judged.
-func (o *outputs) addJudging(cmd *cobra.Command, limits *[]string) {
-	o.failOns = []string{failFail, failWarn, failNever}
-	cmd.Flags().StringArrayVar(limits, "threshold", nil, "add or replace a threshold; `EXPR` is such as 'fsync.p99<10ms' or 'write_throughput>100MB/s' (repeatable)")
-	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "`LEVEL` that exits 3: fail, warn or never")
 }

@@ -204,8 +204,8 @@ func filesOf(arg string) ([]string, error) {
 	case err == nil && !info.IsDir():
 		return []string{arg}, nil
 	case err != nil:
-		found, bad := filepath.Glob(arg)
-		if bad != nil || len(found) == 0 {
+		found, globErr := filepath.Glob(arg)
+		if globErr != nil || len(found) == 0 {
 			return nil, usagef("%w", err)
 		}
 		return found, nil

@@ -33,7 +33,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
   storebench check /mnt/new --rate 5k --size 2KiB --streams 20
   storebench plan /mnt/new
   storebench doctor nats-0:8222`,
-		Version:       versions(),
+		Version:       versionText(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -43,7 +43,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
-	cobra.EnableCommandSorting = false // the one that most people need is the first of its group
+	cobra.EnableCommandSorting = false // the most common command is first in its group
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
 	addGroup(root, "Something is wrong:", newDoctor(), newLogs(), newInspect(), newHeap(), newInfo())
 	addGroup(root, "Keep watch:", newMonitor())
@@ -66,15 +66,14 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// parent is a command that only holds others.
-func parent(name, short string, commands ...*cobra.Command) *cobra.Command {
+// newParent returns a command that only has subcommands.
+func newParent(name, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: name, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(commands...)
 	return cmd
 }
 
-// wrapArgErrors makes every command's complaint about its arguments a usage
-// error that says where the right ones are.
+// wrapArgErrors turns the argument errors of cmd and its subcommands into usage errors with a hint.
 func wrapArgErrors(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -89,7 +88,7 @@ func wrapArgErrors(cmd *cobra.Command) {
 	}
 }
 
-// suggestCommand names the subcommand that other tools have by that name, or that a mistyped one is nearest to.
+// suggestCommand returns a hint for a mistyped subcommand, a synonym of one, or a bare path.
 func suggestCommand(cmd *cobra.Command, args []string) string {
 	var names []string
 	for _, sub := range cmd.Commands() {
@@ -114,14 +113,14 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
-	task.Work:     task.Serve,
-	findDocuments: worker.Handle(sendFiles),
-	readDocuments: worker.Handle(sendDocuments),
-	findNewestRun: worker.Handle(sendNewestRun),
-	findDirectory: worker.Handle(sendDirectory),
-	readProfile:   worker.FileHandler(profiles.Read),
-	readConfig:    worker.FileHandler(config.Read),
-	askVersion:    worker.Handle(sendVersion),
+	task.Work:         task.Serve,
+	findDocuments:     worker.Handle(sendFiles),
+	readDocuments:     worker.Handle(sendDocuments),
+	findNewestRun:     worker.Handle(sendNewestRun),
+	findDirectory:     worker.Handle(sendDirectory),
+	readProfile:       worker.FileHandler(profiles.Read),
+	readConfig:        worker.FileHandler(config.Read),
+	readServerVersion: worker.Handle(sendVersion),
 
 	rehearseRestart: worker.Handle(sendRehearsal),
 	powercutWrite:   worker.Handle(sendPowercut),

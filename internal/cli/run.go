@@ -27,7 +27,7 @@ type runFlags struct {
 	raft    raftFlags
 }
 
-func (f *runFlags) addRun(cmd *cobra.Command) {
+func (f *runFlags) addRunFlags(cmd *cobra.Command) {
 	f.raft.addTo(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.reserve, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
@@ -54,10 +54,10 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	show := newProgress(os.Stderr, out.quiet, "looking at the volume")
-	req.Observe = show.observe
+	progress := newProgress(os.Stderr, out.quiet, "looking at the volume")
+	req.Observe = progress.observe
 	run, err := engine.Run(cmd.Context(), req)
-	show.end()
+	progress.end()
 	if err != nil {
 		if cmd.Context().Err() != nil {
 			return codeError(exitInterrupted)
@@ -66,16 +66,16 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 	}
 	report := render.NewReport(run)
 	writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
-	if writeErr != nil || !out.saves() {
+	if writeErr != nil || !out.savesResult() {
 		saveByDefault(cmd.Context(), report.Document)
 	}
-	return ending(writeErr, verdictCode(run, report.Verdict, out.failOn))
+	return finalError(writeErr, verdictExitError(run, report.Verdict, out.failOn))
 }
 
 // saveByDefault saves the result in the state directory, for when the user's outputs did not.
 // A failure does not affect the exit code.
 func saveByDefault(ctx context.Context, d results.Document) {
-	path, err := keep(ctx, d)
+	path, err := saveInStateDir(ctx, d)
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "storebench: the result is not saved: %s\n", errorText(err))
 		return

@@ -6,7 +6,13 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"storebench/internal/worker"
 
 	"storebench/internal/engine/outfile"
 	"storebench/results"
@@ -14,18 +20,18 @@ import (
 
 // The modes of new files, less the umask.
 const (
-	forAll   fs.FileMode = 0o666
-	forOwner fs.FileMode = 0o600
+	publicMode  fs.FileMode = 0o666
+	privateMode fs.FileMode = 0o600
 )
 
-// save writes a file, also when the user has ended the run; once more ends that, too.
+// save writes a file even if the run was interrupted. A second signal cancels it.
 func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error {
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
 	defer stop()
 	return outfile.Save(ctx, file, data, mode)
 }
 
-// saveRun saves a run's document.
+// saveRun writes a result file.
 func saveRun(ctx context.Context, file string, d results.Document) error {
 	data, err := d.Encode()
 	if err != nil {
@@ -34,10 +40,10 @@ func saveRun(ctx context.Context, file string, d results.Document) error {
 	if data, err = results.Compress(file, data); err != nil {
 		return err
 	}
-	return save(ctx, file, data, forAll)
+	return save(ctx, file, data, publicMode)
 }
 
-// encodeFile is what write writes, compressed where the file's name says so.
+// encodeFile returns the output of write, compressed if file ends in .zst.
 func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
 	var data bytes.Buffer
 	to, err := results.Compressor(file, &data)
@@ -45,4 +51,62 @@ func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
 		err = errors.Join(write(to), to.Close())
 	}
 	return data.Bytes(), err
+}
+
+// runsDir returns the default directory of result files: $XDG_STATE_HOME/storebench/runs, or
+// ~/.local/state/storebench/runs.
+func runsDir() (string, error) {
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "storebench", "runs"), nil
+	}
+	if runtime.GOOS == "windows" {
+		dir, err := os.UserCacheDir()
+		return filepath.Join(dir, "storebench", "runs"), err
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, ".local", "state", "storebench", "runs"), err
+}
+
+// saveInStateDir saves a result in runsDir and returns its path.
+func saveInStateDir(ctx context.Context, d results.Document) (string, error) {
+	dir, err := runsDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, d.ID+".json.zst")
+	return path, saveRun(ctx, path, d)
+}
+
+// resolveRunPath returns the argument, or without one the newest file in runsDir.
+func resolveRunPath(ctx context.Context, args []string) (string, error) {
+	if len(args) == 1 {
+		return args[0], nil
+	}
+	dir, err := runsDir()
+	if err != nil {
+		return "", err
+	}
+	return worker.Call[string](ctx, dir, findNewestRun, dir)
+}
+
+// findNewestRun is the name of the worker handler.
+const findNewestRun = "find-newest-run"
+
+// sendNewestRun runs in a worker for resolveRunPath.
+func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	names := []string{}
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			names = append(names, e.Name())
+		}
+	}
+	if len(names) == 0 {
+		return usagef("no run is saved in %s: name a run document, or run storebench check DIR first", dir)
+	}
+	out.Send(filepath.Join(dir, slices.Max(names))) // names begin with the time
+	return nil
 }

@@ -26,7 +26,7 @@ func newSimulate() *cobra.Command {
 	var model modelFlags
 	var fs string
 	size := measure.Size(1 << 30)
-	every := time.Second
+	interval := time.Second
 	cmd := &cobra.Command{
 		Use:   "simulate MOUNTPOINT",
 		Short: "Mount a volume with known faults, to rehearse a slow disk (Linux, root)",
@@ -54,11 +54,11 @@ Faults:
   storebench simulate /mnt/slow --model gp2 --volume-size 100GiB --burst-balance 0 --fault "write 1ms"`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			modelled, about, err := model.faults(cmd)
+			modelFaults, description, err := model.faults(cmd)
 			if err != nil {
 				return asUsage(err)
 			}
-			parsed, err := faultfs.ParseBlockFaults(append(modelled, faults...)...)
+			parsed, err := faultfs.ParseBlockFaults(append(modelFaults, faults...)...)
 			if err != nil {
 				return asUsage(err)
 			}
@@ -72,36 +72,35 @@ Faults:
 			if err := enterMountPoint(args[0]); err != nil {
 				return asUsage(err)
 			}
-			if every <= 0 {
-				return usagef("--every %v: it takes a duration above zero", every)
+			if interval <= 0 {
+				return usagef("--every %v: it takes a duration above zero", interval)
 			}
 			if err := faultfs.CanBlock(fs); err != nil {
 				return fmt.Errorf("a volume with faults cannot be made here: %w", err)
 			}
-			fmt.Fprint(cmd.ErrOrStderr(), about)
-			return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), every, config)
+			fmt.Fprint(cmd.ErrOrStderr(), description)
+			return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), interval, config)
 		},
 	}
 	cmd.Flags().StringArrayVar(&faults, "fault", nil, "a fault of the disk (repeatable); the list is above")
 	model.addTo(cmd)
 	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system: ext4, xfs or btrfs")
 	cmd.Flags().TextVar(&size, "size", size, "size of the disk (xfs from 300MiB, btrfs from 110MiB); only what is written takes memory, twice until it is flushed")
-	cmd.Flags().DurationVar(&every, "every", every, "how often to show reads, writes and flushes")
+	cmd.Flags().DurationVar(&interval, "every", interval, "how often to show reads, writes and flushes")
 	return cmd
 }
 
 // removeAbandoned unmounts and lists the volumes left by killed processes.
-func removeAbandoned(out io.Writer) (any bool, err error) {
-	were, err := faultfs.TakeDownKilled()
-	for _, dir := range were {
+func removeAbandoned(out io.Writer) (removed bool, err error) {
+	dirs, err := faultfs.TakeDownKilled()
+	for _, dir := range dirs {
 		fmt.Fprintf(out, "took down the simulated volume on %s, whose processes were killed\n", html.Visible(dir))
 	}
-	return len(were) > 0, err
+	return len(dirs) > 0, err
 }
 
-// enterMountPoint makes dir the working directory, so that the volume is mounted on what was looked
-// at, whatever others do to its path. It says why nothing can be mounted there: what lies in it would
-// be out of sight, and a server that has it open would write its next files into memory.
+// enterMountPoint changes into dir, so that a later change to its path cannot redirect the mount.
+// dir must be empty: the mount would hide its files, and a server would write new ones to memory.
 func enterMountPoint(dir string) error {
 	err := userfile.Enter(dir)
 	var entries []os.DirEntry
@@ -120,7 +119,7 @@ func enterMountPoint(dir string) error {
 }
 
 // simulate keeps a volume mounted until ctx ends.
-func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Duration, config faultfs.BlockConfig) (err error) {
+func simulate(ctx context.Context, in io.Reader, out io.Writer, interval time.Duration, config faultfs.BlockConfig) (err error) {
 	volume, err := faultfs.NewBlock(ctx, config)
 	if err != nil {
 		return err
@@ -134,9 +133,9 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 			time.Sleep(time.Second)
 		}
 	}()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	last, err := volume.Counts() // what mkfs and mount did is nobody's traffic
+	last, err := volume.Counts() // excludes the I/O of mkfs and mount
 	if err != nil {
 		return err
 	}
@@ -163,9 +162,8 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, every time.Durat
 	}
 }
 
-// sigTTIN is SIGTTIN of Linux, where volumes can be simulated: it would stop a program in
-// the background of a terminal that reads from it. Ignored, the read fails with EIO until
-// the program is in the foreground.
+// sigTTIN is Linux's SIGTTIN, which stops a background process that reads from its terminal. If it
+// is ignored, the read fails with EIO instead.
 const sigTTIN = syscall.Signal(21)
 
 // readCommands sends the lines of in to lines until in or ctx ends.
@@ -181,8 +179,8 @@ func readCommands(ctx context.Context, in io.Reader, lines chan<- string) error 
 	return scan.Err()
 }
 
-// cutPower turns the volume off and on again, unless somebody uses it. An error is that of a volume
-// that does not come back.
+// cutPower simulates a power loss unless the volume is in use. It returns an error if the volume
+// cannot be mounted again.
 func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	err := volume.PowerCut(ctx)
 	switch {
@@ -196,7 +194,7 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	return nil
 }
 
-// setFaults replaces the faults; a line with a mistake changes nothing.
+// setFaults replaces the faults with those in line, unless it is invalid.
 func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 	var texts []string
 	for text := range strings.SplitSeq(line, ";") {
@@ -238,8 +236,8 @@ func printCounts(out io.Writer, c faultfs.Counts) {
 // modelFlags select a volume type to imitate by its published limits.
 type modelFlags struct {
 	name    string
-	size    measure.Size // the one that is bought; the simulated disk has its own
-	balance int          // how full its burst credit is at first, in per cent
+	size    measure.Size // provisioned size, which determines the limits
+	balance int          // initial burst credit in percent
 }
 
 func (m *modelFlags) addTo(cmd *cobra.Command) {
@@ -249,8 +247,8 @@ func (m *modelFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&m.balance, "burst-balance", m.balance, "with --model: how full the burst credit is at first, in per cent; 0 is the day on which it has run out")
 }
 
-// faults returns the model as texts of faults, and what they rest on; nothing without --model.
-func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, about string, err error) {
+// faults returns the faults that implement --model, and a description of their source.
+func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, description string, err error) {
 	if !cmd.Flags().Changed("model") {
 		for _, name := range []string{"volume-size", "burst-balance"} {
 			if cmd.Flags().Changed(name) {

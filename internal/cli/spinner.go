@@ -17,37 +17,37 @@ const spinnerDelay = 2 * time.Second
 // spinner is a status line on a terminal. Its zero value shows nothing.
 type spinner struct {
 	mu   sync.Mutex
-	stop chan struct{} // nil where nothing is said
-	gone chan struct{}
+	stop chan struct{} // nil while it is not running
+	done chan struct{}
 }
 
 // statusLine is the spinner of this process.
 var statusLine spinner
 
-// begin shows what and the elapsed time after spinnerDelay, until end is called.
-func (a *spinner) begin(out *os.File, what string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.clear()
+// begin shows the activity and the elapsed time after spinnerDelay, until end is called.
+func (s *spinner) begin(out *os.File, activity string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clear()
 	if !page.IsScreen(out) || barShown.Load() {
 		return
 	}
-	stop, gone := make(chan struct{}), make(chan struct{})
-	a.stop, a.gone = stop, gone
+	stop, done := make(chan struct{}), make(chan struct{})
+	s.stop, s.done = stop, done
 	go func() {
-		defer close(gone)
-		began, tick := time.Now(), time.NewTicker(time.Second)
+		defer close(done)
+		start, tick := time.Now(), time.NewTicker(time.Second)
 		defer tick.Stop()
 		for {
 			select {
 			case <-stop:
-				if time.Since(began) >= spinnerDelay {
+				if time.Since(start) >= spinnerDelay {
 					fmt.Fprint(out, "\r"+text.EraseLine.Sprint())
 				}
 				return
 			case <-tick.C:
-				if took := time.Since(began); took >= spinnerDelay {
-					fmt.Fprintf(out, "\r%s%s, %v", text.EraseLine.Sprint(), what, took.Round(time.Second))
+				if elapsed := time.Since(start); elapsed >= spinnerDelay {
+					fmt.Fprintf(out, "\r%s%s, %v", text.EraseLine.Sprint(), activity, elapsed.Round(time.Second))
 				}
 			}
 		}
@@ -55,16 +55,16 @@ func (a *spinner) begin(out *os.File, what string) {
 }
 
 // end erases the line.
-func (a *spinner) end() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.clear()
+func (s *spinner) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clear()
 }
 
-func (a *spinner) clear() {
-	if a.stop != nil {
-		close(a.stop)
-		<-a.gone
-		a.stop = nil
+func (s *spinner) clear() {
+	if s.stop != nil {
+		close(s.stop)
+		<-s.done
+		s.stop = nil
 	}
 }

@@ -7,11 +7,11 @@ import (
 // maxStartDelay bounds --start-at; a later time is probably a mistake.
 const maxStartDelay = 24 * time.Hour
 
-// parseStart parses a time with its zone, or a duration from now. A time without a zone would be
-// another moment on machines in other zones.
+// parseStart parses a duration from now or an RFC 3339 time. The zone is required, because the
+// machines may be in different ones.
 func parseStart(text string, now time.Time) (time.Time, error) {
 	at, err := time.Parse(time.RFC3339, text)
-	if after, isDuration := time.ParseDuration(text); isDuration == nil {
+	if after, durationErr := time.ParseDuration(text); durationErr == nil {
 		at, err = now.Add(after), nil
 	}
 	ahead := at.Sub(now).Round(time.Second / 10)

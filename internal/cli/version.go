@@ -12,29 +12,29 @@ import (
 	"storebench/results"
 )
 
-// version is set by the linker where the sources come without their git history, as in deploy/Containerfile.
+// version is set by the linker in builds without git history, as in deploy/Containerfile.
 var version string
 
-// tool says which program this is.
+// tool returns the name and versions of this program.
 func tool() results.Tool {
 	info, _ := debug.ReadBuildInfo()
 	return results.Tool{Name: "storebench", Version: release(version, info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
 }
 
-// release is the tag that a program was built from. Go knows it from git and from go install …@v1.2.3; without a
-// tag it makes a version of the commit's time and hash, and puts +dirty behind that of changed files.
-func release(linked string, info *debug.BuildInfo) string {
+// release returns the version of the build. Go derives it from the git tag or the module version,
+// or else makes a pseudo-version from the commit.
+func release(linkerVersion string, info *debug.BuildInfo) string {
 	switch {
-	case linked != "":
-		return linked
+	case linkerVersion != "":
+		return linkerVersion
 	case info == nil || info.Main.Version == "" || info.Main.Version == "(devel)": // by go run, or with -buildvcs=false
 		return "devel"
 	}
 	return info.Main.Version
 }
 
-// versions is what a person reads of tool.
-func versions() string {
+// versionText returns the output of --version.
+func versionText() string {
 	t := tool()
 	return fmt.Sprintf("storebench %s (nats-server %s, %s)\n", t.Version, t.NATSServer, t.Go)
 }
@@ -49,7 +49,7 @@ func newVersion() *cobra.Command {
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(tool())
 			}
-			_, err := fmt.Fprint(cmd.OutOrStdout(), versions())
+			_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
 			return err
 		},
 	}

@@ -19,7 +19,7 @@ import (
 // discoverWorkload sets the flags that the user omitted from --workload-from, prints them, and
 // fails if some are still unknown. The notes go into the result file.
 func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err error) {
-	if err := checkNamed(cmd, "workload-from", "creds"); err != nil {
+	if err := rejectEmpty(cmd, "workload-from", "creds"); err != nil {
 		return nil, err
 	}
 	if f.from.Creds != "" && !strings.Contains(f.from.Location, "://") {
@@ -28,13 +28,13 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	if f.from.Location == "" {
 		return nil, nil
 	}
-	show := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.Name()))
+	progress := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.Name()))
 	var found workload.Found
 	err = cmderr.Interruptible(cmd.Context(), func() (err error) {
-		found, err = f.from.Find(cmd.Context(), show.say)
+		found, err = f.from.Find(cmd.Context(), progress.setStatus)
 		return err
 	})
-	show.end()
+	progress.end()
 	if err != nil {
 		return nil, f.from.Explain(err)
 	}
@@ -43,7 +43,7 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	for _, line := range append(notes, f.asFlags()) {
 		fmt.Fprintln(cmd.ErrOrStderr(), html.Visible(line))
 	}
-	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.requireMissing()
+	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.checkWorkloadComplete()
 }
 
 // applyDiscovered sets the flags that the user omitted. A nats.conf also takes precedence.
@@ -55,12 +55,12 @@ func (f *checkFlags) applyDiscovered(found workload.Found) {
 	if f.natsConfig == "" {
 		f.sync, f.cipher = cmp.Or(f.sync, found.Sync), cmp.Or(f.cipher, found.Cipher)
 	}
-	if f.serverVersion != "" || f.slots != "" || f.raft.natsServer != "" {
+	if f.serverVersion != "" || f.semaphores != "" || f.raft.natsServer != "" {
 		return
 	}
 	f.serverVersion = found.Version
 	if found.Slots > 0 && found.Slots != natsfs.DefaultSlots && f.natsConfig == "" {
-		f.slots = strconv.Itoa(found.Slots)
+		f.semaphores = strconv.Itoa(found.Slots)
 	}
 }
 
@@ -69,7 +69,7 @@ func (f *checkFlags) asFlags() string {
 	line := engine.WorkloadFlags(f.workload)
 	for _, flag := range []struct{ name, value string }{
 		{"nats-config", f.natsConfig}, {"sync", f.sync}, {"cipher", f.cipher}, {"compression", f.compression},
-		{"server-version", f.serverVersion}, {"io-semaphore", f.slots},
+		{"server-version", f.serverVersion}, {"io-semaphore", f.semaphores},
 	} {
 		if flag.value != "" {
 			line += " --" + flag.name + " " + flag.value
@@ -78,10 +78,10 @@ func (f *checkFlags) asFlags() string {
 	return line
 }
 
-// requireMissing returns a usage error that lists the flags that were neither discovered nor
+// checkWorkloadComplete returns a usage error that lists the flags that were neither discovered nor
 // given.
-func (f *checkFlags) requireMissing() error {
-	var ask []string
+func (f *checkFlags) checkWorkloadComplete() error {
+	var missing []string
 	for _, part := range []struct {
 		known bool
 		flag  string
@@ -90,14 +90,14 @@ func (f *checkFlags) requireMissing() error {
 		{f.workload["size"] != "", "--size (message size)"},
 		{f.sync+f.natsConfig != "", "--sync default or always (sync_interval)"},
 		{f.cipher+f.natsConfig != "", "--cipher none, chacha or aes (encryption at rest)"},
-		{f.serverVersion+f.slots+f.raft.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
+		{f.serverVersion+f.semaphores+f.raft.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
 	} {
 		if !part.known {
-			ask = append(ask, part.flag)
+			missing = append(missing, part.flag)
 		}
 	}
-	if ask == nil {
+	if missing == nil {
 		return nil
 	}
-	return usagef("%s does not tell everything; add %s", f.from.Name(), strings.Join(ask, ", and "))
+	return usagef("%s does not tell everything; add %s", f.from.Name(), strings.Join(missing, ", and "))
 }

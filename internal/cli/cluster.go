@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"os"
 	"path/filepath"
-	"strings"
+
+	"storebench/internal/nats/natsfs"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +25,7 @@ func (f *raftFlags) addTo(cmd *cobra.Command) {
 
 // apply sets the cluster options. It runs the --nats-server binary to get its version.
 func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
-	if err := checkNamed(cmd, "nats-server", "memory-dir"); err != nil {
+	if err := rejectEmpty(cmd, "nats-server", "memory-dir"); err != nil {
 		return err
 	}
 	o.MemoryDir = f.memoryDir
@@ -43,12 +45,12 @@ func findProgram(ctx context.Context, program string) (path, version string, err
 	if path, err = filepath.Abs(program); err != nil {
 		return "", "", usagef("--nats-server %s: %w", program, err)
 	}
-	version, err = worker.Call[string](ctx, path, askVersion, path)
+	version, err = worker.Call[string](ctx, path, readServerVersion, path)
 	return path, version, err
 }
 
-// askVersion names the worker task that sendVersion handles.
-const askVersion = "ask-version"
+// readServerVersion names the worker task that sendVersion handles.
+const readServerVersion = "ask-version"
 
 // sendVersion runs in the worker. The binary is killed when ctx ends.
 func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
@@ -60,19 +62,14 @@ func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
 	return nil
 }
 
-// checkNamed rejects flags with an empty value, as from an unset shell variable.
-func checkNamed(cmd *cobra.Command, names ...string) error {
-	for _, name := range names {
-		flag := cmd.Flags().Lookup(name)
-		given := []string{flag.Value.String()}
-		if list, is := flag.Value.(interface{ GetSlice() []string }); is {
-			given = list.GetSlice()
-		}
-		for _, value := range given {
-			if flag.Changed && strings.TrimSpace(value) == "" {
-				return usagef("--%s is given as %q: name one, or leave the flag out", name, value)
-			}
-		}
+// newRaftServer returns the hidden command that runs one node of the test cluster.
+func newRaftServer() *cobra.Command {
+	return &cobra.Command{
+		Use:    natscluster.Command,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
+		},
 	}
-	return nil
 }
