@@ -14,7 +14,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// workflowStep is a part of the workflow's job.
 type workflowStep struct{ Name, Uses, Run, If string }
 
 func workflowSteps(t *testing.T) (steps []workflowStep) {
@@ -35,9 +34,10 @@ func workflowSteps(t *testing.T) (steps []workflowStep) {
 	return steps
 }
 
-// TestAction runs the action's steps as GitHub does, with a release that is there or not, and a program that says what it
-// was asked.
+// TestAction runs the steps of the GitHub action without a release, and with a program that prints
+// its arguments.
 func TestAction(t *testing.T) {
+	t.Parallel()
 	var action struct {
 		Runs struct{ Steps []workflowStep }
 	}
@@ -84,16 +84,17 @@ func TestAction(t *testing.T) {
 	}
 }
 
-// TestWorkflowCode runs the workflow's check of several classes: one that fails decides, also beside
-// one without an answer, which is no pass either.
-func TestWorkflowCode(t *testing.T) {
+// TestWorkflowExitCode runs the workflow step that checks several classes. A failure takes
+// precedence over an inconclusive result, and neither is a pass.
+func TestWorkflowExitCode(t *testing.T) {
+	t.Parallel()
 	steps := workflowSteps(t)
 	at := slices.IndexFunc(steps, func(s workflowStep) bool { return s.Name == "check each class" })
 	if at < 0 {
 		t.Fatal("no step checks the classes")
 	}
 	for _, test := range []struct {
-		classes string // each is its exit code, and whether it has a run and became slower
+		classes string // each name encodes the exit code, whether there is a result, and a regression
 		want    int
 	}{
 		{"0-run,0-run", 0},

@@ -141,7 +141,7 @@ func TestDiscoveredMonitors(t *testing.T) {
 	fakeServer(t, "-m", strings.TrimPrefix(honest, "127.0.0.1:"))
 	used := runLimited(t, "doctor", "--interval", "0s")
 	t.Logf("%d MB, %v: %.2000s", used.memory>>20, used.cpu, used.output)
-	if used.memory > mostMemory || !strings.Contains(used.output, "honest") {
+	if used.memory > maxMemory || !strings.Contains(used.output, "honest") {
 		t.Errorf("used %d MB, or did not report the real server", used.memory>>20)
 	}
 }

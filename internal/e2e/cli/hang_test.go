@@ -18,7 +18,8 @@ import (
 )
 
 // TestHungVolume: every command that reads from a hung volume reports the hang, or exits on
-// SIGINT. The volume hangs for longer than a command may run.
+// SIGINT. The volume hangs for longer than a command may run. The test is not parallel, because
+// under CPU contention a command may time out before it detects the hang.
 func TestHungVolume(t *testing.T) {
 	v, store, log := coldVolume(t, "hang after 0s for 10m")
 	var all sync.WaitGroup
@@ -69,7 +70,6 @@ func TestHungVolume(t *testing.T) {
 }
 
 // coldVolume returns a faulty volume with a store and a log that are not in the page cache.
-// It drops the whole page cache, so its callers are not parallel.
 func coldVolume(t *testing.T, fault string) (v *faultfs.Block, store, log string) {
 	t.Helper()
 	v = volumetest.Block(t, faultfs.BlockConfig{})
@@ -84,7 +84,7 @@ func coldVolume(t *testing.T, fault string) (v *faultfs.Block, store, log string
 		err = v.PowerCut(t.Context()) // remounts the volume
 	}
 	if err == nil {
-		err = os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0)
+		err = dropBuffers("/dev/" + v.Device())
 	}
 	if err == nil {
 		err = v.SetFaults(volumetest.Faults(t, fault)...)
@@ -97,6 +97,7 @@ func coldVolume(t *testing.T, fault string) (v *faultfs.Block, store, log string
 
 // TestSlowVolume: a volume that takes a second for each read is not reported as hung.
 func TestSlowVolume(t *testing.T) {
+	t.Parallel()
 	v, _, log := coldVolume(t, "read 1s")
 	for _, args := range [][]string{{"logs", log}, {"info", v.Path()}} {
 		o := clitest.Run(t, args...)
@@ -115,4 +116,13 @@ func syncVolume(dir string) error {
 		return err
 	}
 	return errors.Join(unix.Syncfs(int(d.Fd())), d.Close())
+}
+
+// dropBuffers evicts the metadata that mounting read from a block device.
+func dropBuffers(device string) error {
+	d, err := os.Open(device)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.IoctlSetInt(int(d.Fd()), unix.BLKFLSBUF, 0), d.Close())
 }

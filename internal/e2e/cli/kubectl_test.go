@@ -26,23 +26,23 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// kubectl is a program of that name on the scripts' PATH. It takes only what storebench needs,
-// strictly, answers in Kubernetes' own types, and runs a pod's command as a process. Its cluster is
-// the directory that --kubeconfig names:
+// kubectl is a fake in the scripts' PATH. It accepts only the commands that storebench needs,
+// responds with Kubernetes API types, and runs a pod's command as a process. The cluster's state
+// is in the directory given as --kubeconfig:
 //
-//	data/CLASS    what the volume of a class is
-//	jobs/NAME/    a job: job.json, the pod's log, its termination message, and its exit code
-//	unreachable   it gives no answer to the next that removes something
-//	forbidden     what the user may not do, as kubectl auth can-i takes it, one a line
+//	data/CLASS    the volume of a storage class
+//	jobs/NAME/    job.json, and the pod's log, termination message and exit code
+//	unreachable   makes the next delete time out
+//	forbidden     denied arguments of kubectl auth can-i, one per line
 type kubectl struct{ dir string }
 
-// The classes of the cluster. What is wrong with one is in its name.
+// testClasses are the cluster's storage classes. The last three are named after their faults.
 var testClasses = []string{"gp3", "premium", "quota", "nobody", "cut"}
 
-// runPod is the hidden verb of the process that stands for the kubelet.
+// runPod is the hidden verb of the process that acts as the kubelet.
 const runPod = "run-pod"
 
-// testImage is the only one that can be pulled.
+// testImage is the only image that can be pulled.
 const testImage = "registry.example.com/storebench:1.0"
 
 func kubectlMain() {
@@ -69,9 +69,9 @@ func (k kubectl) do(args []string) error {
 		return k.runPod(args[1])
 	}
 	const timeout = "--request-timeout=30s"
-	asked := strings.Join(slices.DeleteFunc(args, func(arg string) bool { return arg == timeout }), " ")
+	request := strings.Join(slices.DeleteFunc(args, func(arg string) bool { return arg == timeout }), " ")
 	ours := func(command string) (run string, is bool) {
-		return strings.CutPrefix(asked, command+" -l app.kubernetes.io/name=storebench,storebench/run=")
+		return strings.CutPrefix(request, command+" -l app.kubernetes.io/name=storebench,storebench/run=")
 	}
 	if run, is := ours("get -o json jobs,pods,persistentvolumeclaims"); is {
 		return k.list(run)
@@ -79,21 +79,21 @@ func (k kubectl) do(args []string) error {
 	if run, is := ours("delete jobs --cascade=foreground --wait=false"); is && run != "" {
 		return k.remove(run)
 	}
-	if about, is := strings.CutPrefix(asked, "get -o json events --field-selector involvedObject.name="); is {
+	if about, is := strings.CutPrefix(request, "get -o json events --field-selector involvedObject.name="); is {
 		return k.events(about)
 	}
-	if pod, is := strings.CutPrefix(asked, "logs --tail=-1 -c storebench "); is {
+	if pod, is := strings.CutPrefix(request, "logs --tail=-1 -c storebench "); is {
 		return k.log(pod)
 	}
 	switch {
-	case asked == "get -o json storageclasses":
+	case request == "get -o json storageclasses":
 		return k.classes()
-	case asked == "get -o json jobs -l storebench/run":
+	case request == "get -o json jobs -l storebench/run":
 		return k.list("")
-	case asked == "create -f -":
+	case request == "create -f -":
 		return k.create(os.Stdin)
-	case strings.HasPrefix(asked, "auth can-i "):
-		return k.allowed(strings.TrimPrefix(asked, "auth can-i "))
+	case strings.HasPrefix(request, "auth can-i "):
+		return k.allowed(strings.TrimPrefix(request, "auth can-i "))
 	}
 	return fmt.Errorf("error: this test knows no kubectl %q", args)
 }
@@ -109,8 +109,8 @@ func (k kubectl) allowed(right string) error {
 	return nil
 }
 
-// showList writes a list as kubectl does.
-func showList[T any](items []T) error {
+// printList prints items as a Kubernetes List.
+func printList[T any](items []T) error {
 	if items == nil {
 		items = []T{}
 	}
@@ -126,10 +126,10 @@ func (k kubectl) classes() error {
 		}
 		all = append(all, storage.StorageClass{ObjectMeta: meta.ObjectMeta{Name: name}, Provisioner: "disks.example.com", ReclaimPolicy: &policy})
 	}
-	return showList(all)
+	return printList(all)
 }
 
-// create takes one job that a cluster would take, and starts its pod.
+// create validates a job and starts its pod.
 func (k kubectl) create(in io.Reader) error {
 	manifest, err := io.ReadAll(in)
 	if err != nil {
@@ -157,7 +157,7 @@ func (k kubectl) create(in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "job.json"), stored, 0o644); err != nil || waits(job) {
+	if err := os.WriteFile(filepath.Join(dir, "job.json"), stored, 0o644); err != nil || staysPending(job) {
 		return err
 	}
 	self, err := os.Executable()
@@ -169,17 +169,17 @@ func (k kubectl) create(in io.Reader) error {
 	return kubelet.Start()
 }
 
-// classOf is that of the volume of a job's pod.
+// classOf returns the storage class of a job's volume.
 func classOf(job batch.Job) string {
 	return *job.Spec.Template.Spec.Volumes[0].Ephemeral.VolumeClaimTemplate.Spec.StorageClassName
 }
 
-// waits says whether a job's pod never begins.
-func waits(job batch.Job) bool {
+// staysPending reports whether a job's pod never starts.
+func staysPending(job batch.Job) bool {
 	return job.Spec.Template.Spec.Containers[0].Image != testImage || slices.Contains([]string{"quota", "nobody"}, classOf(job))
 }
 
-// runPod is what a kubelet does: it runs the command on the volume, and keeps what it leaves.
+// runPod runs a job's command on its volume, and saves the log and the exit code.
 func (k kubectl) runPod(name string) error {
 	dir := filepath.Join(k.dir, "jobs", name)
 	job, err := k.job(name)
@@ -216,7 +216,7 @@ func (k kubectl) job(name string) (job batch.Job, err error) {
 	return job, json.Unmarshal(data, &job)
 }
 
-// jobs are those of a run, or of all.
+// jobs returns the jobs of a run, or all if run is empty.
 func (k kubectl) jobs(run string) (all []batch.Job, err error) {
 	entries, err := os.ReadDir(filepath.Join(k.dir, "jobs"))
 	for _, entry := range entries {
@@ -227,7 +227,7 @@ func (k kubectl) jobs(run string) (all []batch.Job, err error) {
 		dir := filepath.Join(k.dir, "jobs", job.Name)
 		switch {
 		case run != "" && job.Labels["storebench/run"] != run:
-		case exists(filepath.Join(dir, "removed")) && (waits(job) || exists(filepath.Join(dir, "code"))):
+		case exists(filepath.Join(dir, "removed")) && (staysPending(job) || exists(filepath.Join(dir, "code"))):
 			if err := os.RemoveAll(dir); err != nil {
 				return nil, err
 			}
@@ -238,7 +238,7 @@ func (k kubectl) jobs(run string) (all []batch.Job, err error) {
 	return all, err
 }
 
-// list shows the jobs of a run, their pods and the claims of these.
+// list prints the jobs of a run with their pods and claims.
 func (k kubectl) list(run string) error {
 	jobs, err := k.jobs(run)
 	if err != nil {
@@ -254,19 +254,19 @@ func (k kubectl) list(run string) error {
 		pod.Spec.NodeName = "worker-1"
 		claim := core.PersistentVolumeClaim{Status: core.PersistentVolumeClaimStatus{Phase: core.ClaimPending}}
 		claim.TypeMeta, claim.ObjectMeta = owned("PersistentVolumeClaim", pod.Name+"-data", pod.Name)
-		if !waits(job) {
+		if !staysPending(job) {
 			claim.Status.Phase, claim.Spec.VolumeName = core.ClaimBound, "pvc-"+classOf(job)
 		}
 		all = append(all, job, pod, claim)
 	}
-	return showList(all)
+	return printList(all)
 }
 
-// status is that of a job's pod.
+// status returns the status of a job's pod.
 func (k kubectl) status(job batch.Job) core.PodStatus {
 	dir := filepath.Join(k.dir, "jobs", job.Name)
 	container := core.ContainerStatus{Name: "storebench"}
-	if waits(job) {
+	if staysPending(job) {
 		if job.Spec.Template.Spec.Containers[0].Image != testImage {
 			container.State.Waiting = &core.ContainerStateWaiting{Reason: "ImagePullBackOff", Message: "Back-off pulling image"}
 		}
@@ -297,10 +297,10 @@ func (k kubectl) events(about string) error {
 			all = append(all, core.Event{Reason: "FailedBinding", Message: message, LastTimestamp: meta.Time{Time: time.Now()}})
 		}
 	}
-	return showList(all)
+	return printList(all)
 }
 
-// log is the whole one, but of the class cut what was written since the log was rotated.
+// log prints a pod's log. For the class "cut" it prints only the end, as after a rotation.
 func (k kubectl) log(pod string) error {
 	job, err := k.job(strings.TrimSuffix(pod, "-x1y2z"))
 	if err != nil {
@@ -314,7 +314,7 @@ func (k kubectl) log(pod string) error {
 	return err
 }
 
-// remove ends the pods of a run. Their jobs are gone once that is done, as in Kubernetes.
+// remove terminates the pods of a run. Their jobs disappear once they have exited.
 func (k kubectl) remove(run string) error {
 	if os.Remove(filepath.Join(k.dir, "unreachable")) == nil {
 		return errors.New("Unable to connect to the server: net/http: TLS handshake timeout")

@@ -58,8 +58,8 @@ func startMonitor(t *testing.T, dir string, args ...string) *monitorProcess {
 	return w
 }
 
-// value is a metric as it is served now, without labels or with the first ones that fit;
-// a histogram's is its sum. It is an error of the test when the metrics do not answer.
+// value scrapes a metric and returns the first series with the label value, or with any if label
+// is empty. For a histogram it returns the sum.
 func (w *monitorProcess) value(t *testing.T, name, label string) float64 {
 	t.Helper()
 	answer, err := (&http.Client{Timeout: hangGuard}).Get(w.url + "/metrics")
@@ -83,9 +83,9 @@ func (w *monitorProcess) value(t *testing.T, name, label string) float64 {
 }
 
 // waitForValue waits until a metric has grown to a value.
-func (w *monitorProcess) waitForValue(t *testing.T, name, label string, least float64) {
+func (w *monitorProcess) waitForValue(t *testing.T, name, label string, minimum float64) {
 	t.Helper()
-	clitest.WaitFor(t, name, hangGuard, func() bool { return w.value(t, name, label) >= least })
+	clitest.WaitFor(t, name, hangGuard, func() bool { return w.value(t, name, label) >= minimum })
 }
 
 // waitHealthy waits until the canary writes.

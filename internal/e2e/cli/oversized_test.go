@@ -5,9 +5,9 @@ package cli
 import (
 	"archive/tar"
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,10 +24,10 @@ import (
 const (
 	// fileSize is the uncompressed size of a test file.
 	fileSize = 64 << 20
-	// mostMemory is the memory limit for reading one.
-	mostMemory = 1 << 30
-	// mostTime is CPU time. Rejecting a file takes seconds; quadratic behavior takes hours.
-	mostTime = time.Minute
+	// maxMemory is the memory limit for reading one.
+	maxMemory = 1 << 30
+	// maxCPUTime is CPU time. Rejecting a file takes seconds; quadratic behavior takes hours.
+	maxCPUTime = time.Minute
 )
 
 // resources is the outcome and resource usage of a command.
@@ -70,7 +70,7 @@ func killOverLimit(p *os.Process, ended <-chan struct{}) {
 		var pages, resident int64
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid))
 		_, _ = fmt.Sscan(string(text), &pages, &resident)
-		if resident*int64(os.Getpagesize()) > mostMemory+mostMemory/2 {
+		if resident*int64(os.Getpagesize()) > maxMemory+maxMemory/2 {
 			_ = p.Kill()
 		}
 	}
@@ -142,7 +142,7 @@ func TestOversizedFiles(t *testing.T) {
 			}
 			used := runLimited(t, append(slices.Clone(tt.args), path)...)
 			t.Logf("%d MB, %v, exit code %d: %.400s", used.memory>>20, used.cpu, used.code, used.output)
-			if used.memory > mostMemory || used.cpu > mostTime || !strings.Contains(used.output, tt.want) {
+			if used.memory > maxMemory || used.cpu > maxCPUTime || !strings.Contains(used.output, tt.want) {
 				t.Errorf("over the limits, or no %q", tt.want)
 			}
 		})
@@ -151,6 +151,7 @@ func TestOversizedFiles(t *testing.T) {
 
 // TestExpansionLimits: aliases and includes cannot expand a small file without limit.
 func TestExpansionLimits(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	profile, config := filepath.Join(dir, "p.yaml"), filepath.Join(dir, "nats.conf")
 	parameters, step := strings.Repeat("[1],", 1000), strings.Repeat("*s,", 100_000)
@@ -165,30 +166,36 @@ func TestExpansionLimits(t *testing.T) {
 		"p.yaml":    {"profiles", "show", profile},
 		"over 8 MB": {"check", dir, "--nats-config", config},
 	} {
-		if used := runLimited(t, args...); used.memory > mostMemory/2 || used.cpu > mostTime || !strings.Contains(used.output, want) {
+		if used := runLimited(t, args...); used.memory > maxMemory/2 || used.cpu > maxCPUTime || !strings.Contains(used.output, want) {
 			t.Errorf("%q took %d MB and %v: %s", args, used.memory>>20, used.cpu, used.output)
 		}
 	}
 }
 
-// toBundle wraps a file in a doctor bundle.
-func toBundle(t *testing.T, seen string) string {
+// toBundle wraps a file in a doctor bundle. It streams the file, because the peak RSS of this
+// process counts toward that of its children.
+func toBundle(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(seen)
+	in, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var bundle bytes.Buffer
-	out := tar.NewWriter(&bundle)
-	err = out.WriteHeader(&tar.Header{Name: "seen.json", Mode: 0o600, Size: int64(len(text))})
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		t.Fatal(err)
+	}
+	bundle, err := os.Create(path + ".tar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := tar.NewWriter(bundle)
+	err = out.WriteHeader(&tar.Header{Name: "seen.json", Mode: 0o600, Size: info.Size()})
 	if err == nil {
-		_, err = out.Write(text)
+		_, err = io.Copy(out, in)
 	}
-	if err = errors.Join(err, out.Close()); err == nil {
-		err = os.WriteFile(seen, bundle.Bytes(), 0o600)
-	}
-	if err != nil {
+	if err = errors.Join(err, out.Close(), bundle.Close()); err != nil {
 		t.Fatal(err)
 	}
-	return seen
+	return bundle.Name()
 }

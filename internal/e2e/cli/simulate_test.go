@@ -189,7 +189,7 @@ func writeSync(path string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// processesOf looks for processes with that temporary directory.
+// processesOf returns an error for each process whose TMPDIR is temp.
 func processesOf(temp string) error {
 	found, err := filepath.Glob("/proc/[0-9]*/environ")
 	errs := []error{err}

@@ -27,7 +27,7 @@ func TestHangDuringRound(t *testing.T) {
 	must(t, os.Mkdir(mountPoint, 0o755))
 	v := volumetest.File(t, faultfs.FileConfig{Dir: mountPoint})
 	run := startCheck(t, v.Path(), "--profile", profile(t, repeatedFsync))
-	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(v.Path()))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(v.Path()))
 	resume := hang(t, v)
 
 	expect(t, clitest.Run(t, "clean", parent), 0)
@@ -66,7 +66,7 @@ func TestTargetHangsLater(t *testing.T) {
 	t.Parallel()
 	dir, memory, target := clitest.Target(t), clitest.Target(t), fuse(t)
 	run := startCheck(t, dir, "--profile", profile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
-	clitest.WaitFor(t, "a round", guard, clitest.WorkingOn(dir))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(dir))
 	resume := hang(t, target)
 	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
 	waitForCleanup(t, dir)
@@ -133,10 +133,10 @@ func TestFrozen(t *testing.T) {
 		all, _ := linux.Running.Processes()
 		return slices.ContainsFunc(all, linux.Running.Frozen)
 	}
-	clitest.WaitFor(t, "the exit of the abandoned worker", guard, func() bool { return !blocked() })
+	clitest.WaitFor(t, "the exit of the abandoned worker", hangGuard, func() bool { return !blocked() })
 	thaw = freeze(t, dir)
 	run = startCheck(t, dir, "--profile", short)
-	clitest.WaitFor(t, "a blocked worker", guard, blocked)
+	clitest.WaitFor(t, "a blocked worker", hangGuard, blocked)
 	time.Sleep(2 * time.Second)
 	thaw()
 	if in := run.wait().incident(results.Waited); run.Code == 0 {

@@ -60,7 +60,7 @@ func TestInfoHidesSecrets(t *testing.T) {
 	server := startNamed(t, program, "--config", config, "--name", "canary-name")
 	// A test binary has no module versions in its build information; storebench has.
 	versioned := startNamed(t, clitest.Path, natscluster.Command)
-	clitest.WaitFor(t, "the server's ports", guard, func() bool {
+	clitest.WaitFor(t, "the server's ports", hangGuard, func() bool {
 		ports, err := filepath.Glob(filepath.Join(dir, "*.ports"))
 		return err == nil && len(ports) > 0
 	})

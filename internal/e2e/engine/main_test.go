@@ -53,8 +53,8 @@ func serveNATS(args []string) error {
 	return nil
 }
 
-// guard bounds waits that only a hang would exceed, even on a busy machine.
-const guard = time.Minute
+// hangGuard bounds waits that only a hang would exceed, even on a busy machine.
+const hangGuard = time.Minute
 
 // Steps for profile. The repeated one lasts until the test ends the run.
 const (
@@ -74,15 +74,15 @@ budget: 4m
 rounds: 1
 steps:
 `
-	limits := ""
+	thresholds := ""
 	for i, step := range steps {
 		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
 		if strings.HasPrefix(step, "probe: fsync,") {
-			limits = `{limit: "fsync.fdatasync max < 1h", level: fail, why: "Any volume meets it."}`
+			thresholds = `{limit: "fsync.fdatasync max < 1h", level: fail, why: "Any volume meets it."}`
 		}
 	}
 	file := filepath.Join(t.TempDir(), "test.yaml")
-	must(t, os.WriteFile(file, []byte(text+"limits: ["+limits+"]\n"), 0o600))
+	must(t, os.WriteFile(file, []byte(text+"limits: ["+thresholds+"]\n"), 0o600))
 	return file
 }
 
@@ -142,7 +142,7 @@ func (c *check) wait() *check {
 	go func() { _ = c.cmd.Wait(); close(done) }() // callers check the exit code
 	select {
 	case <-done:
-	case <-time.After(3 * guard):
+	case <-time.After(3 * hangGuard):
 		c.t.Fatalf("%s hangs", c.cmd)
 	}
 	c.Outcome = clitest.Outcome{Code: c.cmd.ProcessState.ExitCode(), Stdout: c.stdout.String(), Stderr: c.stderr.String()}
@@ -191,7 +191,7 @@ func expect(t *testing.T, o clitest.Outcome, code int, phrases ...string) {
 func waitForFile(t *testing.T, pattern ...string) string {
 	t.Helper()
 	var found []string
-	clitest.WaitFor(t, filepath.Join(pattern...), guard, func() bool {
+	clitest.WaitFor(t, filepath.Join(pattern...), hangGuard, func() bool {
 		found, _ = filepath.Glob(filepath.Join(pattern...))
 		return len(found) > 0
 	})
@@ -201,7 +201,7 @@ func waitForFile(t *testing.T, pattern ...string) string {
 // waitForCleanup waits until the workers that were stuck on dir have removed their files.
 func waitForCleanup(t *testing.T, dir string) {
 	t.Helper()
-	clitest.WaitFor(t, "the cleanup of "+dir, guard, func() bool {
+	clitest.WaitFor(t, "the cleanup of "+dir, hangGuard, func() bool {
 		entries, err := os.ReadDir(dir)
 		return err == nil && !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != "lost+found" })
 	})

@@ -71,10 +71,18 @@ func requireNoPaths(t *testing.T, lines []string, dirs ...string) {
 	}
 }
 
+// TestScratchAccess runs three sets of subtests as one parallel group, so that those that wait overlap
+// with those that compute. They must not run beside the hang tests, whose verdicts need an idle CPU.
+func TestScratchAccess(t *testing.T) {
+	testProbesUseNoPaths(t)
+	testCommandsUseNoPaths(t)
+	testScratchDirectorySwapped(t)
+}
+
 // Every probe and cluster node writes relative to an open scratch directory, on all volumes.
-func TestProbesUseNoPaths(t *testing.T) {
+func testProbesUseNoPaths(t *testing.T) {
 	for part := range parts {
-		t.Run(strconv.Itoa(part), func(t *testing.T) {
+		t.Run("probes "+strconv.Itoa(part), func(t *testing.T) {
 			t.Parallel()
 			dir, target, memory := clitest.Target(t), clitest.Target(t), clitest.Target(t)
 			lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t, part), "--precondition", "--target", target, "--memory-dir", memory)
@@ -89,9 +97,9 @@ func TestProbesUseNoPaths(t *testing.T) {
 }
 
 // So do the other commands that write to a volume.
-func TestCommandsUseNoPaths(t *testing.T) {
+func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
-		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2`,
+		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
 		"plan":    `"$0" plan "$1" --dimension rate --duration 15s`,
 		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
 		"doctor":  `"$0" doctor --store "$1" --probe 10s`,
@@ -147,9 +155,10 @@ func swap(scratch, victim string) error {
 }
 
 // After a swap the run keeps writing to the directory that it created, and removes that one.
-func TestScratchDirectorySwapped(t *testing.T) {
+func testScratchDirectorySwapped(t *testing.T) {
 	for _, probe := range []string{"term-vote", "full-state", "raft-propose"} {
-		t.Run(probe, func(t *testing.T) {
+		t.Run("swapped during "+probe, func(t *testing.T) {
+			t.Parallel()
 			dir, victim := clitest.Target(t), filepath.Join(t.TempDir(), "victim")
 			must(t, os.WriteFile(victim, []byte("precious"), 0o600))
 			run := startCheck(t, dir, "--profile", profile(t, "probe: "+probe+", duration: 1s, rounds: 2"))

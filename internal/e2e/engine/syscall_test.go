@@ -57,6 +57,7 @@ func TestElectionStormSyscalls(t *testing.T) {
 	const groups = 50
 	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
 		t.Run(role, func(t *testing.T) {
+			t.Parallel()
 			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, bound: 1m, groups: %d, role: %s}", groups, role)
 			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.Target(t), "--profile", profile(t, step))
 			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
@@ -81,6 +82,7 @@ func TestElectionStormSyscalls(t *testing.T) {
 func TestBlockWriteSyscalls(t *testing.T) {
 	for mode, perMessage := range map[string]int{"always": 1, "default": 0} {
 		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: block-write, duration: 500ms, set: {mode: open, flushes: own, sync: " + mode + "}"
 			lines := trace(t, "pwrite64,write,fsync", "check", clitest.Target(t), "--profile", profile(t, step), "-o", "json="+doc)
@@ -114,6 +116,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 		min, max int
 	}{"chacha": {"read", block * 9 / 10, block}, "none": {"pread64", 8, 8}} {
 		t.Run(cipher, func(t *testing.T) {
+			t.Parallel()
 			file := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
 			reads, rounds := 0, 0
@@ -142,6 +145,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 }
 
 func TestInspectOnlyReads(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	writeStore(t, store)
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
@@ -167,7 +171,7 @@ func writeStore(t *testing.T, dir string) {
 	must(t, err)
 	s.Start()
 	defer func() { s.Shutdown(); s.WaitForShutdown() }()
-	if !s.ReadyForConnections(guard) {
+	if !s.ReadyForConnections(hangGuard) {
 		t.Fatal("the server does not start")
 	}
 	nc, err := nats.Connect(s.ClientURL())
