@@ -49,7 +49,7 @@ const slowLine = "[7] 2026/11/22 06:31:00.123456 [WRN] Filestore [S] WriteFullSt
 func TestMain(m *testing.M) {
 	clitest.ServeIfChild()
 	// Most tests wait for a timeout or a measurement, not for a CPU.
-	if err := flag.Set("test.parallel", "8"); err != nil {
+	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
 	}
 	testscript.Main(withProgram{m}, map[string]func(){"kubectl": kubectlMain})

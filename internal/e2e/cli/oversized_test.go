@@ -113,6 +113,7 @@ func fill(t *testing.T, text, item string, size int) string {
 // CPU limits.
 func TestOversizedFiles(t *testing.T) {
 	t.Parallel()
+	running := make(chan struct{}, 2) // each case takes a CPU and up to maxMemory
 	run, bundle := []string{"report"}, []string{"doctor"}
 	profile, log := []string{"profiles", "show"}, []string{"logs"}
 	config := []string{"check", t.TempDir(), "--nats-config"}
@@ -136,6 +137,9 @@ func TestOversizedFiles(t *testing.T) {
 		{"records of a log", log, `"` + filler + `"`, "{\"pod\":\"p%[1]d\",\"log\":\"[7] 2026/11/22 06:31:08.123456 [WRN] RAFT [abc%[1]d - _meta_] Falling behind\"}\n", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			running <- struct{}{}
+			defer func() { <-running }()
 			path := fill(t, tt.text, tt.item, fileSize)
 			if tt.args[0] == "doctor" {
 				path = toBundle(t, path)

@@ -52,7 +52,6 @@ func TestKilledRun(t *testing.T) {
 }
 
 func TestInterruptKeepsMeasurements(t *testing.T) {
-	t.Parallel()
 	dir := clitest.Target(t)
 	run := startCheck(t, dir, "--profile", profile(t, repeatedFsync))
 	waitForFile(t, dir, "storebench-*", "step0-[1-9]*") // any round but the first
@@ -75,7 +74,6 @@ func abandonScratch(t *testing.T, dir string) string {
 
 // Leftovers are removed even if they have filled the volume. A volume that others filled is refused.
 func TestVolumeFullOfLeftovers(t *testing.T) {
-	t.Parallel()
 	dir, short := t.TempDir(), profile(t, shortFsync)
 	volumetest.Need(t, "root", unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=256"))
 	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
@@ -103,7 +101,6 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 // A run counts the space that another run on the volume has claimed, and stops when someone
 // else uses up the reserve.
 func TestReserve(t *testing.T) {
-	t.Parallel()
 	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 256 << 20, Dir: t.TempDir()}).Path()
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
@@ -127,7 +124,6 @@ func TestReserve(t *testing.T) {
 }
 
 func TestStoreTooLarge(t *testing.T) {
-	t.Parallel()
 	dir := clitest.Target(t)
 	expect(t, runCheck(t, dir, "--probe", "recovery", "--set", "recovery.store-size=900TB").Outcome, 2, "does not fit on")
 	clitest.Empty(t, dir)
@@ -135,7 +131,6 @@ func TestStoreTooLarge(t *testing.T) {
 
 // --precondition writes the scratch area once before the rounds.
 func TestPrecondition(t *testing.T) {
-	t.Parallel()
 	const area = 64 << 20
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
 	slow := profile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 64MiB, writes-per-second: 10}")

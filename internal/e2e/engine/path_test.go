@@ -18,9 +18,9 @@ import (
 	"storebench/probes"
 )
 
-// parts is the number of profiles over which the probes are spread. Each needs a Raft probe,
-// which writes to all volumes.
-const parts = 3
+// parts is the number of profiles over which the probes are spread. The Raft probes are spread
+// separately: they take longest, and each profile needs one, because only they write to all volumes.
+const parts = 4
 
 // everyProbe returns a profile with a short round of each probe in a part.
 func everyProbe(t *testing.T, part int) string {
@@ -30,12 +30,14 @@ func everyProbe(t *testing.T, part int) string {
 		"stored": "256KiB", "consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
 	}
 	var steps []string
-	for i, name := range probes.Names() {
-		if i%parts != part {
-			continue
-		}
+	seen := map[bool]int{}
+	for _, name := range probes.Names() {
 		probe, err := probes.New(name)
 		must(t, err)
+		raft := probe.Info().Raft
+		if seen[raft]++; seen[raft]%parts != part {
+			continue
+		}
 		var set []string
 		for parameter, value := range small {
 			if _, has := probes.Value(probe, parameter); has && probes.Set(probe, parameter, value) == nil {

@@ -145,7 +145,6 @@ func TestLastChecksumSyscalls(t *testing.T) {
 }
 
 func TestInspectOnlyReads(t *testing.T) {
-	t.Parallel()
 	store := t.TempDir()
 	writeStore(t, store)
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
