@@ -66,7 +66,7 @@ func runAloneAndTogether(ctx context.Context, env *Env, s *streams, duration tim
 
 // runTogether runs the activities concurrently.
 func runTogether(ctx context.Context, env *Env, s *streams, duration time.Duration, activities []activity) ([]measure.Measurement, error) {
-	sampler, before, start := env.Measure(), s.server.SlotWaits(), time.Now().Add(env.Warmup)
+	sampler, before, start := env.StartSampler(), s.server.SemaphoreStats(), time.Now().Add(env.Warmup)
 	outcomes, errs := make([]load.Outcome, len(activities)), make([]error, len(activities))
 	var wg sync.WaitGroup
 	for i, a := range activities {
@@ -74,7 +74,7 @@ func runTogether(ctx context.Context, env *Env, s *streams, duration time.Durati
 	}
 	wg.Wait()
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(s.server.SlotWaits().Sub(before))
+	stats.Semaphore = toSemaphoreWaits(s.server.SemaphoreStats().Sub(before))
 	var measured []measure.Measurement
 	for i, a := range activities {
 		if o := outcomes[i]; o.Response != nil {

@@ -50,14 +50,14 @@ func (p *BlockSync) Info() Info {
 		Why:     "Every 2 minutes nats-server syncs the blocks that were written to, and holds their locks meanwhile. The next message waits, and with it the stream, its Raft group and the connection that it came from.",
 		Metrics: []Metric{
 			{Name: "stall", Unit: measure.Seconds, Help: "the longest time to store a message during a sync; one value for each sync"},
-			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream", Kind: measure.Mark},
+			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream", Kind: measure.Marker},
 			{Name: "store_outside_sync", Unit: measure.Seconds, Help: "storing a message while no sync runs, from when it was due"},
 			{Name: "store_during", Unit: measure.Seconds, Help: "storing a message during a sync, from when it was due"},
 		},
 		Footprint:   p.footprint(),
 		Memory:      p.keysMemory(),
 		NeedsCanary: p.Sync != "always",
-		Extra:       syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*int64(p.dirtyBytes()+p.dirtyForBytes())),
+		Overhead:    syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*int64(p.dirtyBytes()+p.dirtyForBytes())),
 		// The prefill is not rate limited.
 		RateLimited:     p.DirtyFor == 0 && p.rateLimited(p.Rate),
 		RateLimitParams: p.rateLimitParams(),
@@ -231,7 +231,7 @@ type syncRound struct {
 }
 
 func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	sampler, start := env.Measure(), time.Now()
+	sampler, start := env.StartSampler(), time.Now()
 	origin := r.clock.Now() + env.Warmup
 	go func() { // a sync may outlast the writers
 		r.syncAll(ctx, origin, env.Duration)
@@ -239,7 +239,7 @@ func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	}()
 	outcomes, runErr := r.streams.run(ctx, func(i int) load.Config { return r.loadConfig(env, i) })
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(r.streams.server.SlotWaits())
+	stats.Semaphore = toSemaphoreWaits(r.streams.server.SemaphoreStats())
 	all, err := mergeOutcomes(outcomes)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (p *BlockWrite) Info() Info {
 		Metrics:     metrics,
 		Footprint:   p.footprint(),
 		Memory:      p.keysMemory(),
-		Extra:       grace + closeTimeout + p.retainedFillTime(),
+		Overhead:    grace + closeTimeout + p.retainedFillTime(),
 		NeedsCanary: p.Mode == "open" && p.Sync != "always",
 		RateLimited: p.Mode == "open" && p.rateLimited(p.Rate*p.Burst),
 	}
@@ -104,7 +104,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, 
 	if err != nil {
 		return nil, err
 	}
-	sampler, waits, start := env.Measure(), s.waitsAfter(env.Warmup), time.Now()
+	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now()
 	outcomes, runErr := s.run(ctx, func(i int) load.Config {
 		return load.Config{Workers: p.writers(i), Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace}
 	})
@@ -121,7 +121,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, 
 	}
 	if p.Mode == "open" {
 		measured = append(measured, latencyMetric("store_service", start, all.Elapsed, stats, all.Service),
-			latencyMetric("store_sched_delay", start, all.Elapsed, stats, all.Late))
+			latencyMetric("store_sched_delay", start, all.Elapsed, stats, all.SchedDelay))
 		if p.WorkQueue > 0 {
 			removals, err := mergeOutcomes(s.removals)
 			if err != nil {
@@ -138,5 +138,5 @@ func (p *BlockWrite) pacer() load.Pacer {
 	if p.Mode == "closed" {
 		return load.Closed{}
 	}
-	return load.Bursts{Rate: p.Rate / float64(p.Streams), Times: p.Burst}
+	return load.Bursts{Rate: p.Rate / float64(p.Streams), Factor: p.Burst}
 }

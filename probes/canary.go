@@ -17,14 +17,14 @@ import (
 // Canary makes one small durable write at a time. Run alongside another probe, it detects stalls
 // that the probe does not measure: during setup, cleanup and idle periods.
 type Canary struct {
-	Size  measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
-	Every time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
+	Size     measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
+	Interval time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
 }
 
 // CanaryBytes is the size of a canary write, the same as in the fsync probe.
 const CanaryBytes = 2300
 
-var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Every: 20 * time.Millisecond} })
+var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Interval: 20 * time.Millisecond} })
 
 const (
 	// After a write, the canary pauses for pauseFactor times the minimum latency of the last two
@@ -56,7 +56,7 @@ func (p *Canary) Info() Info {
 		Summary: "make one small durable write after the other, also while other probes prepare and clean up",
 		Why:     "A volume that stands still for seconds now and then stops the streams and loses the leaders on it, however fast it is in between. A stall between two measurements is seen by nothing else.",
 		Metrics: []Metric{
-			{Name: "write", Unit: measure.Seconds, Kind: measure.Watch, Help: "a durable write, without the time in which the device completed what others asked for; a long one counts for as many as would have fitted into its time"},
+			{Name: "write", Unit: measure.Seconds, Kind: measure.Canary, Help: "a durable write, without the time in which the device completed what others asked for; a long one counts for as many as would have fitted into its time"},
 		},
 		Footprint: Footprint{Bytes: int64(p.Size) + 4096, Files: 1},
 	}
@@ -67,7 +67,7 @@ func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, erro
 	var rounds []measure.Round
 	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
 	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
-	err := h.End(false)
+	err := h.Stop(false)
 	return CanaryMeasurements(rounds...), errors.Join(context.Cause(ctx), err)
 }
 
@@ -76,7 +76,7 @@ func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 	if len(rounds) == 0 {
 		return nil
 	}
-	return []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: rounds}}
+	return []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Kind: measure.Canary, Rounds: rounds}}
 }
 
 // CanaryTarget is the canary's interface to a volume, which may be simulated.
@@ -116,16 +116,16 @@ func (p *Canary) Watch(file string, devices []string, report func(measure.Round)
 	}), report)
 }
 
-// Await runs prepare, the setup that must precede Watch, and returns its error. A stall that began
+// TimeSetup runs prepare, the setup that must precede Watch, and returns its error. A stall that began
 // while no canary was running blocks prepare, so it is reported as a round if it lasts for
 // stallThreshold. Shorter times are ignored, because prepare is more than one write.
-func (p *Canary) Await(prepare func() error, devices []string, report func(measure.Round)) error {
+func (p *Canary) TimeSetup(prepare func() error, devices []string, report func(measure.Round)) error {
 	h := &CanaryHandle{probe: *p, target: newCanaryTarget(devices, prepare)}
 	start, stopSampler := time.Now(), h.target.Sample()
 	latency, _, err := h.timeWrite(start)
 	if latency >= stallThreshold {
 		recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Since(start)
-		recorder.Shard(0).RecordSpan(observed, latency, p.Every)
+		recorder.Shard(0).RecordSpan(observed, latency, p.Interval)
 		report(measure.Round{Start: start, Elapsed: observed.Seconds(), Context: stopSampler(), Distribution: recorder.Distribution()})
 	}
 	return err
@@ -152,17 +152,17 @@ func newCanaryTarget(devices []string, write func() error) CanaryTarget {
 // WatchVolume is like Watch, but writes to v.
 func (p *Canary) WatchVolume(v CanaryTarget, report func(measure.Round)) *CanaryHandle {
 	h := &CanaryHandle{
-		probe: *p, target: v, report: report, minLatency: maxCanaryPause / pauseFactor, nextPause: p.Every,
+		probe: *p, target: v, report: report, minLatency: maxCanaryPause / pauseFactor, nextPause: p.Interval,
 		writing: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	go h.run()
 	return h
 }
 
-// End makes a final write, reports the last round, and returns the error of a failed write. If the
-// step was aborted, its writes are still in flight, so End waits for the final write only while the
+// Stop makes a final write, reports the last round, and returns the error of a failed write. If the
+// step was aborted, its writes are still in flight, so Stop waits for the final write only while the
 // device is stalled, and at most for abortedStallTimeout. h may be nil.
-func (h *CanaryHandle) End(aborted bool) error {
+func (h *CanaryHandle) Stop(aborted bool) error {
 	if h == nil {
 		return nil
 	}
@@ -181,10 +181,10 @@ func (h *CanaryHandle) Pause(step Info) (resume func()) {
 	return func() { h.step.Store(nil) }
 }
 
-// Answered notes that an operation of the step has completed, which holds off the canary as a
+// NoteProgress notes that an operation of the step has completed, which holds off the canary as a
 // device completion does. This lets a step that times its own fsyncs set Info.NeedsCanary. It is
 // safe for concurrent use, and h may be nil.
-func (h *CanaryHandle) Answered() {
+func (h *CanaryHandle) NoteProgress() {
 	if h != nil {
 		h.stepOps.Add(1)
 	}
@@ -231,16 +231,16 @@ func (h *CanaryHandle) runRound() (running bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if h.nextPause = h.probe.Every; wrote || latency > 0 { // a write that is not recorded still loads the volume
+		if h.nextPause = h.probe.Interval; wrote || latency > 0 { // a write that is not recorded still loads the volume
 			elapsed := time.Since(began)
 			h.minLatency = min(h.minLatency, elapsed)
-			h.nextPause = max(h.probe.Every-elapsed, pauseFactor*min(prevMin, h.minLatency))
+			h.nextPause = max(h.probe.Interval-elapsed, pauseFactor*min(prevMin, h.minLatency))
 		}
 		if !wrote {
 			continue
 		}
 		now := h.sample()
-		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, h.probe.Every)
+		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, h.probe.Interval)
 		observed += now.at.Sub(h.lastProgress.at)
 		h.lastProgress = now
 	}
@@ -316,7 +316,7 @@ func (h *CanaryHandle) timeWrite(since time.Time) (latency time.Duration, known 
 				tail /= time.Duration(since - h.ownRequests + 1)
 			}
 			return max(0, max(latency, tail)-e.cpuWait), true, e.err
-		case <-time.After(h.probe.Every):
+		case <-time.After(h.probe.Interval):
 		}
 		now := h.sample()
 		switch {

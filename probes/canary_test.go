@@ -23,7 +23,7 @@ type fakeVolume struct {
 
 func (v *fakeVolume) watch() *probes.CanaryHandle {
 	v.start = time.Now()
-	canary := probes.Canary{Size: probes.CanaryBytes, Every: 20 * time.Millisecond}
+	canary := probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}
 	return canary.WatchVolume(probes.CanaryTarget{
 		Write: func() (time.Duration, error) {
 			d := v.latency(time.Since(v.start))
@@ -68,7 +68,7 @@ func TestCanaryWeighsByTime(t *testing.T) {
 			v := &fakeVolume{latency: tt.latency}
 			h := v.watch()
 			time.Sleep(duration)
-			if err := h.End(false); err != nil {
+			if err := h.Stop(false); err != nil {
 				t.Fatal(err)
 			}
 			d := measure.MergedRounds(v.rounds)
@@ -91,7 +91,7 @@ func TestCanaryDutyCycleDuringStep(t *testing.T) {
 		time.Sleep(duration)
 		busy := float64(v.busy.Load()) / float64(duration)
 		resume()
-		if err := h.End(false); err != nil || busy < .1 || busy > .21 {
+		if err := h.Stop(false); err != nil || busy < .1 || busy > .21 {
 			t.Errorf("it took %.2f of the time, want 0.1 to 0.21; error %v", busy, err)
 		}
 	})
@@ -108,11 +108,11 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 		resume := h.Pause((&probes.Fsync{Pattern: "append", Size: probes.CanaryBytes, Concurrency: 1}).Info())
 		for time.Since(v.start) < begins {
 			time.Sleep(5 * time.Millisecond)
-			h.Answered()
+			h.NoteProgress()
 		}
 		time.Sleep(ends - begins)
 		resume()
-		if err := h.End(false); err != nil {
+		if err := h.Stop(false); err != nil {
 			t.Fatal(err)
 		}
 		if longest := measure.MergedRounds(v.rounds).Max(); longest < 2.25 || longest > 2.5 {
@@ -128,7 +128,7 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start, requests := time.Now(), atomic.Uint64{}
 			stuck := func() bool { return time.Since(start) > 500*time.Millisecond }
-			canary := probes.Canary{Size: probes.CanaryBytes, Every: 20 * time.Millisecond}
+			canary := probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}
 			var all []measure.Round
 			h := canary.WatchVolume(probes.CanaryTarget{
 				Write: func() (time.Duration, error) {
@@ -148,7 +148,7 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 				Sample: func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
 			}, func(r measure.Round) { all = append(all, r) })
 			time.Sleep(700 * time.Millisecond)
-			if err := h.End(true); err != nil {
+			if err := h.Stop(true); err != nil {
 				t.Fatal(err)
 			}
 			d := measure.MergedRounds(all)

@@ -100,9 +100,9 @@ func (p *Catchup) Info() Info {
 		Summary: "how long a server that fell behind takes to be current again, and what memory that costs each server of the group",
 		Why:     "A server that was away, or comes back on a new volume, reads what it missed from the others while they go on to serve. In one outage that took 77 GB of memory for a stream of 9 GB and 41 consumers. A server that is killed for its memory begins anew, and so does the catch-up.",
 		Metrics: []Metric{
-			{Name: "current", Unit: measure.Seconds, Help: "from the start of the server that fell behind until it holds all that the leader does", Until: "give-up"},
+			{Name: "current", Unit: measure.Seconds, Help: "from the start of the server that fell behind until it holds all that the leader does", TimeoutParam: "give-up"},
 			{Name: "peak", Unit: measure.Bytes, Kind: measure.Memory, Help: "largest resident memory during the catch-up, of each server: behind (it catches up), leader, follower"},
-			{Name: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Of: "peak", Help: "what that memory was for, by a heap profile taken near the peak"},
+			{Name: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Parent: "peak", Help: "what that memory was for, by a heap profile taken near the peak"},
 			{Name: "settled", Unit: measure.Bytes, Kind: measure.Memory, Help: "resident memory of each server after the time that settle says, without load since the catch-up"},
 			{Name: "released", Unit: measure.Bytes, Kind: measure.Memory, Help: "the same some seconds after each server was made to collect its garbage"},
 			{Name: "speed", Unit: measure.BytesPerSecond, Help: "what the server had missed, by the time that it took"},
@@ -120,7 +120,7 @@ func (p *Catchup) Info() Info {
 			{Name: "catchups", Unit: measure.Count, Help: "how often the others gave the server what it missed: 0 where it came with the Raft log alone; more than 1 where it fell behind again meanwhile"},
 			{Name: "errors", Unit: measure.Count, Kind: measure.Event, Help: "lines of the servers' logs that say that the catch-up stalled, was aborted or failed"},
 		},
-		Extra: 2*p.fillTimeout() + p.Timeout + p.SettleTime + consumeTimeout(p.Consumers) + 2*requestTimeout,
+		Overhead: 2*p.fillTimeout() + p.Timeout + p.SettleTime + consumeTimeout(p.Consumers) + 2*requestTimeout,
 	})
 }
 
@@ -195,7 +195,7 @@ func (p *Catchup) fit(limits Limits) string {
 
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
-	memory := int64(limits.Beside)*info.Peers.Bytes + natscluster.Size*(int64(p.StreamSize)+fitServerMemory)
+	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + natscluster.Size*(int64(p.StreamSize)+fitServerMemory)
 	speed := measure.Size(fitSpeed)
 	if p.Bandwidth > 0 {
 		speed = min(speed, measure.Size(p.Bandwidth))

@@ -95,7 +95,7 @@ func (s memoryHistory) peakParts(server int, peak measure.Round) []measure.Measu
 	for _, part := range nearest.parts(int64(*peak.Value)) {
 		value := float64(part.bytes)
 		m := measure.Measurement{
-			Metric: "peak_part", Unit: measure.Bytes, Kind: measure.Part, What: part.description, Change: part.advice,
+			Metric: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Description: part.description, Fix: part.advice,
 			Labels: map[string]string{"server": serverNames[server], measure.PartLabel: part.name},
 			Rounds: []measure.Round{{Start: peak.Start, Elapsed: peak.Elapsed, Value: &value}},
 		}

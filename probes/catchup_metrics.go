@@ -47,7 +47,7 @@ func (c *catchupRound) countErrors() measure.Measurement {
 		if !catchupErrors[l.Kind] {
 			continue
 		}
-		if lines++; lines <= measure.MaxLog {
+		if lines++; lines <= measure.MaxLogLines {
 			stats.Log = append(stats.Log, l.logLine())
 		}
 	}

@@ -161,9 +161,9 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 		return nil
 	}
 	for _, node := range []int{witness, survivor} {
-		var reply natsfs.NodeAnswer
-		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Do: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &reply)
-		if err != nil && !errors.Is(err, natscluster.ErrForeign) {
+		var reply natsfs.NodeReply
+		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &reply)
+		if err != nil && !errors.Is(err, natscluster.ErrExternal) {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 // measureBefore measures publishing and consuming while the server is down.
 func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClients) error {
 	c.monitor.sampling.Store(true)
-	sampler, start := c.env.Measure(c.pids()...), time.Now().Add(c.env.Warmup)
+	sampler, start := c.env.StartSampler(c.pids()...), time.Now().Add(c.env.Warmup)
 	consumedBefore := clients.messages.Load()
 	out, err := load.Run(ctx, c.loadConfig(c.env.Warmup, c.env.Duration), c.publishOne)
 	stats := sampler.Stop()
@@ -215,16 +215,16 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClie
 		return err
 	}
 	if c.link != nil {
-		c.link.Slow(int64(c.Bandwidth), c.Delay)
+		c.link.Throttle(int64(c.Bandwidth), c.Delay)
 	}
-	sampler := c.env.Measure(c.pids()...)
+	sampler := c.env.StartSampler(c.pids()...)
 	consumedBefore, read := clients.messages.Load(), c.cluster.Node(witness).ReadBytes(ctx)
 	c.start = time.Now()
 	c.monitor.profiling.Store(true)
-	if err := c.cluster.Node(target).Return(); err != nil {
+	if err := c.cluster.Node(target).Rejoin(); err != nil {
 		return c.explainExit(ctx, err)
 	}
-	sampler.Join(c.pids()[target])
+	sampler.AddProcess(c.pids()[target])
 	loadCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	published := make(chan load.Outcome, 1)
@@ -242,7 +242,7 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClie
 	received := state.Bytes - min(kept, state.Bytes)
 	c.recordResult(leader.Bytes-min(kept, leader.Bytes), received, err == nil)
 	c.recordReads(read, received)
-	c.results = append(c.results, latencyMetric("ack", c.start, out.Elapsed, c.stats, out.Response), latencyMetric("ack_sched_delay", c.start, out.Elapsed, c.stats, out.Late))
+	c.results = append(c.results, latencyMetric("ack", c.start, out.Elapsed, c.stats, out.Response), latencyMetric("ack_sched_delay", c.start, out.Elapsed, c.stats, out.SchedDelay))
 	c.results = append(c.results, c.leaderLosses(ctx, c.start, elapsed, c.stats)...)
 	if c.Consumers > 0 {
 		c.results = append(c.results, valueMetric("consumed", measure.PerSecond, c.start, elapsed, c.stats, consumed))

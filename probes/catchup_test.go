@@ -22,7 +22,7 @@ func TestCatchupStopsWhenMemoryIsLow(t *testing.T) {
 // With scale=fit, the stream shrinks to the tightest limit.
 func TestCatchupFits(t *testing.T) {
 	const huge = 1 << 50
-	ample := probes.Limits{Volume: huge, Memory: huge, Beside: 2, Time: time.Hour}
+	ample := probes.Limits{Volume: huge, Memory: huge, ServersInMemory: 2, Time: time.Hour}
 	tests := map[string]struct {
 		scale  string
 		change func(*probes.Limits)

@@ -133,8 +133,8 @@ func TestInfo(t *testing.T) {
 			if m.Help == "" || !slices.Contains(units, m.Unit) {
 				t.Errorf("metric %s: help %q, unit %q", m.Name, m.Help, m.Unit)
 			}
-			if text, ok := probes.Value(newProbe(t, name), m.Until); m.Until != "" && (!ok || !isDuration(text)) {
-				t.Errorf("metric %s has the timeout parameter %q, which is not a duration of the probe", m.Name, m.Until)
+			if text, ok := probes.Value(newProbe(t, name), m.TimeoutParam); m.TimeoutParam != "" && (!ok || !isDuration(text)) {
+				t.Errorf("metric %s has the timeout parameter %q, which is not a duration of the probe", m.Name, m.TimeoutParam)
 			}
 			if late := strings.HasSuffix(m.Name, "_sched_delay"); late != (m.Kind == measure.Harness) {
 				t.Errorf("metric %s has the kind %q", m.Name, m.Kind)
@@ -177,7 +177,7 @@ func TestFootprint(t *testing.T) {
 				t.Errorf("%s: footprint %+v, want bytes and files", variant, fp)
 			}
 			peers := p.Info().Raft && variant != "place=all"
-			if fp := info.Peers; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
+			if fp := info.PeerFootprint; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
 				t.Errorf("%s: peer footprint %+v, want one: %v", variant, fp, peers)
 			}
 		}
@@ -440,7 +440,7 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 		t.Fatalf("run: %v", err)
 	}
 	checkFootprint(t, "on the volume", used(), info.Footprint)
-	checkFootprint(t, "in memory", peers(), probes.Footprint{Bytes: 2 * info.Peers.Bytes, Files: 2 * info.Peers.Files})
+	checkFootprint(t, "in memory", peers(), probes.Footprint{Bytes: 2 * info.PeerFootprint.Bytes, Files: 2 * info.PeerFootprint.Files})
 	seen, series := map[string]bool{}, map[string]bool{}
 	for _, m := range measured {
 		one := fmt.Sprint(m.Metric, m.Labels)

@@ -86,12 +86,12 @@ func (p *ConsumerState) Info() Info {
 		Footprint:       n,
 		InvalidReason:   p.invalidReason(),
 		NotApplicable:   states < minStateRate,
-		Capped:          p.MaxActive > 0,
+		LoadCapped:      p.MaxActive > 0,
 		ActiveConsumers: active.Consumers,
 		Memory:          active.stateMemory() + p.keysMemory(),
 		SmallSyncs:      int64(active.Consumers)*int64(p.Pending)*bytesPerPending <= sequentialSyncBytes,
 		NeedsCanary:     p.Sync != "always",
-		Extra:           5*grace + closeTimeout + p.retainedFillTime() + active.stateSetupTime() + 3*minStateWarmup,
+		Overhead:        5*grace + closeTimeout + p.retainedFillTime() + active.stateSetupTime() + 3*minStateWarmup,
 		// On ext4, each state write reaches the disk.
 		RateLimited: p.rateLimited(p.Rate) && p.Sync == "default" && states*max(1, float64(p.Pending)/100) <= maxLiveRate/100,
 	}

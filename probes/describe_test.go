@@ -48,7 +48,7 @@ func TestLoopOf(t *testing.T) {
 		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
 		{"recovery", nil, measure.Once},
 	} {
-		p, err := With(tt.probe, tt.set)
+		p, err := NewWith(tt.probe, tt.set)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -31,7 +31,7 @@ func (p *DirSync) Info() Info {
 		Why:       "A term, a vote and a snapshot become durable by a rename; on a volume whose directory sync does nothing, a power cut brings the old ones back, and a server votes twice in a term.",
 		Metrics:   []Metric{{Name: "rename", Unit: measure.Seconds, Help: "the rename and the fsync of the directory together"}},
 		Footprint: Footprint{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
-		Extra:     grace,
+		Overhead:  grace,
 
 		SmallSyncs:  true,
 		NeedsCanary: p.Concurrency <= maxCanaryQueueOps,
@@ -64,7 +64,7 @@ func (p *DirSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 			return nil, err
 		}
 	}
-	sampler, start := env.Measure(), time.Now()
+	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 	}, func(worker int, _ int64) error { return renamers[worker].rename() })

@@ -67,7 +67,7 @@ func (p *DiskUse) Info() Info {
 			{Name: "files", Unit: measure.Count, Kind: measure.Demand, Help: "files and directories of the server, for all streams and consumers"},
 		},
 		Footprint: Footprint{Bytes: int64(p.activeConsumers()) << 20, Files: int64(p.activeConsumers()) * 20},
-		Extra:     2*grace + 2*requestTimeout + idleDuration,
+		Overhead:  2*grace + 2*requestTimeout + idleDuration,
 	})
 }
 
@@ -146,11 +146,11 @@ func (g *raftGroup) measureUsage(ctx context.Context, duration time.Duration, co
 		return deviceUsage{}, err
 	}
 	defer clients.stop()
-	if err := Settle(g.env.Dir); err != nil {
+	if err := Syncfs(g.env.Dir); err != nil {
 		return deviceUsage{}, err
 	}
 	logs := g.logBlocks()
-	sampler, u := g.env.Measure(g.pids()...), deviceUsage{start: time.Now()}
+	sampler, u := g.env.StartSampler(g.pids()...), deviceUsage{start: time.Now()}
 	out, err := g.runLoad(ctx, g.openLoop(), 0, duration, nil)
 	u.elapsed = max(duration, time.Since(u.start))
 	messages := float64(out.Done)
@@ -165,7 +165,7 @@ func (g *raftGroup) measureUsage(ctx context.Context, duration time.Duration, co
 		err = fmt.Errorf("the servers got through only %.0f %% of the messages: count on a faster disk, or with more CPUs", 100*u.completed)
 	}
 	writeOut := measure.StartContext(g.env.Devices) // not Env.Measure, whose Stop would resume the canary
-	err = errors.Join(err, Settle(g.env.Dir))
+	err = errors.Join(err, Syncfs(g.env.Dir))
 	if d := writeOut.Stop().Device; d != nil && d.WrittenBytes > 0 {
 		u.writebackWrites = float64(d.Writes)
 		u.transientWrites = u.writebackWrites * max(-1, min(1, u.transientBytes/float64(d.WrittenBytes)))
@@ -182,15 +182,15 @@ func (g *raftGroup) measureMaintenance(ctx context.Context) (map[string]float64,
 	if !g.params.r1 {
 		commands = append(commands, natsfs.CommandStreamSnapshot)
 	}
-	sampler := g.env.Measure()
+	sampler := g.env.StartSampler()
 	err := withRequestTimeout(ctx, func(ctx context.Context) error {
 		for i, name := range sampled {
 			if _, err := g.nc.RequestWithContext(ctx, g.subjects[i], g.payload); err != nil { // dirty the stream
 				return err
 			}
 			for _, command := range commands {
-				var reply natsfs.NodeAnswer
-				if err := g.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Do: command, Account: natscluster.Account, Stream: name}, &reply); err != nil {
+				var reply natsfs.NodeReply
+				if err := g.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Op: command, Account: natscluster.Account, Stream: name}, &reply); err != nil {
 					return err
 				}
 				if reply.Error != "" {
@@ -205,10 +205,10 @@ func (g *raftGroup) measureMaintenance(ctx context.Context) (map[string]float64,
 
 // measureIdle measures the I/O that other processes cause while the cluster is idle.
 func (g *raftGroup) measureIdle(ctx context.Context) (deviceUsage, error) {
-	if err := Settle(g.env.Dir); err != nil {
+	if err := Syncfs(g.env.Dir); err != nil {
 		return deviceUsage{}, err
 	}
-	sampler, start := g.env.Measure(g.pids()...), time.Now()
+	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
 	_ = sleep(ctx, idleDuration) // cancellation is reported below
 	return deviceUsage{start: start, elapsed: time.Since(start), stats: sampler.Stop()}, ctx.Err()
 }

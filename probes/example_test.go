@@ -26,14 +26,14 @@ func (p *Rewrite) Info() Info {
 		Why:       "nats-server rewrites a stream's metadata file when its configuration changes.",
 		Metrics:   []Metric{{Name: "write", Unit: measure.Seconds, Help: "opening, writing and closing a file"}},
 		Footprint: Footprint{Bytes: 4096 * int64(p.Concurrency), Files: int64(p.Concurrency)},
-		Extra:     grace,
+		Overhead:  grace,
 	}
 }
 
 // Run implements Probe.
 func (p *Rewrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	data := []byte("hello")
-	sampler, start := env.Measure(), time.Now()
+	sampler, start := env.StartSampler(), time.Now()
 	out, err := load.Run(ctx, load.Config{Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
 		func(worker int, _ int64) error {
 			return os.WriteFile(filepath.Join(env.Dir, strconv.Itoa(worker)), data, 0o600)

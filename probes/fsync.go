@@ -50,7 +50,7 @@ func (p *Fsync) Info() Info {
 			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes written and synced a second, in the second half of a round: a cache may take the first (pattern sequential)", Absent: p.Pattern != "sequential"},
 		},
 		Footprint:   Footprint{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
-		Extra:       grace,
+		Overhead:    grace,
 		RateLimited: p.Pattern == "append" && p.Rate > 0,
 
 		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
@@ -111,12 +111,12 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 		}
 		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i)}
 	}
-	sampler, start := env.Measure(), time.Now()
+	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: p.Concurrency, Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) },
 	}, func(worker int, _ int64) error {
-		defer env.Canary.Answered()
+		defer env.Canary.NoteProgress()
 		return p.write(writers[worker], data)
 	})
 	stats := sampler.Stop()

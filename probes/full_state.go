@@ -46,14 +46,14 @@ func (p *FullState) Info() Info {
 			{Name: "during", Unit: measure.Seconds, Help: "the longest call during a sync, with writers; one value for each sync"},
 			{Name: "call", Unit: measure.Seconds, Help: "every call during a sync"},
 			{Name: "lock_wait", Unit: measure.Seconds, Help: "how long a reader that arrived with the longest call waited for the store's lock; one value for each sync"},
-			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream during these calls", Kind: measure.Mark},
+			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream during these calls", Kind: measure.Marker},
 			{Name: "alone", Unit: measure.Seconds, Help: "a call with nothing else going on (mode alone)"},
 			{Name: "slot_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
 			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file of a stream"},
 		},
 		InvalidReason: p.invalidReason(),
 		Footprint:     p.footprint(),
-		Extra:         syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*p.prefillBytes()) + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
+		Overhead:      syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*p.prefillBytes()) + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
 		SmallSyncs:  p.Mode == "alone" && p.Streams <= maxCanaryQueueOps && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
 		NeedsCanary: p.Sync != "always" && p.Streams <= maxCanaryQueueOps && int64(p.Syncs)*int64(p.Dirty) <= maxCanaryQueueBytes,
@@ -195,7 +195,7 @@ func reopen(s *streams, syncAlways bool) error {
 			return err
 		}
 	}
-	if err := Settle(s.dir); err != nil {
+	if err := Syncfs(s.dir); err != nil {
 		return err
 	}
 	for i, store := range s.stores {
@@ -339,7 +339,7 @@ func (m *stateWriter) measurements(r measure.Round) []measure.Measurement {
 func (p *FullState) runAlone(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
 	calls := measure.NewRecorder(len(s.stores), env.Duration)
 	latencies := make([]time.Duration, len(s.stores))
-	sampler, waits, start := env.Measure(), s.waitsAfter(env.Warmup), time.Now()
+	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
 		Workers: len(s.stores), Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(stream int, _, end time.Duration) { calls.Shard(stream).Record(end, latencies[stream]) },

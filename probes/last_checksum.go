@@ -22,7 +22,7 @@ type LastChecksum struct {
 }
 
 var _ = register(func() Probe {
-	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Semaphore: natsfs.DefaultSlots}
+	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Semaphore: natsfs.DefaultConcurrentIO}
 })
 
 // Info implements Probe.
@@ -40,7 +40,7 @@ func (p *LastChecksum) Info() Info {
 			{Name: "drain", Unit: measure.Seconds, Help: "how long all reads with the page cache empty take together, on average"},
 		},
 		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
-		Extra:     2*grace + closeTimeout + prefillTime(stored),
+		Overhead:  2*grace + closeTimeout + prefillTime(stored),
 
 		SmallSyncs:  stored <= sequentialSyncBytes,
 		NeedsCanary: p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
@@ -54,12 +54,12 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 		return nil, err
 	}
 	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
-	w := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SlotWaits, cold: recorder(), warm: recorder(), disk: recorder()}
+	w := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats, cold: recorder(), warm: recorder(), disk: recorder()}
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
 		err = w.readColdAndWarm(ctx, false)
 	}
-	sampler := env.Measure()
+	sampler := env.StartSampler()
 	w.start = time.Now()
 	for err == nil && (w.pairs == 0 || time.Since(w.start) < env.Duration) {
 		err = w.readColdAndWarm(ctx, true)
@@ -72,7 +72,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 // open creates stores of one full block each and reopens them, because the checksum may be read
 // only from a store that has not been written to.
 func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
-	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, Slots: p.Semaphore})
+	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, MaxConcurrentIO: p.Semaphore})
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
 	}
@@ -105,7 +105,7 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) e
 		}
 		s.stores = append(s.stores, store)
 	}
-	return Settle(env.Dir)
+	return Syncfs(env.Dir)
 }
 
 // checksumReader reads the checksums of all stores concurrently and records the latencies.
@@ -113,8 +113,8 @@ type checksumReader struct {
 	stores []*natsfs.Store
 	dir    string // holds the stores' files
 
-	counters func() natsfs.SlotWaits // the server's I/O semaphore counters
-	waits    natsfs.SlotWaits        // during the measured cold reads
+	counters func() natsfs.SemaphoreStats // the server's I/O semaphore counters
+	waits    natsfs.SemaphoreStats        // during the measured cold reads
 
 	start            time.Time
 	pairs            int

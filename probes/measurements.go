@@ -21,14 +21,14 @@ const grace = 6 * time.Second
 
 // mergeOutcomes combines the outcomes of concurrent loads.
 func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
-	all := load.Outcome{Response: &measure.Distribution{}, Service: &measure.Distribution{}, Late: &measure.Distribution{}}
+	all := load.Outcome{Response: &measure.Distribution{}, Service: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
 	for _, o := range outcomes {
 		all.Done, all.Failed, all.Missed, all.Unfinished = all.Done+o.Done, all.Failed+o.Failed, all.Missed+o.Missed, all.Unfinished+o.Unfinished
 		all.Elapsed = max(all.Elapsed, o.Elapsed)
 		if all.FirstError == nil {
 			all.FirstError = o.FirstError
 		}
-		for all, one := range map[*measure.Distribution]*measure.Distribution{all.Response: o.Response, all.Service: o.Service, all.Late: o.Late} {
+		for all, one := range map[*measure.Distribution]*measure.Distribution{all.Response: o.Response, all.Service: o.Service, all.SchedDelay: o.SchedDelay} {
 			if one == nil {
 				continue // closed loop
 			}

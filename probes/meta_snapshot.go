@@ -43,10 +43,10 @@ func (p *MetaSnapshot) Info() Info {
 			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged, while snapshots are taken"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
-		Footprint:     Footprint{Bytes: 2 * consumers.consumerBytes(), Files: 24 * int64(p.Consumers)},
-		Extra:         p.createTimeout() + 2*requestTimeout, // a stream update may time out in each half
-		Linked:        true,
-		InvalidReason: p.invalidReason(),
+		Footprint:           Footprint{Bytes: 2 * consumers.consumerBytes(), Files: 24 * int64(p.Consumers)},
+		Overhead:            p.createTimeout() + 2*requestTimeout, // a stream update may time out in each half
+		NeedsEmbeddedServer: true,
+		InvalidReason:       p.invalidReason(),
 	})
 }
 
@@ -63,7 +63,7 @@ func (p *MetaSnapshot) Run(ctx context.Context, env *Env) ([]measure.Measurement
 		return nil, errors.New(reason)
 	}
 	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		setup, begin := env.Measure(g.pids()...), time.Now()
+		setup, begin := env.StartSampler(g.pids()...), time.Now()
 		if err := g.createConsumers(ctx, p.Consumers, p.createTimeout()); err != nil {
 			return g.setupFailed(ctx, begin, setup, err)
 		}
@@ -73,7 +73,7 @@ func (p *MetaSnapshot) Run(ctx context.Context, env *Env) ([]measure.Measurement
 		}
 		var group errgroup.Group
 		var out load.Outcome
-		sampler, start := env.Measure(g.pids()...), time.Now()
+		sampler, start := env.StartSampler(g.pids()...), time.Now()
 		group.Go(func() (err error) {
 			out, err = g.runLoad(ctx, g.openLoop(), 0, env.Duration/2, nil)
 			return err
@@ -148,7 +148,7 @@ func isNoLeader(err error) bool {
 func (g *raftGroup) measureSnapshots(ctx context.Context, suffix string, duration time.Duration) ([]measure.Measurement, error) {
 	s := &snapshotter{group: g, whole: measure.NewRecorder(1, duration), generate: measure.NewRecorder(1, duration), install: measure.NewRecorder(1, duration)}
 	s.updater = streamUpdater{js: g.js, config: g.streamConfig(0)}
-	sampler, start := g.env.Measure(g.pids()...), time.Now()
+	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
 	var lost, err error
 	var began time.Time
 	for err == nil && lost == nil && time.Since(start) < duration && ctx.Err() == nil {
@@ -184,8 +184,8 @@ func (s *snapshotter) take(ctx context.Context, start time.Time) (lost, err erro
 		}
 		return nil, err
 	}
-	var reply natsfs.NodeAnswer
-	if err := s.group.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Do: natsfs.CommandMetaSnapshot}, &reply); err != nil {
+	var reply natsfs.NodeReply
+	if err := s.group.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandMetaSnapshot}, &reply); err != nil {
 		return nil, err
 	}
 	switch apiErr := fmt.Errorf("take a snapshot of the meta group: %s", reply.Error); {
@@ -193,7 +193,7 @@ func (s *snapshotter) take(ctx context.Context, start time.Time) (lost, err erro
 		return apiErr, nil
 	case reply.Error != "":
 		return nil, withVolumeError(ctx, s.group.env.Dir, apiErr)
-	case reply.Nothing: // the update is not applied yet
+	case reply.Skipped: // the update is not applied yet
 		return nil, nil
 	}
 	end := time.Since(start)

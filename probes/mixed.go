@@ -43,7 +43,7 @@ func (p *Mixed) Info() Info {
 		kind         measure.Kind
 	}{
 		{"store", "a message from when it was due until it is stored", measure.Latency},
-		{"sync", "a periodic sync of one stream", measure.Mark},
+		{"sync", "a periodic sync of one stream", measure.Marker},
 		{"state", "a WriteFullState of one stream", measure.Latency},
 		{"consumer", "a write of a consumer's state", measure.Latency},
 		{"recovery", "opening and closing a store that is not in the page cache", measure.Latency},
@@ -63,7 +63,7 @@ func (p *Mixed) Info() Info {
 		InvalidReason:   p.invalidReason(),
 		ActiveConsumers: p.Consumers,
 		Memory:          p.stateMemory() + p.keysMemory(),
-		Extra:           6*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + prefillTime(int64(p.Stored)),
+		Overhead:        6*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + prefillTime(int64(p.Stored)),
 	}
 }
 
@@ -108,7 +108,7 @@ func (p *Mixed) recoveryActivity(ctx context.Context, env *Env, s *streams) (act
 	if err := fillStore(ctx, s.server, dir, cfg, int64(p.Stored), s.payload); err != nil {
 		return activity{}, fmt.Errorf("make the store that is read in the background: %w", err)
 	}
-	if err := Settle(dir); err != nil {
+	if err := Syncfs(dir); err != nil {
 		return activity{}, err
 	}
 	return openLoopActivity("recovery", 1, mixedRecoveryRate, func(int, int64) error {

@@ -16,7 +16,7 @@ import (
 // remains cached. Dentries and inodes are not evicted. If the system cannot evict pages or check
 // the result, that is noted in the returned value. An error comes from the volume.
 func dropPageCache(dir string) (*measure.Cache, error) {
-	if err := Settle(dir); err != nil {
+	if err := Syncfs(dir); err != nil {
 		return nil, err
 	}
 	return evictDir(dir)
@@ -49,13 +49,13 @@ func evictFile(path string) (*measure.Cache, error) {
 		return cache, err
 	}
 	defer f.Close()
-	if err := volume.ForgetCache(f); err != nil {
+	if err := volume.EvictCache(f); err != nil {
 		return cache, err
 	}
 	if cache.Resident, cache.Pages, err = volume.Resident(f); err != nil {
 		return cache, err
 	}
-	inMetadata, err := volume.InMetadata(f)
+	inMetadata, err := volume.IsInlined(f)
 	if inMetadata {
 		cache.InMetadata = 1
 	}

@@ -35,11 +35,11 @@ type Info struct {
 	// round.
 	Memory int64
 	Raft   bool // a round runs a real cluster of three servers
-	// Peers is the footprint of each server that does not store on the volume; zero if there is
+	// PeerFootprint is the footprint of each server that does not store on the volume; zero if there is
 	// none.
-	Peers Footprint
-	// Linked is set if the probe needs the embedded nats-server rather than an external binary.
-	Linked bool
+	PeerFootprint Footprint
+	// NeedsEmbeddedServer is set if the probe needs the embedded nats-server rather than an external binary.
+	NeedsEmbeddedServer bool
 	// InvalidReason is set if no round can run with these parameters.
 	InvalidReason string
 	// NotApplicable is set if the workload does so little of what the probe measures that a verdict
@@ -47,20 +47,20 @@ type Info struct {
 	NotApplicable bool
 	// ActiveConsumers is the number of consumers that write their state.
 	ActiveConsumers int
-	// Capped is set if the load stops growing with the workload, so a plan cannot use the probe to
+	// LoadCapped is set if the load stops growing with the workload, so a plan cannot use the probe to
 	// find the volume's capacity.
-	Capped bool
-	// Logged lists the metrics, in seconds, that come from server logs. An external nats-server
-	// logs only values of at least LogsFrom.
-	Logged []string
-	// Raftz lists the metrics that need the servers' /raftz endpoint.
-	Raftz []string
+	LoadCapped bool
+	// LogMetrics lists the metrics, in seconds, that come from server logs. An external nats-server
+	// logs only values of at least MinLoggedPause.
+	LogMetrics []string
+	// RaftzMetrics lists the metrics that need the servers' /raftz endpoint.
+	RaftzMetrics []string
 	// ProjectedBytes is the size of a store that the round extrapolates to without creating it. It
 	// must not exceed the size of the volume.
 	ProjectedBytes int64
-	// Extra is the time that a round may need on a responsive volume beyond its warm-up and
+	// Overhead is the time that a round may need on a responsive volume beyond its warm-up and
 	// duration, for setup and timeouts.
-	Extra time.Duration
+	Overhead time.Duration
 	// NeedsCanary makes the canary write during the round if there are no device statistics. A
 	// probe sets it if its own thresholds may miss a stall, it has too little I/O in flight to
 	// delay the canary for long, and it calls CanaryHandle.Answered for any fsync that a threshold
@@ -86,20 +86,20 @@ type Metric struct {
 	Help string       // one line for "storebench probes show"
 	// Kind classifies the values. The zero value is a latency or a plain value.
 	Kind measure.Kind
-	// Of is the metric that this one breaks down, if Kind is measure.Part.
-	Of string
-	// Until names the parameter that holds the timeout of the operations, if there is one.
-	Until string
+	// Parent is the metric that this one breaks down, if Kind is measure.Part.
+	Parent string
+	// TimeoutParam names the parameter that holds the timeout of the operations, if there is one.
+	TimeoutParam string
 	// Absent is set if the metric is not measured with the current parameters.
 	Absent bool
 }
 
-// Describe copies the declarations of the probe's metrics into measured.
-func (i Info) Describe(measured []measure.Measurement) {
+// Annotate copies the declarations of the probe's metrics into measured.
+func (i Info) Annotate(measured []measure.Measurement) {
 	for n := range measured {
 		for _, m := range i.Metrics {
 			if m.Name == measured[n].Metric {
-				measured[n].Kind, measured[n].Until, measured[n].Of = m.Kind, m.Until, m.Of
+				measured[n].Kind, measured[n].TimeoutParam, measured[n].PartOf = m.Kind, m.TimeoutParam, m.Parent
 			}
 		}
 	}
@@ -132,15 +132,15 @@ type Env struct {
 	Locks []*os.File
 }
 
-// Measure starts sampling system statistics, and pauses the canary until the sampler is stopped.
+// StartSampler starts sampling system statistics, and pauses the canary until the sampler is stopped.
 // The CPU time of the processes in ours counts as the round's own.
-func (env *Env) Measure(ours ...int) *measure.ContextSampler {
+func (env *Env) StartSampler(ours ...int) *measure.ContextSampler {
 	if env.Canary == nil {
 		return measure.StartContext(env.Devices, ours...)
 	}
 	resume := env.Canary.Pause(env.Probe)
 	sampler := measure.StartContext(env.Devices, ours...)
-	sampler.Until(resume)
+	sampler.OnStop(resume)
 	return sampler
 }
 
@@ -155,10 +155,10 @@ type RaftEnv struct {
 
 // Limits are the resources available to one round.
 type Limits struct {
-	Volume int64         // bytes on the volume
-	Memory int64         // bytes of available memory; 0 if unknown
-	Beside int           // number of servers that store in memory
-	Time   time.Duration // time budget
+	Volume          int64         // bytes on the volume
+	Memory          int64         // bytes of available memory; 0 if unknown
+	ServersInMemory int           // number of servers that store in memory
+	Time            time.Duration // time budget
 }
 
 // fitter is a probe that can scale itself down.

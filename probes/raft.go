@@ -56,11 +56,11 @@ func (p raftParams) serverFootprint() Footprint {
 func (p raftParams) info(i Info) Info {
 	one := p.serverFootprint()
 	one.Bytes, one.Files = one.Bytes+i.Footprint.Bytes, one.Files+i.Footprint.Files
-	i.Raft, i.Footprint, i.Peers = true, one, one
+	i.Raft, i.Footprint, i.PeerFootprint = true, one, one
 	if p.Place == "all" {
-		i.Footprint, i.Peers = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
+		i.Footprint, i.PeerFootprint = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
 	}
-	i.Extra += p.FormTimeout + 3*requestTimeout + grace + closeTimeout
+	i.Overhead += p.FormTimeout + 3*requestTimeout + grace + closeTimeout
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", Unit: measure.Seconds, Help: "from the start of the three servers until one leads the meta group and all are current"},
 		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "how long it takes until the server on the volume leads all streams and the meta group, from when the other leaders are asked to hand over (place follower, and raft-election: until another server does); unfinished, too, when the streams are not made in time"},
@@ -115,8 +115,8 @@ func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configur
 		return nil, err
 	}
 	g.leader = leader
-	interference := g.cluster.Hindered()
-	sampler := env.Measure(g.pids()...)
+	interference := g.cluster.WatchInterference()
+	sampler := env.StartSampler(g.pids()...)
 	measured, err := g.awaitFormation(ctx, start, sampler)
 	if err == nil && measured[0].Rounds[0].Distribution.Unfinished == 0 {
 		var found []measure.Measurement
@@ -136,7 +136,7 @@ func (p raftParams) start(ctx context.Context, env *Env, configure func(*natsclu
 	g := &raftGroup{params: p, env: env, payload: newPayload(env.Rand, int(p.MessageSize)), inFlight: make([]atomic.Int64, p.Streams)}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
-		Slots: p.semaphoreFor(env.Raft.Version), SyncAlways: p.Sync == "always",
+		MaxConcurrentIO: p.semaphoreFor(env.Raft.Version), SyncAlways: p.Sync == "always",
 	}
 	if p.Cipher != "none" {
 		opts.Cipher = p.Cipher
@@ -158,7 +158,7 @@ func (p raftParams) start(ctx context.Context, env *Env, configure func(*natsclu
 
 // semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
 func (p raftParams) semaphoreFor(version string) int {
-	if version != "" && !natsfs.TakesSlots(version) {
+	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
 		return 0
 	}
 	return p.Semaphore
@@ -224,7 +224,7 @@ func (g *raftGroup) run(ctx context.Context, fn func(context.Context, *raftGroup
 // checkAlive returns an error if a server has exited unexpectedly.
 func (g *raftGroup) checkAlive(ctx context.Context) error {
 	for _, n := range g.cluster.Nodes() {
-		if err := n.Died(); err != nil {
+		if err := n.Err(); err != nil {
 			return g.explainExit(ctx, err)
 		}
 	}
@@ -261,7 +261,7 @@ func (g *raftGroup) close(ctx context.Context) error {
 		g.nc.Close()
 	}
 	err := closeCluster(ctx, g.cluster)
-	var left *natscluster.LeftError
+	var left *natscluster.StillRunningError
 	if errors.As(err, &left) && slices.ContainsFunc(left.Nodes, g.onVolume) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}

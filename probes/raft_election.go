@@ -40,7 +40,7 @@ func (p *RaftElection) Info() Info {
 			{Name: "killed", Unit: measure.Seconds, Help: "from the death of the server that led all streams until every stream acknowledges a publish again, including the 4 to 9 s until the death is noticed"},
 			{Name: "rejoined", Unit: measure.Seconds, Help: "from the restart of that server until it is current again"},
 		},
-		Extra: 2*electionTimeout + p.FormTimeout + requestTimeout,
+		Overhead: 2*electionTimeout + p.FormTimeout + requestTimeout,
 	})
 }
 
@@ -52,11 +52,11 @@ func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement
 		if err := g.connectToSurvivor(); err != nil {
 			return nil, err
 		}
-		e := &electionRound{g: g, sampler: env.Measure(g.pids()...), start: time.Now()}
+		e := &electionRound{g: g, sampler: env.StartSampler(g.pids()...), start: time.Now()}
 		loadCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var publishers errgroup.Group
-		publishers.Go(func() error { return g.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Extra) })
+		publishers.Go(func() error { return g.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Overhead) })
 		err := e.run(ctx, env.Warmup+env.Duration)
 		stop()
 		err = errors.Join(err, publishers.Wait())
@@ -121,7 +121,7 @@ func (e *electionRound) record(metric string, elapsed time.Duration, done bool) 
 func (e *electionRound) killAndRestart(ctx context.Context) error {
 	g := e.g
 	g.savedPeaks = g.peakMemory()
-	e.sampler.Leave(g.pids()[witness])
+	e.sampler.RemoveProcess(g.pids()[witness])
 	begin := time.Now()
 	if err := g.cluster.Node(witness).Kill(ctx); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (e *electionRound) killAndRestart(ctx context.Context) error {
 	if err := g.cluster.Node(witness).Restart(); err != nil {
 		return err
 	}
-	e.sampler.Join(g.pids()[witness])
+	e.sampler.AddProcess(g.pids()[witness])
 	begin = time.Now()
 	timeoutCtx, cancel := context.WithTimeout(ctx, g.params.FormTimeout)
 	defer cancel()
@@ -148,7 +148,7 @@ func (e *electionRound) killAndRestart(ctx context.Context) error {
 func (e *electionRound) stepDown(ctx context.Context) error {
 	g := e.g
 	err := withRequestTimeout(ctx, func(ctx context.Context) error {
-		return g.eachStream(func(i int) error { return g.cluster.LeadStream(ctx, g.nc, g.names[i], survivor) })
+		return g.eachStream(func(i int) error { return g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], survivor) })
 	})
 	if err != nil {
 		return fmt.Errorf("move the leaders away from the volume before they step down for it: %w", err)
@@ -175,7 +175,7 @@ func (g *raftGroup) transferLeader(ctx context.Context, i int) (elapsed time.Dur
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	begin := time.Now()
-	if err = g.cluster.LeadStream(timeoutCtx, g.nc, g.names[i], target); err == nil {
+	if err = g.cluster.SetStreamLeader(timeoutCtx, g.nc, g.names[i], target); err == nil {
 		err = g.publishUntilAcked(timeoutCtx, i)
 	}
 	return time.Since(begin), err

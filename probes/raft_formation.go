@@ -23,7 +23,7 @@ func (g *raftGroup) awaitFormation(ctx context.Context, start time.Time, sampler
 	defer cancel()
 	took, err := g.cluster.WaitFormed(timeoutCtx)
 	stats := sampler.Stop()
-	var formErr *natscluster.FormError
+	var formErr *natscluster.FormationError
 	switch {
 	case err == nil:
 		return []measure.Measurement{singleOpMetric("cluster_formed", start, took, stats, true)}, nil
@@ -45,7 +45,7 @@ func (g *raftGroup) awaitFormation(ctx context.Context, start time.Time, sampler
 // A control cluster in memory is needed because a slow candidate that keeps requesting votes
 // deposes the other servers each time. If all servers are on volumes, there is no memory directory,
 // so it times the writes of an election instead.
-func (g *raftGroup) diagnoseFormation(ctx context.Context, e *natscluster.FormError) string {
+func (g *raftGroup) diagnoseFormation(ctx context.Context, e *natscluster.FormationError) string {
 	if len(e.Missing) == 1 && g.onVolume(e.Missing[0]) {
 		return "the others formed one"
 	}
@@ -91,7 +91,7 @@ func explainSlowVotes(times []time.Duration) string {
 // measureVotes repeatedly writes a term and vote on all three servers' volumes at once, and returns
 // the time of each repetition. It returns nil on an error, which the caller diagnoses.
 func (g *raftGroup) measureVotes(ctx context.Context) (times []time.Duration) {
-	slots, err := natsfs.NewSlots(natsfs.MinSlots)
+	slots, err := natsfs.NewSemaphore(natsfs.MinConcurrentIO)
 	if err != nil {
 		return nil
 	}
@@ -147,7 +147,7 @@ var ErrVolume = errors.New("a server crashed on the volume alone; with all files
 // explainExit wraps the error of a server's exit in ErrVolume if the server crashed, was the only
 // one to, stored on a volume, and a control cluster forms in memory.
 func (g *raftGroup) explainExit(ctx context.Context, err error) error {
-	var exitErr *natscluster.EndedError
+	var exitErr *natscluster.ExitError
 	if errors.As(err, &exitErr) && exitErr.Crashed() && g.onlyCrashedOnVolume(exitErr.Node) && g.env.Raft.Memory != "" && ctx.Err() == nil {
 		g.savedPeaks = g.peakMemory()
 		if g.close(ctx) == nil && g.formsInMemory(ctx) {
@@ -161,7 +161,7 @@ func (g *raftGroup) explainExit(ctx context.Context, err error) error {
 // running.
 func (g *raftGroup) onlyCrashedOnVolume(name string) bool {
 	for i, n := range g.cluster.Nodes() {
-		if n.Name == name && !g.onVolume(i) || n.Name != name && n.Died() != nil {
+		if n.Name == name && !g.onVolume(i) || n.Name != name && n.Err() != nil {
 			return false
 		}
 	}

@@ -39,8 +39,8 @@ func (p *RaftLag) Info() Info {
 			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
-		Raftz: []string{"lag", "uncommitted", "unapplied", "wal", "drain"},
-		Extra: drainTimeout,
+		RaftzMetrics: []string{"lag", "uncommitted", "unapplied", "wal", "drain"},
+		Overhead:     drainTimeout,
 	})
 }
 
@@ -56,7 +56,7 @@ const (
 // Run implements Probe.
 func (p *RaftLag) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
+		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
 		monitor := g.startLagMonitor(ctx, start)
 		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, nil)
 		monitor.stop()

@@ -52,7 +52,7 @@ func (p *RaftPropose) Run(ctx context.Context, env *Env) ([]measure.Measurement,
 		if p.Mode == "closed" {
 			pacer = load.Closed{}
 		}
-		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
+		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
 		before, began := g.cluster.Node(target).WrittenBytes(), time.Now()
 		out, err := g.runLoad(ctx, pacer, env.Warmup, env.Duration, nil)
 		if out.Response == nil {

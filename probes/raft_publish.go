@@ -81,8 +81,8 @@ func (g *raftGroup) publishMetrics(ctx context.Context, metric string, start tim
 		m.Warnings = append(m.Warnings, fmt.Sprintf("%d of %d publishes failed, the first with: %v", o.Failed, o.Done+o.Failed, o.FirstError))
 	}
 	measured := []measure.Measurement{m}
-	if o.Late != nil {
-		measured = append(measured, latencyMetric(metric+"_sched_delay", start, o.Elapsed, stats, o.Late))
+	if o.SchedDelay != nil {
+		measured = append(measured, latencyMetric(metric+"_sched_delay", start, o.Elapsed, stats, o.SchedDelay))
 	}
 	return append(measured, g.leaderLosses(ctx, start, o.Elapsed, stats)...)
 }

@@ -21,7 +21,7 @@ type serverLine struct {
 
 // String formats the line for a report, prefixed with the server's index.
 func (l serverLine) String() string {
-	return fmt.Sprintf("nats-server %d: %s", l.server, natscluster.Line(l.Event))
+	return fmt.Sprintf("nats-server %d: %s", l.server, natscluster.FormatEvent(l.Event))
 }
 
 // logLines returns the servers' storage-related log lines since a time, sorted by descending level,
@@ -46,7 +46,7 @@ func (g *raftGroup) volumeLines(since time.Time) []serverLine {
 
 // logLine converts l for the result file.
 func (l serverLine) logLine() measure.LogLine {
-	return measure.LogLine{Text: l.String(), Kind: string(l.Kind), Took: l.Took.Seconds()}
+	return measure.LogLine{Text: l.String(), Kind: string(l.Kind), Seconds: l.Took.Seconds()}
 }
 
 func severity(l serverLine) int {
@@ -68,7 +68,7 @@ func (g *raftGroup) attachLog(measured []measure.Measurement) {
 				continue
 			}
 			for _, l := range g.volumeLines(round.Start) {
-				if len(round.Context.Log) < measure.MaxLog {
+				if len(round.Context.Log) < measure.MaxLogLines {
 					round.Context.Log = append(round.Context.Log, l.logLine())
 				}
 			}

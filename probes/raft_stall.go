@@ -46,9 +46,9 @@ func (p *RaftStall) Info() Info {
 			{Name: "subscription", Unit: measure.Seconds, Help: "longest pause of an internal subscription that it logged, in the same way"},
 			{Name: "raftz", Unit: measure.Seconds, Help: "how long the server on the volume takes to answer /raftz, which needs the locks of its Raft groups; unfinished after 5 s"},
 		},
-		NeedsCanary: p.Sync != "always",
-		Logged:      []string{"readloop", "subscription"},
-		Raftz:       []string{"raftz"},
+		NeedsCanary:  p.Sync != "always",
+		LogMetrics:   []string{"readloop", "subscription"},
+		RaftzMetrics: []string{"raftz"},
 	})
 }
 
@@ -56,7 +56,7 @@ const (
 	// The shortest pause that the embedded nats-server is configured to log, and the shortest that
 	// an external one logs (readLoopReport in its client.go).
 	embeddedMinLoggedPause = 100 * time.Millisecond
-	LogsFrom               = 2 * time.Second
+	MinLoggedPause         = 2 * time.Second
 	// maintenancePause separates two kinds of maintenance command.
 	maintenancePause = 150 * time.Millisecond
 	raftzInterval    = 50 * time.Millisecond
@@ -67,9 +67,11 @@ const (
 
 // Run implements Probe.
 func (p *RaftStall) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	configure := func(o *natscluster.Options) { o.SyncInterval, o.Report = p.SyncInterval, embeddedMinLoggedPause }
+	configure := func(o *natscluster.Options) {
+		o.SyncInterval, o.SlowLogThreshold = p.SyncInterval, embeddedMinLoggedPause
+	}
 	return p.withRaft(ctx, env, p.leader(), configure, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		sampler, start := env.Measure(g.pids()...), time.Now().Add(env.Warmup)
+		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
 		s := g.startMaintenance(ctx, start, env.Duration)
 		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, s.observe)
 		s.stop()
@@ -178,22 +180,22 @@ func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int)
 	switch command := []string{natsfs.CommandFullState, natsfs.CommandStreamSnapshot, natsfs.CommandMetaSnapshot}[turn%3]; {
 	case command != natsfs.CommandMetaSnapshot:
 		for _, name := range g.names {
-			commands = append(commands, natsfs.NodeCommand{Do: command, Account: natscluster.Account, Stream: name})
+			commands = append(commands, natsfs.NodeCommand{Op: command, Account: natscluster.Account, Stream: name})
 		}
 	case g.params.Place != "follower": // only the leader takes meta snapshots
 		_ = s.updater.update(ctx) // if this fails, the reply has Nothing set
-		commands = append(commands, natsfs.NodeCommand{Do: command})
+		commands = append(commands, natsfs.NodeCommand{Op: command})
 	}
 	for _, c := range commands {
 		if issueCtx.Err() != nil {
 			return
 		}
-		var reply natsfs.NodeAnswer
+		var reply natsfs.NodeReply
 		begin := time.Since(s.start)
 		err := g.cluster.Node(target).Do(ctx, c, &reply)
 		switch {
 		case ctx.Err() != nil:
-			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Do], begin: begin, end: time.Since(s.start), unfinished: err != nil})
+			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Op], begin: begin, end: time.Since(s.start), unfinished: err != nil})
 			return
 		case err != nil:
 			s.err = err
@@ -201,8 +203,8 @@ func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int)
 		case errnoIn(reply.Error) != 0: // nats-server does not log this error
 			s.err = writeError{"a server could not write to the volume under it: " + reply.Error, errnoIn(reply.Error)}
 			return
-		case reply.Error == "" && !reply.Nothing:
-			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Do], begin: begin, end: time.Since(s.start)})
+		case reply.Error == "" && !reply.Skipped:
+			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Op], begin: begin, end: time.Since(s.start)})
 		}
 	}
 }
@@ -265,7 +267,7 @@ func (g *raftGroup) syncIntervalWarning(interval time.Duration) string {
 
 // loggedPauses returns the longest pauses that servers on volumes logged since start. If an
 // external nats-server logged none, the metric is omitted, since it is only known to be below
-// LogsFrom.
+// MinLoggedPause.
 func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	var readloop, subscription time.Duration
 	for _, l := range g.volumeLines(start) {

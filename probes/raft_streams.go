@@ -41,10 +41,10 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 	for i := range g.params.Streams {
 		g.names, g.subjects = append(g.names, streamName(i)), append(g.subjects, streamSubject(i))
 	}
-	sampler, start := g.env.Measure(g.pids()...), time.Now()
+	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
 	err = withRequestTimeout(ctx, g.createStreams)
 	if err == nil {
-		sampler, start = g.env.Measure(g.pids()...), time.Now()
+		sampler, start = g.env.StartSampler(g.pids()...), time.Now()
 		err = withRequestTimeout(ctx, g.moveLeaders)
 	}
 	m := singleOpMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), err == nil)
@@ -61,7 +61,7 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
 // does not delay it.
 func (g *raftGroup) createStreams(ctx context.Context) error {
-	if err := g.cluster.LeadMeta(ctx, witness); err != nil {
+	if err := g.cluster.SetMetaLeader(ctx, witness); err != nil {
 		return err
 	}
 	return g.eachStream(func(i int) error {
@@ -79,12 +79,12 @@ func (g *raftGroup) createStreams(ctx context.Context) error {
 // moveLeaders makes g.leader the leader of all streams and the meta group.
 func (g *raftGroup) moveLeaders(ctx context.Context) error {
 	if !g.params.r1 {
-		err := g.eachStream(func(i int) error { return g.cluster.LeadStream(ctx, g.nc, g.names[i], g.leader) })
+		err := g.eachStream(func(i int) error { return g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], g.leader) })
 		if err != nil {
 			return err
 		}
 	}
-	return g.cluster.LeadMeta(ctx, g.leader)
+	return g.cluster.SetMetaLeader(ctx, g.leader)
 }
 
 // eachStream calls fn for all streams concurrently.

@@ -23,7 +23,7 @@ type Recovery struct {
 	Deletes   int           `param:"deletes" min:"0" max:"10000000" help:"messages that were deleted out of the middle of each stream, which then holds at least as many others"`
 	BlockSize measure.Size  `param:"block-size" min:"4096" max:"8388608" help:"size of a block (of stores); a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB"`
 	Consumers int           `param:"consumers" min:"0" max:"10000" help:"consumers in all, spread over the streams; each has files and a Raft group of its own (of server)"`
-	CutAfter  time.Duration `param:"cut-after" min:"10ms" max:"10m" help:"when a start is given up"`
+	Timeout   time.Duration `param:"cut-after" min:"10ms" max:"10m" help:"when a start is given up"`
 	StoreSize measure.Size  `param:"store-size" min:"0" help:"estimate the restart of a server with so many bytes in its streams; 0: no estimate"`
 	Replicas  int           `param:"replicas" min:"1" max:"5" help:"of each stream and consumer; with one they have no Raft groups"`
 	Streams   int           `param:"streams" min:"1" max:"10000" help:"streams, each with a store of its own"`
@@ -38,7 +38,7 @@ var _ = register(func() Probe {
 	// 3,900 KiB nearly fills the 4 MiB block of a stream with limits.
 	return &Recovery{
 		Of: "server", State: "clean", Cache: "cold", Stored: 3900 << 10, BlockSize: 4 << 20, Consumers: 43,
-		CutAfter: lostQuorum, Replicas: natscluster.Size, Streams: 4, storeParams: defaultStores(),
+		Timeout: lostQuorum, Replicas: natscluster.Size, Streams: 4, storeParams: defaultStores(),
 	}
 })
 
@@ -50,14 +50,14 @@ func (p *Recovery) Info() Info {
 		Summary: "start a server, or its stores alone, again after a clean stop or a kill",
 		Why:     "A server that comes back reads the state and the last block of each stream, an encrypted block whole; after a kill it reads every block, one after the other. Then it starts its Raft groups, one after the other, each with reads and a durable write. Until that is done the other two must keep the quorum of all its groups, and one more loss stops them.",
 		Metrics: []Metric{
-			{Name: "restart", Unit: measure.Seconds, Help: "from the start until all streams are recovered, and the consumers and Raft groups of a server", Until: "cut-after"},
+			{Name: "restart", Unit: measure.Seconds, Help: "from the start until all streams are recovered, and the consumers and Raft groups of a server", TimeoutParam: "cut-after"},
 			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes that the restart has to read, a second"},
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
 			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},
 		},
 		Footprint:      p.footprint(),
 		ProjectedBytes: int64(p.StoreSize),
-		Extra:          p.CutAfter + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
+		Overhead:       p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
 		NeedsCanary: p.Streams <= maxCanaryQueueOps && int64(p.Streams)*int64(p.Stored) <= maxCanaryQueueBytes,
 	}
@@ -106,7 +106,7 @@ func (p *Recovery) Run(ctx context.Context, env *Env) ([]measure.Measurement, er
 		return nil, joinErrors(withVolumeError(ctx, env.Dir, err), n.close(ctx))
 	}
 	r := restartStats{start: time.Now(), latencies: measure.NewRecorder(1, env.Duration)}
-	sampler := env.Measure()
+	sampler := env.StartSampler()
 	var err error
 	for err == nil && (r.count == 0 || time.Since(r.start) < env.Duration) {
 		err = n.restart(ctx, &r)

@@ -80,7 +80,7 @@ func (n *recoveryNode) createStreams(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.eachGroup(ctx, groupCreateConcurrency, n.server.MakeGroup)
+	return n.eachGroup(ctx, groupCreateConcurrency, n.server.CreateGroup)
 }
 
 // groupCreateConcurrency lets the groups share fsyncs while they are created.
@@ -182,7 +182,7 @@ func (n *recoveryNode) restart(ctx context.Context, r *restartStats) error {
 	}
 	before := n.semaphoreWaits()
 	begin := time.Now()
-	timeoutCtx, cancel := context.WithTimeout(ctx, n.probe.CutAfter)
+	timeoutCtx, cancel := context.WithTimeout(ctx, n.probe.Timeout)
 	defer cancel()
 	err := n.start(timeoutCtx)
 	latency := time.Since(begin)
@@ -201,11 +201,11 @@ func (n *recoveryNode) restart(ctx context.Context, r *restartStats) error {
 	return n.stop(ctx)
 }
 
-func (n *recoveryNode) semaphoreWaits() natsfs.SlotWaits {
+func (n *recoveryNode) semaphoreWaits() natsfs.SemaphoreStats {
 	if n.server == nil {
-		return natsfs.SlotWaits{}
+		return natsfs.SemaphoreStats{}
 	}
-	return n.server.SlotWaits()
+	return n.server.SemaphoreStats()
 }
 
 func (r *restartStats) addSemaphoreWaits(w *measure.SemaphoreWaits) {
@@ -240,7 +240,7 @@ func (n *recoveryNode) verify(ctx context.Context, r *restartStats) error {
 // isExpectedWarning reports whether line follows from the setup: the Raft groups have no peers, and
 // a kill leaves stale state files.
 func (n *recoveryNode) isExpectedWarning(line string) bool {
-	return strings.HasSuffix(line, natsfs.NoRoute) || n.probe.State == "killed" && (strings.Contains(line, "Stream state outdated") || strings.Contains(line, "prior state file"))
+	return strings.HasSuffix(line, natsfs.NoRouteWarning) || n.probe.State == "killed" && (strings.Contains(line, "Stream state outdated") || strings.Contains(line, "prior state file"))
 }
 
 // countConsumers counts the consumers of the recovered streams.
@@ -319,7 +319,7 @@ func (n *recoveryNode) stop(ctx context.Context) error {
 		case store == nil: // not recovered
 		case n.probe.State == "killed":
 			err = store.Abandon()
-		case store.Alone():
+		case store.Standalone():
 			err = store.Close()
 		}
 		if err != nil {
@@ -337,7 +337,7 @@ func (n *recoveryNode) stop(ctx context.Context) error {
 // closeTimeout.
 func (n *recoveryNode) close(ctx context.Context) (err error) {
 	for _, store := range n.stores {
-		if store != nil && store.Alone() {
+		if store != nil && store.Standalone() {
 			err = errors.Join(err, store.Close())
 		}
 	}

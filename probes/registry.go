@@ -36,8 +36,8 @@ func New(name string) (Probe, error) {
 	return create(), nil
 }
 
-// With returns the named probe with the given parameters set.
-func With(name string, set map[string]string) (Probe, error) {
+// NewWith returns the named probe with the given parameters set.
+func NewWith(name string, set map[string]string) (Probe, error) {
 	p, err := New(name)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,6 @@ func ParseSemaphore(value string, cpus int) (slots int, note string, err error) 
 		}
 		return slots, "", nil
 	}
-	slots, note, err = natsfs.SlotsOf(value, cpus)
+	slots, note, err = natsfs.DefaultSemaphoreSize(value, cpus)
 	return slots, strings.TrimSuffix("nats-server "+value+": "+note, ": "), err
 }

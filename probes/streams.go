@@ -25,11 +25,11 @@ type storeParams struct {
 }
 
 func defaultStores() storeParams {
-	return storeParams{MessageSize: 1 << 10, Cipher: "none", Compression: "none", Semaphore: natsfs.DefaultSlots}
+	return storeParams{MessageSize: 1 << 10, Cipher: "none", Compression: "none", Semaphore: natsfs.DefaultConcurrentIO}
 }
 
 func (p storeParams) serverOptions(dir string) natsfs.Options {
-	return natsfs.Options{StoreDir: dir, Slots: p.Semaphore, Cipher: natsfs.Cipher(p.Cipher)}
+	return natsfs.Options{StoreDir: dir, MaxConcurrentIO: p.Semaphore, Cipher: natsfs.Cipher(p.Cipher)}
 }
 
 // writerParams are the parameters of probes that write to streams, on an embedded server or a
@@ -133,7 +133,7 @@ func (p streamParams) open(ctx context.Context, env *Env) (*streams, error) {
 	if first.Sync == p.Sync {
 		return s, nil
 	}
-	if err := errors.Join(s.close(ctx), Settle(env.Dir)); err != nil {
+	if err := errors.Join(s.close(ctx), Syncfs(env.Dir)); err != nil {
 		return nil, err
 	}
 	reopened, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
@@ -220,7 +220,7 @@ func (s *streams) closeStores() (err error) {
 		all = append(slices.Clip(all), log.store)
 	}
 	for _, store := range all {
-		if store.Alone() {
+		if store.Standalone() {
 			err = errors.Join(err, store.Close())
 		}
 	}
@@ -242,20 +242,20 @@ func (s *streams) store(stream int) error {
 // waitsAfter returns a function that reports the I/O semaphore waits since the end of a
 // warm-up that begins now.
 func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWaits {
-	var before atomic.Pointer[natsfs.SlotWaits]
+	var before atomic.Pointer[natsfs.SemaphoreStats]
 	mark := func() {
-		w := s.server.SlotWaits()
+		w := s.server.SemaphoreStats()
 		before.Store(&w)
 	}
 	if mark(); warmup > 0 {
 		time.AfterFunc(warmup, mark)
 	}
-	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SlotWaits().Sub(*before.Load())) }
+	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SemaphoreStats().Sub(*before.Load())) }
 }
 
-func toSemaphoreWaits(w natsfs.SlotWaits) *measure.SemaphoreWaits {
+func toSemaphoreWaits(w natsfs.SemaphoreStats) *measure.SemaphoreWaits {
 	return &measure.SemaphoreWaits{
-		Size: w.Slots, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
+		Size: w.Size, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
 	}
 }
 

@@ -126,7 +126,7 @@ func breakStore(t *testing.T, s *streams) {
 
 // A failed write or a canceled context ends the search for capacity.
 func TestStormErrors(t *testing.T) {
-	slots, err := natsfs.NewSlots(natsfs.DefaultSlots)
+	slots, err := natsfs.NewSemaphore(natsfs.DefaultConcurrentIO)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestStormErrors(t *testing.T) {
 	if s := runStorm(ctx, slots, dirs[:1], votes, time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
 		t.Errorf("a storm whose context ended: %+v", s)
 	}
-	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Semaphore: natsfs.DefaultSlots, Bound: time.Minute}
+	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: time.Minute}
 	if _, err := p.findCapacity(ctx, &Env{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
 		t.Errorf("capacity whose context ended: %v", err)
 	}

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Settle syncs the file system of dir, so that a round does not pay for the writeback of its setup.
+// Syncfs syncs the file system of dir, so that a round does not pay for the writeback of its setup.
 // It also returns an earlier writeback error that has not been reported yet.
-func Settle(dir string) error {
+func Syncfs(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

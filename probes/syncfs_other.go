@@ -2,6 +2,6 @@
 
 package probes
 
-// Settle does nothing, because only Linux has syncfs. A round may include the writeback of its
+// Syncfs does nothing, because only Linux has syncfs. A round may include the writeback of its
 // setup.
-func Settle(string) error { return nil }
+func Syncfs(string) error { return nil }

@@ -22,7 +22,7 @@ type TermVote struct {
 	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
 	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
 	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
-	Bound     time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
+	Timeout   time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
 }
 
 // minElectionTimeout is the constant of that name in nats-server's raft.go. A group that has not
@@ -34,18 +34,18 @@ const minElectionTimeout = 4 * time.Second
 const maxGroups = 32000
 
 var _ = register(func() Probe {
-	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultSlots, Bound: minElectionTimeout}
+	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: minElectionTimeout}
 })
 
 // Info implements Probe.
 func (p *TermVote) Info() Info {
-	groups, timeout := int64(p.Groups), p.Bound
+	groups, timeout := int64(p.Groups), p.Timeout
 	switch p.Mode {
 	case "write":
 		groups, timeout = 1, grace
 	case "capacity":
 		groups = 2 * maxGroups // the directories of smaller storms remain until the round ends
-		timeout = time.Duration(bits.Len(uint(maxGroups/p.Groups))+1) * p.Bound
+		timeout = time.Duration(bits.Len(uint(maxGroups/p.Groups))+1) * p.Timeout
 	}
 	return Info{
 		Name:    "term-vote",
@@ -53,14 +53,14 @@ func (p *TermVote) Info() Info {
 		Summary: "write Raft terms and votes durably, one by one or for all groups at once",
 		Why:     "A Raft group cannot elect a leader before its term and vote are durable (O_SYNC write, rename, directory fsync, holding an I/O slot throughout). When the storm after a restart takes longer than the election timeout, groups start their elections again and again, and none gets a leader.",
 		Metrics: []Metric{
-			{Name: "election", Unit: measure.Seconds, Help: "a group from the start of the storm until its last write is durable", Kind: measure.Whole, Until: "bound"},
+			{Name: "election", Unit: measure.Seconds, Help: "a group from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "bound"},
 			{Name: "write", Unit: measure.Seconds, Help: "one durable term and vote write (mode write)"},
 			{Name: "drain", Unit: measure.Seconds, Help: "from the start of the storm until the last group is done; absent when it was stopped"},
 			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can store term and vote in time"},
 		},
 		// Each group has a directory, a file and a temporary file, of one block each.
 		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
-		Extra:     timeout + time.Duration(groups)*groupSetupTime,
+		Overhead:  timeout + time.Duration(groups)*groupSetupTime,
 
 		SmallSyncs:  true,
 		NeedsCanary: min(groups, int64(p.Semaphore)) <= maxCanaryQueueOps,
@@ -95,7 +95,7 @@ func (p *TermVote) votes() [][]byte {
 
 // runWrites writes the votes of one group back to back.
 func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	slots, err := natsfs.NewSlots(p.Semaphore)
+	slots, err := natsfs.NewSemaphore(p.Semaphore)
 	if err != nil {
 		return nil, err
 	}
@@ -104,11 +104,11 @@ func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measureme
 		return nil, err
 	}
 	votes := p.votes()
-	sampler, start := env.Measure(), time.Now()
+	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{Workers: 1, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
 		func(_ int, n int64) error { return slots.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(slots.Waits())
+	stats.Semaphore = toSemaphoreWaits(slots.Stats())
 	return []measure.Measurement{latencyMetric("write", start.Add(env.Warmup), out.Elapsed, stats, out.Response)}, joinErrors(runErr, outcomeError(out))
 }
 
@@ -129,7 +129,7 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 			return nil, fmt.Errorf("make the file of a group: %w", err)
 		}
 	}
-	return dirs, Settle(dir)
+	return dirs, Syncfs(dir)
 }
 
 // runSingleStorm runs one election of all groups at once.
@@ -144,7 +144,7 @@ func (p *TermVote) runSingleStorm(ctx context.Context, env *Env) ([]measure.Meas
 	elected := valueMetric("groups_elected", measure.Count, s.start, s.elapsed, s.stats, float64(s.finished))
 	if s.drained() {
 		measured = append(measured, valueMetric("drain", measure.Seconds, s.start, s.elapsed, s.stats, s.elapsed.Seconds()))
-		*elected.Rounds[0].Value *= float64(p.Bound) / float64(s.elapsed)
+		*elected.Rounds[0].Value *= float64(p.Timeout) / float64(s.elapsed)
 		elected.Warnings = []string{"groups_elected is an estimate, since the storm ended early; check --set term-vote.mode=capacity measures it"}
 	}
 	measured = append(measured, elected)
@@ -180,7 +180,7 @@ func (p *TermVote) findCapacity(ctx context.Context, env *Env) ([]measure.Measur
 
 // measureStorm creates the groups under dir and runs one storm.
 func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, groups int) (stormResult, error) {
-	slots, err := natsfs.NewSlots(p.Semaphore)
+	slots, err := natsfs.NewSemaphore(p.Semaphore)
 	if err != nil {
 		return stormResult{}, err
 	}
@@ -188,10 +188,10 @@ func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, group
 	if err != nil {
 		return stormResult{}, err
 	}
-	sampler, start := env.Measure(), time.Now()
-	s := runStorm(ctx, slots, dirs, p.votes(), p.Bound)
+	sampler, start := env.StartSampler(), time.Now()
+	s := runStorm(ctx, slots, dirs, p.votes(), p.Timeout)
 	s.start, s.stats = start, sampler.Stop()
-	s.stats.Semaphore = toSemaphoreWaits(slots.Waits())
+	s.stats.Semaphore = toSemaphoreWaits(slots.Stats())
 	return s, nil
 }
 
@@ -239,7 +239,7 @@ func (s stormResult) distribution() *measure.Distribution {
 
 // runStorm starts one goroutine per group, as nats-server does, and waits until all finish, the
 // timeout expires or ctx is done.
-func runStorm(ctx context.Context, slots *natsfs.Slots, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
+func runStorm(ctx context.Context, slots *natsfs.Semaphore, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
 	latencies := make([]atomic.Int64, len(dirs))
 	var written, failed atomic.Int64
 	var first atomic.Pointer[error]

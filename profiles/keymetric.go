@@ -14,8 +14,8 @@ type KeyMetric struct {
 	Title string
 	// Required is the workload key to compare the value with, such as raft-groups, or empty.
 	Required string
-	// Of selects the probe, metric, labels and statistic.
-	Of Threshold
+	// Selector selects the probe, metric, labels and statistic.
+	Selector Threshold
 }
 
 // ParseKeyMetric parses the text form of a key metric. Every error is a *ThresholdError.
@@ -25,7 +25,7 @@ func ParseKeyMetric(s string) (KeyMetric, error) {
 		return KeyMetric{}, err
 	}
 	p.threshold.Text = p.threshold.selection()
-	return KeyMetric{Of: p.threshold}, nil
+	return KeyMetric{Selector: p.threshold}, nil
 }
 
 // Value returns the number with the given YAML key, and reports whether key metrics may refer to it.
@@ -50,7 +50,9 @@ type keyMetricText struct {
 	Required string `yaml:"asked,omitempty" json:"asked,omitempty"`
 }
 
-func (f KeyMetric) text() keyMetricText { return keyMetricText{f.Of.selection(), f.Title, f.Required} }
+func (f KeyMetric) text() keyMetricText {
+	return keyMetricText{f.Selector.selection(), f.Title, f.Required}
+}
 
 func (f *KeyMetric) read(v keyMetricText) error {
 	parsed, err := ParseKeyMetric(v.Selector)
@@ -89,8 +91,8 @@ func (v *validator) keyMetrics(p *Profile) {
 		_, known := p.Workload.Value(f.Required)
 		v.require(f.Required == "" || known, at+".asked", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
 		v.title(at+".title", f.Title)
-		if f.Of.Probe != "" {
-			reason := f.Of.checkMatchesStep(p.Steps)
+		if f.Selector.Probe != "" {
+			reason := f.Selector.checkMatchesStep(p.Steps)
 			v.require(reason == "", at+".figure", "%s", reason)
 		}
 	}

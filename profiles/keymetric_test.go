@@ -16,7 +16,7 @@ func TestParseKeyMetric(t *testing.T) {
 		"fsync":                             "the statistic is missing",
 	} {
 		f, err := ParseKeyMetric(text)
-		got := f.Of.Text
+		got := f.Selector.Text
 		if err != nil {
 			got = err.Error()
 		}
@@ -93,7 +93,7 @@ func builtinProfile(t *testing.T, name string) *Profile {
 
 func TestFill(t *testing.T) {
 	value := func(name string) (string, bool) { return "2,000", name == "groups" }
-	if got, want := Fill("{groups} groups of {what}", value), "2,000 groups of {what}"; got != want {
+	if got, want := ExpandTitle("{groups} groups of {what}", value), "2,000 groups of {what}"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -77,7 +77,7 @@ var metrics = []Metric{
 // which TestMetrics reports.
 func metric(id, title, selection string) Metric {
 	f, _ := ParseKeyMetric(selection + " max")
-	return Metric{ID: id, Title: title, of: f.Of}
+	return Metric{ID: id, Title: title, of: f.Selector}
 }
 
 // Metrics returns the named metrics in report order.

@@ -54,8 +54,8 @@ type Workload struct {
 	Semaphore int `yaml:"io-semaphore" json:"max_concurrent_io"`
 }
 
-// Replicas is the default number of replicas.
-const Replicas = 3
+// DefaultReplicas is the default number of replicas.
+const DefaultReplicas = 3
 
 // Replicated reports whether streams and consumers have replicas, and thus Raft groups.
 func (w Workload) Replicated() bool { return w.Replicas != 1 }

@@ -7,9 +7,9 @@ import (
 
 var placeholder = regexp.MustCompile(`\{([a-z][a-z0-9-]*)\}`)
 
-// Fill expands the parameter names in a title: "{groups} Raft groups" becomes "2,000 Raft groups".
+// ExpandTitle expands the parameter names in a title: "{groups} Raft groups" becomes "2,000 Raft groups".
 // A name without a value is left unchanged.
-func Fill(title string, value func(parameter string) (string, bool)) string {
+func ExpandTitle(title string, value func(parameter string) (string, bool)) string {
 	return placeholder.ReplaceAllStringFunc(title, func(name string) string {
 		if filled, ok := value(name[1 : len(name)-1]); ok {
 			return filled

@@ -9,7 +9,7 @@ import (
 func FixFor(name cause.Name) string { return fixes[name] }
 
 var fixes = map[cause.Name]string{
-	cause.Slots:      "raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume",
+	cause.Semaphore:  "raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume",
 	cause.Device:     "use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it",
 	cause.Throttle:   "raise the I/O limit: the cgroup's io.max, or the IOPS limit of the pod, virtual machine or storage class",
 	cause.Blocked:    "find what blocks writes while the device is idle: a snapshot or backup that freezes the file system, or a virus scanner",
@@ -26,8 +26,8 @@ func (f Finding) Advice() string {
 	switch {
 	case f.Status == Pass:
 		return ""
-	case f.Change != "":
-		return f.Change
+	case f.Fix != "":
+		return f.Fix
 	case f.Cause != nil && f.Cause.Name == cause.Device && f.Unit == measure.BytesPerSecond:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), or lower the message rate or size"
 	case f.Cause != nil:

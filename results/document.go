@@ -99,7 +99,7 @@ func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
 	if err == nil && run.Tool.Name == ToolName && run.Schema == Schema {
 		return run, run.checkSize()
 	}
-	if tooMany := new(safejson.TooMany); errors.As(err, &tooMany) {
+	if tooMany := new(safejson.BudgetError); errors.As(err, &tooMany) {
 		return nil, tooMany
 	}
 	if headerErr := checkHeader(data); headerErr != nil {

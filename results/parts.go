@@ -10,11 +10,11 @@ import (
 
 // Part is a component of a metric's peak value.
 type Part struct {
-	Name, What string
-	Change     string  // how to reduce it, if known
-	Value      float64 // mean over the rounds
-	Share      float64 // of all parts, 0 to 1
-	Rounds     []measure.Round
+	Name, Description string
+	Fix               string  // how to reduce it, if known
+	Value             float64 // mean over the rounds
+	Share             float64 // of all parts, 0 to 1
+	Rounds            []measure.Round
 }
 
 // PartsOf returns the components of one of the step's measurements, largest first, if they were
@@ -23,10 +23,10 @@ func (s Step) PartsOf(whole measure.Measurement) []Part {
 	var parts []Part
 	total := 0.0
 	for _, m := range s.Measurements {
-		if m.Kind != measure.Part || m.Of != whole.Metric || !isPartOf(m.Labels, whole.Labels) {
+		if m.Kind != measure.Part || m.PartOf != whole.Metric || !isPartOf(m.Labels, whole.Labels) {
 			continue
 		}
-		p := Part{Name: m.Labels[measure.PartLabel], What: m.What, Change: m.Change, Rounds: m.Rounds}
+		p := Part{Name: m.Labels[measure.PartLabel], Description: m.Description, Fix: m.Fix, Rounds: m.Rounds}
 		for _, r := range m.Rounds { // a round without the part counts as 0
 			if r.Value != nil {
 				p.Value += *r.Value / float64(len(whole.Rounds))

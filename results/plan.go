@@ -34,17 +34,17 @@ type Dimension struct {
 	// Extrapolate reports that its steps' duration is linear in the value, so that values too large
 	// to try can be extrapolated.
 	Extrapolate bool `json:"extrapolate,omitempty"`
-	// Written reports that the bytes written, and so the throughput thresholds, scale with it.
-	Written bool `json:"written,omitempty"`
+	// ScalesBytes reports that the bytes written, and so the throughput thresholds, scale with it.
+	ScalesBytes bool `json:"written,omitempty"`
 }
 
 // Point is a value of a dimension that a step was tried at.
 type Point struct {
-	Value float64 `json:"value"`
-	Of    string  `json:"of"`   // title of the step at the required value
-	Step  string  `json:"step"` // title of the step with this value
-	// Refused is the reason why the step could not run with this value, if any.
-	Refused string `json:"refused,omitempty"`
+	Value    float64 `json:"value"`
+	BaseStep string  `json:"of"`   // title of the step at the required value
+	Step     string  `json:"step"` // title of the step with this value
+	// SkipReason is the reason why the step could not run with this value, if any.
+	SkipReason string `json:"refused,omitempty"`
 }
 
 // PlanProbe is the probe name in the thresholds of a plan's findings.
@@ -65,22 +65,22 @@ func (p *Plan) Dimension(f Finding) Dimension {
 	return p.Dimensions[i]
 }
 
-// GrowsWith reports whether a threshold scales with the dimension.
-func (d Dimension) GrowsWith(t profiles.Threshold) bool {
+// Scales reports whether a threshold scales with the dimension.
+func (d Dimension) Scales(t profiles.Threshold) bool {
 	return t.Level == profiles.LevelFail && t.Op.HigherIsBetter() &&
-		(t.Unit == measure.BytesPerSecond && d.Written || t.Unit == measure.PerSecond && d.Unit == measure.PerSecond)
+		(t.Unit == measure.BytesPerSecond && d.ScalesBytes || t.Unit == measure.PerSecond && d.Unit == measure.PerSecond)
 }
 
-// Words returns the title with the parameters that distinguish the dimension.
-func (d Dimension) Words() string {
+// FullTitle returns the title with the parameters that distinguish the dimension.
+func (d Dimension) FullTitle() string {
 	if len(d.With) == 0 {
 		return d.Title
 	}
 	return d.Title + ", " + FormatParameters(d.With)
 }
 
-// Literal formats a value in the syntax of a threshold.
-func (d Dimension) Literal(x float64) string {
+// FormatThreshold formats a value in the syntax of a threshold.
+func (d Dimension) FormatThreshold(x float64) string {
 	if d.Unit == measure.Bytes {
 		return measure.Size(x).String()
 	}
@@ -91,11 +91,13 @@ func (d Dimension) Literal(x float64) string {
 	return text
 }
 
-// Text formats a value in the syntax of the dimension's parameter.
-func (d Dimension) Text(x float64) string { return strings.TrimSuffix(d.Literal(x), "/s") }
+// FormatParameter formats a value in the syntax of the dimension's parameter.
+func (d Dimension) FormatParameter(x float64) string {
+	return strings.TrimSuffix(d.FormatThreshold(x), "/s")
+}
 
-// Amount formats a value for display.
-func (d Dimension) Amount(x float64) string {
+// Format formats a value for display.
+func (d Dimension) Format(x float64) string {
 	if d.Unit == measure.Count {
 		return measure.Number(x) + " " + d.Name
 	}

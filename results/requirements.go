@@ -34,29 +34,29 @@ type IORate struct {
 type Burst struct {
 	Title  string `json:"title"`
 	IORate `json:"work"`
-	// Within is the threshold and Took the measured time, in seconds. For a throughput threshold
+	// Threshold is the threshold and Took the measured time, in seconds. For a throughput threshold
 	// both are 0, and Measured is the throughput in bytes per second.
-	Within   float64 `json:"within_seconds,omitempty"`
-	Took     float64 `json:"took_seconds,omitempty"`
-	Measured float64 `json:"gave_bytes,omitempty"`
+	Threshold float64 `json:"within_seconds,omitempty"`
+	Seconds   float64 `json:"took_seconds,omitempty"`
+	Measured  float64 `json:"gave_bytes,omitempty"`
 	// AtLeast reports that a round timed out, so that Took is a lower bound.
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
 // FsyncRequirement is an fsync latency threshold with the measured value, in seconds.
 type FsyncRequirement struct {
-	Stat  profiles.Stat  `json:"stat"`
-	Level profiles.Level `json:"level"`
-	Bound float64        `json:"bound_seconds"`
-	Took  float64        `json:"took_seconds"`
+	Stat     profiles.Stat  `json:"stat"`
+	Level    profiles.Level `json:"level"`
+	Bound    float64        `json:"bound_seconds"`
+	Observed float64        `json:"took_seconds"`
 }
 
 // VolumeType is a vendor's volume type, with the smallest size in bytes whose published limits
 // suffice (From), or the reason why none does (Short).
 type VolumeType struct {
-	Title string `json:"title"`
-	From  int64  `json:"from_bytes,omitempty"`
-	Any   bool   `json:"any_size,omitempty"` // the smallest size sold suffices
-	Short string `json:"short,omitempty"`
-	Note  string `json:"note,omitempty"`
+	Title     string `json:"title"`
+	MinSize   int64  `json:"from_bytes,omitempty"`
+	AnySize   bool   `json:"any_size,omitempty"` // the smallest size sold suffices
+	Shortfall string `json:"short,omitempty"`
+	Note      string `json:"note,omitempty"`
 }

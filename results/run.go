@@ -43,13 +43,13 @@ type Run struct {
 	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
 	// NotApplicable lists the steps that did not run because the workload hardly uses what they
 	// measure.
-	NotApplicable []string  `json:"needless,omitempty"`
-	Semaphore     Semaphore `json:"slots"`
-	Raft          *Raft     `json:"raft,omitempty"`   // set if a step runs a Raft group
-	Bench         *Bench    `json:"bench,omitempty"`  // set if the run is a benchmark
-	Plan          *Plan     `json:"plan,omitempty"`   // set if the run is a plan
-	Needs         bool      `json:"needs,omitempty"`  // the run only counts the workload's disk requirements
-	Wanted        string    `json:"wanted,omitempty"` // description of a plan's required workload
+	NotApplicable    []string  `json:"needless,omitempty"`
+	Semaphore        Semaphore `json:"slots"`
+	Raft             *Raft     `json:"raft,omitempty"`   // set if a step runs a Raft group
+	Bench            *Bench    `json:"bench,omitempty"`  // set if the run is a benchmark
+	Plan             *Plan     `json:"plan,omitempty"`   // set if the run is a plan
+	RequirementsOnly bool      `json:"needs,omitempty"`  // the run only counts the workload's disk requirements
+	Workload         string    `json:"wanted,omitempty"` // description of a plan's required workload
 	// Extrapolated is the dimension of the workload that was too large to measure, or nil.
 	Extrapolated *Dimension `json:"extrapolated,omitempty"`
 	Incidents    []Incident `json:"incidents,omitempty"`
@@ -85,7 +85,7 @@ func (run *Run) Kind() Kind {
 		return Benchmarking
 	case run.Plan != nil:
 		return Planning
-	case run.Needs:
+	case run.RequirementsOnly:
 		return Counting
 	}
 	return Check
@@ -143,7 +143,7 @@ type Step struct {
 	Loop            measure.Loop      `json:"loop,omitempty"`
 	Semaphore       int               `json:"slots,omitempty"`          // max_concurrent_io; 0 if it has no such parameter
 	Writers         int               `json:"writers,omitempty"`        // concurrency; 0 if it has no such parameter
-	Shared          bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
+	GroupCommit     bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
 	ActiveConsumers int               `json:"busy_consumers,omitempty"` // consumers that write their state
 	Informative     bool              `json:"informative,omitempty"`
 	Background      bool              `json:"beside,omitempty"` // it ran concurrently with all other steps
@@ -152,8 +152,8 @@ type Step struct {
 	Extended        bool              `json:"extended,omitempty"`
 	Duration        time.Duration     `json:"duration_ns"`
 	Warmup          time.Duration     `json:"warmup_ns,omitempty"`
-	// Peak is the largest resident memory of a worker of this step.
-	Peak int64 `json:"peak_memory_bytes,omitempty"`
+	// PeakMemory is the largest resident memory of a worker of this step.
+	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
 	// Measurements are in the order in which the probe first reported them.
 	Measurements []measure.Measurement `json:"measurements,omitempty"`
 }
@@ -209,8 +209,8 @@ func (run *Run) Measurements() iter.Seq2[Step, measure.Measurement] {
 	}
 }
 
-// Watched returns the total seconds that background steps measured.
-func (run *Run) Watched() (seconds float64) {
+// CanarySeconds returns the total seconds that background steps measured.
+func (run *Run) CanarySeconds() (seconds float64) {
 	for step, m := range run.Measurements() {
 		if step.Background {
 			seconds += measure.Elapsed(m.Rounds)
@@ -277,17 +277,17 @@ type IncidentKind string
 
 // The kinds of incidents.
 const (
-	Stalled     IncidentKind = "stalled"     // the volume did not respond by a round's deadline
-	VolumeError IncidentKind = "error"       // the volume returned an I/O error, or crashed a server
-	ToolError   IncidentKind = "tool-error"  // another error, which says nothing about the volume
-	Full        IncidentKind = "reserve"     // free space fell to the reserve, or ran out
-	LiveImpact  IncidentKind = "live-data"   // the canary's fsyncs slowed on a volume with live data
-	Interrupted IncidentKind = "interrupted" // the user ended the run
-	OutOfTime   IncidentKind = "out-of-time" // the max duration ended before all rounds had run
-	Aborted     IncidentKind = "cut"         // a round was aborted with writes in flight
-	Waited      IncidentKind = "waited"      // an unmeasured operation took seconds
-	Regressed   IncidentKind = "regression"  // the run is slower than its baseline
-	Uncompared  IncidentKind = "baseline"    // the comparison with the baseline is inconclusive
+	Stalled              IncidentKind = "stalled"     // the volume did not respond by a round's deadline
+	VolumeError          IncidentKind = "error"       // the volume returned an I/O error, or crashed a server
+	ToolError            IncidentKind = "tool-error"  // another error, which says nothing about the volume
+	Full                 IncidentKind = "reserve"     // free space fell to the reserve, or ran out
+	LiveImpact           IncidentKind = "live-data"   // the canary's fsyncs slowed on a volume with live data
+	Interrupted          IncidentKind = "interrupted" // the user ended the run
+	OutOfTime            IncidentKind = "out-of-time" // the max duration ended before all rounds had run
+	Aborted              IncidentKind = "cut"         // a round was aborted with writes in flight
+	SlowOperation        IncidentKind = "waited"      // an unmeasured operation took seconds
+	Regressed            IncidentKind = "regression"  // the run is slower than its baseline
+	BaselineInconclusive IncidentKind = "baseline"    // the comparison with the baseline is inconclusive
 )
 
 // Incident is something that went wrong during a run.
@@ -346,7 +346,7 @@ func (s Step) Same(other Step) bool {
 
 // Fill substitutes the step's parameters in a title.
 func (s Step) Fill(title string) string {
-	return profiles.Fill(title, func(name string) (string, bool) {
+	return profiles.ExpandTitle(title, func(name string) (string, bool) {
 		value, ok := s.Parameters[name]
 		return measure.FormatParameter(value), ok
 	})

@@ -14,7 +14,7 @@ import (
 func BySeverity(a, b Finding) int {
 	rank := func(f Finding) int {
 		switch {
-		case f.Threshold == nil && (f.Status != Inconclusive || f.Change != ""):
+		case f.Threshold == nil && (f.Status != Inconclusive || f.Fix != ""):
 			return 0
 		case f.Status == Warn && f.Undecided:
 			return 2

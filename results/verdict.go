@@ -73,31 +73,31 @@ type Finding struct {
 	High *float64 `json:"high,omitempty"`
 	// Headroom is the factor between Observed and the threshold; below 1 the threshold is violated.
 	Headroom *float64 `json:"headroom,omitempty"`
-	// Measured is the measuring time in seconds.
-	Measured float64 `json:"measured_seconds,omitempty"`
-	// Watched reports that the canary's samples, which cover the whole run, were used.
-	Watched bool `json:"watched,omitempty"`
-	// Effective is the effective sample size; 0 for statistics over rounds.
-	Effective float64      `json:"effective,omitempty"`
-	Cause     *cause.Cause `json:"cause,omitempty"`
+	// MeasuredSeconds is the measuring time in seconds.
+	MeasuredSeconds float64 `json:"measured_seconds,omitempty"`
+	// FromCanary reports that the canary's samples, which cover the whole run, were used.
+	FromCanary bool `json:"watched,omitempty"`
+	// EffectiveSamples is the effective sample size; 0 for statistics over rounds.
+	EffectiveSamples float64      `json:"effective,omitempty"`
+	Cause            *cause.Cause `json:"cause,omitempty"`
 	// Confounders names the rules that changed the result of the comparison, in order.
 	Confounders []string `json:"confounders,omitempty"`
-	// Change is a fix specific to this finding. See Advice.
-	Change string `json:"change,omitempty"`
+	// Fix is a fix specific to this finding. See Advice.
+	Fix string `json:"change,omitempty"`
 	// Log holds nats-server log lines from the same time, the most severe first.
 	Log []string `json:"log,omitempty"`
 	// Reasons explain the status: first the deciding reason, then supporting evidence, and last
 	// what could decide an undecided finding.
 	Reasons []string `json:"reasons"`
-	// Meaning is the impact on NATS.
-	Meaning string `json:"meaning,omitempty"`
+	// Impact is the impact on NATS.
+	Impact string `json:"meaning,omitempty"`
 }
 
 // Reason returns all reasons on one line.
 func (f Finding) Reason() string { return strings.Join(f.Reasons, "; ") }
 
-// Word returns the status for display, marking an undecided warning as such.
-func (f Finding) Word() string {
+// StatusText returns the status for display, marking an undecided warning as such.
+func (f Finding) StatusText() string {
 	if f.Status == Warn && f.Undecided {
 		return "warn, inconclusive"
 	}
@@ -198,8 +198,8 @@ type FirstTouch struct {
 	// medians, in seconds.
 	First float64 `json:"first_seconds"`
 	Later float64 `json:"later_seconds"`
-	// Most is the upper end of the prediction interval for a later round, in seconds.
-	Most float64 `json:"later_most_seconds"`
+	// LaterHigh is the upper end of the prediction interval for a later round, in seconds.
+	LaterHigh float64 `json:"later_most_seconds"`
 }
 
 // Names of the findings about the run as a whole that other packages look for.
@@ -214,8 +214,8 @@ const (
 // GrowingBacklog is the confounder of a threshold that was met while the backlog grew.
 const GrowingBacklog = "growing backlog"
 
-// DoubtsDurability reports whether the finding is about persistence and not performance.
-func (f Finding) DoubtsDurability() bool { return f.Name == RuleNoopSync }
+// IsNoopSync reports whether the finding is about persistence and not performance.
+func (f Finding) IsNoopSync() bool { return f.Name == RuleNoopSync }
 
 // SlowerThanBaseline reports whether only the comparison with the baseline failed.
 func (v Verdict) SlowerThanBaseline() bool {

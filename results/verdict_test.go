@@ -73,8 +73,8 @@ func TestAdvice(t *testing.T) {
 	}{
 		{"slow fsync", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
 		{"low throughput", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
-		{"a specific fix", results.Finding{Status: results.Fail, Change: "its own fix", Cause: device}, "its own fix"},
-		{"small semaphore", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Slots}}, "max_concurrent_io"},
+		{"a specific fix", results.Finding{Status: results.Fail, Fix: "its own fix", Cause: device}, "its own fix"},
+		{"small semaphore", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Semaphore}}, "max_concurrent_io"},
 		{"undecided", results.Finding{Undecided: true}, "longer --duration"},
 	} {
 		if got := tt.finding.Advice(); !strings.Contains(got, tt.want) {

@@ -17,7 +17,7 @@ func TestCleanShowsNames(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	scratch, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{Version: "test", RunID: "dead"})
+	scratch, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{Version: "test", RunID: "dead"})
 	if err == nil {
 		err = scratch.Release()
 	}

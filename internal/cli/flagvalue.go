@@ -185,7 +185,7 @@ func listOf(element normalizer, example string) normalizer {
 }
 
 func serverVersion(text string) (string, error) {
-	if natsfs.ValidVersion(text) != nil || natsfs.TooOld(text) {
+	if natsfs.ValidateVersion(text) != nil || natsfs.TooOld(text) {
 		return "", errors.New("expected a nats-server version, 2.10 or newer, such as 2.12 or 2.12.14")
 	}
 	return text, nil
@@ -193,10 +193,10 @@ func serverVersion(text string) (string, error) {
 
 // semaphoreSize accepts a value of max_concurrent_io, or a server version for its default.
 func semaphoreSize(text string) (string, error) {
-	if _, _, err := natsfs.SlotsOf(text, 1); err == nil {
+	if _, _, err := natsfs.DefaultSemaphoreSize(text, 1); err == nil {
 		return text, nil
 	}
-	return count(natsfs.MinSlots, natsfs.MaxSlots)(text)
+	return count(natsfs.MinConcurrentIO, natsfs.MaxConcurrentIO)(text)
 }
 
 // rejectEmpty rejects flags with an empty value, as from an unset shell variable.

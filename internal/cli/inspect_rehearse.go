@@ -79,7 +79,7 @@ func (f *rehearseFlags) options(cmd *cobra.Command, of storedir.Options) (o rehe
 // memoryLimit returns the server's memory limit in bytes.
 func (f *rehearseFlags) memoryLimit() (int64, error) {
 	if f.memory == "" {
-		if free := linux.Running.AvailableMemory(); free > 0 {
+		if free := linux.Host.AvailableMemory(); free > 0 {
 			return min(defaultRehearsalMemory, free/2), nil
 		}
 		return defaultRehearsalMemory, nil

@@ -109,11 +109,11 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	if err := manifest.Write(io.Discard, f.pods); err != nil {
 		return asUsage(err)
 	}
-	if err := client.Allowed(cmd.Context()); err != nil {
+	if err := client.CheckPermissions(cmd.Context()); err != nil {
 		return err
 	}
-	for _, run := range client.Others(cmd.Context()) {
-		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs here. If nobody waits for them, remove them: %s\n", html.Visible(run), html.Visible(client.Removal(run)))
+	for _, run := range client.ListRuns(cmd.Context()) {
+		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs here. If nobody waits for them, remove them: %s\n", html.Visible(run), html.Visible(client.RemoveCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
 		Kubectl: client, Pods: f.pods, Classes: classes, Tool: tool(), Together: f.together,

@@ -43,15 +43,15 @@ failed, 2 usage.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := &o.Canary
 			switch {
-			case c.Every < minCanaryInterval:
-				return usagef("--every %v: the shortest is %v, more often would be a load", c.Every, minCanaryInterval)
+			case c.Interval < minCanaryInterval:
+				return usagef("--every %v: the shortest is %v, more often would be a load", c.Interval, minCanaryInterval)
 			case size <= 0 || size > maxCanarySize:
 				return usagef("--size %s: it takes up to %s, more would be a load", size.Human(), maxCanarySize.Human())
 			case reserve < 0:
 				return usagef("--min-free %s: it takes a size such as 64MiB", reserve.Human())
 			}
 			c.Dir, c.Size, c.Reserve, c.Version = args[0], int64(size), int64(reserve), tool().Version
-			o.Say = cmd.ErrOrStderr()
+			o.Stderr = cmd.ErrOrStderr()
 			if server != "" {
 				var err error
 				if o.Server, err = monitor.At(server); err != nil {
@@ -63,7 +63,7 @@ failed, 2 usage.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Listen, "listen", "127.0.0.1:9420", "where to serve the metrics; :9420 for other machines too")
-	flags.DurationVar(&o.Canary.Every, "every", time.Second, "how often to write")
+	flags.DurationVar(&o.Canary.Interval, "every", time.Second, "how often to write")
 	flags.TextVar(&size, "size", size, "how much to write each time, into the same file")
 	flags.TextVar(&reserve, "min-free", reserve, "write nothing while the volume has less room than that")
 	flags.StringVar(&o.Log, "log", "", "the file that the nats-server on the volume logs to: its lines are counted by kind")

@@ -33,8 +33,8 @@ func TestPlanIsNATSConf(t *testing.T) {
 			{Name: "write", Probe: "block-write", Measurements: measured("store", 1)},
 		},
 		Plan: &results.Plan{Reserve: 5 << 30, Dimensions: []results.Dimension{
-			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Required: 2000, Points: []results.Point{{Value: 2000, Of: "storm", Step: "storm"}}},
-			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Required: 1000, Points: []results.Point{{Value: 1000, Of: "write", Step: "write"}}},
+			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Required: 2000, Points: []results.Point{{Value: 2000, BaseStep: "storm", Step: "storm"}}},
+			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Required: 1000, Points: []results.Point{{Value: 1000, BaseStep: "write", Step: "write"}}},
 		}},
 	}
 	conf := pasted(t, run)

@@ -141,7 +141,7 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 }
 
 func printBegin(stderr io.Writer, dir string, l powercut.Line) {
-	for _, where := range l.Begin.Unseen {
+	for _, where := range l.Begin.Unsearched {
 		fmt.Fprintf(stderr, "warning: JetStream data may lie on this volume: %s\n", html.Visible(where))
 	}
 	fmt.Fprintf(stderr, `writing to %s, which stays

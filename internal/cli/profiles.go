@@ -92,7 +92,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	if err := f.applySettings(req, config); err != nil {
 		return nil, err
 	}
-	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultSlots) {
+	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultConcurrentIO) {
 		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
 			return nil, usagef("--io-semaphore %s: a profile has one number", f.semaphores)
 		}

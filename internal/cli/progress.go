@@ -45,7 +45,7 @@ type progressView struct {
 func newProgress(out *os.File, quiet bool, message string) *progressView {
 	statusLine.end()
 	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
-	if quiet || !page.IsScreen(out) {
+	if quiet || !page.IsTerminal(out) {
 		return v
 	}
 	v.bar = progress.NewWriter()
@@ -128,7 +128,7 @@ func (v *progressView) setEstimate(p runner.Progress) {
 	if v.from.IsZero() {
 		v.from = time.Now()
 	}
-	v.step, v.to = p.Step, time.Now().Add(p.Left)
+	v.step, v.to = p.Step, time.Now().Add(p.Remaining)
 }
 
 // status returns the elapsed fraction of the estimated run time, and a text with the time left.

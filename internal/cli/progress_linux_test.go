@@ -18,7 +18,7 @@ func TestProgressEnds(t *testing.T) {
 		"at once":        nil,
 		"after a note":   {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
 		"after a step":   {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true}},
-		"with time left": {{Step: "rate", Round: 1, Rounds: 3, Left: time.Minute}},
+		"with time left": {{Step: "rate", Round: 1, Rounds: 3, Remaining: time.Minute}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			term := scripttest.OpenTerminal(t)
@@ -50,7 +50,7 @@ func TestProgressBarFollowsTime(t *testing.T) {
 	term := scripttest.OpenTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
 		show := newProgress(term.TTY, false, "looking")
-		show.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Left: 4 * time.Second})
+		show.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})
 		time.Sleep(2500 * time.Millisecond)
 		show.end()
 	})
@@ -72,7 +72,7 @@ func TestProgressLines(t *testing.T) {
 		synctest.Test(t, func(*testing.T) {
 			show := newProgress(out, false, "looking")
 			for round := 1; round <= 3600; round++ {
-				show.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Left: time.Duration(3601-round) * time.Second})
+				show.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Remaining: time.Duration(3601-round) * time.Second})
 				if round%incidentEvery == 0 {
 					show.observe(runner.Progress{Note: "I/O error", Incident: true})
 				}

@@ -113,7 +113,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
-	task.Work:         task.Serve,
+	task.HandlerName:  task.Serve,
 	findDocuments:     worker.Handle(sendFiles),
 	readDocuments:     worker.Handle(sendDocuments),
 	findNewestRun:     worker.Handle(sendNewestRun),

@@ -90,7 +90,7 @@ func parseReserve(text string) (runner.Reserve, error) {
 		if err != nil || !(x > 0 && x < 100) {
 			return runner.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
 		}
-		return runner.Reserve{Share: x / 100}, nil
+		return runner.Reserve{Fraction: x / 100}, nil
 	}
 	size, ok := parseSize(text)
 	if !ok {

@@ -102,7 +102,7 @@ func removeAbandoned(out io.Writer) (removed bool, err error) {
 // enterMountPoint changes into dir, so that a later change to its path cannot redirect the mount.
 // dir must be empty: the mount would hide its files, and a server would write new ones to memory.
 func enterMountPoint(dir string) error {
-	err := userfile.Enter(dir)
+	err := userfile.Chdir(dir)
 	var entries []os.DirEntry
 	if err == nil {
 		entries, err = os.ReadDir(".")

@@ -29,7 +29,7 @@ func (s *spinner) begin(out *os.File, activity string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clear()
-	if !page.IsScreen(out) || barShown.Load() {
+	if !page.IsTerminal(out) || barShown.Load() {
 		return
 	}
 	stop, done := make(chan struct{}), make(chan struct{})

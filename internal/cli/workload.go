@@ -48,7 +48,7 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 
 // applyDiscovered sets the flags that the user omitted. A nats.conf also takes precedence.
 func (f *checkFlags) applyDiscovered(found workload.Found) {
-	f.workload = workload.Merge(found.Wants(), f.workload)
+	f.workload = workload.Merge(found.Settings(), f.workload)
 	if f.compression == "" && found.Compression() != "none" {
 		f.compression = found.Compression()
 	}
@@ -59,8 +59,8 @@ func (f *checkFlags) applyDiscovered(found workload.Found) {
 		return
 	}
 	f.serverVersion = found.Version
-	if found.Slots > 0 && found.Slots != natsfs.DefaultSlots && f.natsConfig == "" {
-		f.semaphores = strconv.Itoa(found.Slots)
+	if found.IOSemaphore > 0 && found.IOSemaphore != natsfs.DefaultConcurrentIO && f.natsConfig == "" {
+		f.semaphores = strconv.Itoa(found.IOSemaphore)
 	}
 }
 

@@ -221,7 +221,7 @@ func readSettings(ctx context.Context, name string) (config.Config, error) {
 	if len(found) != 1 {
 		return config.Config{}, cmderr.Usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
 	}
-	c, err := config.Source{Variable: os.LookupEnv, Files: found[0].Data, Most: MaxConfigMap}.Read("nats.conf")
+	c, err := config.Source{LookupEnv: os.LookupEnv, Files: found[0].Data, MaxBytes: MaxConfigMap}.Read("nats.conf")
 	if err != nil {
 		err = cmderr.Usagef("%s: %w", name, err)
 	}

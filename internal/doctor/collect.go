@@ -287,7 +287,7 @@ func (l *collector) flush(ctx context.Context) {
 	profile, err := profiles.Load("quick")
 	if err == nil {
 		profile.Resolve(false)
-		req := engine.Request{Dir: l.Store, Tool: l.Tool, Host: sysinfo.Host(), Seed: 1, Reserve: runner.Reserve{Share: 0.05}}
+		req := engine.Request{Dir: l.Store, Tool: l.Tool, Host: sysinfo.Host(), Seed: 1, Reserve: runner.Reserve{Fraction: 0.05}}
 		req.Profile, req.Only, req.Budget, req.AllowLive, req.CPUs = profile, []string{"fsync"}, l.Probe, true, runtime.NumCPU()
 		l.seen.Flushes, err = engine.Run(ctx, req)
 	}

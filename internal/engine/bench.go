@@ -307,7 +307,7 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 	switch {
 	case info.InvalidReason != "":
 		return nil, fmt.Errorf("%s", info.InvalidReason)
-	case info.Linked && o.Server.Program != "":
+	case info.NeedsEmbeddedServer && o.Server.Program != "":
 		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the linked-in server")
 	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
 		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
@@ -341,7 +341,7 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 	deadline := runner.CleanupTime
 	for _, s := range p.steps {
 		s.Duration = each.Truncate(10 * time.Millisecond)
-		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Extra + roundAllowance)
+		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Overhead + roundAllowance)
 	}
 	o.Budget = cmp.Or(o.Budget, deadline)
 	o.Profile.MaxDuration = profiles.Duration(o.Budget)

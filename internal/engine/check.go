@@ -23,7 +23,7 @@ func (Check) newJob(req *Request) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.result.Wanted = req.WorkloadText
+	j.result.Workload = req.WorkloadText
 	j.policy.ReportWaits = true
 	switch {
 	case req.WorkloadText != "":
@@ -55,7 +55,7 @@ func (Requirements) newJob(req *Request) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.result.Needs = true
+	j.result.RequirementsOnly = true
 	j.policy.StoreSize = 0 // the store is for another volume
 	return j, nil
 }
@@ -234,10 +234,10 @@ func extraSet(all []*runner.Step, undecided map[string]bool) (set []*runner.Step
 	}
 	var longest time.Duration
 	for _, s := range steps {
-		longest = max(longest, s.Longest)
+		longest = max(longest, s.MaxRoundTime)
 	}
 	for _, s := range steps {
-		times := max(1, min(longest/max(s.Longest, 1), maxRoundsPerSet))
+		times := max(1, min(longest/max(s.MaxRoundTime, 1), maxRoundsPerSet))
 		set = append(set, slices.Repeat([]*runner.Step{s}, int(times))...)
 	}
 	return set

@@ -99,7 +99,7 @@ func (d dimension) result(w profiles.Workload) results.Dimension {
 	d.set(&larger, 2*d.get(w))
 	return results.Dimension{
 		Name: d.name, Title: d.title, Parameter: d.parameter, Setting: d.setting, Unit: d.unit, Required: d.get(w), Points: []results.Point{},
-		Extrapolate: d.parameter == storedParameter, Written: larger.WriteThroughput() > w.WriteThroughput(),
+		Extrapolate: d.parameter == storedParameter, ScalesBytes: larger.WriteThroughput() > w.WriteThroughput(),
 	}
 }
 
@@ -107,7 +107,7 @@ func (d dimension) result(w profiles.Workload) results.Dimension {
 func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profiles.Threshold) []*runner.Step {
 	var all []*runner.Step
 	for _, s := range steps {
-		if !s.Info().Capped && hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return l.Level == profiles.LevelFail }) {
+		if !s.Info().LoadCapped && hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return l.Level == profiles.LevelFail }) {
 			all = append(all, s)
 		}
 	}
@@ -115,7 +115,7 @@ func affectedSteps(steps []*runner.Step, d results.Dimension, thresholds []profi
 		return crashRestarts(all)
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(s *runner.Step) bool {
-		grows := hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return d.GrowsWith(l) && hasMetric(s, l.Metric) })
+		grows := hasThreshold(s, thresholds, func(l profiles.Threshold) bool { return d.Scales(l) && hasMetric(s, l.Metric) })
 		return !grows && (!dependsOn(s, d) || hasOpenLoopTwin(s, all))
 	})
 }
@@ -157,7 +157,7 @@ func valueOf(s *runner.Step, d results.Dimension) float64 {
 
 // withValue returns a new variant of s with d set to value.
 func withValue(s *runner.Step, d results.Dimension, value float64) (*runner.Step, error) {
-	text := d.Text(value)
+	text := d.FormatParameter(value)
 	parameter := text
 	if d.Parameter == storedParameter {
 		parameter = measure.Size(value / streamsOf(s)).String()
@@ -172,5 +172,5 @@ func withValue(s *runner.Step, d results.Dimension, value float64) (*runner.Step
 // variantAt returns the variant name of s with d set to value.
 func variantAt(s *runner.Step, d results.Dimension, value float64) string {
 	words := slices.DeleteFunc(strings.Fields(s.Variant), func(word string) bool { return strings.HasPrefix(word, d.Name+"=") })
-	return strings.Join(append(words, d.Name+"="+d.Text(value)), " ")
+	return strings.Join(append(words, d.Name+"="+d.FormatParameter(value)), " ")
 }

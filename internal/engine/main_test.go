@@ -28,7 +28,7 @@ func (p *fakeProbe) Run(context.Context, *probes.Env) ([]measure.Measurement, er
 func raftStep(name, place string) *runner.Step {
 	probe := &fakeProbe{}
 	if place != "all" {
-		probe.info.Peers = probes.Footprint{Bytes: 1 << 20, Files: 10}
+		probe.info.PeerFootprint = probes.Footprint{Bytes: 1 << 20, Files: 10}
 	}
 	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}}, Instance: probe}
 }

@@ -172,7 +172,7 @@ func workloadParameters(w profiles.Workload, version string) map[string]string {
 		"message-size": w.MessageSize.String(),
 		"streams":      strconv.Itoa(w.Streams),
 		"consumers":    strconv.Itoa(w.Consumers),
-		"replicas":     strconv.Itoa(cmp.Or(w.Replicas, profiles.Replicas)),
+		"replicas":     strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
 		"flushes":      "own",
 		"groups":       strconv.Itoa(w.RaftGroups()),
 		"sync":         w.Sync,
@@ -183,7 +183,7 @@ func workloadParameters(w profiles.Workload, version string) map[string]string {
 	if w.Semaphore > 0 {
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}
-	if w.Sync == "always" && w.Replicated() && (version == "" || natsfs.SharesFlushes(version)) {
+	if w.Sync == "always" && w.Replicated() && (version == "" || natsfs.BatchesFsyncs(version)) {
 		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
 	}
 	if w.Publishers > 0 {
@@ -210,7 +210,7 @@ const canaryRound = time.Second
 
 // newStep returns a step with a new probe, which validates the values.
 func newStep(o Options, s stepSpec, scale float64, values map[string]string, named map[string]bool) (*runner.Step, error) {
-	probe, err := probes.With(s.Probe, values)
+	probe, err := probes.NewWith(s.Probe, values)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +233,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
-		Writers: writers, Shared: parameters["flushes"] == "shared", ActiveConsumers: info.ActiveConsumers,
+		Writers: writers, GroupCommit: parameters["flushes"] == "shared", ActiveConsumers: info.ActiveConsumers,
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil

@@ -92,7 +92,7 @@ func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runn
 		switch {
 		case info.InvalidReason != "":
 			reason = info.InvalidReason
-		case info.Linked && o.Server.Program != "":
+		case info.NeedsEmbeddedServer && o.Server.Program != "":
 			reason = "only the linked-in nats-server supports it, and --nats-server names another"
 		default:
 			return false

@@ -427,7 +427,7 @@ func TestPlanFixedSemaphore(t *testing.T) {
 func TestPlanLinked(t *testing.T) {
 	variants := func() []*runner.Step {
 		linked := raftStep("raft", "leader")
-		linked.Instance.(*fakeProbe).info.Linked = true
+		linked.Instance.(*fakeProbe).info.NeedsEmbeddedServer = true
 		return []*runner.Step{linked, raftStep("raft", "follower")}
 	}
 	p := &plan{}

@@ -80,7 +80,7 @@ func (m Search) plan(o Options, thresholds []profiles.Threshold) (*plan, *result
 		return nil, nil, cmderr.Usagef("no limit at level fail of profile %s depends on its workload: name another --profile", profile.Name)
 	}
 	for _, s := range p.steps {
-		if s.Info().Capped {
+		if s.Info().LoadCapped {
 			p.notes = append(p.notes, fmt.Sprintf("step %s is not tried here, and may break a limit with less than this plan finds: check runs it", s.Name))
 		}
 	}
@@ -109,7 +109,7 @@ func addDimension(search *results.Plan, d results.Dimension, initial []*runner.S
 		if !slices.Contains(initial, s) {
 			initial = append(initial, s)
 		}
-		d.Points = append(d.Points, results.Point{Value: value, Of: s.Title(), Step: s.Title()})
+		d.Points = append(d.Points, results.Point{Value: value, BaseStep: s.Title(), Step: s.Title()})
 	}
 	search.Dimensions = append(search.Dimensions, d)
 	return initial
@@ -137,8 +137,8 @@ func (d searchDriver) Schedule(ctx context.Context, r *runner.Runner) {
 // searchDimension first runs the starting points until one fails. It then raises the value for
 // each step in turn, at most to what the preceding steps sustained.
 func searchDimension(ctx context.Context, r *runner.Runner, d *results.Dimension, until time.Time) {
-	starts := slices.DeleteFunc(slices.Clone(d.Points), func(p results.Point) bool { return p.Step != p.Of })
-	sustained := func(p results.Point) float64 { return evaluate.Search(r.Result(), *d).Edge(p.Of).Sustained }
+	starts := slices.DeleteFunc(slices.Clone(d.Points), func(p results.Point) bool { return p.Step != p.BaseStep })
+	sustained := func(p results.Point) float64 { return evaluate.Search(r.Result(), *d).Edge(p.BaseStep).Sustained }
 	for _, p := range starts {
 		if tryPoint(ctx, r, d, p); sustained(p) == 0 {
 			break
@@ -150,9 +150,9 @@ func searchDimension(ctx context.Context, r *runner.Runner, d *results.Dimension
 		growth = 2
 	}
 	for _, p := range starts {
-		s := stepTitled(r.Steps, p.Of)
+		s := stepTitled(r.Steps, p.BaseStep)
 		for last := time.Duration(0); r.Halted() == nil && time.Until(until) > growth*last && r.HasTime(retryOf(s)); {
-			value, more := evaluate.Search(r.Result(), *d).Next(p.Of, ceiling)
+			value, more := evaluate.Search(r.Result(), *d).Next(p.BaseStep, ceiling)
 			if !more {
 				break
 			}
@@ -201,13 +201,13 @@ func tryPoint(ctx context.Context, r *runner.Runner, d *results.Dimension, p res
 
 // addPoint adds a point for s at value, and reports whether it can run. If not, the point records why.
 func addPoint(r *runner.Runner, d *results.Dimension, s *runner.Step, value float64) (p results.Point, ok bool) {
-	p = results.Point{Value: value, Of: s.Title(), Step: s.Name + " " + variantAt(s, *d, value)}
+	p = results.Point{Value: value, BaseStep: s.Title(), Step: s.Name + " " + variantAt(s, *d, value)}
 	next, err := withValue(s, *d, value)
 	if err == nil {
 		err = r.CheckStep(next)
 	}
 	if err != nil {
-		p.Refused = err.Error()
+		p.SkipReason = err.Error()
 	} else {
 		r.Steps = append(r.Steps, next)
 	}

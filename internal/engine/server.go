@@ -24,9 +24,9 @@ type Server struct {
 
 // NewServer describes the nats-server binary at program, on a machine with the given CPUs.
 func NewServer(program, version string, cpus int) (s Server, err error) {
-	s = Server{Program: program, Version: version, PicksSuccessor: !natsfs.PrefersLeader(version), NoRaftz: !natsfs.HasRaftz(version)}
-	if !natsfs.TakesSlots(version) {
-		if s.FixedSemaphore, _, err = natsfs.SlotsOf(version, cpus); err != nil {
+	s = Server{Program: program, Version: version, PicksSuccessor: !natsfs.HasPreferredLeader(version), NoRaftz: !natsfs.HasRaftz(version)}
+	if !natsfs.HasMaxConcurrentIO(version) {
+		if s.FixedSemaphore, _, err = natsfs.DefaultSemaphoreSize(version, cpus); err != nil {
 			return s, cmderr.AsUsage(err)
 		}
 	}
@@ -66,14 +66,14 @@ func (req *Request) ApplyServer(s ServerSettings) error {
 
 // chooseSemaphores takes the I/O semaphore sizes from the most specific source.
 func (req *Request) chooseSemaphores(s ServerSettings) error {
-	configured := s.Config != nil && s.Config.Slots > 0
+	configured := s.Config != nil && s.Config.MaxConcurrentIO > 0
 	switch {
 	case s.Semaphores != "":
 		req.Semaphores, req.SemaphoreSource = strings.Split(s.Semaphores, ","), "--io-semaphore"
-	case configured && req.ServerVersion != "" && !natsfs.TakesSlots(req.ServerVersion):
+	case configured && req.ServerVersion != "" && !natsfs.HasMaxConcurrentIO(req.ServerVersion):
 		return cmderr.Usagef("%s sets max_concurrent_io, which nats-server %s does not know: name the server that reads this file (2.12.14, 2.14.4, 2.15 or newer), or leave the file out", s.ConfigFile, req.ServerVersion)
 	case configured:
-		req.Semaphores, req.SemaphoreSource = []string{strconv.Itoa(s.Config.Slots)}, "max_concurrent_io of "+s.ConfigFile
+		req.Semaphores, req.SemaphoreSource = []string{strconv.Itoa(s.Config.MaxConcurrentIO)}, "max_concurrent_io of "+s.ConfigFile
 	case s.Version != "":
 		return req.useDefaultSemaphore("--server-version")
 	case req.Server.Program != "":
@@ -88,7 +88,7 @@ func (req *Request) chooseSemaphores(s ServerSettings) error {
 
 // useDefaultSemaphore selects the default size of req.ServerVersion, which flag named.
 func (req *Request) useDefaultSemaphore(flag string) error {
-	size, note, err := natsfs.SlotsOf(req.ServerVersion, req.CPUs)
+	size, note, err := natsfs.DefaultSemaphoreSize(req.ServerVersion, req.CPUs)
 	if err != nil {
 		return cmderr.Usagef("%s: %w", flag, err)
 	}

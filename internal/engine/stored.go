@@ -116,7 +116,7 @@ func (d *profileDriver) addStoreSteps(r *runner.Runner, free int64) {
 				continue
 			}
 			r.Steps = slices.Insert(r.Steps, at+i, s)
-			dim.Points = append(dim.Points, results.Point{Value: size, Of: base.Title(), Step: s.Title()})
+			dim.Points = append(dim.Points, results.Point{Value: size, BaseStep: base.Title(), Step: s.Title()})
 		}
 	}
 	if largest < dim.Required {

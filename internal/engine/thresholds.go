@@ -134,11 +134,11 @@ func (s Server) unsupported(threshold profiles.Threshold) string {
 	switch {
 	case s.Program == "":
 		return ""
-	case threshold.Bound < probes.LogsFrom.Seconds() && onMetric(threshold, func(i probes.Info) []string { return i.Logged }):
-		return fmt.Sprintf("nats-server logs only pauses of %v and more; only the one linked in can log shorter ones", probes.LogsFrom)
+	case threshold.Bound < probes.MinLoggedPause.Seconds() && onMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
+		return fmt.Sprintf("nats-server logs only pauses of %v and more; only the one linked in can log shorter ones", probes.MinLoggedPause)
 	case s.PicksSuccessor && (threshold.Metric == probes.LeadersMoved || threshold.Metric == probes.SteppedDown):
 		return fmt.Sprintf("nats-server %s picks the new leader itself, so this cannot be timed", s.Version)
-	case s.NoRaftz && onMetric(threshold, func(i probes.Info) []string { return i.Raftz }):
+	case s.NoRaftz && onMetric(threshold, func(i probes.Info) []string { return i.RaftzMetrics }):
 		return fmt.Sprintf("nats-server %s has no /raftz, which shows how far its Raft groups are", s.Version)
 	}
 	return ""
@@ -164,11 +164,11 @@ func checkThreshold(threshold profiles.Threshold) (profiles.Threshold, error) {
 func checkKeyMetrics(keyMetrics []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
 	var checked []profiles.KeyMetric
 	for _, f := range keyMetrics {
-		of, _, err := checkSelection(f.Of, f.Title)
+		of, _, err := checkSelection(f.Selector, f.Title)
 		if err != nil {
 			return nil, cmderr.Usagef("figure %q: %w", f.Title, err)
 		}
-		f.Of = of
+		f.Selector = of
 		checked = append(checked, f)
 	}
 	return checked, nil

@@ -14,7 +14,7 @@ func newVariant(s *runner.Step, variant string) *runner.Step {
 	other := &runner.Step{Step: s.Step, Instance: s.Instance}
 	other.Parameters, other.Labels = maps.Clone(s.Parameters), maps.Clone(s.Labels)
 	other.Variant = variant
-	other.Measurements, other.Peak, other.Extended = nil, 0, false
+	other.Measurements, other.PeakMemory, other.Extended = nil, 0, false
 	return other
 }
 
@@ -31,7 +31,7 @@ func withParameter(s *runner.Step, variant, parameter, value string) (*runner.St
 	other := newVariant(s, variant)
 	other.Parameters[parameter], other.Labels[parameter] = value, value
 	var err error
-	if other.Instance, err = probes.With(s.Probe, other.Parameters); err != nil {
+	if other.Instance, err = probes.NewWith(s.Probe, other.Parameters); err != nil {
 		return nil, err
 	}
 	probes.Adjust(other.Instance)

@@ -67,11 +67,11 @@ func newCanary(registry prometheus.Registerer, config watch.Canary, m *hostColle
 		size:         newGauge("storebench_volume_size_bytes", "Size of the volume."),
 		inodes:       newGauge("storebench_volume_available_inodes", "How many more files fit. There is no series where the file system has no fixed number."),
 	}
-	for _, reason := range watch.FaultReasons {
+	for _, reason := range watch.ErrorLabels {
 		c.errors.WithLabelValues(reason) // start at 0, so that the first event is an increase
 	}
 	interval := newGauge("storebench_canary_interval_seconds", "From one write to the next while the volume answers.")
-	interval.WithLabelValues().Set(config.Every.Seconds())
+	interval.WithLabelValues().Set(config.Interval.Seconds())
 	registry.MustRegister(interval, c.fsync, c.write, c.stalls, c.stallSeconds, c.errors, c.info, c.paused, c.free, c.size, c.inodes,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "storebench_canary_age_seconds", Help: "How long ago the last durable write ended. It grows while the volume hangs.",
@@ -80,7 +80,7 @@ func newCanary(registry prometheus.Registerer, config watch.Canary, m *hostColle
 }
 
 // observe records the result of one canary interval.
-func (c *canary) observe(b watch.Beat) {
+func (c *canary) observe(b watch.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if b.Removed != "" {
@@ -91,10 +91,10 @@ func (c *canary) observe(b watch.Beat) {
 		c.info.WithLabelValues(v.FileSystem, v.Device.Name, v.MountPoint).Set(1)
 		c.host.setDevice(v.Device.Name)
 	}
-	if b.Fault != nil {
-		c.fault = b.Fault
-		c.errors.WithLabelValues(watch.FaultReason(b.Fault)).Inc()
-		c.log.errorOnce(&c.lastLogged, c.config.Dir, b.Fault)
+	if b.Err != nil {
+		c.fault = b.Err
+		c.errors.WithLabelValues(watch.ErrorLabel(b.Err)).Inc()
+		c.log.errorOnce(&c.lastLogged, c.config.Dir, b.Err)
 	}
 	if b.Free == nil {
 		return
@@ -144,7 +144,7 @@ func (c *canary) ready() error {
 		return c.fault
 	case c.full:
 		return errors.New("the volume is full up to the reserve, so nothing is written")
-	case since > unreadyTimeout+c.config.Every:
+	case since > unreadyTimeout+c.config.Interval:
 		return fmt.Errorf("no durable write ended for %v", since.Round(time.Second))
 	case !c.wrote:
 		return errors.New("no durable write ended yet")

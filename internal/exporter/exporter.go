@@ -29,7 +29,7 @@ type Options struct {
 	Listen string          // address for HTTP
 	Log    string          // nats-server's log file; optional
 	Server *monitor.Server // nats-server's monitoring endpoint; optional
-	Say    io.Writer
+	Stderr io.Writer
 }
 
 // unreadyTimeout is how long the volume may go without a durable write before it is not ready. A Raft
@@ -43,13 +43,13 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return cmderr.Usagef("--listen %s: %w", o.Listen, err)
 	}
-	log := &logger{out: o.Say}
+	log := &logger{out: o.Stderr}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": o.Canary.Dir}, registry)
 	machine := newHostCollector(labeled)
 	canary := newCanary(labeled, o.Canary, machine, log)
-	log.printf("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Every, listener.Addr())
+	log.printf("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Interval, listener.Addr())
 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return watch.Volume(ctx, o.Canary, canary.observe) })

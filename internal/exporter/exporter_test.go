@@ -45,15 +45,15 @@ func newFixture() *fixture {
 	log := &logger{out: s.logged}
 	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": "/data"}, s.registry)
 	s.host = newHostCollector(labeled)
-	s.canary = newCanary(labeled, watch.Canary{Dir: "/data", Every: time.Second}, s.host, log)
+	s.canary = newCanary(labeled, watch.Canary{Dir: "/data", Interval: time.Second}, s.host, log)
 	s.events = newLogCollector(labeled, "nats.log", log)
 	s.semaphore = newSemaphoreCollector(labeled, nil, log)
 	return s
 }
 
 var (
-	healthy = watch.Beat{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &watch.Write{Total: .002, Fsync: .001}}
-	full    = watch.Beat{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
+	healthy = watch.Event{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &watch.Write{Total: .002, Fsync: .001}}
+	full    = watch.Event{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
 )
 
 func (s *fixture) scrape(t *testing.T, path, accept string) *httptest.ResponseRecorder {
@@ -93,7 +93,7 @@ var (
 // the alerts and the dashboard are tested.
 func TestMetrics(t *testing.T) {
 	s := newFixture()
-	s.canary.observe(watch.Beat{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
+	s.canary.observe(watch.Event{Volume: &system.Volume{FileSystem: "ext4", MountPoint: "/data", Device: system.Device{Name: "sda"}}})
 	s.canary.observe(healthy)
 	s.host.add(measure.Context{Device: &measure.Device{Busy: .5}, Pressure: &measure.Pressure{IO: .1}, CPU: &measure.CPU{}}, time.Second)
 	s.events.count(map[string]int64{"write-error": 2})
@@ -181,8 +181,8 @@ func TestReadiness(t *testing.T) {
 		}
 		s.canary.observe(full)
 		expect(503, "full")
-		s.canary.observe(watch.Beat{Fault: errors.New("input/output error")})
-		s.canary.observe(watch.Beat{Fault: errors.New("input/output error")})
+		s.canary.observe(watch.Event{Err: errors.New("input/output error")})
+		s.canary.observe(watch.Event{Err: errors.New("input/output error")})
 		expect(503, "input/output error")
 		if n := strings.Count(s.logged.String(), "input/output error"); n != 1 {
 			t.Errorf("the fault was told %d times:\n%s", n, s.logged)

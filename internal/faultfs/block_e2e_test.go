@@ -264,7 +264,7 @@ func TestStopAndContinue(t *testing.T) {
 }
 
 func TestNewBlockRefuses(t *testing.T) {
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	mounted := volumetest.Block(t, faultfs.BlockConfig{})
 	for _, tc := range []struct {
 		name   string

@@ -203,7 +203,7 @@ func TestFileBacking(t *testing.T) {
 }
 
 func TestNewFileRefuses(t *testing.T) {
-	volumetest.Need(t, "fuse", faultfs.CanFile())
+	volumetest.Require(t, "fuse", faultfs.CanFile())
 	dir := t.TempDir()
 	for name, config := range map[string]faultfs.FileConfig{
 		"no backing":              {Backing: filepath.Join(dir, "missing")},

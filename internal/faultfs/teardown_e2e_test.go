@@ -117,7 +117,7 @@ func killServer(t *testing.T, b *faultfs.Block) {
 // when the application does.
 func TestCloseOfUsedVolume(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	b, err := faultfs.NewBlock(t.Context(), faultfs.BlockConfig{Size: 64 << 20})
 	if err != nil {
 		t.Fatal(err)
@@ -183,7 +183,7 @@ func kill(t *testing.T, cmd *exec.Cmd) {
 
 // A program that is killed cannot clean up, and leaves nothing all the same.
 func TestKilledProgramLeavesNothing(t *testing.T) {
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	for _, what := range []string{"running", "stopped"} {
 		t.Run(what, func(t *testing.T) {
 			dir := t.TempDir()
@@ -215,7 +215,7 @@ exec "$REAL_MKFS" "$@"
 
 // mkfs may outlive the program that started it, and use what the keeper is already taking down.
 func TestKilledWhileMkfsRuns(t *testing.T) {
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	mkfs, err := exec.LookPath("mkfs.ext4")
 	if err != nil {
 		t.Fatal(err)
@@ -241,7 +241,7 @@ func empty(dir string) error {
 }
 
 func TestPlainVolumes(t *testing.T) {
-	volumetest.Need(t, "fuse", faultfs.CanFile())
+	volumetest.Require(t, "fuse", faultfs.CanFile())
 	for _, tc := range []struct {
 		name string
 		make func(context.Context) (*faultfs.Plain, error)
@@ -285,7 +285,7 @@ func TestPlainVolumes(t *testing.T) {
 
 // A throttled process waits.
 func TestCgroupThrottles(t *testing.T) {
-	volumetest.Need(t, "cgroup", faultfs.CanThrottle())
+	volumetest.Require(t, "cgroup", faultfs.CanThrottle())
 	b := volumetest.Block(t, faultfs.BlockConfig{})
 	c, err := faultfs.NewCgroup(b.Device(), faultfs.Throttle{WriteIOPS: 50})
 	if err != nil {
@@ -324,7 +324,7 @@ func TestCgroupThrottles(t *testing.T) {
 func TestCPUQuota(t *testing.T) {
 	const quota = 0.1
 	c, err := faultfs.NewCPUQuota(quota)
-	volumetest.Need(t, "cgroup", err)
+	volumetest.Require(t, "cgroup", err)
 	defer c.Close()
 	const script = `echo $$ > "$0/cgroup.procs" && exec timeout 1 sh -c 'while :; do :; done'`
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", script, c.Dir())
@@ -346,7 +346,7 @@ func TestCPUQuota(t *testing.T) {
 // TestKeeperKilled: the keeper is killed with the program, and then the server as well, as at the
 // end of a container. The server takes the volume down, or whoever looks for it next.
 func TestKeeperKilled(t *testing.T) {
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	for _, all := range []bool{false, true} {
 		t.Run(fmt.Sprintf("server too: %v", all), func(t *testing.T) {
 			dir := t.TempDir()

@@ -52,7 +52,7 @@ type volume struct {
 	lastLogged string
 	fetches    int                       // attempts to read the pod's log
 	runs       map[string]compare.Source // by container
-	failure    kubectl.Why               // why a run is missing
+	failure    kubectl.Problem           // why a run is missing
 }
 
 // A pod has either the first container, or the other two, which run one after the other.
@@ -85,11 +85,11 @@ func (c *Check) Run(ctx context.Context) error {
 			if !c.HasResults() {
 				return err
 			}
-			v.failure = kubectl.Why{What: c.ErrorText(err), Final: true, Everywhere: true}
+			v.failure = kubectl.Problem{Message: c.ErrorText(err), Final: true, AllClasses: true}
 		}
-		if v.failure.Final && v.failure.Everywhere || ctx.Err() != nil || c.cleanupErr != nil {
+		if v.failure.Final && v.failure.AllClasses || ctx.Err() != nil || c.cleanupErr != nil {
 			for _, rest := range c.volumes[i+1:] {
-				rest.failure = kubectl.Why{What: "not checked: stopped after " + v.name}
+				rest.failure = kubectl.Problem{Message: "not checked: stopped after " + v.name}
 			}
 			return nil
 		}
@@ -150,7 +150,7 @@ func (c *Check) runJobs(ctx context.Context, o manifest.Options, volumes []*volu
 func markInterrupted(volumes []*volume) {
 	for _, v := range volumes {
 		if !v.done {
-			v.done, v.failure = true, kubectl.Why{What: "interrupted"}
+			v.done, v.failure = true, kubectl.Problem{Message: "interrupted"}
 		}
 	}
 }
@@ -180,13 +180,13 @@ func (c *Check) advance(ctx context.Context, volumes []*volume, jobs []kubectl.J
 		}
 		switch {
 		case !exists[v.job.Name]:
-			v.done, v.failure = true, kubectl.Why{What: "the job was deleted"}
+			v.done, v.failure = true, kubectl.Problem{Message: "the job was deleted"}
 		case v.job.State == kubectl.Ended:
 			v.fetches++
 			v.done = c.fetchRuns(ctx, v) || v.fetches == maxFetches
-		case v.job.State == kubectl.Waiting && (v.job.Why.Final || elapsed > c.StartTimeout):
-			v.done, v.failure = true, v.job.Why
-			v.failure.What = cmp.Or(v.failure.What, fmt.Sprintf("the pod did not start within %v", c.StartTimeout))
+		case v.job.State == kubectl.Waiting && (v.job.Problem.Final || elapsed > c.StartTimeout):
+			v.done, v.failure = true, v.job.Problem
+			v.failure.Message = cmp.Or(v.failure.Message, fmt.Sprintf("the pod did not start within %v", c.StartTimeout))
 		}
 		c.reportProgress(v)
 	}
@@ -196,9 +196,9 @@ func (c *Check) reportProgress(v *volume) {
 	state := map[kubectl.State]string{kubectl.Waiting: "waiting for the pod", kubectl.Measuring: "measuring on " + v.job.Node, kubectl.Ended: "done"}[v.job.State]
 	switch {
 	case v.done && len(v.runs) == 0:
-		state = "no result: " + v.failure.What
-	case v.job.State == kubectl.Waiting && v.job.Why.Do != "":
-		state += ": " + v.job.Why.What
+		state = "no result: " + v.failure.Message
+	case v.job.State == kubectl.Waiting && v.job.Problem.Fix != "":
+		state += ": " + v.job.Problem.Message
 	}
 	if state != v.lastLogged {
 		v.lastLogged = state
@@ -232,7 +232,7 @@ func (c *Check) fetchRuns(ctx context.Context, v *volume) (done bool) {
 	if c.Together {
 		containers = []string{aloneContainer, togetherContainer}
 	}
-	v.failure = v.job.Why
+	v.failure = v.job.Problem
 	if v.job.Pod == "" {
 		return true
 	}
@@ -279,22 +279,22 @@ const (
 )
 
 // explainMissingRun returns why a finished pod left no run. err is the error of lastRun.
-func (c *Check) explainMissingRun(job kubectl.Job, err error) kubectl.Why {
+func (c *Check) explainMissingRun(job kubectl.Job, err error) kubectl.Problem {
 	message := summarizeTermination(job.Message)
-	hadVerdict := job.Code == exitPass || job.Code == exitFail || job.Code == exitInconclusive
+	hadVerdict := job.ExitCode == exitPass || job.ExitCode == exitFail || job.ExitCode == exitInconclusive
 	switch {
-	case job.Why.What != "":
-		return job.Why
+	case job.Problem.Message != "":
+		return job.Problem
 	case hadVerdict && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrTruncated)):
-		return kubectl.Why{What: "the pod's log was truncated (termination message: " + message + ")",
-			Do: "check this class again; if it recurs, raise the kubelet's containerLogMaxSize"}
-	case errors.Is(err, errNoRun) && job.Code == exitUsage:
-		return kubectl.Why{What: message, Do: "if the image has another version of storebench, use " + c.Tool.Version,
-			Final: true, Everywhere: true}
+		return kubectl.Problem{Message: "the pod's log was truncated (termination message: " + message + ")",
+			Fix: "check this class again; if it recurs, raise the kubelet's containerLogMaxSize"}
+	case errors.Is(err, errNoRun) && job.ExitCode == exitUsage:
+		return kubectl.Problem{Message: message, Fix: "if the image has another version of storebench, use " + c.Tool.Version,
+			Final: true, AllClasses: true}
 	case errors.Is(err, errNoRun) && message != "":
-		return kubectl.Why{What: message}
+		return kubectl.Problem{Message: message}
 	}
-	return kubectl.Why{What: c.ErrorText(err) + page.If(message != "", " (termination message: %s)", message)}
+	return kubectl.Problem{Message: c.ErrorText(err) + page.If(message != "", " (termination message: %s)", message)}
 }
 
 // summarizeTermination returns the last error in a termination message, or else its first line,

@@ -16,7 +16,7 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 	var files []string
 	warnings := slices.Clone(c.warnings)
 	for _, v := range c.volumes {
-		g := compare.Group{Name: v.name, Labels: map[string]string{"storage-class": v.class}, Reason: v.failure.What, Fix: v.failure.Do}
+		g := compare.Group{Name: v.name, Labels: map[string]string{"storage-class": v.class}, Reason: v.failure.Message, Fix: v.failure.Fix}
 		if v.job.Node != "" {
 			g.Labels["node"] = v.job.Node
 		}

@@ -22,7 +22,7 @@ func TestCompareWithMissingResult(t *testing.T) {
 		Together: true, Tool: results.Tool{Version: "1.0"}, ErrorText: error.Error,
 		Classes: []kubectl.Class{{Metadata: kubectl.Metadata{Name: "gp3"}, ReclaimPolicy: "Retain"}},
 		volumes: []*volume{
-			{name: "nfs", class: "nfs", failure: kubectl.Why{What: "exceeded quota"}},
+			{name: "nfs", class: "nfs", failure: kubectl.Problem{Message: "exceeded quota"}},
 			{name: "gp3", class: "gp3", job: kubectl.Job{Volume: "pv-1"}, runs: map[string]compare.Source{aloneContainer: source("a"), togetherContainer: source("b")}},
 		},
 	}

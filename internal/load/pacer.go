@@ -36,18 +36,18 @@ func (o Open) Due(n int64) (time.Duration, bool) {
 
 // Bursts is an open loop whose rate is higher during the first second of every ten.
 type Bursts struct {
-	Rate  float64 // operations per second between bursts
-	Times float64 // rate multiplier during a burst
+	Rate   float64 // operations per second between bursts
+	Factor float64 // rate multiplier during a burst
 }
 
 // Due implements Pacer.
 func (b Bursts) Due(n int64) (time.Duration, bool) {
 	const period, burst = 10, 1 // seconds
-	inBurst := b.Rate * b.Times * burst
+	inBurst := b.Rate * b.Factor * burst
 	each := inBurst + b.Rate*(period-burst)
 	periods := math.Floor(float64(n) / each)
 	left := float64(n) - periods*each
-	at := left / (b.Rate * b.Times)
+	at := left / (b.Rate * b.Factor)
 	if left > inBurst {
 		at = burst + (left-inBurst)/b.Rate
 	}

@@ -16,11 +16,11 @@ func TestDue(t *testing.T) {
 	}{
 		{"closed", Closed{}, 1 << 40, 0, false},
 		{"open", Open{Rate: 1000}, 1500, 1500 * time.Millisecond, false},
-		{"a burst begins", Bursts{Rate: 100, Times: 10}, 0, 0, false},
-		{"in a burst", Bursts{Rate: 100, Times: 10}, 500, 500 * time.Millisecond, false},
-		{"after a burst", Bursts{Rate: 100, Times: 10}, 1100, 2 * time.Second, false},
-		{"the third burst", Bursts{Rate: 100, Times: 10}, 2*1900 + 100, 20100 * time.Millisecond, false},
-		{"bursts, rate 0", Bursts{Times: 10}, 0, 0, true},
+		{"a burst begins", Bursts{Rate: 100, Factor: 10}, 0, 0, false},
+		{"in a burst", Bursts{Rate: 100, Factor: 10}, 500, 500 * time.Millisecond, false},
+		{"after a burst", Bursts{Rate: 100, Factor: 10}, 1100, 2 * time.Second, false},
+		{"the third burst", Bursts{Rate: 100, Factor: 10}, 2*1900 + 100, 20100 * time.Millisecond, false},
+		{"bursts, rate 0", Bursts{Factor: 10}, 0, 0, true},
 		{"open, rate 0", Open{}, 0, 0, true},
 		{"open, negative", Open{Rate: -1}, 1, 0, true},
 	}
@@ -36,7 +36,7 @@ func TestDue(t *testing.T) {
 
 // This includes rates with a fractional number of operations per period.
 func TestBurstsAreMonotonic(t *testing.T) {
-	for _, b := range []Bursts{{Rate: 1000, Times: 10}, {Rate: 1000. / 3, Times: 7.7}, {Rate: 0.3, Times: 1}} {
+	for _, b := range []Bursts{{Rate: 1000, Factor: 10}, {Rate: 1000. / 3, Factor: 7.7}, {Rate: 0.3, Factor: 1}} {
 		last := time.Duration(0)
 		for n := range int64(100_000) {
 			at, ok := b.Due(n)
@@ -49,7 +49,7 @@ func TestBurstsAreMonotonic(t *testing.T) {
 }
 
 func TestDueBefore(t *testing.T) {
-	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Times: 3}, limited{Open{Rate: 100}, 42}} {
+	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Factor: 3}, limited{Open{Rate: 100}, 42}} {
 		want := int64(0)
 		for {
 			if at, ok := p.Due(want); !ok || at >= 3*time.Second {

@@ -57,9 +57,9 @@ type Outcome struct {
 	// and the counts of failed, missed and unfinished operations. Its timestamps are relative to
 	// the end of the warm-up.
 	Response *measure.Distribution
-	// Late holds the delays from waking an idle worker late. The machine causes them, so they are
+	// SchedDelay holds the delays from waking an idle worker late. The machine causes them, so they are
 	// excluded from Response. It is nil in closed loop.
-	Late *measure.Distribution
+	SchedDelay *measure.Distribution
 	// Service holds the latencies from the actual start. It is nil in closed loop, where it would
 	// equal Response.
 	Service *measure.Distribution
@@ -134,7 +134,7 @@ func (cfg *Config) validate() error {
 func (r *run) outcome(now time.Duration) Outcome {
 	out := Outcome{Response: r.response.Distribution()}
 	if r.service != nil {
-		out.Service, out.Late = r.service.Distribution(), r.schedDelay.Distribution()
+		out.Service, out.SchedDelay = r.service.Distribution(), r.schedDelay.Distribution()
 	}
 	lastEnd, errorAt, reachedEnd := r.warmup, time.Duration(0), false
 	early := int64(0) // unfinished operations that were due in the warm-up

@@ -159,9 +159,9 @@ func TestLateWakeupIsSchedDelay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if out.Response.Max() != 0.001 || out.Late.Max() != 0.005 || out.Late.Count() != out.Done {
+		if out.Response.Max() != 0.001 || out.SchedDelay.Max() != 0.005 || out.SchedDelay.Count() != out.Done {
 			t.Errorf("longest response %v s, woken late by up to %v s in %d of %d; want 1 ms and 5 ms in all",
-				out.Response.Max(), out.Late.Max(), out.Late.Count(), out.Done)
+				out.Response.Max(), out.SchedDelay.Max(), out.SchedDelay.Count(), out.Done)
 		}
 	})
 }
@@ -177,7 +177,7 @@ func TestBacklogAfterLateWakeupIsSchedDelay(t *testing.T) {
 		if longest := out.Response.Max(); longest > 0.007 {
 			t.Errorf("longest response %v s, want the 6 operations of a late wake after each other", longest)
 		}
-		if longest := out.Late.Max(); longest != 0.055 {
+		if longest := out.SchedDelay.Max(); longest != 0.055 {
 			t.Errorf("woken late by up to %v s, want 55 ms", longest)
 		}
 	})

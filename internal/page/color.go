@@ -31,12 +31,12 @@ func Painter(w io.Writer) func(status, word string) string {
 // useColor reports whether w is a terminal and NO_COLOR (https://no-color.org) is unset.
 func useColor(w io.Writer) bool {
 	f, isFile := w.(*os.File)
-	return isFile && os.Getenv("NO_COLOR") == "" && IsScreen(f)
+	return isFile && os.Getenv("NO_COLOR") == "" && IsTerminal(f)
 }
 
-// IsScreen reports whether f is a terminal that supports escape sequences. It is also true for
+// IsTerminal reports whether f is a terminal that supports escape sequences. It is also true for
 // /dev/null, which is harmless.
-func IsScreen(f *os.File) bool {
+func IsTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0 && os.Getenv("TERM") != "dumb" && text.ANSICodesSupported
 }

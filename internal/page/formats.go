@@ -118,11 +118,11 @@ func (p Part) Tables() (tables []Part) {
 		return nil
 	}
 	width := printWidth
-	if p.Whole { // the browser wraps the cells
+	if p.KeepTogether { // the browser wraps the cells
 		width = math.MaxInt32
 	}
 	for _, group := range p.columnGroups(width) {
-		t := Part{Title: p.Title, Marks: p.Marks}
+		t := Part{Title: p.Title, RowStatus: p.RowStatus}
 		if tables == nil {
 			t.Headroom = p.Headroom
 		}
@@ -143,10 +143,10 @@ func (p Part) Tables() (tables []Part) {
 
 // Mark returns the status of a row, if any.
 func (p Part) Mark(row int) string {
-	if p.Marks == nil {
+	if p.RowStatus == nil {
 		return ""
 	}
-	return p.Marks[row]
+	return p.RowStatus[row]
 }
 
 // HeadroomBar is the position of a bar in percent of its axis. It extends from the threshold to the

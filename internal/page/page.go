@@ -59,14 +59,14 @@ type Part struct {
 	Lines  Lines
 
 	// Columns is the table header. A leading # marks a numeric, right-aligned column.
-	Columns []string
-	Rows    [][]string
-	Rest    string // a note below the table
-	Whole   bool   // wrap text more narrowly rather than split the table
-	// Marks holds the status of each row, and Headroom its distance from the threshold as a factor (NaN if
+	Columns      []string
+	Rows         [][]string
+	Rest         string // a note below the table
+	KeepTogether bool   // wrap text more narrowly rather than split the table
+	// RowStatus holds the status of each row, and Headroom its distance from the threshold as a factor (NaN if
 	// unknown). Each is nil or has one element per row.
-	Marks    []string
-	Headroom []float64
+	RowStatus []string
+	Headroom  []float64
 
 	Strip  Strip
 	Code   string      // preformatted text

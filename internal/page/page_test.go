@@ -85,7 +85,7 @@ func TestWidth(t *testing.T) {
 func TestColor(t *testing.T) {
 	p := Page{Status: "fail", Lines: Lines{{"FAIL", "it is slow"}}, Parts: []Part{
 		{Status: "warn", Title: "WARN device", Text: "busy"},
-		{Title: "Limits", Columns: []string{"what", "status", "#headroom"}, Marks: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"flush", "pass", "2.00×"}}},
+		{Title: "Limits", Columns: []string{"what", "status", "#headroom"}, RowStatus: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"flush", "pass", "2.00×"}}},
 	}}
 	render := func(color bool) string {
 		out := printer{tableWidth: defaultWidth, textWidth: defaultWidth, color: color}
@@ -152,7 +152,7 @@ func TestEscaping(t *testing.T) {
 // TestTableStaysWhole checks that text is wrapped more narrowly before a table is split.
 func TestTableStaysWhole(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
-	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{Whole: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{
+	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{KeepTogether: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{
 		{"fsync-sequential fdatasync p50", "-83 %", "482 MiB/s", "82.5 MiB/s", "short of CPU (29 %, 28 %)"},
 		{"drain", "+1 %", "2 s", "2 s", "too few rounds (4, 3)"},
 	}}}}

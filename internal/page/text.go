@@ -228,7 +228,7 @@ func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
 		}
 	}
 	order, minWidth := slices.Backward(group), minColumnWidth
-	if p.Whole {
+	if p.KeepTogether {
 		order, minWidth = slices.All(group), minWholeColumnWidth
 	}
 	for n, c := range order {
@@ -241,7 +241,7 @@ func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
 
 // columnGroups splits the columns into groups that fit width. Each group starts with the first column.
 func (p Part) columnGroups(width int) [][]int {
-	if whole := p.groupColumns(minWholeColumnWidth, width); p.Whole && len(whole) == 1 {
+	if whole := p.groupColumns(minWholeColumnWidth, width); p.KeepTogether && len(whole) == 1 {
 		return whole
 	}
 	return p.groupColumns(minColumnWidth, width)

@@ -40,8 +40,8 @@ type Begin struct {
 	Inode uint64 `json:"inode"`
 	// Changed is the modification time of Dir after the scratch directory was created in it.
 	Changed time.Time `json:"changed"`
-	// Unseen lists the paths on the volume that could not be searched for JetStream data.
-	Unseen []string `json:"unseen,omitempty"`
+	// Unsearched lists the paths on the volume that could not be searched for JetStream data.
+	Unsearched []string `json:"unseen,omitempty"`
 }
 
 // Encode returns the line with its checksum and a newline.

@@ -31,13 +31,13 @@ func preflight(ctx context.Context, dir string) (unsearched []string, err error)
 	}
 	if len(guard.Stores) > 0 {
 		s := guard.Stores[0]
-		return nil, fmt.Errorf("JetStream data lies on this volume (%s: %s), and a power cut can damage it: use a volume without streams", s.Path, s.Why)
+		return nil, fmt.Errorf("JetStream data lies on this volume (%s: %s), and a power cut can damage it: use a volume without streams", s.Path, s.Reason)
 	}
 	free, err := volume.FreeSpace(dir)
 	if err == nil && free.Bytes < MaxBytes {
 		err = fmt.Errorf("the test takes up to %d MiB, and %s has %d MiB: free some space, or use another volume", MaxBytes>>20, dir, free.Bytes>>20)
 	}
-	return guard.Blind, err
+	return guard.Skipped, err
 }
 
 // newBegin describes a test whose scratch directory is durable.

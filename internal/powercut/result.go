@@ -114,14 +114,14 @@ func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error
 	case len(lost)+len(kept) == 0:
 		return system.Persistence{}, errors.New("none of them tested anything")
 	}
-	p := system.Persistence{State: system.PersistenceTested, How: measure.Plural(len(kept), "power cut") + " lost nothing"}
+	p := system.Persistence{State: system.PersistenceTested, Evidence: measure.Plural(len(kept), "power cut") + " lost nothing"}
 	tested := append(lost, kept...)
 	if len(lost) > 0 {
-		p = system.Persistence{State: system.NotPersistent, How: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
+		p = system.Persistence{State: system.NotPersistent, Evidence: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
 	}
 	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {
-		p.How += ", last on " + last.Started.Format(time.DateOnly)
+		p.Evidence += ", last on " + last.Started.Format(time.DateOnly)
 	}
 	cacheKept := 0 // such as after a reset
 	for _, c := range kept {
@@ -130,7 +130,7 @@ func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error
 		}
 	}
 	if cacheKept > 0 && len(lost) == 0 {
-		p.How += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
+		p.Evidence += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
 	}
 	return p, nil
 }

@@ -37,9 +37,9 @@ func TestPersistence(t *testing.T) {
 	} {
 		got, err := (&Result{Volume: on, Cuts: tt.cuts}).Persistence(tt.here)
 		if err != nil {
-			got.How = err.Error()
+			got.Evidence = err.Error()
 		}
-		if got.State != tt.state || !strings.HasSuffix(got.How, tt.says) {
+		if got.State != tt.state || !strings.HasSuffix(got.Evidence, tt.says) {
 			t.Errorf("%s: %+v, want %s: %s", tt.name, got, tt.state, tt.says)
 		}
 	}

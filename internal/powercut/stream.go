@@ -36,7 +36,7 @@ func (s streamConfig) kind(name, title string) kind {
 func (s streamConfig) storeConfig(t tag) natsfs.StoreConfig {
 	return natsfs.StoreConfig{
 		Name: "POWERCUT", Subjects: []string{"powercut"}, MaxBytes: streamMaxBytes, SyncAlways: s.syncAlways,
-		Cipher: s.cipher, Key: natsfs.KeyOf(fmt.Sprint("powercut ", t)),
+		Cipher: s.cipher, Key: natsfs.DeriveKey(fmt.Sprint("powercut ", t)),
 	}
 }
 

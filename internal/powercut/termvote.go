@@ -13,11 +13,11 @@ const candidate = "storebnA"
 // term, which allows two leaders.
 type voter struct {
 	dir       string
-	semaphore *natsfs.Slots
+	semaphore *natsfs.Semaphore
 }
 
 func openTermVote(dir string, _ tag) (writer, error) {
-	semaphore, err := natsfs.NewSlots(natsfs.DefaultSlots)
+	semaphore, err := natsfs.NewSemaphore(natsfs.DefaultConcurrentIO)
 	return voter{dir, semaphore}, err
 }
 

@@ -84,7 +84,7 @@ func (v verifier) verify(ctx context.Context, t *Test) (Cut, error) {
 		if err := ctx.Err(); err != nil {
 			return c, err
 		}
-		if err := k.verify(scratch.Reach(k.name), t, &c, &seen); err != nil {
+		if err := k.verify(scratch.StablePath(k.name), t, &c, &seen); err != nil {
 			return c, err
 		}
 	}

@@ -16,7 +16,7 @@ func newVerifyFixture(t *testing.T) (verifier, *Test) {
 	t.Helper()
 	dir := t.TempDir()
 	id := volume.NewRunID("powercut-", time.Now())
-	scratch, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{Version: "test", RunID: id, Keep: true})
+	scratch, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{Version: "test", RunID: id, Keep: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestVerify(t *testing.T) {
 	}
 	t.Run("still writing", func(t *testing.T) {
 		g, test := newVerifyFixture(t)
-		held, err := volume.Join(t.Context(), volume.Place{Path: scratch(g, test)})
+		held, err := volume.Join(t.Context(), volume.DirRef{Path: scratch(g, test)})
 		if err != nil {
 			t.Fatal(err)
 		}

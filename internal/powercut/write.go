@@ -52,7 +52,7 @@ func Write(ctx context.Context, t Task, emit func(Line)) error {
 	}
 	began := time.Now()
 	id := volume.NewRunID("powercut-", began)
-	scratch, err := volume.CreateScratch(ctx, volume.Place{Path: t.Dir}, volume.Marker{Version: t.Version, RunID: id, Started: began, Bytes: MaxBytes, Keep: true})
+	scratch, err := volume.CreateScratch(ctx, volume.DirRef{Path: t.Dir}, volume.Marker{Version: t.Version, RunID: id, Started: began, Bytes: MaxBytes, Keep: true})
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func Write(ctx context.Context, t Task, emit func(Line)) error {
 	if err != nil {
 		return errors.Join(err, scratch.Remove(ctx))
 	}
-	begin.Unseen = unsearched
+	begin.Unsearched = unsearched
 	emit(Line{Test: id, Begin: begin})
 	return w.run(ctx)
 }
@@ -95,7 +95,7 @@ func (w *session) prepare(t Task, scratch *volume.Scratch) (*Begin, error) {
 		if err := scratch.Root().Mkdir(k.name, 0o700); err != nil {
 			return nil, err
 		}
-		opened, err := k.open(scratch.Reach(k.name), newTag(w.id))
+		opened, err := k.open(scratch.StablePath(k.name), newTag(w.id))
 		if errors.Is(err, errors.ErrUnsupported) {
 			continue
 		}

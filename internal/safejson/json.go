@@ -28,7 +28,7 @@ const (
 	mapGroupSlots, maxInlineValue = 8, 128
 )
 
-// Unmarshal is jsonv2.Unmarshal with a budget. If the input exceeds it, the error is a *TooMany.
+// Unmarshal is jsonv2.Unmarshal with a budget. If the input exceeds it, the error is a *BudgetError.
 func Unmarshal(text []byte, into any, options ...jsonv2.Options) error {
 	b := budget{memory: NewMemory(max(minBudget, maxExpansion*int64(len(text))))}
 	return b.result(jsonv2.Unmarshal(text, into, append(options, b.option())...))
@@ -55,7 +55,7 @@ type budget struct {
 	used       int64
 	streaming  bool // the input is not retained, so strings and empty maps count too
 	inMapEntry bool // the next value belongs to the map key just read
-	exceeded   *TooMany
+	exceeded   *BudgetError
 }
 
 func (b *budget) option() jsonv2.Options {
@@ -115,20 +115,20 @@ func (b *budget) add(in *jsontext.Decoder, size int) bool {
 	return b.exceeded == nil
 }
 
-// TooMany is the error for an input that exceeds the memory budget.
-type TooMany struct {
-	What  string // the longest array or object, such as steps.measurements
+// BudgetError is the error for an input that exceeds the memory budget.
+type BudgetError struct {
+	Path  string // the longest array or object, such as steps.measurements
 	Count int64  // its elements read so far
-	Most  int64  // the budget in bytes
+	Limit int64  // the budget in bytes
 }
 
-func (e *TooMany) Error() string {
-	return fmt.Sprintf("there are too many things in it: with %d in %s they need more than %d MB of memory", e.Count, e.What, e.Most>>20)
+func (e *BudgetError) Error() string {
+	return fmt.Sprintf("there are too many things in it: with %d in %s they need more than %d MB of memory", e.Count, e.Path, e.Limit>>20)
 }
 
 // newTooMany names the longest array or object that encloses the decoder's position.
-func newTooMany(in *jsontext.Decoder, limit int64) *TooMany {
-	e := &TooMany{What: "the file", Most: limit}
+func newTooMany(in *jsontext.Decoder, limit int64) *BudgetError {
+	e := &BudgetError{Path: "the file", Limit: limit}
 	pointer := strings.Split(string(in.StackPointer()), "/")
 	for depth := 1; depth <= in.StackDepth(); depth++ {
 		kind, length := in.StackIndex(depth)
@@ -137,7 +137,7 @@ func newTooMany(in *jsontext.Decoder, limit int64) *TooMany {
 		}
 		if length > e.Count {
 			e.Count = length
-			e.What = fieldPath(pointer[1:min(depth, len(pointer))])
+			e.Path = fieldPath(pointer[1:min(depth, len(pointer))])
 		}
 	}
 	return e

@@ -31,8 +31,8 @@ func TestDecodeBudget(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			var all []stream
 			err := Decode(strings.NewReader(tt.text), 64<<20, &all)
-			var tooMany *TooMany
-			if errors.As(err, &tooMany); tt.what == "" && err != nil || tt.what != "" && (tooMany == nil || tooMany.What != tt.what) {
+			var tooMany *BudgetError
+			if errors.As(err, &tooMany); tt.what == "" && err != nil || tt.what != "" && (tooMany == nil || tooMany.Path != tt.what) {
 				t.Errorf("%v, want too many things in %q", err, tt.what)
 			}
 		})

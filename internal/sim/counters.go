@@ -67,7 +67,7 @@ func (d *Disk) deviceStats(work Work, busy float64) *measure.Device {
 func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
 	m, first, last := d.Machine, math.Floor(from/sliceWidth), math.Floor(to/sliceWidth)
 	w := &measure.CPUWait{
-		Start: began.Add(time.Duration(first * sliceWidth * 1e9)).UTC(), Width: sliceWidth, Seen: []string{"steal", "quota", "threads", "sentinel"},
+		Start: began.Add(time.Duration(first * sliceWidth * 1e9)).UTC(), Width: sliceWidth, Sources: []string{"steal", "quota", "threads", "sentinel"},
 	}
 	slices := make([]measure.CPUWaitSlice, int(last-first)+1)
 	for i := range slices {
@@ -75,7 +75,7 @@ func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
 		if m.Hidden {
 			steal = 0
 		}
-		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * sliceWidth, Quota: quota * sliceWidth}
+		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * sliceWidth, Throttled: quota * sliceWidth}
 	}
 	for t := first * sliceWidth; t < (last+1)*sliceWidth; {
 		due := t + monitorInterval
@@ -84,10 +84,10 @@ func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
 	}
 	for _, s := range slices {
 		if i := int(first) + s.Index; i < len(d.runDelay) {
-			s.Threads = d.runDelay[i]
+			s.RunQueueDelay = d.runDelay[i]
 		}
-		s.Request = d.requestLatency((first + float64(s.Index)) * sliceWidth)
-		if max(s.Late, s.Steal, s.Quota, s.Threads, s.Request) >= 1e-3 {
+		s.DeviceLatency = d.requestLatency((first + float64(s.Index)) * sliceWidth)
+		if max(s.Delay, s.Steal, s.Throttled, s.RunQueueDelay, s.DeviceLatency) >= 1e-3 {
 			w.Slices = append(w.Slices, s)
 		}
 	}
@@ -109,8 +109,8 @@ func addDelay(slices []measure.CPUWaitSlice, start, due, woken float64) {
 		if end <= begin { // floating-point rounding
 			end = begin + 1e-9
 		}
-		slices[i].Late += end - begin
-		slices[i].Latest = max(slices[i].Latest, woken-due)
+		slices[i].Delay += end - begin
+		slices[i].MaxDelay = max(slices[i].MaxDelay, woken-due)
 		begin = end
 	}
 }

@@ -66,7 +66,7 @@ exec %q -c "$config"
 
 func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
 	opts := natscluster.Options{
-		Program: filepath.Join(dir, "launch"), Slots: spec.ioSemaphore, SyncAlways: spec.syncAlways, Environment: []string{"TZ=UTC"},
+		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, SyncAlways: spec.syncAlways, Environment: []string{"TZ=UTC"},
 	}
 	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
 		return err

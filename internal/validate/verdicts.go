@@ -68,7 +68,7 @@ var verdictCases = []verdictCase{
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, manyGroups...),
-		want: fail, metric: "election", cause: cause.Slots},
+		want: fail, metric: "election", cause: cause.Semaphore},
 	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("spell 2s every 10s then flush 20ms"), args: standard, want: warnsFail},
 
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},

@@ -56,7 +56,7 @@ func Start[E any](name, handler string, task any, files ...*os.File) (*Process[E
 	}
 	p := &Process[E]{name: name, stderr: &prefixBuffer{limit: 16 << 10}}
 	p.cmd = exec.Command(path, Command, handler)
-	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.OwnGroup(), files
+	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.NewProcessGroup(), files
 	read, write, err := p.pipes()
 	if err == nil {
 		err = startWithin(p.cmd, startTimeout)
@@ -237,7 +237,7 @@ func (p *Process[E]) timedOut(within time.Duration, blocked bool) error {
 // Blocked returns ErrFrozen if the worker waits for a frozen file system, and ErrBlocked
 // otherwise.
 func (p *Process[E]) Blocked() error {
-	if linux.Running.Frozen(p.PID()) {
+	if linux.Host.Frozen(p.PID()) {
 		return ErrFrozen
 	}
 	return ErrBlocked

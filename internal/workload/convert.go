@@ -16,8 +16,8 @@ func fromMonitoring(v *monitor.Varz, before, after *monitor.Jsz) Server {
 	if after.Config.SyncAlways {
 		s.Sync = "always"
 	}
-	if size, _, err := natsfs.SlotsOf(v.Version, max(1, v.Processors)); err == nil && !natsfs.TakesSlots(v.Version) {
-		s.Slots = size
+	if size, _, err := natsfs.DefaultSemaphoreSize(v.Version, max(1, v.Processors)); err == nil && !natsfs.HasMaxConcurrentIO(v.Version) {
+		s.IOSemaphore = size
 	}
 	previous, messages := fileStreams(before), uint64(0)
 	for id, stream := range fileStreams(after) {

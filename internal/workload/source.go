@@ -240,7 +240,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 			}
 			found.Cipher = store.Cipher
 		}
-		found.Slots, found.Version = p.Slots, cmp.Or(found.Version, p.Version)
+		found.IOSemaphore, found.Version = p.Slots, cmp.Or(found.Version, p.Version)
 		return
 	}
 }

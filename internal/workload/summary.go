@@ -31,8 +31,8 @@ func chooseBusiest(servers []Server, at time.Time) Found {
 	return Found{Server: busiestServer(servers, at), Candidates: len(servers), At: at}
 }
 
-// Want is the value of one workload flag.
-type Want struct{ Name, Value string }
+// Setting is the value of one workload flag.
+type Setting struct{ Name, Value string }
 
 // The upper limits of the probe parameters streams, consumers and groups.
 const (
@@ -41,23 +41,23 @@ const (
 	maxGroups    = 32_000
 )
 
-// Wants returns the workload values that are known.
-func (f Found) Wants() (all []Want) {
+// Settings returns the workload values that are known.
+func (f Found) Settings() (all []Setting) {
 	rate, size := f.load()
 	if rate > 0 {
-		all = append(all, Want{"rate", strconv.FormatFloat(round3(max(1, rate)), 'f', -1, 64)})
+		all = append(all, Setting{"rate", strconv.FormatFloat(round3(max(1, rate)), 'f', -1, 64)})
 	}
 	if size > 0 {
-		all = append(all, Want{"size", measure.Size(round3(max(1, size))).String()})
+		all = append(all, Setting{"size", measure.Size(round3(max(1, size))).String()})
 	}
 	w := profiles.Workload{Streams: min(len(f.Streams), maxStreams), Consumers: min(f.consumers(), maxConsumers), Replicas: f.replicas(f.At)}
-	all = append(all, Want{"streams", strconv.Itoa(w.Streams)}, Want{"consumers", strconv.Itoa(w.Consumers)}, Want{"replicas", strconv.Itoa(w.Replicas)})
+	all = append(all, Setting{"streams", strconv.Itoa(w.Streams)}, Setting{"consumers", strconv.Itoa(w.Consumers)}, Setting{"replicas", strconv.Itoa(w.Replicas)})
 	groups := min(max(1, f.Groups), maxGroups)
 	if w.Replicated() {
 		groups = max(groups, w.Streams)
 	}
 	if f.Groups > 0 && groups != w.RaftGroups() {
-		all = append(all, Want{"groups", strconv.Itoa(groups)})
+		all = append(all, Setting{"groups", strconv.Itoa(groups)})
 	}
 	return all
 }
@@ -99,7 +99,7 @@ func (f Found) Lines() []string {
 	if len(f.Streams) > maxStreams || f.consumers() > maxConsumers || f.Groups > maxGroups {
 		lines = append(lines, fmt.Sprintf("a check has at most %d streams that it writes to, %s consumers and %s Raft groups", maxStreams, measure.Comma(maxConsumers), measure.Comma(maxGroups)))
 	}
-	if f.Slots == 0 && f.Version != "" {
+	if f.IOSemaphore == 0 && f.Version != "" {
 		lines = append(lines, "I/O slots: the default of "+f.Version+"; a server does not tell its max_concurrent_io")
 	}
 	return lines
@@ -156,7 +156,7 @@ func perSecond(x float64) string {
 
 // Merge returns the workload that was found, overridden by the user's values. The Raft group
 // count that was found applies only to the streams, consumers and replicas that were found.
-func Merge(found []Want, overrides map[string]string) map[string]string {
+func Merge(found []Setting, overrides map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, want := range found {
 		merged[want.Name] = want.Value

@@ -14,12 +14,12 @@ import (
 
 // Server is a nats-server and its streams with file storage. Zero values are unknown.
 type Server struct {
-	Name    string
-	Version string
-	Slots   int    // max_concurrent_io
-	Sync    string // Sync and Cipher are as in profiles.Workload
-	Cipher  string
-	Groups  int // Raft groups, including the meta group
+	Name        string
+	Version     string
+	IOSemaphore int    // max_concurrent_io
+	Sync        string // Sync and Cipher are as in profiles.Workload
+	Cipher      string
+	Groups      int // Raft groups, including the meta group
 	// StoreDir is the JetStream directory as the server sees it, and ID its server ID.
 	StoreDir, ID string
 	Streams      []Stream

@@ -44,7 +44,7 @@ func TestWants(t *testing.T) {
 	} {
 		found := Found{Server: test.server, At: now}
 		var got []string
-		for _, want := range found.Wants() {
+		for _, want := range found.Settings() {
 			got = append(got, want.Name+"="+want.Value)
 		}
 		if got := strings.Join(got, ","); got != test.want {

@@ -48,7 +48,7 @@ func (s Search) curve() Curve {
 			at = p
 		}
 	}
-	c := Curve{Dimension: s.Dimension, Step: at.Of, Sustained: edge.Sustained}
+	c := Curve{Dimension: s.Dimension, Step: at.BaseStep, Sustained: edge.Sustained}
 	broke := s.Run.Step(at.Step)
 	finding := s.Evaluate(s.Run, at.Step, measure.Final)
 	for _, limit := range s.Run.Profile.Thresholds {
@@ -60,7 +60,7 @@ func (s Search) curve() Curve {
 		}
 	}
 	for _, p := range s.Points {
-		if p.Of == at.Of && c.Metric != "" {
+		if p.BaseStep == at.BaseStep && c.Metric != "" {
 			c.add(s.Run.Step(p.Step), p.Value)
 		}
 	}

@@ -23,10 +23,10 @@ type Growth struct {
 func Growths(run *results.Run, d results.Dimension) []Growth {
 	var all []Growth
 	for i, p := range d.Points {
-		if slices.ContainsFunc(d.Points[:i], func(earlier results.Point) bool { return earlier.Of == p.Of }) {
+		if slices.ContainsFunc(d.Points[:i], func(earlier results.Point) bool { return earlier.BaseStep == p.BaseStep }) {
 			continue
 		}
-		line := pointsOf(run, d, p.Of)
+		line := pointsOf(run, d, p.BaseStep)
 		if len(line) == 0 {
 			continue
 		}
@@ -35,7 +35,7 @@ func Growths(run *results.Run, d results.Dimension) []Growth {
 			limit := &run.Profile.Thresholds[i]
 			for _, m := range largest.Measurements {
 				if limit.Level == profiles.LevelFail && !limit.Op.HigherIsBetter() && m.Unit == measure.Seconds && limit.Matches(largest.Subject(m)) {
-					g := Growth{Of: p.Of, Largest: largest, Measurement: m, Limit: limit}
+					g := Growth{Of: p.BaseStep, Largest: largest, Measurement: m, Limit: limit}
 					for i := range line {
 						if samples, whole := samplesOf(run, line[i:i+1], d.Name, m); whole && single(m) { // none of it was given up
 							g.samples = append(g.samples, samples...)
@@ -58,8 +58,8 @@ func single(m measure.Measurement) bool {
 func pointsOf(run *results.Run, d results.Dimension, of string) []gridCell {
 	var line []gridCell
 	for _, p := range d.Points {
-		if p.Of == of && len(run.Step(p.Step).Measurements) > 0 {
-			line = append(line, gridCell{Cell: results.Cell{Step: p.Step, At: map[string]string{d.Name: d.Text(p.Value)}}})
+		if p.BaseStep == of && len(run.Step(p.Step).Measurements) > 0 {
+			line = append(line, gridCell{Cell: results.Cell{Step: p.Step, At: map[string]string{d.Name: d.FormatParameter(p.Value)}}})
 		}
 	}
 	size := func(c gridCell) float64 { x, _ := results.Quantity(c.At[d.Name]); return x }

@@ -17,14 +17,14 @@ import (
 func (s Search) Trials(of string) []Trial {
 	var all []Trial
 	for _, p := range s.Points {
-		if p.Of != of {
+		if p.BaseStep != of {
 			continue
 		}
 		finding := s.Evaluate(s.Run, p.Step, measure.Final)
 		if finding.Name == results.RuleInterrupted && p.Step != of {
 			continue
 		}
-		all = append(all, Trial{Load: p.Value, Sustained: p.Refused == "" && finding.Status == results.Pass, Refused: p.Refused != ""})
+		all = append(all, Trial{Load: p.Value, Sustained: p.SkipReason == "" && finding.Status == results.Pass, Refused: p.SkipReason != ""})
 	}
 	return all
 }
@@ -32,7 +32,7 @@ func (s Search) Trials(of string) []Trial {
 // proportionalCapacity is what a step carries that is judged by such a limit, which takes no more than one value; 0 for others.
 func (s Search) proportionalCapacity(of string) float64 {
 	finding := s.Evaluate(s.Run, of, measure.Final)
-	if finding.Threshold == nil || finding.Observed == nil || !s.GrowsWith(*finding.Threshold) {
+	if finding.Threshold == nil || finding.Observed == nil || !s.Scales(*finding.Threshold) {
 		return 0
 	}
 	x := rounded(s.Required * *finding.Observed / finding.Threshold.Bound)
@@ -62,14 +62,14 @@ func (s Search) Next(of string, most float64) (load float64, more bool) {
 func (s Search) edge() (Edge, results.Point) {
 	whole, first := Edge{Sustained: math.Inf(1), Failed: math.Inf(1)}, results.Point{}
 	for i, p := range s.Points {
-		if slices.ContainsFunc(s.Points[:i], func(earlier results.Point) bool { return earlier.Of == p.Of }) {
+		if slices.ContainsFunc(s.Points[:i], func(earlier results.Point) bool { return earlier.BaseStep == p.BaseStep }) {
 			continue
 		}
-		e := s.Edge(p.Of)
+		e := s.Edge(p.BaseStep)
 		whole.Sustained = min(whole.Sustained, e.Sustained)
 		if e.Failed < whole.Failed {
 			whole.Failed, first = e.Failed, p
-			if i := slices.IndexFunc(s.Points, func(q results.Point) bool { return q.Of == p.Of && q.Value == e.Failed }); i >= 0 {
+			if i := slices.IndexFunc(s.Points, func(q results.Point) bool { return q.BaseStep == p.BaseStep && q.Value == e.Failed }); i >= 0 {
 				first = s.Points[i]
 			}
 		}
@@ -87,10 +87,10 @@ func Findings(run *results.Run, evaluate StepEvaluator) []results.Finding {
 }
 
 func (s Search) finding() results.Finding {
-	limit, err := profiles.ParseThreshold(fmt.Sprintf("%s.%s value >= %s", results.PlanProbe, s.Name, s.Literal(s.Required)))
+	limit, err := profiles.ParseThreshold(fmt.Sprintf("%s.%s value >= %s", results.PlanProbe, s.Name, s.FormatThreshold(s.Required)))
 	limit.Labels, limit.Level = s.With, profiles.LevelFail
 	limit.Text = limit.String()
-	f := results.Finding{Name: limit.Text, Title: s.Words(), Topic: "capacity", Threshold: &limit, Unit: s.Unit}
+	f := results.Finding{Name: limit.Text, Title: s.FullTitle(), Topic: "capacity", Threshold: &limit, Unit: s.Unit}
 	if err != nil || len(s.Points) == 0 {
 		f.NoData, f.Reasons = true, []string{"no data: nothing was tried"}
 		return f
@@ -102,13 +102,13 @@ func (s Search) finding() results.Finding {
 		f.Headroom = results.Headroom(&limit, f.Observed, f.AtLeast)
 	}
 	switch {
-	case s.Extrapolate && (math.IsInf(edge.Failed, 1) || first.Refused != ""):
+	case s.Extrapolate && (math.IsInf(edge.Failed, 1) || first.SkipReason != ""):
 		s.extrapolateCapacity(&f, edge.Sustained)
 	case math.IsInf(edge.Failed, 1):
 		setReason(&f, "no limit broke before the time was over: it may carry more")
-	case first.Refused != "":
+	case first.SkipReason != "":
 		f.High = nil
-		setReason(&f, "no limit broke up to here, and more cannot be tried: %s", first.Refused)
+		setReason(&f, "no limit broke up to here, and more cannot be tried: %s", first.SkipReason)
 	default:
 		s.explainBottleneck(&f, edge, s.Evaluate(s.Run, first.Step, measure.Final))
 	}
@@ -122,7 +122,7 @@ func (s Search) finding() results.Finding {
 func (s Search) statusAtRequired(f *results.Finding) {
 	f.Status = results.Inconclusive
 	for _, p := range s.Points {
-		if p.Value == s.Required && s.Edge(p.Of).Sustained < s.Required && s.Evaluate(s.Run, p.Step, measure.Final).Status == results.Fail {
+		if p.Value == s.Required && s.Edge(p.BaseStep).Sustained < s.Required && s.Evaluate(s.Run, p.Step, measure.Final).Status == results.Fail {
 			f.Status, f.Undecided = results.Fail, false
 		}
 	}
@@ -133,9 +133,9 @@ func (s Search) explainBottleneck(f *results.Finding, edge Edge, by results.Find
 	if edge.Sustained < s.Required {
 		f.Status, f.Undecided, f.NoData = by.Status, by.Undecided, by.NoData
 	}
-	f.Step, f.Cause, f.Change, f.Log, f.Meaning = by.Step, by.Cause, by.Change, by.Log, by.Meaning
-	at, what := s.Amount(edge.Failed), by.Title
-	grows := by.Threshold != nil && by.Observed != nil && s.GrowsWith(*by.Threshold)
+	f.Step, f.Cause, f.Fix, f.Log, f.Impact = by.Step, by.Cause, by.Fix, by.Log, by.Impact
+	at, what := s.Format(edge.Failed), by.Title
+	grows := by.Threshold != nil && by.Observed != nil && s.Scales(*by.Threshold)
 	if grows {
 		what += ": this volume has " + measure.FormatValue(*by.Observed, by.Unit)
 	} else if by.Threshold != nil && by.Observed != nil {

@@ -51,7 +51,7 @@ func TestCapacity(t *testing.T) {
 func ceilingRun(t *testing.T, sync string, bytes []float64, messages ...int) *results.Run {
 	t.Helper()
 	run := &results.Run{Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1000, MessageSize: 1000, Replicas: 3, Sync: sync}}}
-	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000, Written: true}
+	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000, ScalesBytes: true}
 	add := func(text string, m measure.Measurement) {
 		limit, err := profiles.ParseThreshold(text)
 		if err != nil {
@@ -60,7 +60,7 @@ func ceilingRun(t *testing.T, sync string, bytes []float64, messages ...int) *re
 		limit.Level, m.Metric = profiles.LevelFail, limit.Metric
 		run.Profile.Thresholds = append(run.Profile.Thresholds, limit)
 		run.Steps = append(run.Steps, results.Step{Name: limit.Probe, Probe: limit.Probe, Writers: 64, Measurements: []measure.Measurement{m}})
-		d.Points = append(d.Points, results.Point{Value: 1000, Of: limit.Probe, Step: limit.Probe})
+		d.Points = append(d.Points, results.Point{Value: 1000, BaseStep: limit.Probe, Step: limit.Probe})
 	}
 	add("fsync.throughput value > 10MB/s", measure.Measurement{Unit: measure.BytesPerSecond, Rounds: values(bytes...)})
 	stores := measure.Measurement{Unit: measure.Seconds}

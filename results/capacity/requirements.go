@@ -47,7 +47,7 @@ func RequirementsFindings(run *results.Run) []results.Finding {
 		setReason(&f, "no data: no block device was seen below this file system, or it was busy all of the time, so nothing could be counted: name a directory on a disk of this machine that has time to spare")
 	}
 	for _, in := range run.Incidents {
-		storm := slices.ContainsFunc(run.Step(in.Step).Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Whole })
+		storm := slices.ContainsFunc(run.Step(in.Step).Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Batch })
 		switch {
 		case f.NoData && in.Kind == results.ToolError:
 			setReason(&f, "no data: %s", in.Detail)
@@ -117,7 +117,7 @@ func fsyncRequirement(limit *profiles.Threshold, m measure.Measurement) (results
 		return results.FsyncRequirement{}, false
 	}
 	took, _ := measure.MergedRounds(m.Rounds).QuantileOfAll(limit.Stat.Quantile)
-	return results.FsyncRequirement{Stat: limit.Stat, Level: limit.Level, Bound: limit.Bound, Took: took}, results.Finite(took) != nil
+	return results.FsyncRequirement{Stat: limit.Stat, Level: limit.Level, Bound: limit.Bound, Observed: took}, results.Finite(took) != nil
 }
 
 // maxFsyncLatency is how long the usual flush of one writer may take, in seconds, for the messages of a workload that wait for
@@ -131,7 +131,7 @@ func maxFsyncLatency(run *results.Run) float64 {
 	}
 	messages := max(1, float64(w.Streams)/2)
 	for _, s := range run.Steps {
-		if s.Shared {
+		if s.GroupCommit {
 			messages = float64(s.Writers) / 6
 		}
 	}
@@ -146,7 +146,7 @@ func burstOf(limit *profiles.Threshold, step results.Step, m measure.Measurement
 		burst.Bytes, burst.Measured = limit.Bound, medianValue(m)
 		return burst, true
 	}
-	oneGo := m.Kind == measure.Whole || m.Kind == measure.Latency && (step.Loop == measure.Once || oncePerMark(step, m))
+	oneGo := m.Kind == measure.Batch || m.Kind == measure.Latency && (step.Loop == measure.Once || oncePerMark(step, m))
 	counted := func(r measure.Round) bool {
 		d := r.Context.Device
 		return d != nil && !d.Hidden && r.Distribution != nil && r.Distribution.Count()+r.Distribution.Lost() > 0
@@ -160,7 +160,7 @@ func burstOf(limit *profiles.Threshold, step results.Step, m measure.Measurement
 			return float64(count(r.Context.Device)) / doneIn(r, m.Kind) / limit.Bound
 		})
 	}
-	burst.Within, burst.Took = limit.Bound, medianOf(rounds, func(r measure.Round) float64 { return r.Distribution.AtLeast().Max() })
+	burst.Threshold, burst.Seconds = limit.Bound, medianOf(rounds, func(r measure.Round) float64 { return r.Distribution.AtLeast().Max() })
 	burst.AtLeast = slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Distribution.Lost() > 0 })
 	burst.IORate = results.IORate{
 		Reads: each(func(d *measure.Device) uint64 { return d.Reads }), Writes: each(func(d *measure.Device) uint64 { return d.Writes }),
@@ -172,7 +172,7 @@ func burstOf(limit *profiles.Threshold, step results.Step, m measure.Measurement
 // oncePerMark says whether a measurement has one value for each marked operation, as the stall of a periodic sync has.
 func oncePerMark(s results.Step, m measure.Measurement) bool {
 	return slices.ContainsFunc(s.Measurements, func(mark measure.Measurement) bool {
-		return mark.Kind == measure.Mark && measure.MergedRounds(mark.Rounds).Count() == measure.MergedRounds(m.Rounds).Count()
+		return mark.Kind == measure.Marker && measure.MergedRounds(mark.Rounds).Count() == measure.MergedRounds(m.Rounds).Count()
 	})
 }
 
@@ -181,7 +181,7 @@ func doneIn(r measure.Round, kind measure.Kind) float64 {
 	switch {
 	case r.Progress > 0:
 		return r.Progress
-	case kind == measure.Whole:
+	case kind == measure.Batch:
 		return 1
 	}
 	return float64(r.Distribution.Count() + r.Distribution.Lost())
@@ -197,8 +197,8 @@ func volumeTypes(n *results.Requirements, stored int64) (all []results.VolumeTyp
 	}
 	for _, t := range volumetype.All() {
 		v := results.VolumeType{Title: t.Title, Note: t.Note}
-		v.From, v.Short = t.Smallest(need, stored)
-		v.Any = v.From == int64(t.From)
+		v.MinSize, v.Shortfall = t.Smallest(need, stored)
+		v.AnySize = v.MinSize == int64(t.From)
 		all = append(all, v)
 	}
 	return all

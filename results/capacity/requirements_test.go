@@ -18,7 +18,7 @@ func TestNeeds(t *testing.T) {
 	}
 	storm := worked(latencies(ops(48, 100*ms)).Distribution, measure.Device{Writes: 200, Flushes: 40, WrittenBytes: 800_000})
 	run := runOf(t, storm, "disk.write max < 4s", "disk.throughput value > 10MB/s", "disk.write p99 < 10ms")
-	run.Steps[0].Measurements[0].Kind = measure.Whole
+	run.Steps[0].Measurements[0].Kind = measure.Batch
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: "throughput", Unit: measure.BytesPerSecond, Rounds: values(50e6)})
 	if need := evaluate.Run(run).Requirements; need == nil || need.Sustained != nil || need.Volumes != nil || len(need.Bursts) != 2 {
 		t.Fatalf("%+v", need)
@@ -34,13 +34,13 @@ func TestNeeds(t *testing.T) {
 		})
 	}
 	run.Steps = append(run.Steps, use)
-	run.Needs = true
+	run.RequirementsOnly = true
 	v := evaluate.Run(run)
 	if v.Status != results.Pass || *v.Requirements.Sustained != (results.IORate{Writes: 420, Flushes: 20, Bytes: 1e6}) {
 		t.Errorf("%v, %+v", v.Status, v.Requirements.Sustained)
 	}
 	election, sequential := v.Requirements.Bursts[0], v.Requirements.Bursts[1]
-	if election.IORate != (results.IORate{Writes: 50, Flushes: 10, Bytes: 200_000}) || election.Within != 4 || election.Took < .1 || election.Took > .11 {
+	if election.IORate != (results.IORate{Writes: 50, Flushes: 10, Bytes: 200_000}) || election.Threshold != 4 || election.Seconds < .1 || election.Seconds > .11 {
 		t.Errorf("the election asks for %+v", election)
 	}
 	storm[0].Distribution.Censor(4, 4, 1)
@@ -51,7 +51,7 @@ func TestNeeds(t *testing.T) {
 		t.Errorf("the limit on bytes asks for %+v", sequential)
 	}
 	for _, sold := range v.Requirements.Volumes {
-		if strings.Contains(sold.Title, "gp2") && sold.From != 140<<30 || strings.Contains(sold.Title, "sc1") && !strings.Contains(sold.Short, "of 420 needed") {
+		if strings.Contains(sold.Title, "gp2") && sold.MinSize != 140<<30 || strings.Contains(sold.Title, "sc1") && !strings.Contains(sold.Shortfall, "of 420 needed") {
 			t.Errorf("%+v", sold)
 		}
 	}
@@ -60,7 +60,7 @@ func TestNeeds(t *testing.T) {
 // TestNothingCounted: a count that saw no device tells nothing.
 func TestNothingCounted(t *testing.T) {
 	run := runOf(t, []measure.Round{latencies(ops(10, ms))})
-	run.Needs, run.Profile.Thresholds = true, []profiles.Threshold{}
+	run.RequirementsOnly, run.Profile.Thresholds = true, []profiles.Threshold{}
 	if v := evaluate.Run(run); v.Status != results.Inconclusive || !strings.Contains(v.Findings[0].Reason(), "no block device was seen") {
 		t.Errorf("%+v", v)
 	}
@@ -70,7 +70,7 @@ func TestNothingCounted(t *testing.T) {
 func TestFlushFollowsTheRate(t *testing.T) {
 	for flushes, rate := range map[string]float64{"own": 178, "shared": 943} {
 		run := runOf(t, []measure.Round{latencies(ops(100, ms))}, "disk.write p50 < 150ms")
-		run.Steps[0].Shared, run.Steps[0].Writers = flushes == "shared", 64
+		run.Steps[0].GroupCommit, run.Steps[0].Writers = flushes == "shared", 64
 		run.Steps[0].Measurements[0].Kind = measure.FileSync
 		// Without a round, as a document may have it that somebody edited.
 		run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Kind: measure.Demand, Labels: map[string]string{measure.DemandLabel: measure.Writes}})

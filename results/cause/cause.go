@@ -15,7 +15,7 @@ type Name string
 
 // The causes.
 const (
-	Slots      Name = "slots"
+	Semaphore  Name = "slots"
 	Device     Name = "device"
 	Throttle   Name = "throttle above the device"
 	Blocked    Name = "blocked above the device"
@@ -59,10 +59,10 @@ type Case struct {
 // between slow volumes and busy machines, in which no rule applies (see docs/measuring.md).
 // Those for CPU time are with measure.Context.CPULost.
 const (
-	MemoryPressure = 0.2  // PSI memory some
-	IOPressure     = 0.25 // PSI io some
-	DeviceBusy     = 0.5  // utilization
-	DeviceFull     = 0.9  // utilization at saturation
+	MemoryPressure  = 0.2  // PSI memory some
+	IOPressure      = 0.25 // PSI io some
+	DeviceBusy      = 0.5  // utilization
+	DeviceSaturated = 0.9  // utilization at saturation
 	// DeviceSlow is the mean request latency of a slow device, in seconds: twice etcd's p99
 	// threshold for fsync.
 	DeviceSlow = 0.02
@@ -106,16 +106,16 @@ func Find(c Case) Cause {
 	case contended && c.Kind == measure.Event, !cpuRuledOut && c.Excess > 0 && s.cpuExplains(c):
 		return s.cause(CPU, c)
 	case s.total > 0 && s.waited/s.total >= semaphoreShare:
-		return s.cause(Slots, c)
+		return s.cause(Semaphore, c)
 	case s.memory >= MemoryPressure:
 		return s.cause(Memory, c)
 	case s.throttled(c):
 		return s.cause(Throttle, c)
 	case s.slow(c):
 		return s.cause(Device, c)
-	case allOf(c.FileSystems, system.OverNetwork): // no block device of this machine can be slow
+	case allOf(c.FileSystems, system.IsNetwork): // no block device of this machine can be slow
 		return s.cause(Network, c)
-	case allOf(c.FileSystems, system.ByProcess) && s.pressure && s.io < ioIdle: // and no task waits for one
+	case allOf(c.FileSystems, system.IsUserSpace) && s.pressure && s.io < ioIdle: // and no task waits for one
 		return s.cause(FileSystem, c)
 	case s.blocked(c) && (cpuRuledOut || !contended):
 		return s.cause(Blocked, c)
@@ -127,8 +127,8 @@ func Find(c Case) Cause {
 	return s.cause(Unknown, c)
 }
 
-// Against returns evidence of a slow device in rounds that the host may also explain, or nil.
-func Against(rounds []measure.Round) []string {
+// DeviceEvidence returns evidence of a slow device in rounds that the host may also explain, or nil.
+func DeviceEvidence(rounds []measure.Round) []string {
 	if s := observe(rounds); s.request() >= DeviceSlow {
 		return s.cause(Device, Case{}).Evidence
 	}
@@ -145,7 +145,7 @@ func (s observation) cpuExplains(c Case) bool {
 	}
 	adjusted := c.Excess * (1 - s.lost)
 	return s.lost >= measure.CPUContentionLow && (adjusted < 1 || s.lost >= measure.CPUContentionHigh && adjusted < threadsSlowed) &&
-		(s.busy < DeviceFull || s.request() < deviceLong*c.Seconds)
+		(s.busy < DeviceSaturated || s.request() < deviceLong*c.Seconds)
 }
 
 // cpuRuledOut reports whether unobserved CPU waits cannot explain the latency either. Sequential
@@ -153,7 +153,7 @@ func (s observation) cpuExplains(c Case) bool {
 // the hypervisor takes its CPU or the threads that serve the volume starve.
 func (s observation) cpuRuledOut(c Case) bool {
 	if c.Max {
-		return c.Kind == measure.Watch && s.steal < measure.CPUContentionHigh && s.lost < cpuStarved
+		return c.Kind == measure.Canary && s.steal < measure.CPUContentionHigh && s.lost < cpuStarved
 	}
 	return c.Kind == measure.FileSync && !s.softwareDevice
 }
@@ -177,21 +177,21 @@ func (s observation) throttled(c Case) bool {
 	if c.IOLimit != "" {
 		return (c.IOLimitBelow || s.busy < DeviceBusy) && (s.io >= IOPressure || !s.pressure)
 	}
-	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.OverNetwork) &&
+	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.IsNetwork) &&
 		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
 }
 
 // blocked reports that a small write stalled while the device was idle and no task waited for it.
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
 func (s observation) blocked(c Case) bool {
-	return c.Kind == measure.Watch && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < beforeStall &&
+	return c.Kind == measure.Canary && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < beforeStall &&
 		s.pressure && s.io < s.busy+ioIdle && c.IOLimit == "" && !s.deviceStalled(c)
 }
 
 // slow reports that the device was saturated, or that it was busy and one of these holds: a request
 // takes a good part of the latency, tasks waited for I/O during a maximum, or operations stopped completing.
 func (s observation) slow(c Case) bool {
-	return s.busy >= DeviceFull || c.Max && s.request() >= DeviceStall || s.busy >= DeviceBusy &&
+	return s.busy >= DeviceSaturated || c.Max && s.request() >= DeviceStall || s.busy >= DeviceBusy &&
 		(s.request() >= deviceRequest*c.Seconds || c.Max && s.io >= IOPressure || s.stopped)
 }
 

@@ -126,12 +126,12 @@ func TestFindSemaphore(t *testing.T) {
 		want             Name
 		evidence         string
 	}{
-		{"nearly all of the time was spent queueing", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 94, Seconds: 93, Max: .98}, Slots, "93% of the latency was spent waiting for a semaphore of 6"},
-		{"half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 50, Max: 1}, Slots, ""},
+		{"nearly all of the time was spent queueing", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 94, Seconds: 93, Max: .98}, Semaphore, "93% of the latency was spent waiting for a semaphore of 6"},
+		{"half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 50, Max: 1}, Semaphore, ""},
 		{"less than half of the time", 100, 0, &measure.SemaphoreWaits{Size: 6, Waits: 60, Seconds: 49, Max: 1}, Device, ""},
 		{"a large semaphore", 100, 0, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
-		{"timed out with most queued", 10, 90, &measure.SemaphoreWaits{Size: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Slots, "86 operations were still waiting"},
-		{"timed out before any completed", 0, 90, &measure.SemaphoreWaits{Size: 4, Waiters: 86}, Slots, "86 operations were still waiting"},
+		{"timed out with most queued", 10, 90, &measure.SemaphoreWaits{Size: 4, Waits: 6, Seconds: 3, Max: 1, Waiters: 86}, Semaphore, "86 operations were still waiting"},
+		{"timed out before any completed", 0, 90, &measure.SemaphoreWaits{Size: 4, Waiters: 86}, Semaphore, "86 operations were still waiting"},
 		{"timed out with all of them at the device", 10, 90, &measure.SemaphoreWaits{Size: 4096}, Device, ""},
 		{"no semaphore counters", 100, 0, nil, Device, ""},
 		{"failed without a latency", 0, 0, &measure.SemaphoreWaits{Size: 4}, Device, ""},
@@ -160,7 +160,7 @@ func TestStormOnABusyMachine(t *testing.T) {
 	recorder.Shard(0).Record(time.Second, time.Second)
 	d := recorder.Distribution()
 	d.Unfinished = 90
-	for steal, want := range map[float64]Name{.7: CPU, .2: Slots} {
+	for steal, want := range map[float64]Name{.7: CPU, .2: Semaphore} {
 		stats := observed{steal: steal}.context()
 		stats.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 84}
 		round := measure.Round{Elapsed: 4, Context: stats, Distribution: d}
@@ -272,7 +272,7 @@ func TestDataLoss(t *testing.T) {
 
 func TestOfHost(t *testing.T) {
 	for name, want := range map[Name]bool{
-		Slots: false, Device: false, Throttle: false, CPU: true, Memory: true, FileSystem: false, Network: false, Unknown: false,
+		Semaphore: false, Device: false, Throttle: false, CPU: true, Memory: true, FileSystem: false, Network: false, Unknown: false,
 	} {
 		if got := (Cause{Name: name}).OfHost(); got != want {
 			t.Errorf("%s of host: %v, want %v", name, got, want)
@@ -306,7 +306,7 @@ func TestSlowPeriods(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			round := measure.Round{Elapsed: 1, Distribution: recorder.Distribution(), Context: observed{io: .3, device: .2, request: tt.mean}.context()}
-			round.Context.CPUWait.Slices = []measure.CPUWaitSlice{{Index: tt.at, Request: tt.request}, {Index: tt.at + 1, Request: tt.request}}
+			round.Context.CPUWait.Slices = []measure.CPUWaitSlice{{Index: tt.at, DeviceLatency: tt.request}, {Index: tt.at + 1, DeviceLatency: tt.request}}
 			check(t, Find(Case{Seconds: .04, Excess: 2, Rounds: []measure.Round{round}}), tt.want, tt.evidence)
 		})
 	}
@@ -317,7 +317,7 @@ func TestDeviceStall(t *testing.T) {
 	for worstRequest, want := range map[float64]Name{0.3: Device, 0.11: Unknown, 0.001: Unknown} {
 		round := measure.Round{Elapsed: 6, Context: measure.Context{
 			Device:  &measure.Device{Name: "sda", Busy: 0.25, WriteSeconds: 0.0007, FlushSeconds: 0.0002},
-			CPUWait: &measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Index: 7, Threads: 0.002, Request: worstRequest}}},
+			CPUWait: &measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Index: 7, RunQueueDelay: 0.002, DeviceLatency: worstRequest}}},
 		}}
 		if got := Find(Case{Rounds: []measure.Round{round}, Seconds: 0.28}); got.Name != want {
 			t.Errorf("requests of %v s at one moment: %+v, want %s", worstRequest, got, want)
@@ -333,13 +333,13 @@ func TestBlocked(t *testing.T) {
 		want  Name
 	}{
 		"nothing waits":       {measure.Context{Device: idle, Pressure: &measure.Pressure{}}, Blocked},
-		"a stalled request":   {measure.Context{Device: idle, Pressure: &measure.Pressure{}, CPUWait: &measure.CPUWait{Slices: []measure.CPUWaitSlice{{Request: 2.9}}}}, Device},
+		"a stalled request":   {measure.Context{Device: idle, Pressure: &measure.Pressure{}, CPUWait: &measure.CPUWait{Slices: []measure.CPUWaitSlice{{DeviceLatency: 2.9}}}}, Device},
 		"a step wrote before": {measure.Context{Device: &measure.Device{Name: "sda", Busy: 0.13}, Pressure: &measure.Pressure{IO: 0.17}}, Blocked},
 		"tasks wait":          {measure.Context{Device: idle, Pressure: &measure.Pressure{IO: 0.9}}, Throttle},
 		"no PSI":              {measure.Context{Device: idle}, Unknown},
 		"no device is seen":   {measure.Context{Pressure: &measure.Pressure{}}, Unknown},
 	} {
-		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.stats}}, Kind: measure.Watch, Max: true, Seconds: 3}
+		c := Case{Rounds: []measure.Round{{Elapsed: 3, Context: test.stats}}, Kind: measure.Canary, Max: true, Seconds: 3}
 		if got := Find(c); got.Name != test.want {
 			t.Errorf("%s: %+v, want %s", name, got, test.want)
 		}

@@ -36,10 +36,10 @@ func observe(rounds []measure.Round) observation {
 		s.stopped = s.stopped && endsInStall(r)
 		s.addSemaphoreWaits(r)
 		s.cpuWaitsTimed = s.cpuWaitsTimed && r.Context.CPUWait != nil
-		s.softwareDevice = s.softwareDevice || r.Context.CPUWait != nil && r.Context.CPUWait.Served
+		s.softwareDevice = s.softwareDevice || r.Context.CPUWait != nil && r.Context.CPUWait.SoftwareDevice
 		if w := r.Context.CPUWait; w != nil {
 			for _, slice := range w.Slices {
-				s.worstRequest = max(s.worstRequest, slice.Request)
+				s.worstRequest = max(s.worstRequest, slice.DeviceLatency)
 			}
 		}
 		if d := r.Context.Device; d != nil {
@@ -107,7 +107,7 @@ func (s observation) cause(name Name, c Case) Cause {
 	unknown, above := name == Unknown, name == Throttle || name == Blocked
 	add(c.Kind == measure.Integrity, "acknowledged messages were not there when the store was read again")
 	add(name == Throttle && c.IOLimit != "", "%s", c.IOLimit)
-	if name == Slots {
+	if name == Semaphore {
 		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.semaphoreSize, seconds(s.maxWait))
 		add(s.pendingWaits > 0, "%d operations were still waiting for the semaphore when the round timed out", s.pendingWaits)
 	}

@@ -65,7 +65,7 @@ func (b *Baseline) Undecided(run *results.Run, confidence measure.Confidence) ma
 // Apply records the outcome of the regression gate in run. Anything but a pass becomes an
 // incident, so that it counts in the verdict whenever the saved run is evaluated.
 func (b *Baseline) Apply(run *results.Run) {
-	incident := results.Incident{Kind: results.Uncompared, At: time.Now().UTC()}
+	incident := results.Incident{Kind: results.BaselineInconclusive, At: time.Now().UTC()}
 	switch c, err := b.test(run); {
 	case err != nil:
 		incident.Detail = err.Error()

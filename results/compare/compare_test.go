@@ -80,7 +80,7 @@ func TestRanking(t *testing.T) {
 		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), edits...))}
 	}
 	warns := func(run *results.Run) {
-		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Limit(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
+		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
 	}
 	with := func(g, more Group) Group { return Group{Name: g.Name, Runs: slices.Concat(g.Runs, more.Runs)} }
 	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil))}

@@ -52,7 +52,7 @@ var settings = []setting{
 	{"--size", true, func(r *results.Run) any { return r.Profile.Workload.MessageSize }},
 	{"--streams", true, func(r *results.Run) any { return r.Profile.Workload.Streams }},
 	{"--consumers", true, func(r *results.Run) any { return r.Profile.Workload.Consumers }},
-	{"--replicas", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Replicas, profiles.Replicas) }},
+	{"--replicas", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Replicas, profiles.DefaultReplicas) }},
 	{"--raft-groups", true, func(r *results.Run) any { return r.Profile.Workload.Groups }},
 	{"--publishers", true, func(r *results.Run) any { return r.Profile.Workload.Publishers }},
 	{"--stored", true, func(r *results.Run) any { return r.Profile.Workload.Stored }},

@@ -30,7 +30,7 @@ func TestInterference(t *testing.T) {
 	noisy := slices.Concat(latencies(3, 3), latencies(3, 30))
 	stolen := func(run *results.Run) {
 		for i, r := range run.Steps[0].Measurements[0].Rounds {
-			w := &measure.CPUWait{Start: r.Start, Width: .1, Seen: []string{"steal"}}
+			w := &measure.CPUWait{Start: r.Start, Width: .1, Sources: []string{"steal"}}
 			for index := range 11 {
 				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Steal: .05})
 			}

@@ -73,7 +73,7 @@ func seriesOf(sources []Source, quietOnly bool) (all []*series) {
 // and any other that has a threshold.
 func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
 	// Harness delays are not the volume's, parts are covered by their whole, and a watch has no planned rounds.
-	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Watch || len(m.Rounds) == 0 {
+	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || len(m.Rounds) == 0 {
 		return nil
 	}
 	if m.Rounds[0].Distribution == nil {

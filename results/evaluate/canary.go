@@ -22,7 +22,7 @@ func canaryOf(c check) (canary check, ok bool) {
 		return c, false
 	}
 	for step, m := range c.run.Measurements() {
-		if m.Kind == measure.Watch {
+		if m.Kind == measure.Canary {
 			c.step, c.m = step, m
 			return c, true
 		}

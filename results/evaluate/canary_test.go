@@ -14,7 +14,7 @@ import (
 func TestCanary(t *testing.T) {
 	stolen := canaryRounds(14, 2, 1)
 	for i := 1; i <= 2; i++ {
-		held := &measure.CPUWait{Start: stolen[i].Start, Width: .1, Seen: []string{"steal"}}
+		held := &measure.CPUWait{Start: stolen[i].Start, Width: .1, Sources: []string{"steal"}}
 		for slice := range 10 {
 			held.Slices = append(held.Slices, measure.CPUWaitSlice{Index: slice, Steal: .09})
 		}
@@ -27,12 +27,12 @@ func TestCanary(t *testing.T) {
 			c := &rounds[i].Context
 			c.Device = &measure.Device{Name: "sda"}
 			if c.CPUWait == nil {
-				c.CPUWait = &measure.CPUWait{Start: rounds[i].Start, Width: .1, Seen: []string{"steal"}}
+				c.CPUWait = &measure.CPUWait{Start: rounds[i].Start, Width: .1, Sources: []string{"steal"}}
 			} else {
 				held := *c.CPUWait
 				held.Slices, c.CPUWait = slices.Clone(held.Slices), &held
 				for j := range held.Slices {
-					held.Slices[j].Request = request
+					held.Slices[j].DeviceLatency = request
 				}
 			}
 		}
@@ -105,7 +105,7 @@ func canaryRounds(all, slow int, looked float64) (rounds []measure.Round) {
 func withCanary(run *results.Run, rounds []measure.Round) *results.Run {
 	run.Steps[0].Measurements[0].Kind = measure.FileSync
 	run.Steps = append(run.Steps, results.Step{Name: "canary", Probe: "canary", Background: true, Measurements: []measure.Measurement{
-		{Metric: "write", Unit: measure.Seconds, Kind: measure.Watch, Rounds: rounds},
+		{Metric: "write", Unit: measure.Seconds, Kind: measure.Canary, Rounds: rounds},
 	}})
 	return run
 }

@@ -25,7 +25,7 @@ func findCause(o outcome) cause.Cause {
 	if o.unit() == measure.Seconds && o.value != nil {
 		c.Seconds = max(*o.value, o.limit.Bound)
 	}
-	if c.Max && o.m.Kind == measure.Whole {
+	if c.Max && o.m.Kind == measure.Batch {
 		c.Excess = projectedDuration(rounds) / o.limit.Bound
 	} else if !o.perRound() { // an average loss of CPU time says nothing about one operation
 		c.Excess = c.Seconds / o.limit.Bound
@@ -80,7 +80,7 @@ func projectedDuration(rounds []measure.Round) (worst float64) {
 // largestPart names the largest parts of a value that is too large.
 func largestPart(parts []results.Part) cause.Cause {
 	first := parts[0]
-	c := cause.Cause{Name: cause.Part, Evidence: []string{fmt.Sprintf("%s has %.0f%% (%s)", first.Name, 100*first.Share, first.What)}}
+	c := cause.Cause{Name: cause.Part, Evidence: []string{fmt.Sprintf("%s has %.0f%% (%s)", first.Name, 100*first.Share, first.Description)}}
 	var next []string
 	for _, p := range parts[1:min(maxListed, len(parts))] {
 		next = append(next, fmt.Sprintf("%s %.0f%%", p.Name, 100*p.Share))
@@ -97,9 +97,9 @@ func partsFix(parts []results.Part) string {
 	const maxFixes, minShare = 2, 0.1
 	var fixes []string
 	for _, p := range parts {
-		repeated := slices.ContainsFunc(fixes, func(s string) bool { return strings.Contains(s, p.Change) || strings.Contains(p.Change, s) })
-		if p.Change != "" && !repeated && (len(fixes) == 0 || len(fixes) < maxFixes && p.Share >= minShare) {
-			fixes = append(fixes, p.Change)
+		repeated := slices.ContainsFunc(fixes, func(s string) bool { return strings.Contains(s, p.Fix) || strings.Contains(p.Fix, s) })
+		if p.Fix != "" && !repeated && (len(fixes) == 0 || len(fixes) < maxFixes && p.Share >= minShare) {
+			fixes = append(fixes, p.Fix)
 		}
 	}
 	return strings.Join(fixes, "; ")
@@ -146,7 +146,7 @@ func reachedIOLimit(run *results.Run, rounds []measure.Round) (text string, belo
 				share = nearShareBelow
 			}
 			near := func(done uint64, most int64) bool { return most > 0 && float64(done) >= share*float64(most)*r.Elapsed }
-			if l := run.Host.Limits.On(name); l != nil &&
+			if l := run.Host.Limits.IOLimitOn(name); l != nil &&
 				(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
 				return fmt.Sprintf("a cgroup limits %s to %s", l.Name, results.FormatIOLimit(*l)), name != d.Name
 			}

@@ -40,9 +40,9 @@ func changePoint(run *results.Run) []results.Finding {
 	f := results.Finding{
 		Name: "the volume does not slow down", Title: "The volume got slower", Status: results.Warn,
 		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
-		Cause:   new(cause.Find(causeCase(run, step, s.slow))),
-		Meaning: "this is typical of exhausted burst credits; a long-running server gets the slow performance",
-		Change:  "use a volume whose baseline performance is sufficient without burst credits",
+		Cause:  new(cause.Find(causeCase(run, step, s.slow))),
+		Impact: "this is typical of exhausted burst credits; a long-running server gets the slow performance",
+		Fix:    "use a volume whose baseline performance is sufficient without burst credits",
 	}
 	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds))
 	if s.recurring {

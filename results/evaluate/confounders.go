@@ -230,8 +230,8 @@ func shortTimeout(o outcome) outcome {
 	timeout := duration(all.Censored[len(all.Censored)-1].Seconds).Round(100 * time.Millisecond)
 	o.undecided = false
 	o = o.withReason("%s within the timeout of %s, which is shorter than the threshold", all.DescribeLost(), timeout)
-	if o.m.Until != "" {
-		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.Until, duration(o.limit.Bound))
+	if o.m.TimeoutParam != "" {
+		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.limit.Bound))
 	}
 	return o
 }

@@ -25,7 +25,7 @@ type diskEvidence struct {
 func discountCPUWait(o outcome) outcome {
 	stat, rounds := o.limit.Stat, o.m.Rounds
 	single := stat.Name == profiles.StatValue // one sample per round
-	if o.status == results.Pass || o.value == nil || o.perRound() && (single || o.m.Kind == measure.Whole) {
+	if o.status == results.Pass || o.value == nil || o.perRound() && (single || o.m.Kind == measure.Batch) {
 		return o // the last two have no time slices to match with CPU waits
 	}
 	failed, timed := o.status == results.Fail, cpuWaitsTimed(rounds)
@@ -37,7 +37,7 @@ func discountCPUWait(o outcome) outcome {
 
 	clean := o.compareOn(kept)
 	cleared := clean.status == results.Pass && o.compareOn(withSlowDevice(o.limit, rounds, kept)).status == results.Pass
-	enoughLeft := 2*excluded.Operations <= excluded.Of && 2*measure.Elapsed(kept) >= measure.Elapsed(rounds)
+	enoughLeft := 2*excluded.Operations <= excluded.Total && 2*measure.Elapsed(kept) >= measure.Elapsed(rounds)
 	switch {
 	case cleared && enoughLeft && !o.perRound(): // any excluded operation may have been the maximum
 		clean.excluded = true
@@ -90,7 +90,7 @@ func excludeCPUWait(stat profiles.Stat, bound float64, rounds []measure.Round) (
 		if timeBased(stat) {
 			r, one = r.LowContentionSlices()
 		} else {
-			r.Distribution, one = r.Undisturbed(bound)
+			r.Distribution, one = r.Uncontended(bound)
 		}
 		excluded.Add(one)
 		kept = append(kept, r)
@@ -108,7 +108,7 @@ func withSlowDevice(limit *profiles.Threshold, rounds, kept []measure.Round) []m
 		return mapRounds(rounds, measure.Round.LowContentionOrDeviceBoundSlices)
 	}
 	return mapRounds(rounds, func(r measure.Round) measure.Round {
-		r.Distribution = r.UndisturbedOrDeviceBound(limit.Bound)
+		r.Distribution = r.UncontendedOrDeviceBound(limit.Bound)
 		return r
 	})
 }
@@ -141,7 +141,7 @@ func describeExcluded(excluded measure.Excluded, wholeRounds bool) string {
 	if wholeRounds {
 		what = "rounds"
 	}
-	return fmt.Sprintf("%s of %s %s", measure.Comma(excluded.Operations), measure.Comma(excluded.Of), what)
+	return fmt.Sprintf("%s of %s %s", measure.Comma(excluded.Operations), measure.Comma(excluded.Total), what)
 }
 
 func describeCPUWait(clean outcome, excluded measure.Excluded) string {
@@ -158,12 +158,12 @@ func describeCPUWait(clean outcome, excluded measure.Excluded) string {
 func withMaxDelay(run *results.Run) *results.Run {
 	longest := 0.0
 	for _, r := range run.Rounds() {
-		longest = max(longest, r.Context.CPUWait.Longest())
+		longest = max(longest, r.Context.CPUWait.MaxDelay())
 	}
 	annotate := func(r measure.Round) measure.Round {
 		if r.Context.CPUWait != nil {
 			w := *r.Context.CPUWait
-			w.Single, r.Context.CPUWait = longest, &w
+			w.RunMaxDelay, r.Context.CPUWait = longest, &w
 		}
 		return r
 	}

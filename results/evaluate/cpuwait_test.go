@@ -18,11 +18,11 @@ import (
 // wait of 30 ms, and every fifth operation in them takes late. Of the others, one in oneIn takes slow.
 func disturbedRound(from, until int, late, slow time.Duration, oneIn int) measure.Round {
 	recorder := measure.NewRecorder(1, 2*time.Second)
-	w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal", "sentinel"}}
+	w := &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal", "sentinel"}}
 	for index := range 20 {
 		disturbed := index >= from && index < until
 		if disturbed {
-			w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .03, Latest: .03})
+			w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Delay: .03, MaxDelay: .03})
 		}
 		for i := range 50 {
 			took := ms
@@ -89,10 +89,10 @@ func TestBacklogAfterCPUWait(t *testing.T) {
 		{"the longest", "disk.write max < 10ms", true, 12, results.Fail},
 	} {
 		recorder := measure.NewRecorder(1, 4*time.Second)
-		w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		w := &measure.CPUWait{Start: started, Width: .1, Sources: []string{"sentinel"}}
 		for index := range 40 {
 			if 2 <= index && index < 10 {
-				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .1, Latest: .8})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Delay: .1, MaxDelay: .8})
 				continue
 			}
 			took := ms
@@ -130,9 +130,9 @@ func TestSlowDeviceUnderContention(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			round := disturbedRound(5, 10, 20*ms, 0, 0)
-			round.Context.CPUWait.Served = tt.served
+			round.Context.CPUWait.SoftwareDevice = tt.served
 			for i := range round.Context.CPUWait.Slices {
-				round.Context.CPUWait.Slices[i].Request = tt.request.Seconds()
+				round.Context.CPUWait.Slices[i].DeviceLatency = tt.request.Seconds()
 			}
 			f := Run(runOf(t, []measure.Round{round, round, round}, "disk.write p99 < 10ms")).Findings[0]
 			if f.Status != tt.want {
@@ -149,12 +149,12 @@ func TestSlowDeviceUnderContention(t *testing.T) {
 func TestRateDisturbed(t *testing.T) {
 	round := func(disturbed int, otherwise int64) measure.Round { // 2 s, with 10 operations in each disturbed slice
 		recorder := measure.NewRecorder(1, 2*time.Second)
-		w := &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
+		w := &measure.CPUWait{Start: started, Width: .1, Sources: []string{"sentinel"}}
 		for index := range 20 {
 			n := otherwise
 			if index < disturbed {
 				n = 10
-				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Late: .08, Latest: .08})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Delay: .08, MaxDelay: .08})
 			}
 			for i := range n {
 				recorder.Shard(0).Record(time.Duration(index)*100*ms+time.Duration(i)*time.Microsecond, time.Microsecond)
@@ -185,7 +185,7 @@ func TestRateDisturbed(t *testing.T) {
 
 // Only CPU waits during the slowest operation can explain a maximum.
 func TestLongestDisturbed(t *testing.T) {
-	during := measure.CPUWaitSlice{Index: 49, Steal: .06, Late: .05, Latest: .05}
+	during := measure.CPUWaitSlice{Index: 49, Steal: .06, Delay: .05, MaxDelay: .05}
 	for _, tt := range []struct {
 		name     string
 		withheld measure.CPUWaitSlice
@@ -195,7 +195,7 @@ func TestLongestDisturbed(t *testing.T) {
 	}{
 		{"withheld while it was under way", during, nil, results.Inconclusive, cause.CPU},
 		{"withheld at another time", measure.CPUWaitSlice{Index: 20, Steal: .1}, nil, results.Fail, cause.Unknown},
-		{"too little was withheld", measure.CPUWaitSlice{Index: 49, Steal: .04, Late: .04, Latest: .04, Threads: .03}, nil, results.Fail, cause.Unknown},
+		{"too little was withheld", measure.CPUWaitSlice{Index: 49, Steal: .04, Delay: .04, MaxDelay: .04, RunQueueDelay: .03}, nil, results.Fail, cause.Unknown},
 		{"one more never ended", during, func(r *measure.Round) { r.Distribution.Censor(10, 3, 1) }, results.Fail, cause.Unknown},
 		{"one more failed", during, func(r *measure.Round) { r.Distribution.Failed = 1 }, results.Fail, cause.Unknown},
 		{"one more was given up before the bound", during, func(r *measure.Round) { r.Distribution.Censor(10, 0.05, 1) }, results.Inconclusive, ""},
@@ -206,7 +206,7 @@ func TestLongestDisturbed(t *testing.T) {
 			recorder.Shard(0).Record(5*time.Second, 150*ms) // from 4.85 s to 5 s
 			r := measure.Round{Start: started, Elapsed: 10, Distribution: recorder.Distribution(), Context: measure.Context{
 				CPU:     &measure.CPU{Steal: .1}, // by the mean it would be excused
-				CPUWait: &measure.CPUWait{Start: started, Width: .1, Slices: []measure.CPUWaitSlice{tt.withheld}, Seen: []string{"steal"}},
+				CPUWait: &measure.CPUWait{Start: started, Width: .1, Slices: []measure.CPUWaitSlice{tt.withheld}, Sources: []string{"steal"}},
 			}}
 			if tt.change != nil {
 				tt.change(&r)
@@ -230,12 +230,12 @@ func TestStallUnderContention(t *testing.T) {
 		lost       float64 // by other programs
 		steal      float64
 	}{
-		{"short delays", measure.Watch, .02, .01, false, results.Fail, .3, 0},
-		{"long ones", measure.Watch, .05, .2, false, results.Inconclusive, .3, 0},
-		{"nobody saw when", measure.Watch, 0, 0, true, results.Inconclusive, .3, 0},
+		{"short delays", measure.Canary, .02, .01, false, results.Fail, .3, 0},
+		{"long ones", measure.Canary, .05, .2, false, results.Inconclusive, .3, 0},
+		{"nobody saw when", measure.Canary, 0, 0, true, results.Inconclusive, .3, 0},
 		{"another operation", "", .02, .01, false, results.Inconclusive, .3, 0},
-		{"most of the CPUs lost", measure.Watch, .02, .01, false, results.Inconclusive, .8, 0},
-		{"one CPU taken by the hypervisor", measure.Watch, .002, .001, false, results.Inconclusive, 0, .4},
+		{"most of the CPUs lost", measure.Canary, .02, .01, false, results.Inconclusive, .8, 0},
+		{"one CPU taken by the hypervisor", measure.Canary, .002, .001, false, results.Inconclusive, 0, .4},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			recorder := measure.NewRecorder(1, 3*time.Second)
@@ -244,9 +244,9 @@ func TestStallUnderContention(t *testing.T) {
 				CPU: &measure.CPU{Busy: 1, Steal: tt.steal}, Pressure: &measure.Pressure{CPU: tt.lost},
 			}}
 			if !tt.unseen {
-				r.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Seen: []string{"sentinel"}}
+				r.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Sources: []string{"sentinel"}}
 				for i := range 30 {
-					r.Context.CPUWait.Slices = append(r.Context.CPUWait.Slices, measure.CPUWaitSlice{Index: i, Late: tt.late, Latest: tt.once})
+					r.Context.CPUWait.Slices = append(r.Context.CPUWait.Slices, measure.CPUWaitSlice{Index: i, Delay: tt.late, MaxDelay: tt.once})
 				}
 			}
 			run := runOf(t, []measure.Round{r}, "disk.write max < 2s")
@@ -259,7 +259,7 @@ func TestStallUnderContention(t *testing.T) {
 }
 
 func TestCaveatWithheld(t *testing.T) {
-	for _, withheld := range []*measure.CPUWait{nil, {Start: started, Width: .1, Seen: []string{"steal"}}} {
+	for _, withheld := range []*measure.CPUWait{nil, {Start: started, Width: .1, Sources: []string{"steal"}}} {
 		r := latencies(ops(1000, ms))
 		r.Context.CPUWait = withheld
 		told := strings.Contains(strings.Join(Caveats(runOf(t, []measure.Round{r}, "disk.write p99 < 10ms")), "\n"), "when this process waited for a CPU")
@@ -272,7 +272,7 @@ func TestCaveatWithheld(t *testing.T) {
 // Without a CPU wait, the host is not the cause of a latency equal to the threshold.
 func TestNoCPUWait(t *testing.T) {
 	fast := latencies(ops(1000, ms))
-	fast.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}
+	fast.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}
 	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
 		t.Errorf("%s by %v", f.Status, f.Cause)
 	}
@@ -312,7 +312,7 @@ func TestOpenOnABusyMachine(t *testing.T) {
 // A short CPU wait does not explain a round that stalled throughout.
 func TestStalledRound(t *testing.T) {
 	held := measure.Context{CPU: &measure.CPU{Steal: .05}, CPUWait: &measure.CPUWait{
-		Start: started, Width: .1, Seen: []string{"steal"}, Slices: []measure.CPUWaitSlice{{Index: 3, Steal: .05}},
+		Start: started, Width: .1, Sources: []string{"steal"}, Slices: []measure.CPUWaitSlice{{Index: 3, Steal: .05}},
 	}}
 	stands := around(lost(latencies(), func(d *measure.Distribution) { d.Censor(1, 1, 4) }), held)
 	empty, slow := around(measure.Round{Start: started, Elapsed: 1}, held), around(latencies(ops(1000, 50*ms)), held)
@@ -348,7 +348,7 @@ func TestWaitOfOwnThreads(t *testing.T) {
 	r := disturbedRound(5, 10, 20*ms, 0, 0)
 	for i := range r.Context.CPUWait.Slices[1:] {
 		s := &r.Context.CPUWait.Slices[1+i]
-		s.Threads, s.Late, s.Latest = s.Late, 0, 0
+		s.RunQueueDelay, s.Delay, s.MaxDelay = s.Delay, 0, 0
 	}
 	if f := Run(runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")).Findings[0]; f.Status != results.Inconclusive {
 		t.Errorf("%s: %s", f.Status, f.Reason())
@@ -362,7 +362,7 @@ func TestEarlyFailureWithDelaysElsewhere(t *testing.T) {
 	w := *delayed.Context.CPUWait
 	w.Slices = slices.Clone(w.Slices)
 	for i := range w.Slices {
-		w.Slices[i].Latest = .002 // many short ones
+		w.Slices[i].MaxDelay = .002 // many short ones
 	}
 	r.Context.CPUWait = &w
 	run := runOf(t, []measure.Round{r, r, r}, "disk.write p99 < 10ms")
@@ -393,12 +393,12 @@ func TestRateWithoutCPU(t *testing.T) {
 		{"nothing ended, and the device was slow", 0, .4, results.Inconclusive},
 		{"one operation ended, and the device was slow", 1, .4, results.Inconclusive},
 	} {
-		recorder, w := measure.NewRecorder(1, time.Second), &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}
+		recorder, w := measure.NewRecorder(1, time.Second), &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}
 		for slice := range 10 {
 			n := 150
 			if slice < 4 {
 				n = tt.ended
-				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: slice, Steal: .09, Request: tt.request})
+				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: slice, Steal: .09, DeviceLatency: tt.request})
 			}
 			for i := range n {
 				recorder.Shard(0).Record(time.Duration(slice)*100*ms+time.Duration(i+1)*ms/2, ms/2)
@@ -416,7 +416,7 @@ func TestRateWithoutCPU(t *testing.T) {
 // Only their own CPU waits explain sequential fsyncs, not an average.
 func TestFlushesOnABusyMachine(t *testing.T) {
 	served := starved(.9, disturbedRound(5, 10, 200*ms, 0, 0))
-	served.Context.CPUWait.Served = true
+	served.Context.CPUWait.SoftwareDevice = true
 	unseen := func(flush time.Duration) measure.Round {
 		r := disturbedRound(5, 10, 20*ms, 0, 0)
 		r.Context.CPUWait, r.Context.Device = nil, &measure.Device{Name: "vdb", Busy: 1, FlushSeconds: flush.Seconds()}

@@ -71,7 +71,7 @@ func (c check) estimateOn(rounds []measure.Round) estimate {
 func (c check) estimateQuantile(e estimate, rounds []measure.Round) estimate {
 	ds, q := measure.Distributions(rounds), c.limit.Stat.Quantile
 	shareOf := measure.FractionAbove
-	if c.m.Kind == measure.Watch {
+	if c.m.Kind == measure.Canary {
 		shareOf = measure.FractionOfTime
 	}
 	e.shareInterval, e.effective, e.share = shareOf(ds, c.limit.Bound, c.confidence)

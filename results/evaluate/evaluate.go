@@ -144,7 +144,7 @@ func (e evaluator) verdict(run *results.Run, findings []results.Finding) results
 	v.KeyMetrics = keyMetrics(run, v.Findings)
 	v.Findings = withDistinctTitles(v.Findings)
 	v.Status = v.Measured()
-	if !run.Needs && len(run.SkippedSteps()) > 0 {
+	if !run.RequirementsOnly && len(run.SkippedSteps()) > 0 {
 		v.Status = max(v.Status, results.Incomplete)
 	}
 	if tightest := v.Tightest(); tightest != nil {
@@ -175,7 +175,7 @@ type thresholdResults struct {
 
 // thresholds evaluates all thresholds of the run's profile.
 func (e evaluator) thresholds(run *results.Run) (all thresholdResults) {
-	if run.Plan != nil || run.Needs { // a plan raises the load until its thresholds fail
+	if run.Plan != nil || run.RequirementsOnly { // a plan raises the load until its thresholds fail
 		return all
 	}
 	run = withMaxDelay(run)

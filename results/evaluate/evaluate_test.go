@@ -225,8 +225,8 @@ func TestFindingValues(t *testing.T) {
 			if !near(f.Observed, tt.observed) || !near(f.Low, tt.low) || !near(f.High, tt.high) || !near(f.Headroom, tt.headroom) {
 				t.Errorf("%s: observed %s, interval %s to %s, headroom %s", f.Status, show(f.Observed), show(f.Low), show(f.High), show(f.Headroom))
 			}
-			if f.Load != "writes of 4 KiB" || f.Meaning != "it breaks" {
-				t.Errorf("asked %q, meaning %q", f.Load, f.Meaning)
+			if f.Load != "writes of 4 KiB" || f.Impact != "it breaks" {
+				t.Errorf("asked %q, meaning %q", f.Load, f.Impact)
 			}
 		})
 	}
@@ -283,7 +283,7 @@ func TestStormTimeout(t *testing.T) {
 		round.Elapsed, round.Progress = 4, test.progress
 		round.Context.CPU = &measure.CPU{Steal: test.steal}
 		run := runOf(t, []measure.Round{round}, "disk.storm max < 4s")
-		run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Kind = "storm", measure.Whole
+		run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Kind = "storm", measure.Batch
 		if v := Run(run); v.Status != test.want {
 			t.Errorf("%.0f %% done, %.0f %% of the processors lost: %s (%s), want %s", 100*test.progress, 100*test.steal, v.Status, v.Findings[0].Reason(), test.want)
 		}
@@ -327,7 +327,7 @@ func TestShortTimeout(t *testing.T) {
 				rounds = append(rounds, round)
 			}
 			run := runOf(t, rounds, test.limit)
-			run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].Until = run.Profile.Thresholds[0].Metric, test.until
+			run.Steps[0].Measurements[0].Metric, run.Steps[0].Measurements[0].TimeoutParam = run.Profile.Thresholds[0].Metric, test.until
 			f := Run(run).Findings[0]
 			if f.Status != test.want {
 				t.Errorf("%s (%s), want %s", f.Status, f.Reason(), test.want)

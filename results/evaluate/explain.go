@@ -25,22 +25,22 @@ func explain(o outcome) results.Finding {
 	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}
-	f.Labels, f.Unit, f.Measured = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
-	f.OfMemory, f.Watched = o.m.Kind == measure.Memory, o.m.Kind == measure.Watch
+	f.Labels, f.Unit, f.MeasuredSeconds = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
+	f.OfMemory, f.FromCanary = o.m.Kind == measure.Memory, o.m.Kind == measure.Canary
 
 	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
-	f.AtLeast, f.Excluded, f.Effective, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
+	f.AtLeast, f.Excluded, f.EffectiveSamples, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
 	f.Headroom = results.Headroom(o.limit, o.value, o.atLeast)
 
 	f.Status, f.Undecided = o.reported()
 	f.Confounders = o.changedBy
 	if o.compared == results.Fail {
-		f.Log, f.Change = measure.TopLogLines(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
+		f.Log, f.Fix = measure.TopLogLines(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
 	}
 	o = withCause(o)
 	if o.cause != nil && o.cause.Name == cause.CPU {
 		if needed := cpusNeeded(o.run, o.m.Rounds); needed > 0 {
-			o, f.Change = o.withNote("a CPU quota throttled this step, which needs at least %.1f CPUs", needed), quotaFix(o.run)
+			o, f.Fix = o.withNote("a CPU quota throttled this step, which needs at least %.1f CPUs", needed), quotaFix(o.run)
 		}
 	}
 	f.Cause, f.Reasons = o.cause, o.reasons()
@@ -61,7 +61,7 @@ func newFinding(limit *profiles.Threshold, step results.Step) results.Finding {
 	return results.Finding{
 		ID: metric.ThresholdID(limit.Stat), Metric: metric.ID,
 		Name: limit.Text, Threshold: limit, Title: step.Fill(cmp.Or(limit.Title, title)), Topic: cmp.Or(step.Topic, limit.Probe),
-		Step: step.Title(), Load: step.Load, Meaning: limit.Why,
+		Step: step.Title(), Load: step.Load, Impact: limit.Why,
 	}
 }
 
@@ -157,7 +157,7 @@ func withCause(o outcome) outcome {
 	if o.cause == nil || !o.cause.OfHost() {
 		return o
 	}
-	against := cause.Against(o.violatingRounds())
+	against := cause.DeviceEvidence(o.violatingRounds())
 	if text := o.ownEvidence().text; o.cause.Name == cause.CPU && text != "" {
 		against = slices.Insert(against, 0, text)
 	}

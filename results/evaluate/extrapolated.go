@@ -18,13 +18,13 @@ func extrapolated(run *results.Run) (all []results.Finding) {
 	for _, g := range capacity.Growths(run, *d) {
 		f := explain(hostShortage(extrapolate(run, g, d.Required)))
 		f.Threshold, f.Headroom = g.Limit, results.Headroom(g.Limit, f.Observed, false)
-		f.Title += ", extrapolated to " + d.Amount(d.Required)
-		f.Step, f.Load = fmt.Sprintf("%s %s=%s", g.Of, d.Name, d.Text(d.Required)), ""
+		f.Title += ", extrapolated to " + d.Format(d.Required)
+		f.Step, f.Load = fmt.Sprintf("%s %s=%s", g.Of, d.Name, d.FormatParameter(d.Required)), ""
 		all = append(all, f)
 	}
 	if len(all) == 0 {
 		return []results.Finding{{
-			Name: d.Title, Title: fmt.Sprintf("%s: %s", d.Title, d.Amount(d.Required)), Status: results.Inconclusive, NoData: true,
+			Name: d.Title, Title: fmt.Sprintf("%s: %s", d.Title, d.Format(d.Required)), Status: results.Inconclusive, NoData: true,
 			Reasons: []string{"no data to extrapolate from: nothing smaller was measured"},
 		}}
 	}

@@ -34,6 +34,6 @@ func firstTouch(m measure.Measurement) (results.FirstTouch, bool) {
 		return results.FirstTouch{}, false
 	}
 	later := medians[1:]
-	t := results.FirstTouch{Metric: m.Metric, First: math.Exp(medians[0]), Later: math.Exp(measure.Mean(later)), Most: math.Exp(measure.NextInterval(later).High)}
-	return t, t.First > t.Most && t.First > minRatio*t.Later
+	t := results.FirstTouch{Metric: m.Metric, First: math.Exp(medians[0]), Later: math.Exp(measure.Mean(later)), LaterHigh: math.Exp(measure.PredictionInterval(later).High)}
+	return t, t.First > t.LaterHigh && t.First > minRatio*t.Later
 }

@@ -39,7 +39,7 @@ func TestFirstTouch(t *testing.T) {
 			if !tt.want {
 				return
 			}
-			if f := got[0]; f.Step != "disk" || f.Metric != "write" || f.First < .0195 || f.First > .0205 || f.Later < .0019 || f.Later > .0021 || f.Most <= f.Later || f.Most >= f.First {
+			if f := got[0]; f.Step != "disk" || f.Metric != "write" || f.First < .0195 || f.First > .0205 || f.Later < .0019 || f.Later > .0021 || f.LaterHigh <= f.Later || f.LaterHigh >= f.First {
 				t.Errorf("%+v", f)
 			}
 		})

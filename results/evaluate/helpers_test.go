@@ -10,11 +10,11 @@ const ms = time.Millisecond
 
 var (
 	started    = runtest.Started
-	limit      = runtest.Limit
+	limit      = runtest.Threshold
 	runOf      = runtest.New
 	ops        = runtest.Ops
 	latencies  = runtest.Latencies
-	lost       = runtest.Lost
+	lost       = runtest.WithDistribution
 	around     = runtest.WithContext
 	values     = runtest.Values
 	times      = runtest.Repeat

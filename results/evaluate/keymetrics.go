@@ -17,18 +17,18 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 	var titles, steps []string
 	for _, wanted := range run.Profile.KeyMetrics {
 		for step, m := range run.Measurements() {
-			if step.Informative || !wanted.Of.Matches(step.Subject(m)) {
+			if step.Informative || !wanted.Selector.Matches(step.Subject(m)) {
 				continue
 			}
-			f, ok := summarize(wanted.Of.Stat, m.Rounds)
+			f, ok := summarize(wanted.Selector.Stat, m.Rounds)
 			if !ok {
 				continue
 			}
-			f.Title, f.Unit = step.Fill(wanted.Title), wanted.Of.Stat.Unit(m.Unit)
+			f.Title, f.Unit = step.Fill(wanted.Title), wanted.Selector.Stat.Unit(m.Unit)
 			if asked, ok := run.Profile.Workload.Value(wanted.Required); ok {
 				f.Required = &asked
 			}
-			if j := findingFor(findings, wanted.Of.Stat, step, m); j != nil {
+			if j := findingFor(findings, wanted.Selector.Stat, step, m); j != nil {
 				f.Value, f.AtLeast = *j.Observed, j.AtLeast
 				if f.Required == nil {
 					f.Required = &j.Threshold.Bound

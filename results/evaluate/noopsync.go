@@ -29,18 +29,18 @@ func noopSync(run *results.Run) []results.Finding {
 	}
 	f := results.Finding{
 		Name: results.RuleNoopSync, Title: "The volume may not persist data", Status: results.Warn, Unit: measure.Seconds,
-		Meaning: "acknowledged messages, votes and terms may be lost on power loss",
-		Change:  "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
+		Impact: "acknowledged messages, votes and terms may be lost on power loss",
+		Fix:    "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
 	}
 	sync, rename := medianLatency(run, measure.FileSync), medianLatency(run, measure.DirSync)
 	files, directories := syncsWithoutIO(run, measure.FileSync, "fdatasync"), syncsWithoutIO(run, measure.DirSync, "directory sync")
 	var reason string
 	switch {
 	case files != "": // not a failure: the kernel may not count the path to the storage
-		f.Status, f.Change = results.Inconclusive, results.FixFor(cause.FileSystem)+", and do not let a container suppress fsync"
+		f.Status, f.Fix = results.Inconclusive, results.FixFor(cause.FileSystem)+", and do not let a container suppress fsync"
 		reason = files + ": the file system, or a container around this process, seems to ignore them"
 	case directories != "":
-		f.Change, reason = results.FixFor(cause.FileSystem), directories+": directory fsync does nothing"
+		f.Fix, reason = results.FixFor(cause.FileSystem), directories+": directory fsync does nothing"
 	case sync < syscallSeconds:
 		f.Observed = &sync
 		reason = fmt.Sprintf("fdatasync p50 is %.1f µs, the cost of a system call alone: it does not wait for the disk", sync*1e6)

@@ -14,7 +14,7 @@ func madeOf(who string, whole []float64, parts map[string][]float64) []measure.M
 	all := []measure.Measurement{{Metric: "weight", Unit: measure.Bytes, Labels: map[string]string{"who": who}, Rounds: values(whole...)}}
 	for name, of := range parts {
 		all = append(all, measure.Measurement{
-			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, Of: "weight", What: "what " + name + " is", Change: "less " + name,
+			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, PartOf: "weight", Description: "what " + name + " is", Fix: "less " + name,
 			Labels: map[string]string{"who": who, measure.PartLabel: name}, Rounds: values(of...),
 		})
 	}

@@ -45,15 +45,15 @@ func persistence(run *results.Run) (all []results.Finding) {
 		if v.Persistence.State != system.NotPersistent {
 			continue
 		}
-		how, labels := v.Persistence.How, map[string]string(nil)
+		how, labels := v.Persistence.Evidence, map[string]string(nil)
 		if i > 0 {
 			how, labels = v.Path+": "+how, map[string]string{"target": v.Path}
 		}
 		all = append(all, results.Finding{
 			Name: "the volume persists", Title: "The volume does not persist data", Labels: labels, Status: results.Fail, Reasons: []string{how},
-			Cause:   &cause.Cause{Name: cause.FileSystem, Evidence: []string{how}},
-			Meaning: "acknowledged messages, votes and terms are lost on power loss or reboot",
-			Change:  "use a persistent volume, or remove the mount option that disables durability",
+			Cause:  &cause.Cause{Name: cause.FileSystem, Evidence: []string{how}},
+			Impact: "acknowledged messages, votes and terms are lost on power loss or reboot",
+			Fix:    "use a persistent volume, or remove the mount option that disables durability",
 		})
 	}
 	return all
@@ -65,50 +65,50 @@ const baselineFix = "see all metrics with storebench compare BASELINE RUN; if th
 var incidentFindings = map[results.IncidentKind]results.Finding{
 	results.Stalled: {
 		Name: "the volume answers", Title: "I/O hang", Status: results.Fail,
-		Meaning: "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
-		Change:  "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
+		Impact: "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
+		Fix:    "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
 	},
 	results.VolumeError: {
 		Name: "the volume gives no error", Title: "I/O error", Status: results.Fail,
-		Meaning: "since nats-server 2.14.0 a critical write error stops the affected store",
-		Change:  "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+		Impact: "since nats-server 2.14.0 a critical write error stops the affected store",
+		Fix:    "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
 	},
 	results.ToolError: {
 		Name: "the step ran", Title: "A step could not be run", Status: results.Inconclusive,
-		Meaning: "what this step measures is unknown",
-		Change:  "fix the error and run it again",
+		Impact: "what this step measures is unknown",
+		Fix:    "fix the error and run it again",
 	},
 	results.Full: {
 		Name: "free space stays above the reserve", Title: "Free space ran out", Status: results.Inconclusive,
-		Meaning: "the run ended there; a full volume stops JetStream",
-		Change:  "free space on the volume, or use a larger one, and run it again",
+		Impact: "the run ended there; a full volume stops JetStream",
+		Fix:    "free space on the volume, or use a larger one, and run it again",
 	},
 	results.LiveImpact: {
 		Name: "live data is not slowed down", Title: "Live data was slowed down", Status: results.Inconclusive,
-		Meaning: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
-		Change:  "run it on a volume of the same type without live data, or at off-peak hours",
+		Impact: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
+		Fix:    "run it on a volume of the same type without live data, or at off-peak hours",
 	},
 	results.Aborted: {
 		Name: "the round ended by itself", Title: "A round timed out", Status: results.Inconclusive,
-		Meaning: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
+		Impact: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
 	},
-	results.Waited: {
+	results.SlowOperation: {
 		Name: "the volume answers at once", Title: "I/O stall outside the measurements", Status: results.Inconclusive,
-		Meaning: "the volume stalled, or had to wake up first, like an automount or a disk that spins up",
-		Change:  "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
+		Impact: "the volume stalled, or had to wake up first, like an automount or a disk that spins up",
+		Fix:    "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
 	},
 	results.Regressed: {
 		Name: results.RuleBaseline, Title: "The volume is slower than in the baseline", Status: results.Fail,
-		Meaning: "a server on this volume has less capacity than before", Change: baselineFix,
+		Impact: "a server on this volume has less capacity than before", Fix: baselineFix,
 	},
-	results.Uncompared: {
+	results.BaselineInconclusive: {
 		Name: results.RuleBaseline, Title: "The comparison with the baseline is inconclusive", Status: results.Inconclusive,
-		Meaning: "it may be slower than it was", Change: baselineFix,
+		Impact: "it may be slower than it was", Fix: baselineFix,
 	},
 	results.Interrupted: {
 		Name: results.RuleInterrupted, Title: "The run was interrupted", Status: results.Inconclusive,
-		Meaning: "what was measured before is kept",
-		Change:  "run it again and let it finish",
+		Impact: "what was measured before is kept",
+		Fix:    "run it again and let it finish",
 	},
 }
 
@@ -136,7 +136,7 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	if !known {
 		f = results.Finding{
 			Name: "nothing unknown went wrong", Title: "Something unknown went wrong", Status: results.Inconclusive,
-			Meaning: "this version of storebench does not know this kind of incident",
+			Impact: "this version of storebench does not know this kind of incident",
 		}
 	}
 	verb := string(in.Kind)
@@ -145,12 +145,12 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	}
 	f.Step, f.Reasons = in.Step, []string{fmt.Sprintf("%s after %s: %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond), in.Detail)}
 	switch in.Kind {
-	case results.Regressed, results.Uncompared: // these have no time
+	case results.Regressed, results.BaselineInconclusive: // these have no time
 		f.Reasons = []string{in.Detail}
 	case results.Stalled, results.VolumeError:
 		f.Cause = incidentCause(run, in)
 		if f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked { // the kernel logs neither
-			f.Change = results.FixFor(f.Cause.Name)
+			f.Fix = results.FixFor(f.Cause.Name)
 		}
 	}
 	return f

@@ -69,7 +69,7 @@ func stalledShare(run *results.Run) float64 {
 		byRound := map[int64][]measure.Stall{}
 		lasted := map[int64]float64{}
 		for _, m := range step.Measurements {
-			if m.Kind == measure.Whole || m.Kind == measure.Mark || m.Kind == measure.Harness {
+			if m.Kind == measure.Batch || m.Kind == measure.Marker || m.Kind == measure.Harness {
 				continue
 			}
 			for _, r := range m.Rounds {

@@ -16,7 +16,7 @@ import (
 
 // TestRun modifies a passing run and checks the verdict.
 func TestRun(t *testing.T) {
-	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Seen: []string{"steal"}}}
+	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}}
 	for index := range 10 {
 		noCPU.CPUWait.Slices = append(noCPU.CPUWait.Slices, measure.CPUWaitSlice{Index: index, Steal: .07})
 	}
@@ -41,7 +41,7 @@ func TestRun(t *testing.T) {
 		{"an error of the tool", incident(results.ToolError), results.Inconclusive, false, []string{"the step ran"}, "it happened"},
 		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space stays above the reserve"}, "it happened"},
 		{"live data was slowed down", incident(results.LiveImpact), results.Inconclusive, false, []string{"live data is not slowed down"}, "it happened"},
-		{"a stall outside the measurements", incident(results.Waited), results.Inconclusive, false, []string{"the volume answers at once"}, "it happened"},
+		{"a stall outside the measurements", incident(results.SlowOperation), results.Inconclusive, false, []string{"the volume answers at once"}, "it happened"},
 		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{"the run was not interrupted"}, "it happened"},
 		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{"the run was not interrupted"}, ""},
 		{"an incident of a kind that is not known", incident("flood"), results.Inconclusive, false, []string{"nothing unknown went wrong"}, "it happened"},
@@ -55,10 +55,10 @@ func TestRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(100, ms)))
 		}, results.Inconclusive, false, nil, "not enough data"},
 		{"the volume does not persist", func(_ *testing.T, run *results.Run) {
-			run.Volume.Persistence = system.Persistence{State: system.NotPersistent, How: "tmpfs is memory"}
+			run.Volume.Persistence = system.Persistence{State: system.NotPersistent, Evidence: "tmpfs is memory"}
 		}, results.Fail, false, []string{"the volume persists"}, "tmpfs is memory"},
 		{"a further target does not persist", func(_ *testing.T, run *results.Run) {
-			memory := system.Volume{Path: "/b", Persistence: system.Persistence{State: system.NotPersistent, How: "tmpfs is memory"}}
+			memory := system.Volume{Path: "/b", Persistence: system.Persistence{State: system.NotPersistent, Evidence: "tmpfs is memory"}}
 			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
 		}, results.Fail, false, []string{"the volume persists"}, "/b: tmpfs is memory"},
 		{"servers without a volume stand in memory", func(_ *testing.T, run *results.Run) {

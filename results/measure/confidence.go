@@ -171,10 +171,10 @@ func MeanInterval(values []float64, level Confidence) Interval {
 	return Interval{mean - half, mean + half}
 }
 
-// NextInterval returns the normal prediction interval for one more value (Hahn and Meeker,
+// PredictionInterval returns the normal prediction interval for one more value (Hahn and Meeker,
 // Statistical Intervals, 1991). The level is 99.9% per side, because a run tests many measurements
 // at once. It is unbounded for fewer than two values.
-func NextInterval(values []float64) Interval {
+func PredictionInterval(values []float64) Interval {
 	deviation, err := stats.StandardDeviationSample(values)
 	if err != nil || len(values) < 2 {
 		return unbounded

@@ -285,7 +285,7 @@ func TestUndisturbedCoverage(t *testing.T) {
 		for range runs {
 			var kept []*Distribution
 			for range 5 {
-				d, _ := noisyRound(random, tt.own).Undisturbed(threshold)
+				d, _ := noisyRound(random, tt.own).Uncontended(threshold)
 				kept = append(kept, d)
 			}
 			switch share, _, _ := FractionAbove(kept, threshold, Final); {
@@ -305,13 +305,13 @@ func TestUndisturbedCoverage(t *testing.T) {
 // noisyRound simulates 2 s at 200 operations per second, of which the volume slows the share own. A
 // third of the slices have CPU contention, which delays a tenth of their operations.
 func noisyRound(random *rand.Rand, own float64) Round {
-	w := &CPUWait{Start: roundStart, Width: .1, Seen: []string{"sentinel"}}
+	w := &CPUWait{Start: roundStart, Width: .1, Sources: []string{"sentinel"}}
 	r := NewRecorder(1, 2*time.Second)
 	for index := range 20 {
 		contended := random.Float64() < 1./3
 		if contended {
 			late := .02 + .02*random.Float64()
-			w.Slices = append(w.Slices, CPUWaitSlice{Index: index, Late: late, Latest: late})
+			w.Slices = append(w.Slices, CPUWaitSlice{Index: index, Delay: late, MaxDelay: late})
 		}
 		for i := range 20 {
 			took := 1 + 2*random.Float64()

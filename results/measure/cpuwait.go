@@ -14,14 +14,14 @@ type CPUWait struct {
 	Width float64   `json:"slice_width_seconds"`
 	// Slices are those with at least 1 ms of CPU wait or device latency, in time order.
 	Slices []CPUWaitSlice `json:"slices,omitempty"`
-	// Seen lists the available sources: steal, quota, threads and sentinel (the jitter monitor).
-	Seen []string `json:"observed"`
-	// Served reports whether the volume's device is implemented in software on this machine (loop
+	// Sources lists the available sources: steal, quota, threads and sentinel (the jitter monitor).
+	Sources []string `json:"observed"`
+	// SoftwareDevice reports whether the volume's device is implemented in software on this machine (loop
 	// device, dm-crypt, FUSE), so that CPU contention slows its requests too.
-	Served bool `json:"device_served_here,omitempty"`
-	// Single is the jitter monitor's max delay over the whole run, in seconds. One round may be too
+	SoftwareDevice bool `json:"device_served_here,omitempty"`
+	// RunMaxDelay is the jitter monitor's max delay over the whole run, in seconds. One round may be too
 	// short to see a rare delay. It is 0 if only the round counts.
-	Single float64 `json:"-"`
+	RunMaxDelay float64 `json:"-"`
 }
 
 // CPUWaitSlice is one time slice, with times in seconds. The sources overlap, so they must not be
@@ -30,18 +30,18 @@ type CPUWaitSlice struct {
 	Index int `json:"index"` // it starts at Start + Index × Width
 	// Steal is the steal time per CPU.
 	Steal float64 `json:"steal_seconds,omitempty"`
-	// Quota is how long a cgroup's CPU quota throttled its tasks.
-	Quota float64 `json:"quota_seconds,omitempty"`
-	// Threads is the largest run-queue delay of a thread of this process (schedstat).
-	Threads float64 `json:"threads_seconds,omitempty"`
-	// Late is the sum of the jitter monitor's wakeup delays, and Latest the largest.
-	Late   float64 `json:"late_seconds,omitempty"`
-	Latest float64 `json:"latest_seconds,omitempty"`
-	// Volume is the share (0 to 1) of the used CPU time that went to serving the volume.
-	Volume float64 `json:"volume_ratio,omitempty"`
-	// Request is the device's mean latency for the slowest kind of request. If requests were in
+	// Throttled is how long a cgroup's CPU quota throttled its tasks.
+	Throttled float64 `json:"quota_seconds,omitempty"`
+	// RunQueueDelay is the largest run-queue delay of a thread of this process (schedstat).
+	RunQueueDelay float64 `json:"threads_seconds,omitempty"`
+	// Delay is the sum of the jitter monitor's wakeup delays, and Latest the largest.
+	Delay    float64 `json:"late_seconds,omitempty"`
+	MaxDelay float64 `json:"latest_seconds,omitempty"`
+	// VolumeShare is the share (0 to 1) of the used CPU time that went to serving the volume.
+	VolumeShare float64 `json:"volume_ratio,omitempty"`
+	// DeviceLatency is the device's mean latency for the slowest kind of request. If requests were in
 	// flight and none completed, it is the duration of that stall so far.
-	Request float64 `json:"device_request_seconds,omitempty"`
+	DeviceLatency float64 `json:"device_request_seconds,omitempty"`
 }
 
 const (
@@ -63,7 +63,7 @@ var activeMonitor atomic.Pointer[jitterMonitor]
 // StartJitterMonitor starts recording this process's CPU waits, the CPU time of the volumes'
 // servers and the latency of their devices, for all contexts sampled until stop is called. It costs
 // about 3% of a CPU. A second call while it runs does nothing.
-func StartJitterMonitor(servers Servers, devices []string) (stop func()) {
+func StartJitterMonitor(servers VolumeServers, devices []string) (stop func()) {
 	source := localMachine()
 	source.devices = devices
 	s := newJitterMonitor(source, time.Now())
@@ -102,14 +102,14 @@ func (s *jitterMonitor) between(from, to time.Time) *CPUWait {
 	}
 	first, last := max(0, s.indexOf(from)), s.indexOf(to)
 	w := &CPUWait{
-		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Seen: slices.Clone(s.seen), Served: s.served,
+		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Sources: slices.Clone(s.seen), SoftwareDevice: s.served,
 	}
 	s.slice(last) // create it if it had no delay yet
 	for _, slice := range s.slices {
 		if slice.Index == last && last == s.ended.Index+1 {
 			slice = s.estimateCurrent(slice)
 		}
-		if slice.Index >= first && slice.Index <= last && max(slice.wait(), slice.Request) >= minCPUWait {
+		if slice.Index >= first && slice.Index <= last && max(slice.wait(), slice.DeviceLatency) >= minCPUWait {
 			slice.Index -= first
 			w.Slices = append(w.Slices, slice)
 		}
@@ -120,7 +120,7 @@ func (s *jitterMonitor) between(from, to time.Time) *CPUWait {
 // wait returns the largest wait of any source. The share of a run-queue delay that the volume's own
 // servers caused is not contention, and is left out.
 func (s CPUWaitSlice) wait() float64 {
-	return max(s.Steal, s.Quota, max(s.Threads, s.Late)*(1-s.Volume))
+	return max(s.Steal, s.Throttled, max(s.RunQueueDelay, s.Delay)*(1-s.VolumeShare))
 }
 
 // frequent reports whether the waits took at least frequentWaitShare of the time up to the last
@@ -146,14 +146,14 @@ func (w *CPUWait) frequent() bool {
 // where the device alone exceeds the threshold only steal counts, since it also delays the device's
 // completions.
 func (w *CPUWait) lost(start time.Time, from, to, threshold float64) (likely, upper float64) {
-	forced, delay, waited, maxDelay := 0.0, 0.0, 0.0, w.Longest()
+	forced, delay, waited, maxDelay := 0.0, 0.0, 0.0, w.MaxDelay()
 	for s := range w.during(start, from, to) {
 		if w.deviceBound(s, threshold) {
 			forced += min(w.Width, s.Steal)
 			continue
 		}
-		forced += min(w.Width, max(s.Steal, s.Quota))
-		delay += min(w.Width, s.Late*(1-s.Volume))
+		forced += min(w.Width, max(s.Steal, s.Throttled))
+		delay += min(w.Width, s.Delay*(1-s.VolumeShare))
 		waited += min(w.Width, s.wait())
 	}
 	return max(forced, min(delay, maxDelaysPerOp*maxDelay)), max(forced, min(waited, maxDelaysPerOp*maxDelay))
@@ -161,7 +161,7 @@ func (w *CPUWait) lost(start time.Time, from, to, threshold float64) (likely, up
 
 // deviceBound reports whether a hardware device's requests alone took threshold seconds in a slice.
 func (w *CPUWait) deviceBound(s CPUWaitSlice, threshold float64) bool {
-	return !w.Served && s.Request > 0 && requestsPerCommit*s.Request >= threshold
+	return !w.SoftwareDevice && s.DeviceLatency > 0 && requestsPerCommit*s.DeviceLatency >= threshold
 }
 
 // backlog estimates how long an operation due at a given time queues behind earlier ones that
@@ -178,24 +178,24 @@ func (w *CPUWait) backlog(start time.Time, at, threshold float64) (seconds float
 		seconds, next = max(0, seconds+wait-(w.Width-wait)), s.Index+1
 	}
 	drained := max(0, at-w.Width+offset-float64(next)*w.Width)
-	return min(max(0, seconds-drained), maxDelaysPerOp*w.Longest())
+	return min(max(0, seconds-drained), maxDelaysPerOp*w.MaxDelay())
 }
 
-// Longest returns the jitter monitor's max delay in seconds.
-func (w *CPUWait) Longest() (longest float64) {
+// MaxDelay returns the jitter monitor's max delay in seconds.
+func (w *CPUWait) MaxDelay() (longest float64) {
 	if w == nil {
 		return 0
 	}
-	longest = w.Single
+	longest = w.RunMaxDelay
 	for _, s := range w.Slices {
-		longest = max(longest, s.Latest*(1-s.Volume))
+		longest = max(longest, s.MaxDelay*(1-s.VolumeShare))
 	}
 	return longest
 }
 
 // deviceSlow reports whether the device's latency was a significant share of threshold seconds.
 func (s CPUWaitSlice) deviceSlow(threshold float64) bool {
-	return s.Request > 0 && s.Request >= contentionShare*threshold
+	return s.DeviceLatency > 0 && s.DeviceLatency >= contentionShare*threshold
 }
 
 // sum adds up a value of the slices that overlap an interval, each capped at the slice width. A
@@ -240,7 +240,7 @@ func (r Round) DeviceLatenciesDuring(threshold float64) (seconds []float64) {
 		}
 		highest := 0.0
 		for w := range r.Context.CPUWait.during(r.Start, s.Start-s.Max, s.Start+s.Width) {
-			highest = max(highest, w.Request)
+			highest = max(highest, w.DeviceLatency)
 		}
 		seconds = append(seconds, highest)
 	}

@@ -44,10 +44,10 @@ func TestCPUWaitFromKernelCounters(t *testing.T) {
 	s.addDelay(start.Add(590*time.Millisecond), start.Add(630*time.Millisecond))
 	s.addDelay(start.Add(700*time.Millisecond), start.Add(700*time.Millisecond+100*time.Microsecond)) // within idleDelay
 	want := &CPUWait{
-		Width: 0.1, Seen: []string{"steal", "quota", "threads", "sentinel"},
+		Width: 0.1, Sources: []string{"steal", "quota", "threads", "sentinel"},
 		Slices: []CPUWaitSlice{
-			{Index: 1, Steal: 0.04, Quota: 0.02, Threads: 0.03},
-			{Index: 3, Late: 0.01, Latest: 0.04}, {Index: 4, Late: 0.03, Latest: 0.04},
+			{Index: 1, Steal: 0.04, Throttled: 0.02, RunQueueDelay: 0.03},
+			{Index: 3, Delay: 0.01, MaxDelay: 0.04}, {Index: 4, Delay: 0.03, MaxDelay: 0.04},
 		},
 	}
 	got := s.between(start.Add(210*time.Millisecond), start.Add(2*time.Second))
@@ -80,7 +80,7 @@ func TestCPUWaitWithMissingCounters(t *testing.T) {
 			s := newJitterMonitor(machineAt(kernel), time.Now())
 			s.sampleCounters(0)
 			got := s.between(s.start, s.start.Add(time.Second))
-			if diff := cmp.Diff(tt.want, got.Seen); diff != "" || len(got.Slices) > 0 {
+			if diff := cmp.Diff(tt.want, got.Sources); diff != "" || len(got.Slices) > 0 {
 				t.Errorf("%s, slices %+v", diff, got.Slices)
 			}
 		})
@@ -95,11 +95,11 @@ func TestStartJitterMonitor(t *testing.T) {
 	if got := StartContext(nil).Stop(); got.CPUWait != nil {
 		t.Errorf("%+v without a monitor", got.CPUWait)
 	}
-	stop := StartJitterMonitor(Servers{}, nil)
-	StartJitterMonitor(Servers{}, nil)() // a second one is a no-op
+	stop := StartJitterMonitor(VolumeServers{}, nil)
+	StartJitterMonitor(VolumeServers{}, nil)() // a second one is a no-op
 	c := StartContext(nil)
 	nanosleep(250 * time.Millisecond)
-	if got := c.Stop().CPUWait; got == nil || got.Width != 0.1 || len(got.Seen) < 2 {
+	if got := c.Stop().CPUWait; got == nil || got.Width != 0.1 || len(got.Sources) < 2 {
 		t.Errorf("CPU wait %+v", got)
 	}
 	stop()
@@ -113,9 +113,9 @@ func TestStartJitterMonitor(t *testing.T) {
 func TestSlowDeviceOnAQuietMachine(t *testing.T) {
 	start := time.Now()
 	s := newJitterMonitor(machineAt(fakeMachine(t, idle)), start)
-	s.slice(1).Request = .005
-	s.slice(2).Request = .0005
-	if w := s.between(start, start.Add(time.Second)); len(w.Slices) != 1 || w.Slices[0].Request != .005 || w.hasWaits() || w.frequent() {
+	s.slice(1).DeviceLatency = .005
+	s.slice(2).DeviceLatency = .0005
+	if w := s.between(start, start.Add(time.Second)); len(w.Slices) != 1 || w.Slices[0].DeviceLatency != .005 || w.hasWaits() || w.frequent() {
 		t.Errorf("slices %+v, want the slow one, without CPU wait", w.Slices)
 	}
 	none, one := []*deviceCounters{{}}, []*deviceCounters{{inFlight: 1}}
@@ -140,7 +140,7 @@ func TestLongestPause(t *testing.T) {
 		"no schedstat":                         {gap: 5 * time.Second, unseen: true},
 	} {
 		s := newJitterMonitor(machineAt(fakeMachine(t, idle)), time.Now())
-		s.ended.Threads = tt.before
+		s.ended.RunQueueDelay = tt.before
 		now := waitCounters{at: s.last.at.Add(tt.gap), own: tt.own, threads: map[string]float64{"7": 1 + tt.waited}}
 		if tt.unseen {
 			now.threads = nil

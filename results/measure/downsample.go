@@ -52,7 +52,7 @@ func (w *CPUWait) downsample(width float64) *CPUWait {
 	if n <= 1 {
 		return w
 	}
-	wide := &CPUWait{Start: w.Start, Width: w.Width * float64(n), Seen: w.Seen, Served: w.Served}
+	wide := &CPUWait{Start: w.Start, Width: w.Width * float64(n), Sources: w.Sources, SoftwareDevice: w.SoftwareDevice}
 	for _, s := range w.Slices {
 		s.Index /= n
 		last := len(wide.Slices) - 1
@@ -61,11 +61,11 @@ func (w *CPUWait) downsample(width float64) *CPUWait {
 			continue
 		}
 		into := &wide.Slices[last]
-		if late := into.Late + s.Late; late > 0 { // preserves Late × (1 - Volume)
-			into.Volume = (into.Volume*into.Late + s.Volume*s.Late) / late
+		if late := into.Delay + s.Delay; late > 0 { // preserves Late × (1 - Volume)
+			into.VolumeShare = (into.VolumeShare*into.Delay + s.VolumeShare*s.Delay) / late
 		}
-		into.Steal, into.Quota, into.Threads, into.Late = into.Steal+s.Steal, into.Quota+s.Quota, into.Threads+s.Threads, into.Late+s.Late
-		into.Latest, into.Request = max(into.Latest, s.Latest), max(into.Request, s.Request)
+		into.Steal, into.Throttled, into.RunQueueDelay, into.Delay = into.Steal+s.Steal, into.Throttled+s.Throttled, into.RunQueueDelay+s.RunQueueDelay, into.Delay+s.Delay
+		into.MaxDelay, into.DeviceLatency = max(into.MaxDelay, s.MaxDelay), max(into.DeviceLatency, s.DeviceLatency)
 	}
 	return wide
 }

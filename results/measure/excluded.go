@@ -9,7 +9,7 @@ import (
 // Excluded counts what was left out of some rounds because of CPU contention.
 type Excluded struct {
 	Operations int64   // excluded
-	Of         int64   // total operations
+	Total      int64   // total operations
 	Slices     int     // slices excluded
 	Seconds    float64 // CPU wait in the excluded time
 }
@@ -17,7 +17,7 @@ type Excluded struct {
 // Add adds the counts of another round.
 func (e *Excluded) Add(other Excluded) {
 	e.Operations += other.Operations
-	e.Of += other.Of
+	e.Total += other.Total
 	e.Slices += other.Slices
 	e.Seconds += other.Seconds
 }
@@ -38,14 +38,14 @@ func (r Round) WithoutCPUWait(threshold float64, queued bool) Round {
 	return r
 }
 
-// Undisturbed returns the operations that are valid evidence for a threshold in seconds: those
+// Uncontended returns the operations that are valid evidence for a threshold in seconds: those
 // whose CPU wait was under contentionShare of their latency or of the threshold, whichever is
 // longer, and those that exceed the threshold even without the wait. It excludes fast and slow
 // operations alike, because dropping only slow ones would make any volume look fast.
 //
 // With a threshold of 0 it excludes every contended operation, which leaves an unbiased latency
 // distribution. If the waits were not timed, it excludes a round as a whole or not at all.
-func (r Round) Undisturbed(threshold float64) (*Distribution, Excluded) {
+func (r Round) Uncontended(threshold float64) (*Distribution, Excluded) {
 	return r.exclude(func(start, end, took float64) bool { return r.contended(start, end, took, threshold) })
 }
 
@@ -60,10 +60,10 @@ func (r Round) LowContentionOps(span float64) Round {
 	return r
 }
 
-// UndisturbedOrDeviceBound is Undisturbed plus the operations that exceeded the threshold while the
+// UncontendedOrDeviceBound is Undisturbed plus the operations that exceeded the threshold while the
 // device was slow too. Whichever caused the other, they must prevent a pass. If the waits were not
 // timed, it keeps all of a round whose mean device latency reaches the threshold.
-func (r Round) UndisturbedOrDeviceBound(threshold float64) *Distribution {
+func (r Round) UncontendedOrDeviceBound(threshold float64) *Distribution {
 	if d := r.Context.Device; r.Context.CPUWait == nil && d != nil && max(d.FlushSeconds, d.WriteSeconds) >= threshold {
 		return r.Distribution
 	}
@@ -98,10 +98,10 @@ func (r Round) exclude(drop func(start, end, took float64) bool) (*Distribution,
 		return nil, Excluded{}
 	}
 	if lost := r.Context.CPULost(); w == nil && lost >= contentionShare {
-		return d.lostOnly(), Excluded{Operations: d.Count(), Of: d.Count(), Seconds: lost * r.Elapsed}
+		return d.lostOnly(), Excluded{Operations: d.Count(), Total: d.Count(), Seconds: lost * r.Elapsed}
 	}
 	if !w.hasWaits() {
-		return d, Excluded{Of: d.Count()}
+		return d, Excluded{Total: d.Count()}
 	}
 	kept := d.mapLatencies(func(start, end, _, took float64) (float64, bool) { return took, !drop(start, end, took) })
 	for _, s := range d.Stalls {
@@ -109,7 +109,7 @@ func (r Round) exclude(drop func(start, end, took float64) bool) (*Distribution,
 			kept.Stalls = append(kept.Stalls, s)
 		}
 	}
-	excluded := Excluded{Operations: d.Count() - kept.Count(), Of: d.Count()}
+	excluded := Excluded{Operations: d.Count() - kept.Count(), Total: d.Count()}
 	if excluded.Operations == 0 {
 		return d, excluded // d has finer latencies than kept
 	}
@@ -142,7 +142,7 @@ func (r Round) LowContentionOrDeviceBoundSlices() Round {
 // excludeSlices drops the contended slices for which canDrop is true.
 func (r Round) excludeSlices(canDrop func(from, to float64) bool) (Round, Excluded) {
 	if r.Value != nil {
-		excluded := Excluded{Of: 1}
+		excluded := Excluded{Total: 1}
 		if lost := r.Context.CPULost(); lost >= contentionShare {
 			excluded.Operations, excluded.Seconds = 1, lost*r.Elapsed
 			r.Value, r.Elapsed = nil, 0
@@ -153,7 +153,7 @@ func (r Round) excludeSlices(canDrop func(from, to float64) bool) (Round, Exclud
 	if d == nil || !w.hasWaits() {
 		return r, Excluded{}
 	}
-	kept, excluded, elapsed, next := d.lostOnly(), Excluded{Of: d.Count()}, 0.0, d.slices
+	kept, excluded, elapsed, next := d.lostOnly(), Excluded{Total: d.Count()}, 0.0, d.slices
 	width := seconds(cmp.Or(d.width, sliceWidth)) // d.width is 0 if no operation completed
 	kept.Stalls = d.Stalls
 	for index := 0; float64(index)*width < r.Elapsed || len(next) > 0; index++ {
@@ -181,7 +181,9 @@ func (r Round) excludeSlices(canDrop func(from, to float64) bool) (Round, Exclud
 
 // systemWait is wait without this process's own run-queue delay: what affected every task on the
 // machine or in the cgroup.
-func (s CPUWaitSlice) systemWait() float64 { return max(s.Steal, s.Quota, s.Late*(1-s.Volume)) }
+func (s CPUWaitSlice) systemWait() float64 {
+	return max(s.Steal, s.Throttled, s.Delay*(1-s.VolumeShare))
+}
 
 // lostOnly returns a distribution with only the lost operations and the slice width of d.
 func (d *Distribution) lostOnly() *Distribution {

@@ -98,8 +98,8 @@ func (s *jitterMonitor) addDelay(due, woken time.Time) {
 			end = woken
 		}
 		slice := s.slice(index)
-		slice.Late += end.Sub(begin).Seconds()
-		slice.Latest = max(slice.Latest, took.Seconds())
+		slice.Delay += end.Sub(begin).Seconds()
+		slice.MaxDelay = max(slice.MaxDelay, took.Seconds())
 		begin = end
 	}
 }
@@ -113,13 +113,13 @@ func (s *jitterMonitor) sampleCounters(index int) {
 	defer s.mu.Unlock()
 	slice := s.slice(index)
 	slice.Steal += increase(s.last.steal, now.steal)
-	slice.Quota += increase(s.last.quota, now.quota)
-	slice.Threads = max(slice.Threads, s.maxRunQueueDelay(now))
+	slice.Throttled += increase(s.last.quota, now.quota)
+	slice.RunQueueDelay = max(slice.RunQueueDelay, s.maxRunQueueDelay(now))
 	s.maxPause = s.maxPauseUntil(now)
 	volume := ratio(increase(s.last.served, now.served), increase(s.last.busy, now.busy))
-	request := maxRequestLatency(s.last.devices, now.devices, s.ended.Request+s.width.Seconds())
+	request := maxRequestLatency(s.last.devices, now.devices, s.ended.DeviceLatency+s.width.Seconds())
 	for i := len(s.slices) - 1; i >= 0 && s.slices[i].Index >= index; i-- { // a delay may span several
-		s.slices[i].Volume, s.slices[i].Request = volume, request
+		s.slices[i].VolumeShare, s.slices[i].DeviceLatency = volume, request
 	}
 	s.last, s.ended = now, *slice
 	s.trim()
@@ -141,7 +141,7 @@ func (s *jitterMonitor) maxRunQueueDelay(now waitCounters) (longest float64) {
 // sample may have been counted in the previous slice.
 func (s *jitterMonitor) maxPauseUntil(now waitCounters) time.Duration {
 	gap := now.at.Sub(s.last.at)
-	if gap < minPause || now.threads == nil || s.last.threads == nil || increase(s.last.own, now.own)+s.maxRunQueueDelay(now)+s.ended.Threads > gap.Seconds()/2 {
+	if gap < minPause || now.threads == nil || s.last.threads == nil || increase(s.last.own, now.own)+s.maxRunQueueDelay(now)+s.ended.RunQueueDelay > gap.Seconds()/2 {
 		return s.maxPause
 	}
 	return max(s.maxPause, gap)
@@ -167,7 +167,7 @@ func LongestPause() time.Duration {
 // Otherwise the end of each round would appear free of contention.
 func (s *jitterMonitor) estimateCurrent(current CPUWaitSlice) CPUWaitSlice {
 	estimate := s.ended
-	estimate.Index, estimate.Late, estimate.Latest = current.Index, current.Late, current.Latest
+	estimate.Index, estimate.Delay, estimate.MaxDelay = current.Index, current.Delay, current.MaxDelay
 	return estimate
 }
 

@@ -30,9 +30,9 @@ const (
 	// Service is the time from the actual start of an operation, for writers that have one in
 	// flight at a time and so a bounded queue.
 	Service Kind = "service"
-	// Whole is a batch whose operations all start together. Its maximum is the result, not an
+	// Batch is a batch whose operations all start together. Its maximum is the result, not an
 	// outlier.
-	Whole     Kind = "whole"
+	Batch     Kind = "whole"
 	Event     Kind = "event"     // a count of unwanted events
 	Integrity Kind = "integrity" // a count of acknowledged data that was lost
 	// Harness is the load generator's own lag, not a property of the volume.
@@ -46,14 +46,14 @@ const (
 	Part Kind = "part"
 	// Memory is the servers' memory use, which does not depend on the volume.
 	Memory Kind = "memory"
-	// Watch is the canary, which writes sequentially throughout the run.
-	Watch Kind = "watch"
+	// Canary is the canary, which writes sequentially throughout the run.
+	Canary Kind = "watch"
 	// Demand is the device I/O per second that a workload requires. DemandLabel says which kind.
 	Demand Kind = "demand"
 	// Unshared is the step's rate if each message needs its own fsync.
 	Unshared Kind = "unshared"
-	// Mark is an operation that slows others down, and is marked on their timeline.
-	Mark Kind = "mark"
+	// Marker is an operation that slows others down, and is marked on their timeline.
+	Marker Kind = "mark"
 )
 
 // PartLabel is the label that names a part.
@@ -85,13 +85,13 @@ type Measurement struct {
 	Metric string `json:"metric"`
 	Unit   Unit   `json:"unit"`
 	Kind   Kind   `json:"kind,omitempty"`
-	// Until names the step parameter that holds the operations' timeout, if any.
-	Until string `json:"given_up_after,omitempty"`
-	// For a Part: Of is the metric of the whole, What describes the part, and Change is how to
+	// TimeoutParam names the step parameter that holds the operations' timeout, if any.
+	TimeoutParam string `json:"given_up_after,omitempty"`
+	// For a Part: PartOf is the metric of the whole, What describes the part, and Change is how to
 	// reduce it, if known.
-	Of     string `json:"part_of,omitempty"`
-	What   string `json:"what,omitempty"`
-	Change string `json:"change,omitempty"`
+	PartOf      string `json:"part_of,omitempty"`
+	Description string `json:"what,omitempty"`
+	Fix         string `json:"change,omitempty"`
 	// Labels are set by the probe, in addition to the step's labels.
 	Labels map[string]string `json:"labels,omitempty"`
 	Rounds []Round           `json:"rounds"`
@@ -148,20 +148,20 @@ type Context struct {
 	DownstreamRequests *uint64 `json:"onward_requests,omitempty"`
 	// CPUWait records when the round's threads waited for a CPU.
 	CPUWait *CPUWait `json:"withheld,omitempty"`
-	// Log holds up to MaxLog storage-related log lines of external nats-server processes, the most
+	// Log holds up to MaxLogLines storage-related log lines of external nats-server processes, the most
 	// severe first.
 	Log []LogLine `json:"server_log,omitempty"`
 }
 
 // LogLine is a line that a nats-server logged.
 type LogLine struct {
-	Text string  `json:"text"`                   // with the server's number and the log level
-	Kind string  `json:"kind,omitempty"`         // the class of the message
-	Took float64 `json:"took_seconds,omitempty"` // the duration that it reports, or 0
+	Text    string  `json:"text"`                   // with the server's number and the log level
+	Kind    string  `json:"kind,omitempty"`         // the class of the message
+	Seconds float64 `json:"took_seconds,omitempty"` // the duration that it reports, or 0
 }
 
-// MaxLog is the number of log lines that a round keeps.
-const MaxLog = 20
+// MaxLogLines is the number of log lines that a round keeps.
+const MaxLogLines = 20
 
 // Cache is the page cache residency of a round's files at its start. It is set only if the round
 // requires a cold cache.

@@ -69,14 +69,14 @@ func StallPeriods(rounds []Round) (all []StallPeriod) {
 // TopLogLines returns up to limit log lines: the most severe of each round, then the second, and so
 // on. Lines of the same rank are ordered by the duration that they report, longest first.
 func TopLogLines(rounds []Round, limit int) (lines []string) {
-	for rank := range MaxLog {
+	for rank := range MaxLogLines {
 		var same []LogLine
 		for _, r := range rounds {
 			if rank < len(r.Context.Log) {
 				same = append(same, r.Context.Log[rank])
 			}
 		}
-		slices.SortStableFunc(same, func(a, b LogLine) int { return cmp.Compare(b.Took, a.Took) })
+		slices.SortStableFunc(same, func(a, b LogLine) int { return cmp.Compare(b.Seconds, a.Seconds) })
 		for _, l := range same {
 			lines = append(lines, l.Text)
 		}

@@ -12,10 +12,10 @@ func TestTopLogLines(t *testing.T) {
 		return Round{Context: Context{Log: lines}}
 	}
 	got := TopLogLines([]Round{
-		logged(LogLine{Text: "a readloop", Took: 0.12}),
-		logged(LogLine{Text: "a snapshot", Took: 2.553}, LogLine{Text: "second", Took: 9}),
+		logged(LogLine{Text: "a readloop", Seconds: 0.12}),
+		logged(LogLine{Text: "a snapshot", Seconds: 2.553}, LogLine{Text: "second", Seconds: 9}),
 		logged(),
-		logged(LogLine{Text: "no quorum"}, LogLine{Text: "second too", Took: 1.5}),
+		logged(LogLine{Text: "no quorum"}, LogLine{Text: "second too", Seconds: 1.5}),
 	}, 3)
 	want := []string{"a snapshot", "a readloop", "no quorum"}
 	if diff := cmp.Diff(want, got); diff != "" {

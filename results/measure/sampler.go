@@ -80,17 +80,17 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 	}, took
 }
 
-// Leave removes a process that is about to exit. Its CPU time so far still counts as our own.
-func (c *ContextSampler) Leave(pid int) {
+// RemoveProcess removes a process that is about to exit. Its CPU time so far still counts as our own.
+func (c *ContextSampler) RemoveProcess(pid int) {
 	c.exitedCPU += c.source.cpuSecondsOf([]int{pid})
 	c.pids = slices.DeleteFunc(c.pids, func(p int) bool { return p == pid })
 }
 
-// Until registers a function for Stop to call.
-func (c *ContextSampler) Until(onStop func()) { c.onStop = onStop }
+// OnStop registers a function for Stop to call.
+func (c *ContextSampler) OnStop(onStop func()) { c.onStop = onStop }
 
-// Join adds a process that was started after StartContext.
-func (c *ContextSampler) Join(pid int) { c.pids = append(c.pids, pid) }
+// AddProcess adds a process that was started after StartContext.
+func (c *ContextSampler) AddProcess(pid int) { c.pids = append(c.pids, pid) }
 
 func (c *ContextSampler) sample() sample {
 	s := sample{at: time.Now()}

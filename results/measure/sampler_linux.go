@@ -24,7 +24,7 @@ type machine struct {
 	devices []string
 }
 
-func localMachine() machine { return machineAt(linux.Running) }
+func localMachine() machine { return machineAt(linux.Host) }
 
 func machineAt(kernel linux.Kernel) machine {
 	groups, _ := kernel.Cgroups("self") // no cgroups, no throttling
@@ -130,7 +130,7 @@ func (m machine) isSoftwareDevice(name string) bool {
 // Reads continue while a file system is frozen or waits for its journal. They therefore count only
 // if they took half of the time since the last call and this process has reads pending.
 func Completions(device string) func() (requests uint64, more bool) {
-	return machine{Kernel: linux.Running}.completions(device)
+	return machine{Kernel: linux.Host}.completions(device)
 }
 
 func (m machine) completions(device string) func() (uint64, bool) {

@@ -190,7 +190,7 @@ func TestDownstreamRequests(t *testing.T) {
 		"a server is gone":    {diskBefore, []int{42, 43}, nil},
 	} {
 		m := machineAt(fakeMachine(t, map[string]string{"proc/diskstats": tt.disks, "proc/42/net/dev": network}))
-		if diff := cmp.Diff(tt.want, m.downstream(&volumeCPU{Servers: Servers{Processes: tt.servers}})); diff != "" {
+		if diff := cmp.Diff(tt.want, m.downstream(&volumeCPU{VolumeServers: VolumeServers{Processes: tt.servers}})); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}

@@ -30,6 +30,6 @@ func nanosleep(d time.Duration) { time.Sleep(d) }
 
 type volumeCPU struct{}
 
-func newVolumeCPU(Servers) *volumeCPU { return nil }
+func newVolumeCPU(VolumeServers) *volumeCPU { return nil }
 
 func (*volumeCPU) seconds() float64 { return 0 }

@@ -2,9 +2,9 @@ package measure
 
 import "strings"
 
-// Servers identifies the local processes and kernel threads that serve the volumes. Their CPU time
+// VolumeServers identifies the local processes and kernel threads that serve the volumes. Their CPU time
 // is attributed to the volumes, not to contention.
-type Servers struct {
+type VolumeServers struct {
 	Processes []int `json:"processes,omitempty"`
 	// Threads are words in the names of kernel threads, such as a device name.
 	Threads []string `json:"kernel_threads,omitempty"`
@@ -12,7 +12,7 @@ type Servers struct {
 
 // matchesThread reports whether a thread's name contains one of Threads as a whole word: loop1
 // matches kworker/u8:3-loop1 and jbd2/loop1-8, but not loop12.
-func (s Servers) matchesThread(thread string) bool {
+func (s VolumeServers) matchesThread(thread string) bool {
 	inWord := func(text string, at int) bool {
 		return at >= 0 && at < len(text) && (text[at] >= '0' && text[at] <= '9' || text[at] >= 'a' && text[at] <= 'z')
 	}

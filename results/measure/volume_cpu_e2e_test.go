@@ -10,7 +10,7 @@ import (
 
 // The CPU time of a volume's server appears in CPU.Volume.
 func TestServersUseCPUs(t *testing.T) {
-	stop := StartJitterMonitor(Servers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
+	stop := StartJitterMonitor(VolumeServers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
 	defer stop()
 	c := StartContext(nil)
 	used := ownCPUSeconds()

@@ -11,7 +11,7 @@ import (
 
 // volumeCPU accumulates the CPU time of the volumes' servers.
 type volumeCPU struct {
-	Servers
+	VolumeServers
 
 	mu            sync.Mutex
 	samples       int
@@ -28,8 +28,8 @@ const (
 	minThreadCPU = 1e-4
 )
 
-func newVolumeCPU(servers Servers) *volumeCPU {
-	s := &volumeCPU{Servers: servers, used: map[int]float64{}}
+func newVolumeCPU(servers VolumeServers) *volumeCPU {
+	s := &volumeCPU{VolumeServers: servers, used: map[int]float64{}}
 	s.seconds()
 	s.total = 0
 	return s
@@ -74,16 +74,16 @@ func (s *volumeCPU) usedSince(pid int, minSeconds float64, include func(pid int)
 
 // serves reports whether a kernel thread currently works for one of the volumes.
 func (s *volumeCPU) serves(pid int) bool {
-	return s.matchesThread(linux.Text(fmt.Sprintf("/proc/%d/comm", pid)))
+	return s.matchesThread(linux.ReadString(fmt.Sprintf("/proc/%d/comm", pid)))
 }
 
 // scanProcesses lists all PIDs and marks the kernel threads, which a container cannot see.
 func (s *volumeCPU) scanProcesses() map[int]bool {
-	pids, _ := linux.Running.Processes() // nothing to sample if this fails
+	pids, _ := linux.Host.Processes() // nothing to sample if this fails
 	found := make(map[int]bool, len(pids))
 	for _, pid := range pids {
 		isKernel, known := s.kernelThreads[pid]
-		found[pid] = isKernel || !known && linux.Running.IsKernelThread(pid)
+		found[pid] = isKernel || !known && linux.Host.IsKernelThread(pid)
 	}
 	return found
 }

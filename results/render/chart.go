@@ -54,7 +54,7 @@ func stepCharts(run *results.Run, step results.Step) []chart {
 		if m.Unit == measure.Seconds {
 			lines = append(lines, latencySeries{metricName(m), m, measure.MergedRounds(m.Rounds)})
 		}
-		if m.Kind == measure.Mark {
+		if m.Kind == measure.Marker {
 			syncs = append(syncs, m.Rounds...)
 		}
 	}

@@ -107,7 +107,7 @@ func compareWarnings(c Comparison) page.Part {
 // candidateTable returns a row per candidate, with a latency column for each metric that any of them
 // measured.
 func candidateTable(c Comparison) page.Part {
-	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "verdict", "#headroom"}, Whole: true}
+	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "verdict", "#headroom"}, KeepTogether: true}
 	for _, candidate := range c.Candidates {
 		verdict, status, bar := "NO RESULT", "", math.NaN()
 		switch {
@@ -121,7 +121,7 @@ func candidateTable(c Comparison) page.Part {
 			bar = *candidate.Headroom
 		}
 		p.Rows = append(p.Rows, []string{candidate.Name, verdict, headroomText(candidate)})
-		p.Marks, p.Headroom = append(p.Marks, status), append(p.Headroom, bar)
+		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
 	}
 	var titles []string
 	for _, column := range metricColumns {
@@ -198,7 +198,7 @@ func mainChanges(c Comparison) page.Part {
 }
 
 func changeTable(c Comparison, title string, changes []compare.Change) page.Part {
-	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, Whole: true}
+	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, KeepTogether: true}
 	if c.Interference != nil {
 		p.Columns[1], p.Columns[2] = "#alone", "#together"
 	}
@@ -213,7 +213,7 @@ func changeTable(c Comparison, title string, changes []compare.Change) page.Part
 			outcome = "not significant"
 		}
 		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
-		p.Marks = append(p.Marks, status)
+		p.RowStatus = append(p.RowStatus, status)
 	}
 	return p
 }
@@ -236,7 +236,7 @@ func ratioText(ratio *float64) string {
 
 // runTable lists the runs behind each candidate.
 func runTable(c Comparison) page.Part {
-	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, Whole: true}
+	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, KeepTogether: true}
 	for _, candidate := range c.Candidates {
 		for _, s := range slices.Concat(candidate.Runs, candidate.Concurrent) {
 			labels := map[string]string{}

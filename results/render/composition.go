@@ -62,7 +62,7 @@ func (c composition) rows() []compositionRow {
 	var rows, small []compositionRow
 	for i, column := range c.columns {
 		for _, p := range column.components {
-			list, name, description := &rows, p.Name, p.What
+			list, name, description := &rows, p.Name, p.Description
 			if !large[name] {
 				list, name, description = &small, "smaller ones", fmt.Sprintf("Each under %.0f %%", 100*minComponentShare)
 			}

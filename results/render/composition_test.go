@@ -20,7 +20,7 @@ func TestCompositions(t *testing.T) {
 	measured := []measure.Measurement{weight}
 	for name, bytes := range map[string]float64{"stones": 70 << 20, "feathers": 19 << 20, "dust": 1 << 20} {
 		part := scalar("share", measure.Bytes, bytes, bytes, bytes)
-		part.Kind, part.Of, part.What = measure.Part, "weight", "What "+name+" are"
+		part.Kind, part.PartOf, part.Description = measure.Part, "weight", "What "+name+" are"
 		part.Labels = map[string]string{"who": "cart", measure.PartLabel: name}
 		if name != "dust" {
 			part.Rounds[1].Series = &measure.Series{Interval: .5, Values: []float64{bytes / 10, bytes / 2, bytes}}
@@ -51,7 +51,7 @@ func TestStackChart(t *testing.T) {
 	whole, part := 8.0, 5.0
 	step := results.Step{Measurements: []measure.Measurement{
 		{Metric: "weight", Unit: measure.Bytes, Rounds: []measure.Round{{Start: at, Elapsed: 2, Value: &whole, Series: &measure.Series{Interval: 1, Before: 1, Values: []float64{3, 8, 6, 4}}}}},
-		{Metric: "share", Unit: measure.Bytes, Kind: measure.Part, Of: "weight", Labels: map[string]string{measure.PartLabel: "stones"}, Rounds: []measure.Round{{
+		{Metric: "share", Unit: measure.Bytes, Kind: measure.Part, PartOf: "weight", Labels: map[string]string{measure.PartLabel: "stones"}, Rounds: []measure.Round{{
 			Start: at, Value: &part, Series: &measure.Series{Interval: 1, Before: 1, Values: []float64{2, 5, 6, 1}},
 		}}},
 	}}

@@ -34,7 +34,7 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	}
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
-	lines.Add("canary", page.If(run.Watched() != 0, "%.1f s between the steps, one small durable write at a time", run.Watched()))
+	lines.Add("canary", page.If(run.CanarySeconds() != 0, "%.1f s between the steps, one small durable write at a time", run.CanarySeconds()))
 	lines.Add("start", describeStart(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
@@ -73,8 +73,8 @@ func describeVolume(v system.Volume) string {
 	if v.FileSystem == "" {
 		return "unknown file system"
 	}
-	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.Room().Available(), "available", "free", 1)
-	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Silent, "%s", free))
+	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
+	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive, "%s", free))
 }
 
 // describePersistence returns whether synced data survives a power cut, with the evidence.
@@ -82,10 +82,10 @@ func describePersistence(p system.Persistence) string {
 	state, ok := map[system.PersistenceState]string{
 		system.PersistenceAssumed: "assumed", system.PersistenceUnknown: "unknown", system.PersistenceTested: "tested", system.NotPersistent: "not durable",
 	}[p.State]
-	if !ok || p.How == "" {
+	if !ok || p.Evidence == "" {
 		return state
 	}
-	return state + ": " + p.How
+	return state + ": " + p.Evidence
 }
 
 func describeHost(run *results.Run) string {
@@ -123,7 +123,7 @@ func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Devic
 
 func describeWorkload(w profiles.Workload) string {
 	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), exactSize(w.MessageSize), measure.Plural(w.Streams, "stream"),
-		cmp.Or(w.Replicas, profiles.Replicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
+		cmp.Or(w.Replicas, profiles.DefaultReplicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
 		page.If(w.Publishers > 0, ", %s", measure.Plural(w.Publishers, "publisher")) +
 		page.If(w.Stored > 0, ", %s stored", formatBytes(int64(w.Stored)))
 }

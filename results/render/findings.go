@@ -18,12 +18,12 @@ func findingLines(f results.Finding) (lines page.Lines) {
 	lines.Add("Threshold", page.If(f.Threshold != nil && !f.Planned(), "%s", f.Name))
 	lines.Add("Step", findingStep(f))
 	if f.Observed != nil {
-		lines.Add("Result", formatObserved(f)+page.If(formatInterval(f) != "", " (95%% CI %s)", formatInterval(f))+page.If(f.Measured > 0, ", measured for %.3g s", f.Measured))
+		lines.Add("Result", formatObserved(f)+page.If(formatInterval(f) != "", " (95%% CI %s)", formatInterval(f))+page.If(f.MeasuredSeconds > 0, ", measured for %.3g s", f.MeasuredSeconds))
 	}
 	lines.Add("Reason", f.Reason())
 	lines.Add("Cause", describeCause(f, math.MaxInt))
 	lines.Add("Log", f.Log...)
-	lines.Add("Impact", f.Meaning)
+	lines.Add("Impact", f.Impact)
 	lines.Add("Fix", f.Advice())
 	return lines
 }

@@ -71,7 +71,7 @@ func stepSeconds(step results.Step) float64 {
 }
 
 func junitCase(r Report, f results.Finding) junit.Testcase {
-	c := junit.Testcase{Name: sanitize(findingTitle(f)), Classname: junitClass(r, f.Step), Time: junitTime(f.Measured)}
+	c := junit.Testcase{Name: sanitize(findingTitle(f)), Classname: junitClass(r, f.Step), Time: junitTime(f.MeasuredSeconds)}
 	outcome := &junit.Result{Message: sanitize(findingSummary(f)), Type: f.Status.String(), Data: sanitize(findingDetails(f))}
 	switch {
 	case f.Status == results.Fail, f.Warned() && r.WarningsFail:

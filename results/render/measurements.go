@@ -38,8 +38,8 @@ func measurementsPart(run *results.Run, d *chartSet) page.Part {
 func memoryPart(run *results.Run) page.Part {
 	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
-		if s.Peak > 0 {
-			p.Rows = append(p.Rows, []string{s.Title(), s.Load, formatBytes(s.Peak)})
+		if s.PeakMemory > 0 {
+			p.Rows = append(p.Rows, []string{s.Title(), s.Load, formatBytes(s.PeakMemory)})
 		}
 	}
 	return p

@@ -25,7 +25,7 @@ func runNotes(run *results.Run) (notes []string) {
 func notes(r Report) []string {
 	run := r.Run
 	notes := slices.DeleteFunc(slices.Concat(runNotes(run), run.Volume.Notes), func(note string) bool {
-		return strings.Contains(run.Volume.Persistence.How, note) // already shown with the volume
+		return strings.Contains(run.Volume.Persistence.Evidence, note) // already shown with the volume
 	})
 	if run.Raft != nil {
 		for _, v := range run.Raft.Targets {
@@ -53,7 +53,7 @@ func notes(r Report) []string {
 // firstTouchNote explains why the first round of a metric was slower.
 func firstTouchNote(t results.FirstTouch) string {
 	return fmt.Sprintf("the first round was slower: its median is %s, that of the later ones %s (noise explains up to %s). This volume may be slow where a block is written for the first time; --precondition writes all blocks beforehand",
-		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.Most, measure.Seconds))
+		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.LaterHigh, measure.Seconds))
 }
 
 type stepNote struct{ step, text string }

@@ -28,7 +28,7 @@ func planParts(r Report, d *chartSet) []page.Part {
 	causes := page.Part{Title: "What fails first"}
 	for _, f := range capacityFindings(r.Verdict) {
 		p.Rows = append(p.Rows, []string{findingTitle(f), strings.TrimPrefix(formatThreshold(f), ">= "), formatObserved(f), formatInterval(f), formatHeadroom(f)})
-		p.Marks = append(p.Marks, f.Status.String())
+		p.RowStatus = append(p.RowStatus, f.Status.String())
 		causes.Lines.Add(findingTitle(f), f.Reason()+page.If(f.Cause != nil, " (%s)", describeCause(f, math.MaxInt)))
 	}
 	causes.Lines.Add("Saturation", describeSaturation(r.Verdict.Saturation, r.Run.Profile.Workload))
@@ -49,7 +49,7 @@ func describeSaturation(s *results.Saturation, w profiles.Workload) string {
 	if s == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%s msg/s with %s and sync %s", measure.FormatValue(s.Rate, measure.Count), measure.Plural(cmp.Or(w.Replicas, profiles.Replicas), "replica"), w.Sync)
+	text := fmt.Sprintf("%s msg/s with %s and sync %s", measure.FormatValue(s.Rate, measure.Count), measure.Plural(cmp.Or(w.Replicas, profiles.DefaultReplicas), "replica"), w.Sync)
 	if s.P99 == 0 {
 		return text + ", as far as the volume goes: servers may run out of CPU before"
 	}
@@ -94,7 +94,7 @@ func planSentence(r Report) string {
 func curveChart(curve capacity.Curve) chart {
 	d, stat := curve.Dimension, curve.Limit.Stat.String()
 	c := chart{
-		Kind: "load", Unit: measure.Seconds, caption: d.Words() + ", and how long " + curve.Step + " took", xLabel: d.Name,
+		Kind: "load", Unit: measure.Seconds, caption: d.FullTitle() + ", and how long " + curve.Step + " took", xLabel: d.Name,
 		formatX: func(x float64) string { return measure.FormatValue(x, d.Unit) },
 		Series:  slices.Compact([]string{curve.Metric + " p99", curve.Metric + " " + stat}),
 		Load:    &loadMarks{Unit: d.Unit, Threshold: curve.Limit.Bound, Sustained: curve.Sustained, Knee: curve.Knee},

@@ -25,12 +25,12 @@ func planRun(t testing.TB) *results.Run {
 	run.Profile.Thresholds[1].Title = "Election storm of {groups} Raft groups"
 	busy := measure.Context{Device: &measure.Device{Name: "nvme1n1", Busy: .98, Writes: 4000, Flushes: 900, FlushSeconds: .03, WriteSeconds: .002}}
 	addPoint := func(d results.Dimension, step results.Step, metric string, value float64, took time.Duration) results.Dimension {
-		point := results.Point{Value: value, Of: step.Name, Step: step.Name}
+		point := results.Point{Value: value, BaseStep: step.Name, Step: step.Name}
 		if value != d.Required {
-			step.Variant = d.Name + "=" + d.Text(value)
+			step.Variant = d.Name + "=" + d.FormatParameter(value)
 			point.Step = step.Title()
 		}
-		step.Parameters = map[string]string{d.Parameter: d.Text(value)}
+		step.Parameters = map[string]string{d.Parameter: d.FormatParameter(value)}
 		m := latency(metric, took/2, took, 2000)
 		if value > 5000 || d.Name == "groups" && value > 1000 {
 			for i := range m.Rounds {
@@ -53,7 +53,7 @@ func planRun(t testing.TB) *results.Run {
 	}
 	streams := results.Dimension{Name: "streams", Title: "Streams written to at once", Parameter: "streams", Unit: measure.Count, Required: 4}
 	streams = addPoint(streams, write, "store", 4, 0)
-	streams.Points = append(streams.Points, results.Point{Value: 128, Of: "block-write", Step: "block-write streams=128", Refused: "parameter streams: 128 is out of range: at most 64"})
+	streams.Points = append(streams.Points, results.Point{Value: 128, BaseStep: "block-write", Step: "block-write streams=128", SkipReason: "parameter streams: 128 is out of range: at most 64"})
 	elections := results.Step{Name: "election-storm", Probe: "term-vote", Topic: "elections", Semaphore: 4096}
 	groups := results.Dimension{Name: "groups", Setting: "max_concurrent_io", Title: "Raft groups", Parameter: "groups", Unit: measure.Count, Required: 2000}
 	for _, value := range []float64{2000, 1190, 1090} {

@@ -46,7 +46,7 @@ func statusSign(f results.Finding) string {
 
 // latencyPart returns the latency table: one row per operation, in milliseconds.
 func latencyPart(r Report) page.Part {
-	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, Whole: true}
+	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, KeepTogether: true}
 	var excluded, variants bool
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
@@ -61,7 +61,7 @@ func latencyPart(r Report) page.Part {
 		}
 		variants = variants || op.Variants > 1
 		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
-		p.Marks = append(p.Marks, status)
+		p.RowStatus = append(p.RowStatus, status)
 	}
 	p.Rest = strings.TrimSpace(page.If(excluded, "* Without samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
 	return p
@@ -92,12 +92,12 @@ func resultsPart(r Report) page.Part {
 		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, statusWord(t.Finding))
 	}
 	slices.SortStableFunc(thresholds, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
-	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, Whole: true}
+	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, KeepTogether: true}
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
 			shown[t.Metric] = true
 			p.Rows = append(p.Rows, []string{statusSign(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding) + page.If(t.Excluded, "*")})
-			p.Marks = append(p.Marks, t.Status.String())
+			p.RowStatus = append(p.RowStatus, t.Status.String())
 		}
 	}
 	return p
@@ -141,7 +141,7 @@ func markFolded(parts []page.Part) []page.Part {
 func problemParts(v results.Verdict) (parts []page.Part) {
 	for _, f := range v.Problems() {
 		if !f.NoData {
-			parts = append(parts, page.Part{Status: f.Status.String(), Title: strings.ToUpper(f.Word()) + " " + findingTitle(f), Lines: findingLines(f)})
+			parts = append(parts, page.Part{Status: f.Status.String(), Title: strings.ToUpper(f.StatusText()) + " " + findingTitle(f), Lines: findingLines(f)})
 		}
 	}
 	return parts
@@ -155,9 +155,9 @@ func thresholdParts(v results.Verdict) []page.Part {
 		if f.Threshold == nil {
 			continue
 		}
-		table.Rows = append(table.Rows, []string{findingTitle(f), f.Word(), formatObserved(f), formatInterval(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
-		table.Marks = append(table.Marks, f.Status.String())
-		if line := (page.Line{Name: f.ID + " " + formatThreshold(f), Value: f.Meaning}); !slices.Contains(rationale.Lines, line) {
+		table.Rows = append(table.Rows, []string{findingTitle(f), f.StatusText(), formatObserved(f), formatInterval(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
+		table.RowStatus = append(table.RowStatus, f.Status.String())
+		if line := (page.Line{Name: f.ID + " " + formatThreshold(f), Value: f.Impact}); !slices.Contains(rationale.Lines, line) {
 			rationale.Lines.Add(line.Name, line.Value)
 		}
 	}

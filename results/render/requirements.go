@@ -46,18 +46,18 @@ func requirementsParts(req *results.Requirements) []page.Part {
 		disk.Rows = append(disk.Rows, ioRateRow("sustained", *req.Sustained, ""))
 	}
 	for _, burst := range req.Bursts {
-		if burst.Within == 0 {
+		if burst.Threshold == 0 {
 			disk.Rows = append(disk.Rows, ioRateRow(burst.Title, burst.IORate, measure.FormatFixed(burst.Measured, measure.BytesPerSecond)))
 			continue
 		}
-		disk.Rows = append(disk.Rows, ioRateRow(burst.Title+", within "+measure.FormatValue(burst.Within, measure.Seconds), burst.IORate, page.If(burst.AtLeast, "over ")+measure.FormatFixed(burst.Took, measure.Seconds)))
+		disk.Rows = append(disk.Rows, ioRateRow(burst.Title+", within "+measure.FormatValue(burst.Threshold, measure.Seconds), burst.IORate, page.If(burst.AtLeast, "over ")+measure.FormatFixed(burst.Seconds, measure.Seconds)))
 	}
 	for _, f := range req.Fsyncs {
 		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.FormatValue(f.Bound, measure.Seconds))
 		if f.Level == profiles.LevelWarn {
 			name += " (else a warning)"
 		}
-		disk.Rows = append(disk.Rows, ioRateRow(name, results.IORate{}, measure.FormatFixed(f.Took, measure.Seconds)))
+		disk.Rows = append(disk.Rows, ioRateRow(name, results.IORate{}, measure.FormatFixed(f.Observed, measure.Seconds)))
 	}
 	disk.Rest = describeSpace(req)
 	if req.Sustained == nil {
@@ -71,12 +71,12 @@ func requirementsParts(req *results.Requirements) []page.Part {
 	for _, v := range req.Volumes {
 		from := "no size"
 		switch {
-		case v.Any:
+		case v.AnySize:
 			from = "any size"
-		case v.From > 0:
-			from = measure.Comma(v.From>>30) + " GiB" // not rounded: 4,096 GiB may be too small where 4,097 are enough
+		case v.MinSize > 0:
+			from = measure.Comma(v.MinSize>>30) + " GiB" // not rounded: 4,096 GiB may be too small where 4,097 are enough
 		}
-		cloud.Rows = append(cloud.Rows, []string{v.Title, from, v.Short})
+		cloud.Rows = append(cloud.Rows, []string{v.Title, from, v.Shortfall})
 	}
 	return []page.Part{disk, cloud}
 }

@@ -116,8 +116,8 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 
 // truncateTable cuts a table to at most limit lines, including one that counts the rows left out.
 func truncateTable(p page.Part, limit int) page.Part {
-	problems := len(p.Marks)
-	if i := slices.Index(p.Marks, results.Pass.String()); i >= 0 {
+	problems := len(p.RowStatus)
+	if i := slices.Index(p.RowStatus, results.Pass.String()); i >= 0 {
 		problems = i
 	}
 	if limit = min(limit, max(problems, maxPassedRows)+1); len(p.Rows) > limit {

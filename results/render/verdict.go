@@ -21,7 +21,7 @@ func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.Str
 func verdictSentence(r Report) string {
 	v := r.Verdict
 	switch {
-	case r.Run.Needs:
+	case r.Run.RequirementsOnly:
 		return requirementsSentence(r)
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but skipped steps leave the volume unqualified."
@@ -35,7 +35,7 @@ func verdictSentence(r Report) string {
 		return "This volume cannot sustain the workload."
 	case v.Status == results.Inconclusive:
 		return "This run cannot tell whether the volume sustains the workload."
-	case slices.ContainsFunc(v.Findings, results.Finding.DoubtsDurability):
+	case slices.ContainsFunc(v.Findings, results.Finding.IsNoopSync):
 		return "This volume is fast enough, but may not persist data."
 	case v.Status == results.Warn:
 		return "This volume can sustain the workload, with warnings."
@@ -93,7 +93,7 @@ func explanation(r Report) (lines page.Lines) {
 		if why == "" && len(f.Reasons) > 0 {
 			why = f.Reasons[0]
 		}
-		impact, _, _ := strings.Cut(f.Meaning, ". ") // the rest is the source of the threshold
+		impact, _, _ := strings.Cut(f.Impact, ". ") // the rest is the source of the threshold
 		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
 			impact = "unknown; if the threshold is exceeded: " + uncapitalize(impact)
 		}
@@ -118,7 +118,7 @@ func describeFinding(f results.Finding) string {
 
 // causeNames has the wording of the causes whose name does not explain itself.
 var causeNames = map[cause.Name]string{
-	cause.Slots: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
+	cause.Semaphore: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
 	cause.CPU: "CPU contention", cause.Memory: "memory pressure", cause.Unknown: "cause unknown",
 }
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Stall is the content of a /proc/pressure file: the share of time (0 to 1) over the last 10, 60
+// Pressure is the content of a /proc/pressure file: the share of time (0 to 1) over the last 10, 60
 // and 300 seconds in which at least one task (Some) or all tasks (Full) stalled.
-type Stall struct {
+type Pressure struct {
 	Some10  float64 `json:"some_10s"`
 	Some60  float64 `json:"some_60s"`
 	Some300 float64 `json:"some_300s"`
@@ -40,7 +40,7 @@ type Limits struct {
 	IO       []IOLimit `json:"io,omitempty"`
 	IOWeight int64     `json:"io_weight,omitempty"`
 	// IOPressure is the cgroup's own, which cgroup v1 does not have.
-	IOPressure *Stall `json:"io_pressure,omitempty"`
+	IOPressure *Pressure `json:"io_pressure,omitempty"`
 }
 
 // IOLimit is a cgroup's IOPS and bytes-per-second limit on a device. Zero means no limit.
@@ -53,8 +53,8 @@ type IOLimit struct {
 	Writes     int64  `json:"writes,omitempty"`
 }
 
-// On returns the limit on a block device or partition, or nil if there is none.
-func (l *Limits) On(device string) *IOLimit {
+// IOLimitOn returns the limit on a block device or partition, or nil if there is none.
+func (l *Limits) IOLimitOn(device string) *IOLimit {
 	if l == nil {
 		return nil
 	}
@@ -95,6 +95,6 @@ type Clock struct {
 	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
 	// Synchronised reports whether NTP or the like disciplines the clock; nil if unknown.
 	Synchronised *bool `json:"synchronised,omitempty"`
-	// Off is the kernel's estimate of the max error in seconds; 0 if not synchronised.
-	Off float64 `json:"off_seconds,omitempty"`
+	// MaxError is the kernel's estimate of the max error in seconds; 0 if not synchronised.
+	MaxError float64 `json:"off_seconds,omitempty"`
 }

@@ -64,15 +64,15 @@ type Volume struct {
 	// Below lists the underlying layers from the top down, if there is more than one device.
 	Below       []Layer     `json:"below,omitempty"`
 	Persistence Persistence `json:"persistence"`
-	// Silent reports that the volume did not respond, so that only mount table data is known.
-	Silent bool `json:"silent,omitempty"`
+	// Unresponsive reports that the volume did not respond, so that only mount table data is known.
+	Unresponsive bool `json:"silent,omitempty"`
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
 	// as Silent. It is not saved: Notes has the reason.
 	Incomplete bool `json:"-"`
-	// Answer is the latency of a direct read in seconds; 0 if none was made.
-	Answer float64 `json:"answer_seconds,omitempty"`
-	// Fault is the error of that read.
-	Fault string `json:"fault,omitempty"`
+	// ReadLatency is the latency of a direct read in seconds; 0 if none was made.
+	ReadLatency float64 `json:"answer_seconds,omitempty"`
+	// ReadError is the error of that read.
+	ReadError string `json:"fault,omitempty"`
 	// Notes explain what could not be determined.
 	Notes []string `json:"notes,omitempty"`
 }
@@ -95,8 +95,8 @@ func (v Volume) Devices() (names []string) {
 	return names
 }
 
-// Room returns the free space at the time of inspection.
-func (v Volume) Room() Free {
+// FreeSpace returns the free space at the time of inspection.
+func (v Volume) FreeSpace() Free {
 	return Free{Bytes: v.AvailableBytes, Size: v.SizeBytes, Pool: v.Pool, Inodes: v.InodesFree, InodesKnown: v.Inodes > 0}
 }
 
@@ -154,8 +154,8 @@ type Layer struct {
 // Persistence states whether synced data survives a power cut.
 type Persistence struct {
 	State PersistenceState `json:"state"`
-	// How is the evidence for State.
-	How string `json:"how"`
+	// Evidence is the evidence for State.
+	Evidence string `json:"how"`
 }
 
 // PersistenceState is what is known about persistence. No state claims that data is safe: power
@@ -180,14 +180,14 @@ var networkPrefixes = []string{
 	"s3fs", "mount-s3", "gcsfuse", "blobfuse", "rclone", "seaweedfs", "mfs",
 }
 
-// OverNetwork reports whether a file system type, as the kernel names it, is a network file
+// IsNetwork reports whether a file system type, as the kernel names it, is a network file
 // system.
-func OverNetwork(fileSystem string) bool {
+func IsNetwork(fileSystem string) bool {
 	kind := strings.TrimPrefix(fileSystem, "fuse.")
 	return slices.ContainsFunc(networkPrefixes, func(name string) bool { return strings.HasPrefix(kind, name) })
 }
 
-// ByProcess reports whether a file system type is served by a process on this machine or its host.
-func ByProcess(fileSystem string) bool {
+// IsUserSpace reports whether a file system type is served by a process on this machine or its host.
+func IsUserSpace(fileSystem string) bool {
 	return strings.HasPrefix(fileSystem, "fuse") || strings.HasPrefix(fileSystem, "virtiofs")
 }

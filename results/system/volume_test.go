@@ -8,7 +8,7 @@ func TestOverNetwork(t *testing.T) {
 		"nfs4": true, "fuse.sshfs": true, "fuse.mount-s3": true, "fuse.mfs": true, "9p": true,
 		"ext4": false, "ntfs3": false, "ramfs": false, "fuse.unionfs": false, "fuse.s": false, "virtiofs": false, "": false,
 	} {
-		if got := OverNetwork(name); got != want {
+		if got := IsNetwork(name); got != want {
 			t.Errorf("%q over a network: %v", name, got)
 		}
 	}

@@ -23,7 +23,7 @@ func TestFullPool(t *testing.T) {
 		for _, process := range []*host.Server{nil, {Store: &host.Store{VolumeSize: 1 << 30, Pool: pool}}} {
 			seen := threeServers(3, says("", "{}"))
 			seen.Servers[0].Process, seen.Missed = process, []Missed{{What: "the store /data", Why: "no answer", Hangs: true}}
-			seen.Facts = machine.Examine(system.Volume{Path: "/data", Silent: true, SizeBytes: 1 << 30, Pool: pool}, host.Facts{})
+			seen.Facts = machine.Examine(system.Volume{Path: "/data", Unresponsive: true, SizeBytes: 1 << 30, Pool: pool}, host.Facts{})
 			for _, first := range []string{Check(seen).Page().Lines[0].Value, seen.Facts.Page().Lines[0].Value} {
 				if !strings.Contains(first, want) {
 					t.Errorf("pool %q: %s", pool, first)

@@ -80,7 +80,7 @@ func slowStorage(in *incident) *finding.Finding {
 	} else {
 		f.Now = append(f.Now, "reduce the load: publishers, consumers that are created and deleted, snapshots and backups on the same storage")
 	}
-	if slices.ContainsFunc(in.servers, func(v *view) bool { return v.version != "" && !natsfs.TakesSlots(v.version) }) {
+	if slices.ContainsFunc(in.servers, func(v *view) bool { return v.version != "" && !natsfs.HasMaxConcurrentIO(v.version) }) {
 		f.After = append(f.After, "nats-server 2.12.14, 2.14.4 and later have 4,096 I/O slots instead of 4 to 16")
 	}
 	if slow.first.IsZero() {

@@ -173,7 +173,7 @@ func (e *Examination) answer() (page.Lines, []page.Part) {
 func (e *Examination) Lines() page.Lines {
 	on := e.Volume
 	var lines page.Lines
-	room := page.If(on.SizeBytes > 0, "; %s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.Room().Available())
+	room := page.If(on.SizeBytes > 0, "; %s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.FreeSpace().Available())
 	lines.Add("volume", page.If(on.Path != "", "%s: %s%s", on.Path, ground(on), room))
 	for _, s := range e.Machine.Servers {
 		lines.Add("server", e.serverWords(s))

@@ -20,7 +20,7 @@ func soundVolume() system.Volume {
 		Path: "/data/js", MountPoint: "/data", FileSystem: "xfs", Number: "259:0", MountOptions: []string{"rw", "noatime"},
 		SizeBytes: 100 << 30, FreeBytes: 60 << 30, AvailableBytes: 60 << 30, Inodes: 1e7, InodesFree: 1e7,
 		Device:      system.Device{Name: "nvme0n1p1", Disk: "nvme0n1", Number: "259:1", Kind: "NVMe", Model: "Samsung", WriteCache: "write back", Rotational: new(false)},
-		Persistence: system.Persistence{State: system.PersistenceAssumed, How: "nothing speaks against it"},
+		Persistence: system.Persistence{State: system.PersistenceAssumed, Evidence: "nothing speaks against it"},
 	}
 }
 
@@ -58,7 +58,7 @@ func TestHints(t *testing.T) {
 		"errors of a device that had this name before": {func(_ *system.Volume, m *host.Facts, _ *host.Server) {
 			m.Messages = []host.Message{{Kind: host.DeviceError, Last: noon, Count: 1, Text: "I/O error, dev sda", Earlier: true}}
 		}, "", ""},
-		"silent":       {func(on *system.Volume, _ *host.Facts, _ *host.Server) { on.Silent = true }, "volume-silent!", "/data/js"},
+		"silent":       {func(on *system.Volume, _ *host.Facts, _ *host.Server) { on.Unresponsive = true }, "volume-silent!", "/data/js"},
 		"frozen":       {func(_ *system.Volume, _ *host.Facts, s *host.Server) { s.Frozen = true }, "frozen!", "fsfreeze --unfreeze /proc/7/root/data/js"},
 		"in memory":    {func(on *system.Volume, _ *host.Facts, _ *host.Server) { on.Persistence.State = system.NotPersistent }, "not-durable!", ""},
 		"NFS":          {func(on *system.Volume, _ *host.Facts, _ *host.Server) { on.FileSystem = "nfs4" }, "network-file-system", "nfs4"},

@@ -88,7 +88,7 @@ func pressure(e *examining) {
 	}
 	for _, p := range []struct {
 		of    string
-		stall system.Stall
+		stall system.Pressure
 		bound finding.Threshold
 		about *finding.About
 	}{

@@ -55,7 +55,7 @@ func memLimit(e *examining, s host.Server, pid string) {
 
 func serverSlots(e *examining, s host.Server, pid string) {
 	change := "remove max_concurrent_io from nats.conf: the default of this version is 4,096"
-	if !natsfs.TakesSlots(s.Version) {
+	if !natsfs.HasMaxConcurrentIO(s.Version) {
 		change = "nats-server 2.12.14 or 2.14.4 and later, which has 4,096"
 	}
 	if slots := measure.Plural(s.Slots, "I/O slot"); s.Slots > 0 {

@@ -21,8 +21,8 @@ func Settings(name string, c config.Config) (found []*finding.Finding) {
 		f.Threshold, f.After = "", []string{"max_file_store below the size of the volume"}
 		found = append(found, f)
 	}
-	if c.Slots > 0 && float64(c.Slots) <= finding.FewSlots.Value {
-		found = append(found, finding.SlotsFew.On("remove max_concurrent_io from nats.conf").Says("%s: max_concurrent_io is %d", name, c.Slots))
+	if c.MaxConcurrentIO > 0 && float64(c.MaxConcurrentIO) <= finding.FewSlots.Value {
+		found = append(found, finding.SlotsFew.On("remove max_concurrent_io from nats.conf").Says("%s: max_concurrent_io is %d", name, c.MaxConcurrentIO))
 	}
 	return found
 }

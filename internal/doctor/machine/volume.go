@@ -27,12 +27,12 @@ func frozen(e *examining, s host.Server, _ string) {
 
 func silentVolume(e *examining) {
 	switch on := e.on; {
-	case on.Silent:
+	case on.Unresponsive:
 		e.find(finding.VolumeSilent.Says("the volume of %s (%s) gave no answer within 8 s", on.Path, on.FileSystem))
-	case on.Fault != "":
-		e.find(finding.ReadFailed.Says("%s", on.Fault))
-	case on.Answer > 0:
-		e.isFine("a read past the page cache took " + page.Seconds(on.Answer))
+	case on.ReadError != "":
+		e.find(finding.ReadFailed.Says("%s", on.ReadError))
+	case on.ReadLatency > 0:
+		e.isFine("a read past the page cache took " + page.Seconds(on.ReadLatency))
 	}
 	for _, u := range e.machine.Unread {
 		if u.Hangs {
@@ -42,7 +42,7 @@ func silentVolume(e *examining) {
 }
 
 func notDurable(e *examining) {
-	switch how := e.on.Persistence.How; {
+	switch how := e.on.Persistence.Evidence; {
 	case e.on.Persistence.State == system.NotPersistent:
 		e.find(finding.NotDurable.Says("%s", how))
 	case e.on.Persistence.State == system.PersistenceAssumed:
@@ -58,7 +58,7 @@ var copying = []string{"btrfs", "zfs", "bcachefs"}
 func fileSystemKind(e *examining) {
 	switch kind := e.on.FileSystem; {
 	case kind == "":
-	case system.OverNetwork(kind):
+	case system.IsNetwork(kind):
 		e.find(finding.NetworkFileSystem.Says("%s is a network file system", kind))
 	case strings.HasPrefix(kind, "fuse"):
 		e.find(finding.FUSE.Says("%s is served by a process of its own (FUSE)", kind))
@@ -92,14 +92,14 @@ func littleSpace(e *examining) {
 		e.find(finding.ReadOnly.Says("the volume is mounted read-only"))
 		return
 	}
-	what := fmt.Sprintf("%s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.Room().Available())
+	what := fmt.Sprintf("%s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.FreeSpace().Available())
 	if reserve := on.FreeBytes - on.AvailableBytes; reserve > 0 {
 		what += ", " + page.Size(reserve) + " more for root alone"
 	}
 	if on.Inodes > 0 {
 		what += fmt.Sprintf("; %s of %s free", measure.Comma(on.InodesFree), measure.Plural(on.Inodes, "inode"))
 	}
-	if full := finding.Full(on.Room()); full != nil {
+	if full := finding.Full(on.FreeSpace()); full != nil {
 		e.find(full.Says("the volume is nearly full: %s", what))
 	} else {
 		e.isFine(what)

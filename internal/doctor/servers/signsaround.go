@@ -37,10 +37,10 @@ func busyDevice(s *server) string {
 // fullDevice: it always has a request to do, and these take very long or do not end.
 func fullDevice(s *server) string {
 	d, slowest := s.device()
-	if d.Busy >= cause.DeviceFull && slowest >= cause.DeviceStall {
+	if d.Busy >= cause.DeviceSaturated && slowest >= cause.DeviceStall {
 		return busyDevice(s)
 	}
-	return page.If(d.Busy >= cause.DeviceFull && d.Reads+d.Writes+d.Flushes == 0, "its device %s was busy all the time and ended no request", d.Name)
+	return page.If(d.Busy >= cause.DeviceSaturated && d.Reads+d.Writes+d.Flushes == 0, "its device %s was busy all the time and ended no request", d.Name)
 }
 
 // idleDevice speaks against a device.
@@ -60,7 +60,7 @@ func (s *server) ioLimit() *system.IOLimit {
 	if s.Process == nil || d.Name == "" {
 		return nil
 	}
-	return s.Process.Limits.On(d.Name)
+	return s.Process.Limits.IOLimitOn(d.Name)
 }
 
 // heldBack: its writes take long, its device has little to do, and its cgroup has a limit there.

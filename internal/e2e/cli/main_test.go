@@ -74,7 +74,7 @@ func (w withProgram) Run() int {
 //	interrupt DIR PROGRAM [ARG...]  sends SIGINT once a round runs in DIR, and expects exit code 130
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	root := clitest.Target(t)
+	root := clitest.NewVolume(t)
 	profile, err := filepath.Abs(shortProfile)
 	if err != nil {
 		t.Fatal(err)

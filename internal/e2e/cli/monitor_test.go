@@ -169,7 +169,7 @@ func TestMonitorMetrics(t *testing.T) {
 	if code, stderr := w.end(t, os.Interrupt); code != exitPass {
 		t.Errorf("exit code %d after Ctrl-C\n%s", code, stderr)
 	}
-	clitest.Empty(t, volume.Path())
+	clitest.RequireEmpty(t, volume.Path())
 }
 
 // TestMonitorExitsOnHungVolume: SIGTERM ends the program although the volume hangs, and the
@@ -223,14 +223,14 @@ func TestCanaryKilled(t *testing.T) {
 	}
 	w.waitForValue(t, "storebench_canary_errors_total", "other", 1)
 	w.end(t, os.Interrupt)
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // TestMonitorRemovesLeftovers: a dead run's directory is removed, but not a user's copy of it.
 func TestMonitorRemovesLeftovers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	left, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "other-run"})
+	left, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{RunID: "other-run"})
 	if err != nil {
 		t.Fatal(err)
 	}

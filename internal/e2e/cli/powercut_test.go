@@ -80,7 +80,7 @@ func TestPowercut(t *testing.T) {
 	readOnly(0)
 	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
 	expect(0, "tested: 2 power cuts lost nothing, last on ", checks...)
-	expect(0, "do not count here", append([]string{"check", clitest.Target(t)}, checks[2:]...)...)
+	expect(0, "do not count here", append([]string{"check", clitest.NewVolume(t)}, checks[2:]...)...)
 
 	if err := disk.SetFaults(volumetest.Faults(t, "lie")...); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestPowercut(t *testing.T) {
 	for _, path := range kept {
 		expect(0, "removed  "+path, "clean", path)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // TestPowercutLogBreaks: write exits with an error when the reader of its log goes away.

@@ -42,7 +42,7 @@ func TestQuickStart(t *testing.T) {
 	if o.Code != exitPass && !regexp.MustCompile(`(?m)^exit status [34]$`).MatchString(o.Stderr) || !strings.Contains(o.Stdout, "Thresholds: ") {
 		t.Errorf("no verdict:\n%s%s", o.Stdout, o.Stderr)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // TestPlanGrowingQueue: with a 20 ms fsync one stream stores at most 50 msg/s. At 80 msg/s no
@@ -55,7 +55,7 @@ func TestPlanGrowingQueue(t *testing.T) {
 	if o.Code != exitFail && o.Code != exitInconclusive {
 		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 const oneWriterProfile = `name: one-writer
@@ -76,11 +76,11 @@ func TestPlanOnSlowVolume(t *testing.T) {
 	doc := filepath.Join(t.TempDir(), "plan.json")
 	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "one-writer.yaml", oneWriterProfile),
 		"--dimension", "rate", "--duration", "10s", "-o", "text", "-o", "json="+doc)
-	findings := clitest.Document(t, doc).Verdict.Findings
+	findings := clitest.ReadResult(t, doc).Verdict.Findings
 	if f := findings[len(findings)-1]; !f.Planned() || f.Observed != nil && *f.Observed > 130 {
 		t.Errorf("%+v\n%s%s", f, o.Stdout, o.Stderr)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 const restartProfile = `name: restarts
@@ -101,11 +101,11 @@ func TestPlanLargeStore(t *testing.T) {
 	dir := volumetest.Block(t, faultfs.BlockConfig{Size: size}).Path()
 	profile, doc := tempFile(t, "restarts.yaml", restartProfile), filepath.Join(t.TempDir(), "plan.json")
 	o := clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "400MiB", "-o", "text", "-o", "json="+doc)
-	if e := clitest.Document(t, doc).Extrapolated; e == nil || len(e.Points) != 3 || e.Points[2].Value > size/4 {
+	if e := clitest.ReadResult(t, doc).Extrapolated; e == nil || len(e.Points) != 3 || e.Points[2].Value > size/4 {
 		t.Errorf("%+v\n%s%s", e, o.Stdout, o.Stderr)
 	}
 	clitest.RequireCode(t, clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "1GiB"), exitUsage)
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 const soakProfile = `name: short-soak
@@ -123,7 +123,7 @@ limits:
 // TestSoakInterrupted: an interrupted soak evaluates the rounds that it completed.
 func TestSoakInterrupted(t *testing.T) {
 	t.Parallel()
-	dir, doc := clitest.Target(t), filepath.Join(t.TempDir(), "run.json")
+	dir, doc := clitest.NewVolume(t), filepath.Join(t.TempDir(), "run.json")
 	cmd := clitest.Command(t, "storebench", "check", dir, "--profile", tempFile(t, "soak.yaml", soakProfile), "-o", "json="+doc)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -138,16 +138,16 @@ func TestSoakInterrupted(t *testing.T) {
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
 		t.Errorf("%v, want exit code %d", err, exitInterrupted)
 	}
-	if f := clitest.Document(t, doc).Finding(t, "fsync.fdatasync max", "fsync"); f.Observed == nil {
+	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.fdatasync max", "fsync"); f.Observed == nil {
 		t.Errorf("not evaluated: %+v", f)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // TestLocalServer runs beside a real nats-server process. It is not parallel, because doctor and
 // check find every server on the machine.
 func TestLocalServer(t *testing.T) {
-	volume := clitest.Target(t)
+	volume := clitest.NewVolume(t)
 	store, dir := filepath.Join(volume, "deep", "below", "the", "mount"), filepath.Join(volume, "other")
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -184,13 +184,13 @@ func TestLocalServer(t *testing.T) {
 	if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(o.Stderr, text) }) {
 		t.Errorf("want %q in:\n%s", want, o.Stderr)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 
 	o = clitest.Run(t, "check", dir, "--allow-live", "--profile", shortProfile)
 	if o.Code == exitTool || o.Code == exitUsage || !strings.Contains(o.Stderr, "live JetStream data") {
 		t.Errorf("--allow-live: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // freeAddress returns a local address that was unused a moment ago.

@@ -23,7 +23,7 @@ import (
 // TestSimulate mounts a volume, changes its faults through stdin, and unmounts it with SIGINT.
 func TestSimulate(t *testing.T) {
 	t.Parallel()
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	temp := t.TempDir()
 	dir := filepath.Join(temp, "slow")
 	if err := os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700); err != nil {
@@ -109,7 +109,7 @@ func TestSimulate(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(temp, "*")); err != nil || len(left) != 1 {
 		t.Errorf("left in the temporary directory: %v, %v", left, err)
 	}
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // attackingMkfs is a mkfs that first runs the attack in $SWAP.
@@ -121,7 +121,7 @@ sh -c "$SWAP" && exec "$MKFS" "$@"
 // mount, make it stay, or have another one unmounted.
 func TestSimulateSymlinkAttack(t *testing.T) {
 	t.Parallel()
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	mkfs, err := exec.LookPath("mkfs.ext4")
 	if err != nil {
 		t.Fatal(err)

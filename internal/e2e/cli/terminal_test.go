@@ -14,7 +14,7 @@ import (
 // TestTerminal checks that the report or the error comes after all progress output.
 func TestTerminal(t *testing.T) {
 	t.Parallel()
-	dir := clitest.Target(t)
+	dir := clitest.NewVolume(t)
 	for _, test := range []struct {
 		name, args string
 		ctrlC      bool

@@ -18,7 +18,7 @@ import (
 )
 
 // acks returns the publish ack latencies of a step.
-func acks(t *testing.T, doc clitest.Judged, title string) *measure.Distribution {
+func acks(t *testing.T, doc clitest.ResultFile, title string) *measure.Distribution {
 	t.Helper()
 	all := &measure.Distribution{}
 	for _, m := range doc.Step(title).Measurements {
@@ -147,7 +147,7 @@ func TestSmallMemoryDirIsRejected(t *testing.T) {
 	g := newTarget(t)
 	const size = 16 << 20
 	tmpfs, err := faultfs.NewTmpfs(t.Context(), g.memory, size)
-	volumetest.Need(t, "root", err)
+	volumetest.Require(t, "root", err)
 	defer func() {
 		if err := tmpfs.Close(); err != nil {
 			t.Error(err)
@@ -156,5 +156,5 @@ func TestSmallMemoryDirIsRejected(t *testing.T) {
 	o := clitest.Run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold))...)
 	clitest.RequireCode(t, o, 2)
 	requireContains(t, o.Stderr, measure.Size(size).Human()+" available", "--memory-dir")
-	clitest.Empty(t, g.memory)
+	clitest.RequireEmpty(t, g.memory)
 }

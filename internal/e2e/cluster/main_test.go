@@ -77,7 +77,7 @@ func newTarget(t *testing.T, faults ...string) target {
 	t.Helper()
 	volume := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: volumetest.Faults(t, faults...)})
 	memory, err := os.MkdirTemp("/dev/shm", "storebench-e2e-")
-	volumetest.Need(t, "/dev/shm", err)
+	volumetest.Require(t, "/dev/shm", err)
 	t.Cleanup(func() {
 		if err := os.RemoveAll(memory); err != nil {
 			t.Error(err)
@@ -85,8 +85,8 @@ func newTarget(t *testing.T, faults ...string) target {
 	})
 	t.Cleanup(func() {
 		waitForExit(t)
-		clitest.Empty(t, volume.Path())
-		clitest.Empty(t, memory)
+		clitest.RequireEmpty(t, volume.Path())
+		clitest.RequireEmpty(t, memory)
 	})
 	return target{volume.Path(), memory}
 }
@@ -110,12 +110,12 @@ func exists(pattern ...string) bool {
 }
 
 // run runs storebench and returns its output and result file.
-func run(t *testing.T, args ...string) (clitest.Outcome, clitest.Judged) {
+func run(t *testing.T, args ...string) (clitest.Outcome, clitest.ResultFile) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "run.json")
 	o := clitest.Run(t, append(slices.Clip(args), "-o", "text", "-o", "json="+path)...)
 	t.Logf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
-	return o, clitest.Document(t, path)
+	return o, clitest.ReadResult(t, path)
 }
 
 // start starts storebench in its own process group, as a shell does, and waits until
@@ -152,7 +152,7 @@ func processes(t *testing.T) (pids []int) {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if pid, err := strconv.Atoi(e.Name()); err == nil && slices.Contains(procFields(pid, "environ"), clitest.Mark(t)) {
+		if pid, err := strconv.Atoi(e.Name()); err == nil && slices.Contains(procFields(pid, "environ"), clitest.ProcessTag(t)) {
 			pids = append(pids, pid)
 		}
 	}

@@ -47,7 +47,7 @@ func TestKilledServersMakeTheRunInconclusive(t *testing.T) {
 	if code := wait(cmd); code != 4 {
 		t.Errorf("exit code %d, want 4", code)
 	}
-	incidents := clitest.Document(t, path).Incidents
+	incidents := clitest.ReadResult(t, path).Incidents
 	if len(incidents) != 1 || incidents[0].Kind != results.ToolError {
 		t.Fatalf("incidents are %+v, want one tool error", incidents)
 	}
@@ -102,7 +102,7 @@ func clean(t *testing.T, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
 		clitest.RequireCode(t, clitest.Run(t, "clean", dir), 0)
-		clitest.Empty(t, dir)
+		clitest.RequireEmpty(t, dir)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestKilledRun(t *testing.T) {
 	t.Parallel()
 	v := fuse(t)
 	run := startCheck(t, v.Path(), "--profile", profile(t, "probe: fsync, duration: 2m"))
-	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(v.Path()))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(v.Path()))
 	scratch := waitForFile(t, v.Path(), "storebench-*")
 	must(t, v.SetFaults(volumetest.Faults(t, "fsync 5m")...))
 	var last faultfs.Counts
@@ -52,7 +52,7 @@ func TestKilledRun(t *testing.T) {
 }
 
 func TestInterruptKeepsMeasurements(t *testing.T) {
-	dir := clitest.Target(t)
+	dir := clitest.NewVolume(t)
 	run := startCheck(t, dir, "--profile", profile(t, repeatedFsync))
 	waitForFile(t, dir, "storebench-*", "step0-[1-9]*") // any round but the first
 	must(t, run.cmd.Process.Signal(os.Interrupt))
@@ -66,7 +66,7 @@ func TestInterruptKeepsMeasurements(t *testing.T) {
 // abandonScratch creates a scratch directory as a killed run leaves it.
 func abandonScratch(t *testing.T, dir string) string {
 	t.Helper()
-	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "dead"})
+	s, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{RunID: "dead"})
 	must(t, err)
 	must(t, s.Release())
 	return s.Path
@@ -75,7 +75,7 @@ func abandonScratch(t *testing.T, dir string) string {
 // Leftovers are removed even if they have filled the volume. A volume that others filled is refused.
 func TestVolumeFullOfLeftovers(t *testing.T) {
 	dir, short := t.TempDir(), profile(t, shortFsync)
-	volumetest.Need(t, "root", unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=256"))
+	volumetest.Require(t, "root", unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=256"))
 	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
 	fill := func(dir string) {
 		for i := 0; ; i++ {
@@ -88,11 +88,11 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 	}
 	fill(abandonScratch(t, dir))
 	expect(t, clitest.Run(t, "clean", dir), 0)
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 
 	fill(abandonScratch(t, dir))
 	runCheck(t, dir, "--profile", short).requireCompleted()
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 
 	fill(dir)
 	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "one more file")
@@ -106,10 +106,10 @@ func TestReserve(t *testing.T) {
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
 	large := profile(t, "probe: fsync, duration: 2m, set: {max-bytes: 130MiB, writes-per-second: 10}")
 	first := startCheck(t, a, "--profile", large)
-	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(a))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(a))
 	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
 	expect(t, runCheck(t, b, "--profile", large).Outcome, 1, id)
-	clitest.Empty(t, b)
+	clitest.RequireEmpty(t, b)
 
 	free, err := volume.FreeSpace(root)
 	must(t, err)
@@ -124,9 +124,9 @@ func TestReserve(t *testing.T) {
 }
 
 func TestStoreTooLarge(t *testing.T) {
-	dir := clitest.Target(t)
+	dir := clitest.NewVolume(t)
 	expect(t, runCheck(t, dir, "--probe", "recovery", "--set", "recovery.store-size=900TB").Outcome, 2, "does not fit on")
-	clitest.Empty(t, dir)
+	clitest.RequireEmpty(t, dir)
 }
 
 // --precondition writes the scratch area once before the rounds.
@@ -140,7 +140,7 @@ func TestPrecondition(t *testing.T) {
 		runCheck(t, v.Path(), "--profile", slow, flag).requireCompleted()
 		after, err := v.Counts()
 		must(t, err)
-		clitest.Empty(t, v.Path())
+		clitest.RequireEmpty(t, v.Path())
 		return after.Sub(before).WrittenBytes
 	}
 	if without, with := written("--precondition=false"), written("--precondition"); without > area/2 || with < area {

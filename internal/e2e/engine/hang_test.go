@@ -22,12 +22,12 @@ import (
 // A volume that hangs during a round fails, and does not affect a run on its parent directory.
 func TestHangDuringRound(t *testing.T) {
 	t.Parallel()
-	parent := clitest.Target(t)
+	parent := clitest.NewVolume(t)
 	mountPoint := filepath.Join(parent, "hung")
 	must(t, os.Mkdir(mountPoint, 0o755))
 	v := volumetest.File(t, faultfs.FileConfig{Dir: mountPoint})
 	run := startCheck(t, v.Path(), "--profile", profile(t, repeatedFsync))
-	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(v.Path()))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(v.Path()))
 	resume := hang(t, v)
 
 	expect(t, clitest.Run(t, "clean", parent), 0)
@@ -55,8 +55,8 @@ func TestHungPeerDirectory(t *testing.T) {
 	t.Parallel()
 	v := fuse(t)
 	hang(t, v)
-	target := startCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--target", v.Path())
-	memory := startCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--memory-dir", v.Path())
+	target := startCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--target", v.Path())
+	memory := startCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--memory-dir", v.Path())
 	expect(t, target.wait().Outcome, 3, "the target "+v.Path())
 	expect(t, memory.wait().Outcome, 1, "--memory-dir")
 }
@@ -64,9 +64,9 @@ func TestHungPeerDirectory(t *testing.T) {
 // A target that hangs later does not prevent the cleanup of the other directories.
 func TestTargetHangsLater(t *testing.T) {
 	t.Parallel()
-	dir, memory, target := clitest.Target(t), clitest.Target(t), fuse(t)
+	dir, memory, target := clitest.NewVolume(t), clitest.NewVolume(t), fuse(t)
 	run := startCheck(t, dir, "--profile", profile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
-	clitest.WaitFor(t, "a round", hangGuard, clitest.WorkingOn(dir))
+	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(dir))
 	resume := hang(t, target)
 	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
 	waitForCleanup(t, dir)
@@ -97,7 +97,7 @@ func TestBudgetEnds(t *testing.T) {
 	t.Parallel()
 	server := filepath.Join(t.TempDir(), "server")
 	must(t, os.WriteFile(server, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo nats-server: v2.15.3\nexec sleep 60\n"), 0o700))
-	run := runCheck(t, clitest.Target(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "15s")
+	run := runCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "15s")
 	expect(t, run.Outcome, 4)
 	if strings.Contains(run.Stdout, "I/O hang") {
 		t.Error("the report blames the volume")
@@ -119,8 +119,8 @@ func freeze(t *testing.T, dir string) (thaw func()) {
 func TestFrozen(t *testing.T) {
 	t.Parallel()
 	_, err := os.Stat("/proc/self/wchan")
-	volumetest.Need(t, "wait channels in /proc", err)
-	dir, short := clitest.Target(t), profile(t, shortFsync)
+	volumetest.Require(t, "wait channels in /proc", err)
+	dir, short := clitest.NewVolume(t), profile(t, shortFsync)
 	thaw := freeze(t, dir)
 	run := runCheck(t, dir, "--profile", short)
 	thaw()
@@ -130,8 +130,8 @@ func TestFrozen(t *testing.T) {
 	}
 
 	blocked := func() bool {
-		all, _ := linux.Running.Processes()
-		return slices.ContainsFunc(all, linux.Running.Frozen)
+		all, _ := linux.Host.Processes()
+		return slices.ContainsFunc(all, linux.Host.Frozen)
 	}
 	clitest.WaitFor(t, "the exit of the abandoned worker", hangGuard, func() bool { return !blocked() })
 	thaw = freeze(t, dir)
@@ -139,7 +139,7 @@ func TestFrozen(t *testing.T) {
 	clitest.WaitFor(t, "a blocked worker", hangGuard, blocked)
 	time.Sleep(2 * time.Second)
 	thaw()
-	if in := run.wait().incident(results.Waited); run.Code == 0 {
+	if in := run.wait().incident(results.SlowOperation); run.Code == 0 {
 		t.Errorf("the check passed despite %q", in.Detail)
 	}
 }
@@ -160,7 +160,7 @@ func TestOutputOnHungVolume(t *testing.T) {
 // other verdicts keep their exit code.
 func TestOutputOnSlowVolume(t *testing.T) {
 	t.Parallel()
-	run := runCheck(t, clitest.Target(t), "--profile", profile(t, shortFsync))
+	run := runCheck(t, clitest.NewVolume(t), "--profile", profile(t, shortFsync))
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20})
 	save := func(file, fault string) clitest.Outcome {
 		faults, err := faultfs.ParseBlockFaults(fault)

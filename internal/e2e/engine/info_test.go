@@ -130,16 +130,16 @@ func TestInfoOnHungVolume(t *testing.T) {
 	hang(t, v)
 	o := clitest.Run(t, "info", v.Path(), "-o", "json")
 	expect(t, o, 3)
-	if got := parseInfo(t, o.Stdout); !got.Volume.Silent || got.Hints[0].Name != "volume-silent" || got.Machine.Clock == nil {
+	if got := parseInfo(t, o.Stdout); !got.Volume.Unresponsive || got.Hints[0].Name != "volume-silent" || got.Machine.Clock == nil {
 		t.Error(o.Stdout)
 	}
 }
 
 // The CPU time of the processes and kernel threads that serve a volume is attributed to the volume.
 func TestVolumeServers(t *testing.T) {
-	facts, err := volume.Inspect(clitest.Target(t))
+	facts, err := volume.Inspect(clitest.NewVolume(t))
 	must(t, err)
-	if processes, threads := volume.Servers(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
+	if processes, threads := volume.Daemons(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
 		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
 	}
 	run := runCheck(t, fuse(t, "fsync burn 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))

@@ -150,9 +150,9 @@ func (c *check) wait() *check {
 	return c
 }
 
-func (c *check) result() clitest.Judged {
+func (c *check) result() clitest.ResultFile {
 	c.t.Helper()
-	return clitest.Document(c.t, c.file)
+	return clitest.ReadResult(c.t, c.file)
 }
 
 // incident returns the first incident of a kind, and fails the test if there is none.

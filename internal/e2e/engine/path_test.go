@@ -86,7 +86,7 @@ func testProbesUseNoPaths(t *testing.T) {
 	for part := range parts {
 		t.Run("probes "+strconv.Itoa(part), func(t *testing.T) {
 			t.Parallel()
-			dir, target, memory := clitest.Target(t), clitest.Target(t), clitest.Target(t)
+			dir, target, memory := clitest.NewVolume(t), clitest.NewVolume(t), clitest.NewVolume(t)
 			lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t, part), "--precondition", "--target", target, "--memory-dir", memory)
 			for _, d := range []string{dir, target, memory} {
 				if count(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
@@ -109,7 +109,7 @@ func testCommandsUseNoPaths(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := clitest.Target(t)
+			dir := clitest.NewVolume(t)
 			switch name {
 			case "doctor":
 				writeStore(t, dir)
@@ -161,7 +161,7 @@ func testScratchDirectorySwapped(t *testing.T) {
 	for _, probe := range []string{"term-vote", "full-state", "raft-propose"} {
 		t.Run("swapped during "+probe, func(t *testing.T) {
 			t.Parallel()
-			dir, victim := clitest.Target(t), filepath.Join(t.TempDir(), "victim")
+			dir, victim := clitest.NewVolume(t), filepath.Join(t.TempDir(), "victim")
 			must(t, os.WriteFile(victim, []byte("precious"), 0o600))
 			run := startCheck(t, dir, "--profile", profile(t, "probe: "+probe+", duration: 1s, rounds: 2"))
 			waitForFile(t, dir, "storebench-*", "step0-*", "*")

@@ -28,7 +28,7 @@ func trace(t *testing.T, calls string, args ...string) []string {
 func traceCommand(t *testing.T, calls string, command ...string) []string {
 	t.Helper()
 	strace, err := exec.LookPath("strace")
-	volumetest.Need(t, "strace", err)
+	volumetest.Require(t, "strace", err)
 	file := filepath.Join(t.TempDir(), "trace")
 	o := clitest.Finish(t, clitest.Command(t, strace, append([]string{"-f", "-qq", "-y", "--seccomp-bpf", "-e", "trace=" + calls, "-o", file}, command...)...))
 	if o.Code != 3 && o.Code != 4 { // any verdict will do
@@ -59,7 +59,7 @@ func TestElectionStormSyscalls(t *testing.T) {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
 			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, bound: 1m, groups: %d, role: %s}", groups, role)
-			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.Target(t), "--profile", profile(t, step))
+			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step))
 			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 			if storms == 0 {
 				t.Fatal("no storm ran")
@@ -85,11 +85,11 @@ func TestBlockWriteSyscalls(t *testing.T) {
 			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: block-write, duration: 500ms, set: {mode: open, flushes: own, sync: " + mode + "}"
-			lines := trace(t, "pwrite64,write,fsync", "check", clitest.Target(t), "--profile", profile(t, step), "-o", "json="+doc)
+			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step), "-o", "json="+doc)
 			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)
 			stored := int64(0)
-			run := clitest.Document(t, doc)
+			run := clitest.ReadResult(t, doc)
 			for _, m := range run.Measurements() {
 				for _, r := range m.Rounds {
 					if m.Metric == "store" {
@@ -120,7 +120,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
 			reads, rounds := 0, 0
-			for _, line := range trace(t, "read,pread64", "check", clitest.Target(t), "--profile", profile(t, step), "-o", "json="+file) {
+			for _, line := range trace(t, "read,pread64", "check", clitest.NewVolume(t), "--profile", profile(t, step), "-o", "json="+file) {
 				if got := blockRead.FindStringSubmatch(line); got != nil {
 					reads++
 					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
@@ -128,7 +128,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 					}
 				}
 			}
-			run := clitest.Document(t, file)
+			run := clitest.ReadResult(t, file)
 			for _, m := range run.Measurements() {
 				if c := m.Rounds[0].Context; m.Metric == "cold" {
 					rounds++

@@ -61,7 +61,7 @@ func TestNoServerStarts(t *testing.T) {
 	env := newEnv(t, t.TempDir(), time.Second)
 	sabotage(t, env, ".", "exec sleep 1000")
 	_, err := newProbe(t, "raft-propose", "form-bound=2s").Run(t.Context(), env)
-	if _, ok := errors.AsType[*natscluster.FormError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
+	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
 		t.Errorf("got %v, want a FormError with the server's log", err)
 	}
 }
@@ -74,7 +74,7 @@ func TestServerCrashes(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			sabotage(t, env, pattern, "exit 2")
 			measured, err := newProbe(t, "raft-propose").Run(t.Context(), env)
-			if _, ok := errors.AsType[*natscluster.EndedError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
+			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
 			if has(measured, "ack") {
@@ -139,7 +139,7 @@ func TestLoggedPause(t *testing.T) {
 			env := newEnv(t, t.TempDir(), 2*time.Second)
 			sabotage(t, env, server, repeatLine(slowLine))
 			log := metric(t, run(t, newProbe(t, "raft-stall", "rate=100"), env), "pause").Context.Log
-			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Took == 2.5 }); got != want {
+			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Seconds == 2.5 }); got != want {
 				t.Errorf("log %+v, want the pause: %v", log, want)
 			}
 		})

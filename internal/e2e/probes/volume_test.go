@@ -147,7 +147,7 @@ func TestCanaryRecordsStall(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
 	var stalled atomic.Bool
-	canary := probes.Canary{Size: probes.CanaryBytes, Every: 50 * time.Millisecond}
+	canary := probes.Canary{Size: probes.CanaryBytes, Interval: 50 * time.Millisecond}
 	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), []string{filepath.Base(volume.Device())}, func(r measure.Round) {
 		if r.Distribution != nil && r.Distribution.Max() >= 0.5 {
 			stalled.Store(true)
@@ -155,7 +155,7 @@ func TestCanaryRecordsStall(t *testing.T) {
 	})
 	setFaults(t, volume, "stall 1s every 2s")
 	time.Sleep(4200 * time.Millisecond) // two stalls
-	if err := watch.End(false); err != nil {
+	if err := watch.Stop(false); err != nil {
 		t.Fatal(err)
 	}
 	if !stalled.Load() {

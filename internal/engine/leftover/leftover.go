@@ -14,8 +14,8 @@ import (
 	"storebench/internal/worker"
 )
 
-// Cleaned is a scratch directory that Clean found.
-type Cleaned struct {
+// Result is a scratch directory that Clean found.
+type Result struct {
 	Path, RunID string
 	Err         error // why it remains; nil if it was removed
 }
@@ -23,19 +23,19 @@ type Cleaned struct {
 // Clean removes the unlocked scratch directories in dir, or dir itself if it is one. Root also
 // removes those of other users. If before is not nil, it is called ahead of each removal. The
 // error covers the directories that remain, except those marked as kept or owned by others.
-func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Cleaned, error) {
+func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Result, error) {
 	found, err := list(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	force := volume.Asked{Others: os.Geteuid() == 0, Kept: found.Named}
-	var all []Cleaned
+	force := volume.ClearOptions{Foreign: os.Geteuid() == 0, Kept: found.Named}
+	var all []Result
 	var failed error
 	for _, old := range found.Leftovers {
-		c := Cleaned{Path: old.Path, RunID: old.Marker.RunID}
-		notOurs := old.Foreign && !force.Others || old.Marker.RunID == ""
+		c := Result{Path: old.Path, RunID: old.Marker.RunID}
+		notOurs := old.Foreign && !force.Foreign || old.Marker.RunID == ""
 		if notOurs || old.Locked && !old.Dead || old.Marker.Keep && !force.Kept || old.Lockless && !old.Dead {
-			c.Err = errors.New(WhyKept(old))
+			c.Err = errors.New(KeptReason(old))
 		} else {
 			if before != nil {
 				before(old)
@@ -55,7 +55,7 @@ func CleanCanaries(ctx context.Context, dir string) error {
 	found, err := list(ctx, dir)
 	for _, old := range found.Leftovers {
 		if old.Marker.Canary && old.Removable() {
-			err = errors.Join(err, Remove(ctx, old, volume.Asked{}, task.StallTimeout))
+			err = errors.Join(err, Remove(ctx, old, volume.ClearOptions{}, task.StallTimeout))
 		}
 	}
 	return err
@@ -83,7 +83,7 @@ var listTask = task.Define("list-leftovers", func(ctx context.Context, dir strin
 	if err != nil {
 		return err
 	}
-	if volume.NamedAsScratch(path) {
+	if volume.IsScratchName(path) {
 		siblings, _ := Scan(ctx, filepath.Dir(path)) // in an unreadable parent it is not this user's
 		for _, l := range siblings {
 			if filepath.Base(l.Path) == filepath.Base(path) {
@@ -109,18 +109,18 @@ func Scan(ctx context.Context, dir string) ([]volume.Leftover, error) {
 }
 
 // Remove removes a scratch directory through a worker. It waits up to timeout for its lock.
-func Remove(ctx context.Context, old volume.Leftover, force volume.Asked, timeout time.Duration) error {
+func Remove(ctx context.Context, old volume.Leftover, force volume.ClearOptions, timeout time.Duration) error {
 	in := removeInput{Path: old.Path, Force: force, LockTimeout: timeout - 200*time.Millisecond}
 	_, err := removeTask.Call(ctx, "clear", in, worker.Timeouts{Total: timeout})
 	if err != nil && old.Locked {
-		return errors.New(WhyKept(old))
+		return errors.New(KeptReason(old))
 	}
 	return err
 }
 
 type removeInput struct {
 	Path        string
-	Force       volume.Asked
+	Force       volume.ClearOptions
 	LockTimeout time.Duration
 }
 
@@ -138,13 +138,13 @@ func RemoveOwn(scratch *volume.Scratch) error {
 	return scratch.Remove(ctx)
 }
 
-// Removed returns the message for a leftover that was removed.
-func Removed(old volume.Leftover) string {
+// RemovedMessage returns the message for a leftover that was removed.
+func RemovedMessage(old volume.Leftover) string {
 	return fmt.Sprintf("removed %s, left behind by run %s of %s", old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
 }
 
-// WhyKept explains why a leftover is not removed, and what the user can do.
-func WhyKept(old volume.Leftover) string {
+// KeptReason explains why a leftover is not removed, and what the user can do.
+func KeptReason(old volume.Leftover) string {
 	switch {
 	case old.Foreign && old.Locked:
 		return fmt.Sprintf("a run of user %d is still going on there; each of you measures the other, too", old.Owner)

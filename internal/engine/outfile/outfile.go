@@ -33,7 +33,7 @@ func Resolve(ctx context.Context, name string, timeout time.Duration) (File, err
 }
 
 var resolveTask = task.Define("resolve-output", func(_ context.Context, name string, out task.Out[File]) error {
-	path, regular, err := userfile.Look(name)
+	path, regular, err := userfile.Check(name)
 	if err != nil {
 		return cmderr.AsUsage(err)
 	}
@@ -48,7 +48,7 @@ const saveTimeout = 2 * time.Minute
 func Save(ctx context.Context, path string, data []byte, mode fs.FileMode) error {
 	_, err := saveTask.Call(ctx, "the volume of "+path, saveInput{path, data, mode}, worker.Timeouts{Total: saveTimeout, Idle: task.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) || err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w, so the file is not saved; name one on another volume (%s may be left beside it; a later report there removes it)", err, userfile.Temporary)
+		return fmt.Errorf("%w, so the file is not saved; name one on another volume (%s may be left beside it; a later report there removes it)", err, userfile.TempPattern)
 	}
 	return err
 }

@@ -21,4 +21,4 @@ func peakMemory() int64 {
 }
 
 // FreeMemory returns the bytes of memory available to this process, or 0 if unknown.
-func FreeMemory() int64 { return linux.Running.AvailableMemory() }
+func FreeMemory() int64 { return linux.Host.AvailableMemory() }

@@ -63,7 +63,7 @@ func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
 
 // fillInput is the input of fillTask.
 type fillInput struct {
-	Scratch volume.Place
+	Scratch volume.DirRef
 	Bytes   int64
 	Reserve int64 // bytes that stay free
 	Seed    uint64
@@ -78,7 +78,7 @@ func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
 		return err
 	}
 	defer scratch.Release()
-	if err := scratch.Enter(); err != nil {
+	if err := scratch.Chdir(); err != nil {
 		return err
 	}
 	const name = "precondition"
@@ -98,7 +98,7 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], in.Seed)
 	source, chunk := rand.NewChaCha8(seed), make([]byte, min(in.Bytes, fillChunk))
-	freeSpace := volume.Gauge(".")
+	freeSpace := volume.FreeSpaceFunc(".")
 	for left := in.Bytes; left > 0; left -= int64(len(chunk)) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -82,13 +82,13 @@ func (t *target) onFileSystemOf(other *target) bool {
 }
 
 // checkLiveData refuses to load a file system that has a live JetStream store.
-func (r *Runner) checkLiveData(guard volume.Guard) error {
+func (r *Runner) checkLiveData(guard volume.StoreSearch) error {
 	if len(guard.Stores) == 0 {
 		return nil
 	}
 	var stores []string
 	for _, s := range guard.Stores {
-		stores = append(stores, fmt.Sprintf("%s (%s)", s.Path, s.Why))
+		stores = append(stores, fmt.Sprintf("%s (%s)", s.Path, s.Reason))
 	}
 	where := strings.Join(stores[:min(3, len(stores))], "; ")
 	if !r.AllowLive {
@@ -112,15 +112,15 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		case t.role == roleMemory && old.Foreign:
 			continue
 		case !old.Removable() && (old.Foreign || old.Marker.Keep || t.role == roleMemory):
-			r.warn("%s was not removed: %s", old.Path, leftover.WhyKept(old))
+			r.warn("%s was not removed: %s", old.Path, leftover.KeptReason(old))
 			continue
 		case !old.Removable() && !exiting:
-			return fmt.Errorf("%s: %s", old.Path, leftover.WhyKept(old))
+			return fmt.Errorf("%s: %s", old.Path, leftover.KeptReason(old))
 		}
-		if err := leftover.Remove(ctx, old, volume.Asked{}, r.capToBudget(task.StallTimeout)); err != nil {
+		if err := leftover.Remove(ctx, old, volume.ClearOptions{}, r.capToBudget(task.StallTimeout)); err != nil {
 			return fmt.Errorf("the leftover %s of run %s cannot be removed: %w", old.Path, old.Marker.RunID, err)
 		}
-		r.warn("%s", leftover.Removed(old))
+		r.warn("%s", leftover.RemovedMessage(old))
 		removed = true
 	}
 	if !removed {
@@ -176,7 +176,7 @@ func (r *Runner) reserveOn(t *target) int64 {
 	case r.Reserve.Bytes > 0:
 		return r.Reserve.Bytes
 	}
-	return int64(r.Reserve.Share * float64(t.Facts.SizeBytes))
+	return int64(r.Reserve.Fraction * float64(t.Facts.SizeBytes))
 }
 
 // needOn returns the space that t and the other targets on its file system need together.
@@ -193,7 +193,7 @@ func (r *Runner) needOn(t *target) probes.Footprint {
 func (r *Runner) checkVolumeSpace(t *target) error {
 	f, need := t.Facts, r.needOn(t)
 	if f.AvailableBytes-need.Bytes < t.reserve {
-		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free some space, or ask for less (%s)", f.Path, size(f.AvailableBytes), f.Room().Available(), size(need.Bytes), size(t.reserve), r.Hints.LessSpace)
+		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free some space, or ask for less (%s)", f.Path, size(f.AvailableBytes), f.FreeSpace().Available(), size(need.Bytes), size(t.reserve), r.Hints.LessSpace)
 	}
 	if t.lacksInodes(need) {
 		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: make room, or ask for less (%s)", f.Path, f.InodesFree, need.Files, r.Hints.LessSpace)
@@ -214,7 +214,7 @@ func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
 	}
 	if need := r.needOn(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
 		return fmt.Errorf("%s has %s %s; this run needs up to %s of it, others that write there up to %s (%s), and %s stays free: wait for their end, free some space, or ask for less (%s)",
-			t.Facts.Path, size(t.Facts.AvailableBytes), t.Facts.Room().Available(), size(need), size(otherBytes), strings.Join(owners, "; "), size(t.reserve), r.Hints.LessSpace)
+			t.Facts.Path, size(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(), size(need), size(otherBytes), strings.Join(owners, "; "), size(t.reserve), r.Hints.LessSpace)
 	}
 	return nil
 }

@@ -32,17 +32,17 @@ func TestCheckSpace(t *testing.T) {
 		usage    bool
 		contains []string // in the error; nil if the run fits
 	}{
-		{"room for all", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Share: 0.05}, false, nil},
+		{"room for all", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Fraction: 0.05}, false, nil},
 		{"nobody knows the memory", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
 		{"a small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
 			[]string{"/mem has 64.0 MiB available", "the 2 servers", "need up to 110 MiB there", "emptyDir of medium Memory", "--memory-dir", "or skip steps"}},
 		{"a small machine", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
 			[]string{"has 109 MiB left", "110 MiB", "--memory-dir"}},
 		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
-		{"peers on a disk of their own", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Share: 0.05}, false, nil},
-		{"and too little reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Share: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
-		{"peers on the volume's own disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Share: 0.05}, false, nil},
-		{"and too little for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Share: 0.05}, true, []string{"150 MiB", "151 MiB with what else"}},
+		{"peers on a disk of their own", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"and too little reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
+		{"peers on the volume's own disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"and too little for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "151 MiB with what else"}},
 		{"a small volume", disk(30*mib, 1), memory(900*mib, 0), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
 	}
 	for _, test := range tests {

@@ -34,11 +34,11 @@ func (r *Runner) Halted() error { return r.halted }
 
 // HasTime reports whether another round of s fits into the budget.
 func (r *Runner) HasTime(s *Step) bool {
-	need := max(s.Duration+s.Warmup+RoundOverhead, s.Longest)
+	need := max(s.Duration+s.Warmup+RoundOverhead, s.MaxRoundTime)
 	if s.Done == 0 && r.Similar != nil {
 		for _, other := range r.Steps {
 			if r.Similar(s, other) {
-				need = max(need, other.Longest)
+				need = max(need, other.MaxRoundTime)
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func (r *Runner) Round(ctx context.Context, s *Step) bool {
 		s.Started = start
 	}
 	err := r.execute(ctx, s)
-	s.Longest = max(s.Longest, time.Since(start))
+	s.MaxRoundTime = max(s.MaxRoundTime, time.Since(start))
 	r.rounds++
 	p.Done = true
 	r.progress(p)
@@ -86,12 +86,12 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	}
 	s.abortedDir = ""
 	sampler := measure.StartContext(nil, p.PID())
-	full := s.Warmup + s.Duration + s.Info().Extra + r.StallTimeout
+	full := s.Warmup + s.Duration + s.Info().Overhead + r.StallTimeout
 	timeout := r.capToBudget(full)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
 		r.record(s, m.Event.Measurements)
 		r.record(CanaryOf(r.Steps), m.Event.Canary)
-		s.Peak = max(s.Peak, m.Event.PeakMemory)
+		s.PeakMemory = max(s.PeakMemory, m.Event.PeakMemory)
 		if m.Event.Aborted {
 			s.abortedDir = in.Name
 			r.recordAbort(s)

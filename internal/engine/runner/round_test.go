@@ -68,9 +68,9 @@ func TestRoundOnTargets(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Chdir(".") // the round enters its scratch directory
-			var scratches []volume.Place
+			var scratches []volume.DirRef
 			for range 4 {
-				scratches = append(scratches, scratchIn(t, t.TempDir()).Place)
+				scratches = append(scratches, scratchIn(t, t.TempDir()).DirRef)
 			}
 			probe := &fakeProbe{run: func(env *probes.Env) error {
 				if env.Raft.Program != "/bin/server" || env.Raft.Version != "2.12.4" || filepath.IsAbs(env.Dir) {
@@ -121,7 +121,7 @@ func TestRoundWithoutPeers(t *testing.T) {
 		return nil
 	}}
 	for _, raft := range []*clusterInput{nil, {Program: "/bin/server"}} {
-		if err := runProbe(t.Context(), roundInput{Scratch: s.Place, Name: "round", Cluster: raft}, probe, func(roundEvent) {}); err != nil {
+		if err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Cluster: raft}, probe, func(roundEvent) {}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -158,12 +158,12 @@ func TestRaftSeconds(t *testing.T) {
 // The metrics of a round share one CPU wait record, but different records stay separate.
 func TestDedupCPUWait(t *testing.T) {
 	round := func(late float64) measure.Measurement {
-		w := measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Late: late}}}
+		w := measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Delay: late}}}
 		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{CPUWait: &w}}}}
 	}
 	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
 	of := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
-	if of(0) != of(1) || of(1) == of(2) || of(2).Slices[0].Late != 0.02 || of(3) != nil {
+	if of(0) != of(1) || of(1) == of(2) || of(2).Slices[0].Delay != 0.02 || of(3) != nil {
 		t.Errorf("%p %p %p %p", of(0), of(1), of(2), of(3))
 	}
 }

@@ -25,7 +25,7 @@ func (d *roundDirs) createPrimary(ctx context.Context, in roundInput) error {
 	if err != nil {
 		return err
 	}
-	return scratch.Enter()
+	return scratch.Chdir()
 }
 
 // prepare creates the other directories and returns the probe's environment.
@@ -49,20 +49,20 @@ func (d *roundDirs) prepareCluster(ctx context.Context, in clusterInput) (env pr
 		if err != nil {
 			return env, err
 		}
-		env.Memory = s.Reach(d.name)
+		env.Memory = s.StablePath(d.name)
 	}
 	for _, scratch := range in.Targets {
 		s, err := d.create(ctx, scratch)
 		if err != nil {
 			return env, err
 		}
-		env.Targets = append(env.Targets, s.Reach(d.name))
+		env.Targets = append(env.Targets, s.StablePath(d.name))
 	}
 	return env, nil
 }
 
 // create locks a scratch directory and creates the round's directory in it.
-func (d *roundDirs) create(ctx context.Context, scratch volume.Place) (*volume.Scratch, error) {
+func (d *roundDirs) create(ctx context.Context, scratch volume.DirRef) (*volume.Scratch, error) {
 	s, err := volume.Join(ctx, scratch)
 	if err != nil {
 		return nil, err

@@ -107,19 +107,19 @@ type Hints struct {
 
 // Reserve is the free space that a run leaves on a volume.
 type Reserve struct {
-	Bytes int64
-	Share float64 // of the volume's size; used if Bytes is 0
+	Bytes    int64
+	Fraction float64 // of the volume's size; used if Bytes is 0
 }
 
 // Progress is one event of a run.
 type Progress struct {
-	Step     string // with its variant
-	Round    int    // from 1
-	Rounds   int
-	Done     bool          // the round has ended
-	Left     time.Duration // estimated time until the run ends
-	Note     string        // something the user must see at once
-	Incident bool          // Note is an incident, which the report repeats
+	Step      string // with its variant
+	Round     int    // from 1
+	Rounds    int
+	Done      bool          // the round has ended
+	Remaining time.Duration // estimated time until the run ends
+	Note      string        // something the user must see at once
+	Incident  bool          // Note is an incident, which the report repeats
 }
 
 // Runner is one run. Drivers use it from the goroutine that calls them.
@@ -256,7 +256,7 @@ func (r *Runner) capToBudget(timeout time.Duration) time.Duration {
 
 func (r *Runner) progress(p Progress) {
 	if r.Observe != nil {
-		p.Left = r.timeLeft()
+		p.Remaining = r.timeLeft()
 		r.Observe(p)
 	}
 }
@@ -277,10 +277,10 @@ func (r *Runner) timeLeft() time.Duration {
 		case s.Background || s.Stopped:
 		case s.Done > s.Rounds:
 			return budget
-		case s.Done == 0 || s.Longest == 0:
+		case s.Done == 0 || s.MaxRoundTime == 0:
 			left += time.Duration(float64(s.Rounds) * float64(s.Duration+s.Warmup) * setupFactor)
 		default:
-			left += time.Duration(s.Rounds-s.Done) * s.Longest
+			left += time.Duration(s.Rounds-s.Done) * s.MaxRoundTime
 		}
 	}
 	return min(left, budget)

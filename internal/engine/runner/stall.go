@@ -109,7 +109,7 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 		const samplingError = 2 * worker.PollInterval
 		longest, now := stop()
 		if longest += samplingError; longest >= longWait {
-			r.addIncident(results.Waited, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
+			r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
 		}
 		return now+samplingError >= longWait
 	}
@@ -135,5 +135,5 @@ func (r *Runner) finalSync(ctx context.Context) {
 }
 
 var syncTask = task.Define("sync", func(_ context.Context, dir string, _ task.Out[task.None]) error {
-	return probes.Settle(dir)
+	return probes.Syncfs(dir)
 })

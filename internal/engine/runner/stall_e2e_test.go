@@ -50,7 +50,7 @@ func TestStallOutsideRounds(t *testing.T) {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
-			r, target, want := newTestRunner(Config{}, v.Path()), "", results.Waited
+			r, target, want := newTestRunner(Config{}, v.Path()), "", results.SlowOperation
 			t.Cleanup(func() {
 				for _, g := range r.targets {
 					if g.supervisor != nil {
@@ -84,7 +84,7 @@ func TestStallOutsideRounds(t *testing.T) {
 			}
 			if in := r.result.Incidents; !slices.ContainsFunc(in, func(in results.Incident) bool {
 				return in.Kind == want && in.Target == target && strings.Contains(in.Detail, when)
-			}) || want == results.Waited && slices.ContainsFunc(in, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
+			}) || want == results.SlowOperation && slices.ContainsFunc(in, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
 				t.Errorf("incidents %+v, want %s", in, want)
 			}
 		})
@@ -129,7 +129,7 @@ func TestStallBetweenRounds(t *testing.T) {
 		}
 	}
 	idle := &fakeProbe{run: func(*probes.Env) error { return nil }}
-	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.Place, Name: "round", Canary: map[string]string{"every": "20ms"}}, idle, send))
+	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: map[string]string{"every": "20ms"}}, idle, send))
 	if longest < lasts.Seconds()/2 {
 		t.Errorf("the canary measured %.3fs of a stall of %v", longest, lasts)
 	}

@@ -42,7 +42,7 @@ func (r *Runner) checkClock() {
 		r.warn("it is unknown whether this machine's clock is synchronised: runs on other machines may begin at another moment")
 	case !*clock.Synchronised:
 		r.warn("this machine's clock is not synchronised: runs on other machines may begin at another moment; chrony or another NTP client keeps it right")
-	case clock.Off >= lateStart.Seconds():
-		r.warn("this machine's clock may be off by up to %.1f s, and measuring begins as much earlier or later than on other machines", clock.Off)
+	case clock.MaxError >= lateStart.Seconds():
+		r.warn("this machine's clock may be off by up to %.1f s, and measuring begins as much earlier or later than on other machines", clock.MaxError)
 	}
 }

@@ -14,7 +14,7 @@ func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestRunner(Config{}, t.TempDir())
 		at := time.Now().Add(90*time.Second + 300*time.Millisecond)
-		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), Off: .01}
+		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), MaxError: .01}
 		r.awaitStart(t.Context())
 		if now := time.Now(); !now.Equal(at) || !r.result.Started.Equal(at) || !r.Deadline.Equal(at.Add(time.Minute)) {
 			t.Errorf("at %v: began at %v, until %v; want to begin at %v", now, r.result.Started, r.Deadline, at)

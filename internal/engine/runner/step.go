@@ -17,10 +17,10 @@ type Step struct {
 	Instance probes.Probe // with the parameters applied
 
 	// The Runner maintains these fields.
-	Done    int           // rounds started
-	Started time.Time     // start of the first round
-	Longest time.Duration // of its rounds, including setup
-	Stopped bool          // no more rounds: it was aborted, failed, or ran out of time
+	Done         int           // rounds started
+	Started      time.Time     // start of the first round
+	MaxRoundTime time.Duration // of its rounds, including setup
+	Stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
 
 	abortedDir string // directory of the last round, if that was aborted
 }
@@ -29,7 +29,7 @@ type Step struct {
 func (s *Step) Info() probes.Info { return s.Instance.Info() }
 
 // HasPeers reports whether the step runs cluster servers outside the primary volume.
-func (s *Step) HasPeers() bool { return s.Info().Peers != probes.Footprint{} }
+func (s *Step) HasPeers() bool { return s.Info().PeerFootprint != probes.Footprint{} }
 
 // ClusterSize is the number of servers in a test cluster.
 const ClusterSize = 3

@@ -63,7 +63,7 @@ func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 
 func (r *Runner) supervisorInput(t *target) supervisorInput {
 	in := supervisorInput{
-		Dir: volume.Place{Path: t.Facts.Path, ID: t.ID}, Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
+		Dir: volume.DirRef{Path: t.Facts.Path, ID: t.ID}, Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
 		Marker: volume.Marker{Version: r.result.Tool.Version, RunID: r.result.ID, Started: r.result.Started, PID: os.Getpid(), Bytes: t.need.Bytes},
 	}
 	switch {
@@ -169,7 +169,7 @@ func (r *Runner) close(interrupted bool) {
 		wg.Go(func() {
 			errs[i] = t.supervisor.Finish(timeout)
 			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) { // it was killed, or the error may be transient
-				errs[i] = leftover.Remove(context.Background(), volume.Leftover{Path: t.scratch.Path}, volume.Asked{}, timeout)
+				errs[i] = leftover.Remove(context.Background(), volume.Leftover{Path: t.scratch.Path}, volume.ClearOptions{}, timeout)
 			}
 		})
 	}
@@ -202,7 +202,7 @@ func (t *target) stillBlocked() bool {
 }
 
 type supervisorInput struct {
-	Dir      volume.Place
+	Dir      volume.DirRef
 	Marker   volume.Marker
 	Interval time.Duration // longest time between polls
 	Canary   bool          // time an fsync at each poll
@@ -218,7 +218,7 @@ type supervisorEvent struct {
 }
 
 type lockedScratch struct {
-	Scratch  volume.Place
+	Scratch  volume.DirRef
 	Lockless bool
 	Others   []volume.Marker // runs in other directories of the same file system
 }
@@ -242,7 +242,7 @@ var supervisorTask = task.Define("supervise", func(ctx context.Context, in super
 
 // poll reports the lock, and then the free space and the canary's latency until ctx ends.
 func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out task.Out[supervisorEvent]) error {
-	if err := scratch.Enter(); err != nil {
+	if err := scratch.Chdir(); err != nil {
 		return err
 	}
 	// Our marker is visible by now, so of two runs that start together at least one sees the other.
@@ -250,8 +250,8 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 	if err != nil {
 		return err
 	}
-	out.Send(supervisorEvent{Locked: &lockedScratch{Scratch: scratch.Place, Lockless: scratch.Lockless, Others: others}})
-	freeSpace := volume.Gauge(".")
+	out.Send(supervisorEvent{Locked: &lockedScratch{Scratch: scratch.DirRef, Lockless: scratch.Lockless, Others: others}})
+	freeSpace := volume.FreeSpaceFunc(".")
 	for {
 		free, err := freeSpace()
 		if err != nil {
@@ -277,7 +277,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, error) {
 	ctx, cancel := context.WithTimeout(ctx, leftover.LockTimeout)
 	defer cancel()
-	others, err := scratch.Others(ctx)
+	others, err := scratch.OtherRuns(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = nil // polling still protects the reserve
 	}

@@ -39,7 +39,7 @@ type target struct {
 	reserve     int64                            // bytes that stay free
 	spareInodes int64                            // inodes that stay free
 	supervisor  *worker.Process[supervisorEvent] // nil until the scratch directory is locked
-	scratch     volume.Place
+	scratch     volume.DirRef
 	endWatch    func(when string) bool // from watchWaits on the supervisor, or nil
 }
 
@@ -71,7 +71,7 @@ func (r *Runner) need(role role, steps []*Step) (need probes.Footprint) {
 		if role == rolePrimary {
 			need = add(need, s.Info().Footprint)
 		} else {
-			need = add(need, s.Info().Peers)
+			need = add(need, s.Info().PeerFootprint)
 		}
 	}
 	if role == roleMemory {
@@ -177,7 +177,7 @@ func (r *Runner) inspect(ctx context.Context, t *target) error {
 		err = fmt.Errorf("%s: %w (--memory-dir names another)", t, err)
 	}
 	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
-		r.addIncident(results.Waited, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
+		r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
 	}
 	r.describeTargets()
 	return err
@@ -188,12 +188,12 @@ func (r *Runner) describeTargets() {
 	v := &r.result.Volume
 	*v = r.primary().Facts
 	if v.Path == "" { // it did not respond
-		*v, _ = volume.Glance(r.Dir)
-		v.Path, v.Silent = cmp.Or(v.Path, r.Dir), true
+		*v, _ = volume.InspectMountTable(r.Dir)
+		v.Path, v.Unresponsive = cmp.Or(v.Path, r.Dir), true
 	}
 	// Without root the search is always incomplete, so these are details and not warnings.
 	for _, t := range r.targets {
-		for _, gap := range t.Guard.Blind {
+		for _, gap := range t.Guard.Skipped {
 			if note := "search for live JetStream data: " + gap; !slices.Contains(v.Notes, note) {
 				v.Notes = append(slices.Clip(v.Notes), note)
 			}
@@ -230,9 +230,9 @@ type inspectInput struct {
 type inspection struct {
 	Facts       system.Volume
 	ID          volume.Identity
-	Servers     measure.Servers // the processes and kernel threads that serve the volume
+	Servers     measure.VolumeServers // the processes and kernel threads that serve the volume
 	Leftovers   []volume.Leftover
-	Guard       volume.Guard
+	Guard       volume.StoreSearch
 	FirstCreate time.Duration // latency of creating the first file
 	FreeMemory  int64         // bytes available to this run; 0 if unknown
 }
@@ -278,7 +278,7 @@ func inspectDir(ctx context.Context, dir string) (found *inspection, err error) 
 	if found.ID, err = volume.Identify(found.Facts.Path); err != nil {
 		return nil, err
 	}
-	found.Servers.Processes, found.Servers.Threads = volume.Servers(found.Facts)
+	found.Servers.Processes, found.Servers.Threads = volume.Daemons(found.Facts)
 	if found.Leftovers, err = leftover.Scan(ctx, found.Facts.Path); err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func raftStep(name, place string, peer probes.Footprint) *Step {
 	}
 	return &Step{
 		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}},
-		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, Peers: peer}},
+		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer}},
 	}
 }
 
@@ -81,7 +81,7 @@ func openUnguarded(t *testing.T, r *Runner) error {
 		return err
 	}
 	for _, g := range r.targets {
-		g.Guard = volume.Guard{}
+		g.Guard = volume.StoreSearch{}
 	}
 	if err := r.preflight(t.Context()); err != nil {
 		return err
@@ -99,7 +99,7 @@ func opened(t *testing.T, r *Runner) *Runner {
 // scratchIn creates a scratch directory of another run, locked until the test ends.
 func scratchIn(t *testing.T, dir string) *volume.Scratch {
 	t.Helper()
-	s, err := volume.CreateScratch(t.Context(), volume.Place{Path: dir}, volume.Marker{RunID: "other"})
+	s, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{RunID: "other"})
 	must(t, err)
 	t.Cleanup(func() { _ = s.Release() })
 	return s
@@ -136,12 +136,12 @@ func TestTargets(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want one that is held", d, found, err)
 		}
 	}
-	at := func(dir string) volume.Place {
+	at := func(dir string) volume.DirRef {
 		path := filepath.Join(dir, name)
-		return volume.Place{Path: path, ID: identified(t, path)}
+		return volume.DirRef{Path: path, ID: identified(t, path)}
 	}
 	inMemory := at(memory)
-	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &inMemory, Targets: []volume.Place{at(target)}}
+	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &inMemory, Targets: []volume.DirRef{at(target)}}
 	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
 		t.Errorf("task (-want +got):\n%s", diff)
 	}

@@ -18,9 +18,9 @@ import (
 )
 
 type roundInput struct {
-	Scratch    volume.Place // on the primary target
-	Name       string       // of the round's directory in each scratch directory
-	AbortedDir string       // directory of an aborted round, to remove first
+	Scratch    volume.DirRef // on the primary target
+	Name       string        // of the round's directory in each scratch directory
+	AbortedDir string        // directory of an aborted round, to remove first
 	Probe      string
 	Parameters map[string]string
 	Duration   time.Duration
@@ -28,16 +28,16 @@ type roundInput struct {
 	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
 	Devices    []string
 	Seed       uint64
-	Servers    measure.Servers   // of the volumes that the round writes to
-	Cluster    *clusterInput     // nil for a step without a cluster
-	Canary     map[string]string // parameters of the concurrent canary, or nil
+	Servers    measure.VolumeServers // of the volumes that the round writes to
+	Cluster    *clusterInput         // nil for a step without a cluster
+	Canary     map[string]string     // parameters of the concurrent canary, or nil
 }
 
 // clusterInput is a cluster's nats-server and its scratch directories outside the primary target.
 type clusterInput struct {
 	Program, Version string // empty for the built-in server
-	Memory           *volume.Place
-	Targets          []volume.Place
+	Memory           *volume.DirRef
+	Targets          []volume.DirRef
 }
 
 type roundEvent struct {
@@ -49,7 +49,7 @@ type roundEvent struct {
 
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
 	defer measure.StartJitterMonitor(in.Servers, in.Devices)()
-	probe, err := probes.With(in.Probe, in.Parameters)
+	probe, err := probes.NewWith(in.Probe, in.Parameters)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	}
 	env, err := dirs.prepare(ctx, in)
 	if err != nil {
-		return errors.Join(err, canary.End(false))
+		return errors.Join(err, canary.Stop(false))
 	}
 	env.Probe, env.Canary = probe.Info(), canary
 	if in.AbortedDir != "" {
@@ -83,14 +83,14 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	}
 	// Send the measurements first, in case the removal hangs.
 	aborted := errors.Is(err, probes.ErrAborted)
-	probe.Info().Describe(measured)
+	probe.Info().Annotate(measured)
 	send(roundEvent{Measurements: measured, Aborted: aborted, PeakMemory: peakMemory()})
 	if aborted {
 		err = nil // writes are in flight; the directories are removed later
 	} else {
 		err = errors.Join(err, dirs.remove())
 	}
-	return errors.Join(err, env.Canary.End(aborted), suspended())
+	return errors.Join(err, env.Canary.Stop(aborted), suspended())
 }
 
 // suspendedFor is a variable for tests.
@@ -113,7 +113,7 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 	if in.Canary == nil {
 		return nil, setup()
 	}
-	probe, err := probes.With("canary", in.Canary)
+	probe, err := probes.NewWith("canary", in.Canary)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
 		}
 	}
-	if err := canary.Await(setup, in.Devices, report); err != nil {
+	if err := canary.TimeSetup(setup, in.Devices, report); err != nil {
 		return nil, err
 	}
 	return canary.Watch(canaryFile, in.Devices, report), nil

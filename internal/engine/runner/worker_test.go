@@ -22,7 +22,7 @@ func TestFailuresThatDoNotCount(t *testing.T) {
 		probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return fmt.Errorf("19 of 48 groups failed: %w", ends) }}
 		var sent strings.Builder
 		send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
-		if err := runProbe(t.Context(), roundInput{Scratch: s.Place, Name: "round"}, probe, send); !errors.Is(err, ends) || strings.Contains(sent.String(), "election") != counts {
+		if err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round"}, probe, send); !errors.Is(err, ends) || strings.Contains(sent.String(), "election") != counts {
 			t.Errorf("%v: it ended with %v and told %s; want its figures: %v", ends, err, &sent, counts)
 		}
 	}
@@ -37,7 +37,7 @@ func TestStoppedRound(t *testing.T) {
 	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
-	err := runProbe(t.Context(), roundInput{Scratch: s.Place, Name: "round", Canary: map[string]string{"every": "10s"}}, probe, send)
+	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: map[string]string{"every": "10s"}}, probe, send)
 	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "stopped for 5.0 s") || strings.Contains(sent.String(), "metric") {
 		t.Errorf("it ended with %v and told %s", err, &sent)
 	}

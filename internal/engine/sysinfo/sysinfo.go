@@ -70,7 +70,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 		}
 		devices = on.Devices()
 	case <-time.After(deviceTimeout):
-		if mounted, err := volume.Glance(dir); err == nil {
+		if mounted, err := volume.InspectMountTable(dir); err == nil {
 			devices = mounted.Devices()
 		}
 	}
@@ -107,7 +107,7 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 		on.Notes = append(on.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
 		return on, nil
 	case errors.Is(err, worker.ErrTimeout) && on.Path != "":
-		on.Silent = true
+		on.Unresponsive = true
 		on.Notes = append(on.Notes, fmt.Sprintf("the volume gave no answer within %v", worker.IdleTimeout))
 		return on, nil
 	}
@@ -158,7 +158,7 @@ var (
 
 // inspectVolume sends increasingly complete facts, the first without touching the volume.
 func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) error {
-	if mounted, err := volume.Glance(dir); err == nil {
+	if mounted, err := volume.InspectMountTable(dir); err == nil {
 		out.Send(mounted)
 	}
 	info, err := os.Stat(dir)
@@ -183,9 +183,9 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	case errors.Is(err, volume.ErrNotSupported):
 		found.Notes = append(found.Notes, "whether its disk answers: there is nothing on it that this user may read past the page cache; run it as root")
 	case err != nil:
-		found.Fault = err.Error()
+		found.ReadError = err.Error()
 	default:
-		found.Answer = latency.Seconds()
+		found.ReadLatency = latency.Seconds()
 	}
 	out.Send(found)
 	return nil
@@ -204,9 +204,9 @@ func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]
 
 // readConfig reads a server's configuration file.
 func readConfig(file string, maxBytes int64, lookupEnv func(string) (string, bool)) (host.Settings, error) {
-	c, err := config.Source{Variable: lookupEnv, Open: openAsServer, Most: maxBytes}.Read(file)
+	c, err := config.Source{LookupEnv: lookupEnv, Open: openAsServer, MaxBytes: maxBytes}.Read(file)
 	return host.Settings{
-		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, Slots: c.Slots,
+		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, Slots: c.MaxConcurrentIO,
 		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath,
 	}, err
 }
@@ -233,7 +233,7 @@ func defaultSemaphore(s *host.Server) {
 	} else if s.CPUs > 0 {
 		cores = max(1, int(s.CPUs))
 	}
-	if size, _, err := natsfs.SlotsOf(s.Version, cores); err == nil {
+	if size, _, err := natsfs.DefaultSemaphoreSize(s.Version, cores); err == nil {
 		s.Slots = size
 	}
 }

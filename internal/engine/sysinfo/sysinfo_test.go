@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 func TestVolumeDeadline(t *testing.T) {
 	dir := t.TempDir()
 	on, err := volumeWithTimeout(t.Context(), dir, time.Millisecond)
-	if err != nil || !on.Incomplete || on.Silent || on.Path != dir || len(on.Notes) != 1 {
+	if err != nil || !on.Incomplete || on.Unresponsive || on.Path != dir || len(on.Notes) != 1 {
 		t.Errorf("%+v, %v", on, err)
 	}
 }

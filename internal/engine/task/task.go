@@ -14,8 +14,8 @@ import (
 	"storebench/internal/worker"
 )
 
-// Work is the name under which the worker command must run Serve.
-const Work = "engine"
+// HandlerName is the name under which the worker command must run Serve.
+const HandlerName = "engine"
 
 // StallTimeout is how long a volume may be unresponsive before it counts as stalled. After
 // 10 s a Raft leader considers its quorum lost (lostQuorumInterval in nats-server's raft.go).
@@ -79,7 +79,7 @@ func (o Out[E]) Fail(err error) { o.out.Fail(classified(err)) }
 
 // Start starts a worker for the task. Errors refer to it by label.
 func (t Task[In, E]) Start(label string, in In) (*worker.Process[E], error) {
-	return worker.Start[E](label, Work, envelope[In]{t.name, in})
+	return worker.Start[E](label, HandlerName, envelope[In]{t.name, in})
 }
 
 // Call runs the task and returns the last event that it sent, even if it then failed.

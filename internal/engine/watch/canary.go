@@ -18,21 +18,21 @@ import (
 
 // Canary configures a small write with fsync at a fixed rate.
 type Canary struct {
-	Dir     string
-	Every   time.Duration // between writes
-	Size    int64         // of a write and of the file, in bytes
-	Reserve int64         // writes pause while fewer bytes are free
-	Version string        // of storebench, for the scratch directory's marker
+	Dir      string
+	Interval time.Duration // between writes
+	Size     int64         // of a write and of the file, in bytes
+	Reserve  int64         // writes pause while fewer bytes are free
+	Version  string        // of storebench, for the scratch directory's marker
 }
 
-// Beat is one report of a canary. Exactly one of the first four fields is set.
-type Beat struct {
+// Event is one report of a canary. Exactly one of the first four fields is set.
+type Event struct {
 	// Removed describes a leftover that was removed. These beats precede Volume.
 	Removed string
 	Volume  *system.Volume // sent when the canary's process starts
 	Free    *system.Free
-	// Fault is why the canary failed. It is then restarted.
-	Fault error `json:"-"`
+	// Err is why the canary failed. It is then restarted.
+	Err error `json:"-"`
 	// Wrote accompanies Free, unless there was too little free space to write.
 	Wrote *Write
 }
@@ -46,9 +46,9 @@ type Write struct {
 // Volume runs a canary until ctx ends, and calls beat for each report; there are none while the
 // volume hangs. It returns a usage error if the directory is unusable from the start, and an error
 // if the volume hangs at the end. The worker then removes its scratch directory when it can.
-func Volume(ctx context.Context, c Canary, beat func(Beat)) error {
+func Volume(ctx context.Context, c Canary, beat func(Event)) error {
 	failed := false
-	err := supervise(ctx, "canary", canaryTask, c, beat, func(err error) { failed = true; beat(Beat{Fault: err}) })
+	err := supervise(ctx, "canary", canaryTask, c, beat, func(err error) { failed = true; beat(Event{Err: err}) })
 	if errors.Is(err, worker.ErrTimeout) {
 		return fmt.Errorf("%s gives no answer (%w); its scratch directory goes when it does, or with: storebench clean %s", c.Dir, err, c.Dir)
 	}
@@ -58,11 +58,11 @@ func Volume(ctx context.Context, c Canary, beat func(Beat)) error {
 	return err
 }
 
-// FaultReasons are the values of FaultReason.
-var FaultReasons = []string{"io", "full", "directory", "other"}
+// ErrorLabels are the values of ErrorLabel.
+var ErrorLabels = []string{"io", "full", "directory", "other"}
 
-// FaultReason returns the metric label for a Beat's Fault. "directory" means missing or not writable.
-func FaultReason(err error) string {
+// ErrorLabel returns the metric label for a Beat's Fault. "directory" means missing or not writable.
+func ErrorLabel(err error) string {
 	if we, ok := errors.AsType[*worker.Error](err); ok {
 		switch we.Kind {
 		case task.KindVolume:
@@ -85,7 +85,7 @@ var canaryTask = task.Define("canary", runCanary)
 
 // runCanary writes until ctx ends. It removes its scratch directory even if the parent was
 // killed, or the volume recovers much later.
-func runCanary(ctx context.Context, c Canary, out task.Out[Beat]) (err error) {
+func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
 	facts, err := prepare(ctx, c.Dir, out)
 	if err != nil {
@@ -95,29 +95,29 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Beat]) (err error) {
 	if err != nil {
 		return err
 	}
-	dir := volume.Place{Path: facts.Path, ID: id}
-	out.Send(Beat{Volume: &facts})
+	dir := volume.DirRef{Path: facts.Path, ID: id}
+	out.Send(Event{Volume: &facts})
 	var scratch *volume.Scratch
 	defer func() {
 		if scratch != nil {
 			err = errors.Join(err, leftover.RemoveOwn(scratch))
 		}
 	}()
-	tick := time.NewTicker(c.Every)
+	tick := time.NewTicker(c.Interval)
 	defer tick.Stop()
-	freeSpace := volume.Gauge(facts.Path)
+	freeSpace := volume.FreeSpaceFunc(facts.Path)
 	for {
 		free, err := freeSpace()
 		if err != nil {
 			return err
 		}
-		beat := Beat{Free: &free}
+		beat := Event{Free: &free}
 		if free.Bytes >= c.Reserve+c.Size && (free.Inodes > spareInodes || !free.InodesKnown) {
 			if scratch == nil {
 				if scratch, err = volume.CreateSharedScratch(ctx, dir, c.marker()); err != nil {
 					return err
 				}
-				if err := scratch.Enter(); err != nil {
+				if err := scratch.Chdir(); err != nil {
 					return err
 				}
 			}
@@ -138,7 +138,7 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Beat]) (err error) {
 
 // prepare inspects dir and removes leftovers. It fails if one cannot be removed, because each
 // restart would then add another.
-func prepare(ctx context.Context, dir string, out task.Out[Beat]) (system.Volume, error) {
+func prepare(ctx context.Context, dir string, out task.Out[Event]) (system.Volume, error) {
 	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) {
 		return system.Volume{}, err
 	}
@@ -154,10 +154,10 @@ func prepare(ctx context.Context, dir string, out task.Out[Beat]) (system.Volume
 		if !old.Removable() {
 			continue
 		}
-		if err := volume.Clear(ctx, old.Path, volume.Asked{}); err != nil {
+		if err := volume.Clear(ctx, old.Path, volume.ClearOptions{}); err != nil {
 			return facts, fmt.Errorf("the leftover %s cannot be removed: %w", old.Path, err)
 		}
-		out.Send(Beat{Removed: leftover.Removed(old)})
+		out.Send(Event{Removed: leftover.RemovedMessage(old)})
 	}
 	return facts, nil
 }

@@ -13,15 +13,15 @@ import (
 
 // Job is the status of one job.
 type Job struct {
-	Name    string
-	Pod     string
-	Node    string
-	Volume  string // the PersistentVolume of its claim
-	State   State
-	Since   time.Time // when its container started
-	Why     Why       // why it is waiting, or ended without a result
-	Message string    // the termination message of its last container
-	Code    int       // the exit code of that container
+	Name     string
+	Pod      string
+	Node     string
+	Volume   string // the PersistentVolume of its claim
+	State    State
+	Since    time.Time // when its container started
+	Problem  Problem   // why it is waiting, or ended without a result
+	Message  string    // the termination message of its last container
+	ExitCode int       // the exit code of that container
 }
 
 // State is the phase of a job.
@@ -112,10 +112,10 @@ func (k Kubectl) jobStatus(ctx context.Context, list objectList, o object) Job {
 	pod := list.ownedBy("Pod", j.Name)
 	switch {
 	case failed.Reason == "DeadlineExceeded", pod == nil && failed.Status == "True":
-		j.State, j.Why = Ended, Why{What: failed.Message}
+		j.State, j.Problem = Ended, Problem{Message: failed.Message}
 		return j
 	case pod == nil:
-		j.Why = k.diagnose(ctx, j.Name)
+		j.Problem = k.diagnose(ctx, j.Name)
 		return j
 	}
 	j.Pod, j.Node = pod.Metadata.Name, pod.Spec.NodeName
@@ -129,7 +129,7 @@ func (k Kubectl) jobStatus(ctx context.Context, list objectList, o object) Job {
 		if claim != nil && claim.Status.Phase == "Pending" {
 			subject = claim.Metadata.Name
 		}
-		j.Why = k.diagnose(ctx, subject, pod.pendingMessages()...)
+		j.Problem = k.diagnose(ctx, subject, pod.pendingMessages()...)
 	}
 	return j
 }
@@ -143,16 +143,16 @@ func (j *Job) setFromPod(pod object) {
 		case c.State.Terminated != nil:
 			ended := c.State.Terminated // another may follow, and the pod's phase lags behind
 			j.State = Measuring
-			j.Message, j.Code = strings.TrimSpace(ended.Message), ended.ExitCode
+			j.Message, j.ExitCode = strings.TrimSpace(ended.Message), ended.ExitCode
 			if ended.Reason == "OOMKilled" {
-				j.Why = Why{What: "it took more memory than its limit", Do: "give it more: --memory"}
+				j.Problem = Problem{Message: "it took more memory than its limit", Fix: "give it more: --memory"}
 			}
 		}
 	}
 	if phase := pod.Status.Phase; phase == "Succeeded" || phase == "Failed" {
 		j.State = Ended
 		if pod.Status.Message != "" { // evicted, or the node is gone
-			j.Why = Why{What: pod.Status.Reason + ": " + pod.Status.Message}
+			j.Problem = Problem{Message: pod.Status.Reason + ": " + pod.Status.Message}
 		}
 	}
 }
@@ -189,8 +189,8 @@ const (
 	maxRemoveFailures = 3
 )
 
-// Others returns the IDs of the runs that have jobs in the namespace, whether active or abandoned.
-func (k Kubectl) Others(ctx context.Context) (runs []string) {
+// ListRuns returns the IDs of the runs that have jobs in the namespace, whether active or abandoned.
+func (k Kubectl) ListRuns(ctx context.Context) (runs []string) {
 	var list objectList
 	if k.get(ctx, &list, "jobs", "-l", manifest.RunLabel) != nil {
 		return nil
@@ -203,8 +203,8 @@ func (k Kubectl) Others(ctx context.Context) (runs []string) {
 	return runs
 }
 
-// Removal returns the kubectl command that is equivalent to Remove.
-func (k Kubectl) Removal(run string) string {
+// RemoveCommand returns the kubectl command that is equivalent to Remove.
+func (k Kubectl) RemoveCommand(run string) string {
 	return k.Command("delete", "job", "--cascade=foreground", "-l", manifest.RunLabel+"="+run)
 }
 
@@ -212,7 +212,7 @@ func (k Kubectl) Removal(run string) string {
 // error includes the command to finish the cleanup.
 func (k Kubectl) Remove(ctx context.Context, run string) error {
 	if err := k.remove(ctx, run); err != nil {
-		return fmt.Errorf("what was made may still be in the cluster (%w); this removes it: `%s`", err, k.Removal(run))
+		return fmt.Errorf("what was made may still be in the cluster (%w); this removes it: `%s`", err, k.RemoveCommand(run))
 	}
 	return nil
 }

@@ -176,9 +176,9 @@ var requiredPermissions = [][]string{
 	{"list", "pods"}, {"get", "pods", "--subresource=log"}, {"list", "persistentvolumeclaims"},
 }
 
-// Allowed returns an error that lists the permissions the user lacks. If the cluster cannot answer,
+// CheckPermissions returns an error that lists the permissions the user lacks. If the cluster cannot answer,
 // later requests report their own errors.
-func (k Kubectl) Allowed(ctx context.Context) error {
+func (k Kubectl) CheckPermissions(ctx context.Context) error {
 	missing := make([]string, len(requiredPermissions))
 	var g errgroup.Group
 	for i, permission := range requiredPermissions {

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Why explains why a job has no result.
-type Why struct {
-	What string // the cluster's message
-	Do   string // the fix, if known
+// Problem explains why a job has no result.
+type Problem struct {
+	Message string // the cluster's message
+	Fix     string // the fix, if known
 	// Final is set if waiting longer cannot help.
 	Final bool
-	// Everywhere is set if the problem affects every storage class.
-	Everywhere bool
+	// AllClasses is set if the problem affects every storage class.
+	AllClasses bool
 }
 
 // knownReasons lists the common messages in order of priority, because a pod may report several for one
@@ -42,19 +42,19 @@ var knownReasons = []struct {
 }
 
 // diagnose finds the reason in a pod's messages and the events of the named object.
-func (k Kubectl) diagnose(ctx context.Context, object string, podMessages ...string) Why {
+func (k Kubectl) diagnose(ctx context.Context, object string, podMessages ...string) Problem {
 	messages := append(podMessages, k.events(ctx, object)...)
 	for _, reason := range knownReasons {
 		for _, text := range messages {
 			if at := reason.pattern.FindStringIndex(text); at != nil {
-				return Why{trimMessage(text[at[0]:]), reason.fix, reason.final, reason.everywhere}
+				return Problem{trimMessage(text[at[0]:]), reason.fix, reason.final, reason.everywhere}
 			}
 		}
 	}
 	if len(messages) == 0 {
-		return Why{}
+		return Problem{}
 	}
-	return Why{What: trimMessage(messages[0])}
+	return Problem{Message: trimMessage(messages[0])}
 }
 
 // boilerplate matches unhelpful suffixes of messages.

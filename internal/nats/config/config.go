@@ -30,8 +30,8 @@ type Config struct {
 	// its data in the directory jetstream below it.
 	StoreDir   string
 	SyncAlways bool
-	// Slots is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
-	Slots int
+	// MaxConcurrentIO is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
+	MaxConcurrentIO int
 	// MaxFileStore is max_file_store in bytes, or 0 if it is not set. The default is 75% of the
 	// free space at startup.
 	MaxFileStore int64
@@ -64,11 +64,11 @@ func Read(path string) (Config, error) {
 
 // Source provides the files and environment of a configuration.
 type Source struct {
-	// Variable looks up an environment variable, for example in a running nats-server.
-	Variable func(name string) (value string, set bool)
+	// LookupEnv looks up an environment variable, for example in a running nats-server.
+	LookupEnv func(name string) (value string, set bool)
 	// Open opens the file and its includes. It must reject anything but regular files.
-	Open func(name string) (*os.File, error)
-	Most int64 // limit on the total size of all files, in bytes
+	Open     func(name string) (*os.File, error)
+	MaxBytes int64 // limit on the total size of all files, in bytes
 	// Files maps names to contents. If it is not nil, Open is not used.
 	Files map[string]string
 }
@@ -352,10 +352,10 @@ func (r *reader) readSync(s setting) error {
 
 func (r *reader) readConcurrentIO(s setting) error {
 	n, ok := s.value.(int64)
-	if !ok || n < natsfs.MinSlots || n > natsfs.MaxSlots {
-		return s.typeError(fmt.Sprintf("a whole number from %d to %d", natsfs.MinSlots, natsfs.MaxSlots))
+	if !ok || n < natsfs.MinConcurrentIO || n > natsfs.MaxConcurrentIO {
+		return s.typeError(fmt.Sprintf("a whole number from %d to %d", natsfs.MinConcurrentIO, natsfs.MaxConcurrentIO))
 	}
-	r.cfg.Slots = int(n)
+	r.cfg.MaxConcurrentIO = int(n)
 	return nil
 }
 

@@ -55,17 +55,17 @@ func TestReadConfig(t *testing.T) {
 			cipher: aes
 			key: "k"
 			max_file_store: 10GB
-		}`, Config{JetStream: true, StoreDir: "/data/nats", Slots: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
+		}`, Config{JetStream: true, StoreDir: "/data/nats", MaxConcurrentIO: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
 		{"other case and names", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
-			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, Slots: 4, Cipher: natsfs.CipherNone}},
+			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, MaxConcurrentIO: 4, Cipher: natsfs.CipherNone}},
 		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
 		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
 		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, Cipher: natsfs.CipherAES}},
 		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
-		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, Slots: 32, Cipher: natsfs.CipherNone}},
-		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", Slots: 8, Cipher: natsfs.CipherNone}},
+		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, MaxConcurrentIO: 32, Cipher: natsfs.CipherNone}},
+		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", MaxConcurrentIO: 8, Cipher: natsfs.CipherNone}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func TestReadConfigIncludes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !got.JetStream || got.Slots != 64 {
+	if !got.JetStream || got.MaxConcurrentIO != 64 {
 		t.Errorf("got %+v", got)
 	}
 }

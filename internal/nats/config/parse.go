@@ -61,8 +61,8 @@ func (l *loader) load(path string) (*block, error) {
 	if err != nil {
 		return nil, unreadableError{err}
 	}
-	if l.bytes += int64(len(data)); l.bytes > l.Most {
-		return nil, fmt.Errorf("%s: with this file the configuration has over %d MB, which none has", filepath.Clean(path), l.Most>>20)
+	if l.bytes += int64(len(data)); l.bytes > l.MaxBytes {
+		return nil, fmt.Errorf("%s: with this file the configuration has over %d MB, which none has", filepath.Clean(path), l.MaxBytes>>20)
 	}
 	l.stack = append(l.stack, filepath.Clean(path))
 	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
@@ -78,7 +78,7 @@ func (e unreadableError) Error() string { return "read configuration: " + e.reas
 func (e unreadableError) Unwrap() error { return e.reason }
 
 // localSource reads a configuration named by the user, with this process's environment.
-var localSource = Source{Variable: os.LookupEnv, Open: openRegular, Most: maxConfigBytes}
+var localSource = Source{LookupEnv: os.LookupEnv, Open: openRegular, MaxBytes: maxConfigBytes}
 
 // openRegular opens a regular file. Reading a pipe could block forever.
 func openRegular(path string) (*os.File, error) {
@@ -98,7 +98,7 @@ func (l *loader) readFile(path string) (data []byte, err error) {
 	f, err := l.Open(path)
 	if err == nil {
 		defer f.Close()
-		data, err = io.ReadAll(io.LimitReader(f, l.Most-l.bytes+1))
+		data, err = io.ReadAll(io.LimitReader(f, l.MaxBytes-l.bytes+1))
 	}
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
@@ -320,7 +320,7 @@ func (f *fileParser) variable(it natsfs.Token) any {
 	if strings.ContainsAny(it.Value, "/{}") {
 		reason += " (nats-server takes all that follows the $ for its name, slashes and braces too: write the value out, in quotes)"
 	}
-	text, set := f.loader.Variable(it.Value)
+	text, set := f.loader.LookupEnv(it.Value)
 	if !set {
 		return f.record(unresolved{f.position(it), reason})
 	}

@@ -26,8 +26,8 @@ func (s StoreSettings) GoString() string { return s.String() }
 // ServerName returns server_name, or "" if it is not set.
 func (s StoreSettings) ServerName() string { return s.name }
 
-// NoKey returns the reason why there is no encryption key, or nil if there is one.
-func (s StoreSettings) NoKey() error { return s.noKey }
+// KeyError returns the reason why there is no encryption key, or nil if there is one.
+func (s StoreSettings) KeyError() error { return s.noKey }
 
 // Config returns a configuration with these settings and the caller's extra lines for the top level
 // and the jetstream block. The result contains the keys.
@@ -99,13 +99,13 @@ func (b *block) encryptionLines() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&lines, "%s: %s\n", s.key, Quoted(value))
+		fmt.Fprintf(&lines, "%s: %s\n", s.key, Quote(value))
 	}
 	return lines.String(), nil
 }
 
-// Quoted returns text as a nats.conf string literal.
-func Quoted(text string) string {
+// Quote returns text as a nats.conf string literal.
+func Quote(text string) string {
 	var b strings.Builder
 	b.WriteByte('"')
 	for _, c := range []byte(text) {

@@ -62,7 +62,7 @@ func (s *Server) get(ctx context.Context, q question, into any) error {
 			memory = safejson.NewMemory(mostKept)
 		}
 		err := memory.Decode(answer, into)
-		if tooMany := new(safejson.TooMany); err == nil || ctx.Err() != nil || errors.As(err, &tooMany) {
+		if tooMany := new(safejson.BudgetError); err == nil || ctx.Err() != nil || errors.As(err, &tooMany) {
 			return err
 		}
 		return errNotMonitoring

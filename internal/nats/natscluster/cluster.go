@@ -35,8 +35,8 @@ type Options struct {
 	Stores [Size]string
 	// Inherit lists files that each server keeps open until it exits.
 	Inherit []*os.File
-	// Slots is max_concurrent_io. 0 omits the setting, which older servers reject.
-	Slots int
+	// MaxConcurrentIO is max_concurrent_io. 0 omits the setting, which older servers reject.
+	MaxConcurrentIO int
 	// Cipher is chacha or aes, or empty for none.
 	Cipher string
 	// SyncAlways sets sync_interval: always. Otherwise SyncInterval is used; 0 means the default of
@@ -49,9 +49,9 @@ type Options struct {
 	Environment []string
 	// Profiled enables the profiling port; see Node.HeapProfile.
 	Profiled bool
-	// Report is the threshold above which the linked-in server logs slow read loops and internal
+	// SlowLogThreshold is the threshold above which the linked-in server logs slow read loops and internal
 	// subscriptions. 0 means 2s, which external programs always use.
-	Report time.Duration
+	SlowLogThreshold time.Duration
 	// Logs optionally receive each server's unmodified stderr, across restarts. Writes must not
 	// fail. The output is complete once the server has exited.
 	Logs [Size]io.Writer
@@ -162,7 +162,7 @@ func (c *Cluster) Connect(i int, system bool, options ...nats.Option) (*nats.Con
 	return nc, nil
 }
 
-// Close kills the servers and waits until they exit. If ctx ends first, it returns a LeftError.
+// Close kills the servers and waits until they exit. If ctx ends first, it returns a StillRunningError.
 func (c *Cluster) Close(ctx context.Context) error {
 	err := c.killAll(ctx)
 	for _, n := range c.nodes {
@@ -183,7 +183,7 @@ func (c *Cluster) killAll(ctx context.Context) error {
 		}
 	}
 	if running != nil {
-		return &LeftError{running}
+		return &StillRunningError{running}
 	}
 	return nil
 }
@@ -192,10 +192,12 @@ func (c *Cluster) killAll(ctx context.Context) error {
 // volume or starved of CPU.
 var ErrStillRunning = errors.New("a killed nats-server has not ended in time")
 
-// LeftError lists the servers that were still running when Close gave up.
-type LeftError struct{ Nodes []int }
+// StillRunningError lists the servers that were still running when Close gave up.
+type StillRunningError struct{ Nodes []int }
 
-func (e *LeftError) Error() string { return fmt.Sprintf("%v: servers %v", ErrStillRunning, e.Nodes) }
+func (e *StillRunningError) Error() string {
+	return fmt.Sprintf("%v: servers %v", ErrStillRunning, e.Nodes)
+}
 
 // Unwrap returns ErrStillRunning.
-func (e *LeftError) Unwrap() error { return ErrStillRunning }
+func (e *StillRunningError) Unwrap() error { return ErrStillRunning }

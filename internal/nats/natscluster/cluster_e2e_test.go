@@ -144,8 +144,8 @@ func TestCluster(t *testing.T) {
 				t.Errorf("server %d does not have the inherited file open", i)
 			}
 		}
-		if n := c.Node(1); n.PeakMemory() < 1<<20 || n.Died() != nil {
-			t.Errorf("peak memory %d, exit error %v", n.PeakMemory(), n.Died())
+		if n := c.Node(1); n.PeakMemory() < 1<<20 || n.Err() != nil {
+			t.Errorf("peak memory %d, exit error %v", n.PeakMemory(), n.Err())
 		}
 	})
 }
@@ -155,10 +155,10 @@ func TestLeaderTransfer(t *testing.T) {
 	nc := connect(t, c, 1)
 	js := createStream(t, nc)
 	for i := range 2 { // at least one of the two is a real transfer
-		if err := c.LeadMeta(testContext(t), i); err != nil {
+		if err := c.SetMetaLeader(testContext(t), i); err != nil {
 			t.Errorf("meta group: %v", err)
 		}
-		if err := c.LeadStream(testContext(t), nc, "S", i); err != nil {
+		if err := c.SetStreamLeader(testContext(t), nc, "S", i); err != nil {
 			t.Errorf("stream: %v", err)
 		}
 		requireLeader(t, c, js, i)
@@ -183,7 +183,7 @@ func follower(t *testing.T, c *Cluster) int {
 func restart(t *testing.T, n *Node) {
 	t.Helper()
 	pid := n.PID()
-	if err := errors.Join(n.Kill(testContext(t)), n.Died()); err != nil {
+	if err := errors.Join(n.Kill(testContext(t)), n.Err()); err != nil {
 		t.Fatal(err)
 	}
 	if err := syscall.Kill(pid, 0); !errors.Is(err, syscall.ESRCH) {
@@ -268,7 +268,7 @@ func TestRestartKeepsMessages(t *testing.T) {
 
 // Storage-related log events are retained.
 func TestLog(t *testing.T) {
-	c := formCluster(t, testOptions(t, Options{Report: time.Nanosecond}))
+	c := formCluster(t, testOptions(t, Options{SlowLogThreshold: time.Nanosecond}))
 	nc := connect(t, c, 0)
 	if _, err := nc.Request("$JS.API.INFO", nil, testTimeout); err != nil {
 		t.Fatal(err)
@@ -279,10 +279,10 @@ func TestLog(t *testing.T) {
 		})
 	})
 	for _, e := range c.Node(0).Log(time.Time{}) {
-		if !e.Storage() || !strings.HasPrefix(Line(e), "["+e.Level.String()+"] ") {
-			t.Errorf("%+v: %s", e, Line(e))
+		if !e.Storage() || !strings.HasPrefix(FormatEvent(e), "["+e.Level.String()+"] ") {
+			t.Errorf("%+v: %s", e, FormatEvent(e))
 		}
-		requireNoSecrets(t, c, Line(e))
+		requireNoSecrets(t, c, FormatEvent(e))
 	}
 }
 
@@ -297,7 +297,7 @@ func TestLogIsBounded(t *testing.T) {
 		Logs:    [Size]io.Writer{&logWriter},
 	}))
 	n := c.Node(0)
-	waitFor(t, "its end", func() bool { return n.Died() != nil })
+	waitFor(t, "its end", func() bool { return n.Err() != nil })
 	kept := n.Log(time.Time{})
 	if len(kept) != maxEvents || !kept[maxEvents-2].Grave() || !kept[maxEvents-1].Grave() || kept[maxEvents-3].Grave() {
 		t.Errorf("%d events, the last of them %+v; want %d, the last two grave", len(kept), kept[max(0, len(kept)-3):], maxEvents)
@@ -305,8 +305,8 @@ func TestLogIsBounded(t *testing.T) {
 	if later := n.Log(time.Now()); len(later) > 0 {
 		t.Errorf("%d events from now on", len(later))
 	}
-	var exited *EndedError
-	if err := n.Died(); !errors.As(err, &exited) || strings.Count(exited.Last, "[warning]") != maxErrorLines {
+	var exited *ExitError
+	if err := n.Err(); !errors.As(err, &exited) || strings.Count(exited.LastLog, "[warning]") != maxErrorLines {
 		t.Errorf("%v, want %d lines", err, maxErrorLines)
 	}
 	if want := strings.Repeat(line+"\n", 2000) + warnings + "\n" + warnings + "\n" + line + "\n"; logWriter.String() != want {
@@ -319,19 +319,19 @@ func TestDo(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{}))
 	nc := connect(t, c, 0)
 	createStream(t, nc)
-	if err := c.LeadMeta(testContext(t), 0); err != nil {
+	if err := c.SetMetaLeader(testContext(t), 0); err != nil {
 		t.Fatal(err)
 	}
-	state := natsfs.NodeCommand{Do: natsfs.CommandFullState, Account: Account, Stream: "S"}
-	nonsense := natsfs.NodeCommand{Do: "nonsense"}
+	state := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: Account, Stream: "S"}
+	nonsense := natsfs.NodeCommand{Op: "nonsense"}
 	// The reply to an abandoned command must not be taken for the next one's.
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	var answer natsfs.NodeAnswer
+	var answer natsfs.NodeReply
 	if err := c.Node(0).Do(canceled, nonsense, &answer); !errors.Is(err, context.Canceled) && err != nil {
 		t.Errorf("%v, want an end", err)
 	}
-	answer = natsfs.NodeAnswer{}
+	answer = natsfs.NodeReply{}
 	if err := c.Node(0).Do(testContext(t), state, &answer); err != nil || answer.Error != "" || !answer.End.After(answer.Begin) {
 		t.Errorf("%+v, %v", answer, err)
 	}
@@ -347,7 +347,7 @@ func TestDo(t *testing.T) {
 		}
 	}
 	other := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, "exec sleep 1000")}))
-	if err := other.Node(0).Do(testContext(t), state, &answer); !errors.Is(err, ErrForeign) {
+	if err := other.Node(0).Do(testContext(t), state, &answer); !errors.Is(err, ErrExternal) {
 		t.Errorf("%v, want ErrForeign", err)
 	}
 	closeCluster(t, other)

@@ -101,8 +101,8 @@ func (c *Cluster) profiling(own *ports) string {
 // storeConfig returns the lines of the jetstream block that depend on Options.
 func (c *Cluster) storeConfig() string {
 	var b strings.Builder
-	if c.opts.Slots > 0 {
-		fmt.Fprintf(&b, "  max_concurrent_io: %d\n", c.opts.Slots)
+	if c.opts.MaxConcurrentIO > 0 {
+		fmt.Fprintf(&b, "  max_concurrent_io: %d\n", c.opts.MaxConcurrentIO)
 	}
 	if c.opts.MaxOutstandingCatchup > 0 {
 		fmt.Fprintf(&b, "  max_outstanding_catchup: %d\n", c.opts.MaxOutstandingCatchup)

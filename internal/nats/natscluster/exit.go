@@ -22,24 +22,24 @@ func (n *Node) exitError(r *process) error {
 	if strings.Contains(last, "address already in use") {
 		return fmt.Errorf("%s: %w: %s", n.Name, errPortTaken, last)
 	}
-	return &EndedError{Node: n.Name, State: state, Last: last}
+	return &ExitError{Node: n.Name, State: state, LastLog: last}
 }
 
-// EndedError reports that a server exited unexpectedly.
-type EndedError struct {
-	Node  string
-	State string // exit status or signal
-	Last  string // last log lines, if any
+// ExitError reports that a server exited unexpectedly.
+type ExitError struct {
+	Node    string
+	State   string // exit status or signal
+	LastLog string // last log lines, if any
 }
 
-func (e *EndedError) Error() string {
-	return fmt.Sprintf("nats-server %s ended by itself (%s); %s", e.Node, e.State, describeLog(e.Last))
+func (e *ExitError) Error() string {
+	return fmt.Sprintf("nats-server %s ended by itself (%s); %s", e.Node, e.State, describeLog(e.LastLog))
 }
 
 // Crashed reports whether the server itself failed. That excludes signals, clean exits, and fatal
 // errors of the Go runtime, which indicate a lack of memory or threads.
-func (e *EndedError) Crashed() bool {
-	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0" && !strings.Contains(e.Last, "fatal error: ")
+func (e *ExitError) Crashed() bool {
+	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0" && !strings.Contains(e.LastLog, "fatal error: ")
 }
 
 func describeLog(lines string) string {

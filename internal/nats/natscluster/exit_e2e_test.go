@@ -69,7 +69,7 @@ func TestSupervisorKilled(t *testing.T) {
 				t.Fatal(err)
 			}
 			waitFor(t, "the end of the server", func() bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
-			waitFor(t, "that it is told", func() bool { return n.Died() != nil })
+			waitFor(t, "that it is told", func() bool { return n.Err() != nil })
 		})
 	}
 }
@@ -81,19 +81,19 @@ func TestServerExits(t *testing.T) {
 	if err := syscall.Kill(n.PID(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "that it is told", func() bool { return n.Died() != nil })
-	requireEnded(t, c, n.Died(), n.Name, "killed")
+	waitFor(t, "that it is told", func() bool { return n.Err() != nil })
+	requireEnded(t, c, n.Err(), n.Name, "killed")
 	_, err := c.WaitFormed(testContext(t))
 	requireEnded(t, c, err, n.Name, "killed")
 }
 
 func requireEnded(t *testing.T, c *Cluster, err error, words ...string) {
 	t.Helper()
-	var ended *EndedError
+	var ended *ExitError
 	if !errors.As(err, &ended) {
 		t.Fatalf("%v, want an EndedError", err)
 	}
-	for _, word := range append(words, ended.Node, ended.State, ended.Last) {
+	for _, word := range append(words, ended.Node, ended.State, ended.LastLog) {
 		if !strings.Contains(err.Error(), word) {
 			t.Errorf("error %q, want %q in it", err, word)
 		}
@@ -104,7 +104,7 @@ func requireEnded(t *testing.T, c *Cluster, err error, words ...string) {
 // WaitFormed names a stopped server as missing, unless the caller canceled.
 func TestStoppedServer(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{}))
-	if err := c.LeadMeta(testContext(t), 1); err != nil {
+	if err := c.SetMetaLeader(testContext(t), 1); err != nil {
 		t.Fatal(err)
 	}
 	stopped := c.Node(0).PID()

@@ -9,28 +9,28 @@ import (
 	"time"
 )
 
-// FormError reports that a cluster did not form in time.
-type FormError struct {
+// FormationError reports that a cluster did not form in time.
+type FormationError struct {
 	After time.Duration
 	// Missing lists the servers that did not join. If it has one element, the others had a leader;
 	// otherwise there was no quorum.
 	Missing []int
-	Last    string // last log lines of the first missing server, if any
+	LastLog string // last log lines of the first missing server, if any
 }
 
-func (e *FormError) Error() string {
+func (e *FormationError) Error() string {
 	text := fmt.Sprintf("the cluster was not formed within %v", e.After.Round(time.Millisecond))
 	if len(e.Missing) == 0 {
 		return text + "; a moment later it was"
 	}
-	return fmt.Sprintf("%s (missing: servers %v); of the first of them: %s", text, e.Missing, describeLog(e.Last))
+	return fmt.Sprintf("%s (missing: servers %v); of the first of them: %s", text, e.Missing, describeLog(e.LastLog))
 }
 
 const pollInterval = 20 * time.Millisecond
 
 // WaitFormed waits until the meta group has a leader and all servers are current, and returns the
-// time since the launch. It returns a FormError at ctx's deadline, ctx's cause if it is canceled,
-// and an EndedError if a server exits. If a port is in use, it relaunches the servers on new ports
+// time since the launch. It returns a FormationError at ctx's deadline, ctx's cause if it is canceled,
+// and an ExitError if a server exits. If a port is in use, it relaunches the servers on new ports
 // and restarts the clock, unless the cluster has formed before and clients may know its ports.
 func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 	for {
@@ -52,9 +52,9 @@ func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 				return time.Since(c.launched), context.Cause(ctx)
 			}
 			missing = c.missing(context.WithoutCancel(ctx))
-			e := &FormError{After: time.Since(c.launched), Missing: missing}
+			e := &FormationError{After: time.Since(c.launched), Missing: missing}
 			if len(missing) > 0 {
-				e.Last = c.nodes[missing[0]].lastLines()
+				e.LastLog = c.nodes[missing[0]].lastLines()
 			}
 			return e.After, e
 		case <-time.After(pollInterval):
@@ -65,7 +65,7 @@ func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 // firstExitError returns the error of the first server that exited unexpectedly, or nil.
 func (c *Cluster) firstExitError() error {
 	for _, n := range c.nodes {
-		if err := n.Died(); err != nil {
+		if err := n.Err(); err != nil {
 			return err
 		}
 	}

@@ -22,9 +22,9 @@ var (
 	errStopped  = errors.New("a signal stopped a server of the Raft group for a while")
 )
 
-// Hindered starts watching for delays that are unrelated to storage: a stalled loopback interface
+// WatchInterference starts watching for delays that are unrelated to storage: a stalled loopback interface
 // or a stopped server. Call stop exactly once; it returns the interference found, or nil.
-func (c *Cluster) Hindered() (stop func() error) {
+func (c *Cluster) WatchInterference() (stop func() error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	result := make(chan error)
 	go func() {

@@ -45,7 +45,7 @@ func listeners(t *testing.T, pid int) (sockets []string) {
 	const address, state, inode, listening = 1, 3, 9, "0A"
 	open := descriptors(t, pid)
 	for _, protocol := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		for line := range strings.Lines(linux.Text("/proc/net/" + protocol)) {
+		for line := range strings.Lines(linux.ReadString("/proc/net/" + protocol)) {
 			f := strings.Fields(line)
 			if slices.Contains(open, "socket:["+f[inode]+"]") && (f[state] == listening || strings.HasPrefix(protocol, "udp")) {
 				sockets = append(sockets, protocol+" "+f[address])

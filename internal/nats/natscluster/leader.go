@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// LeadMeta makes a server the leader of the meta group.
-func (c *Cluster) LeadMeta(ctx context.Context, node int) error {
+// SetMetaLeader makes a server the leader of the meta group.
+func (c *Cluster) SetMetaLeader(ctx context.Context, node int) error {
 	other := c.otherNode(node)
 	nc, err := c.Connect(other, true)
 	if err != nil {
@@ -33,8 +33,8 @@ func (c *Cluster) LeadMeta(ctx context.Context, node int) error {
 	})
 }
 
-// LeadStream makes a server the leader of a stream. nc is a client of Account.
-func (c *Cluster) LeadStream(ctx context.Context, nc *nats.Conn, stream string, node int) error {
+// SetStreamLeader makes a server the leader of a stream. nc is a client of Account.
+func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) error {
 	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
 		return streamClusterInfo(ctx, nc, stream)
 	})

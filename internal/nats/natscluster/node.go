@@ -107,7 +107,7 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	}
 	c := n.cluster
 	cmd := exec.Command(path, Command)
-	cmd.SysProcAttr = reexec.OwnGroup()
+	cmd.SysProcAttr = reexec.NewProcessGroup()
 	cmd.ExtraFiles = append(slices.Clone(c.opts.Inherit), n.dir)
 	cmd.Env = append(os.Environ(), c.opts.Environment...)
 	stdin, err := cmd.StdinPipe()
@@ -127,7 +127,7 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	}
 	p := &process{cmd: cmd, stdin: stdin, replies: make(chan []byte, 1), supervised: c.opts.Program != "", stderrDone: make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{})}
 	go p.readReplies(stdout)
-	t := task{Config: n.config(), Report: c.opts.Report, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
+	t := task{Config: n.config(), Report: c.opts.SlowLogThreshold, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
 	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // start detects a process that does not read it
 	return p, stderr, nil
 }
@@ -187,9 +187,9 @@ func (n *Node) readLog(p *process, stderr io.Reader) {
 		if e.Storage() || e.Kind == serverlog.CatchupDone {
 			n.log = appendEvent(n.log, logEntry{e, time.Now()})
 		}
-		n.lines = appendLine(n.lines, Line(e))
+		n.lines = appendLine(n.lines, FormatEvent(e))
 		if e.Level >= serverlog.Warning || isCrash(e.Text) {
-			n.warnings = appendLine(n.warnings, Line(e))
+			n.warnings = appendLine(n.warnings, FormatEvent(e))
 		}
 	})
 }
@@ -221,8 +221,8 @@ func appendLine(lines []string, line string) []string {
 	return append(lines, line)
 }
 
-// Line formats an event for a result.
-func Line(e serverlog.Event) string { return fmt.Sprintf("[%s] %s", e.Level, e.Text) }
+// FormatEvent formats an event for a result.
+func FormatEvent(e serverlog.Event) string { return fmt.Sprintf("[%s] %s", e.Level, e.Text) }
 
 // Log returns the storage-related events since the given time, across restarts.
 func (n *Node) Log(since time.Time) []serverlog.Event {
@@ -261,8 +261,8 @@ func (n *Node) lastLines() string {
 	return strings.Join(lines[max(0, len(lines)-maxErrorLines):], "; ")
 }
 
-// Died returns an EndedError if the server exited without being killed by Kill or Close.
-func (n *Node) Died() error {
+// Err returns an ExitError if the server exited without being killed by Kill or Close.
+func (n *Node) Err() error {
 	p := n.current()
 	if p == nil || p.killed.Load() {
 		return nil
@@ -281,14 +281,14 @@ func (n *Node) current() *process {
 	return n.proc
 }
 
-// ErrForeign is returned by Do for an external nats-server.
-var ErrForeign = errors.New("only the nats-server linked into this program takes commands")
+// ErrExternal is returned by Do for an external nats-server.
+var ErrExternal = errors.New("only the nats-server linked into this program takes commands")
 
 // Do sends a command to the linked-in server and decodes the reply into result. If ctx ends first,
 // the command still runs.
 func (n *Node) Do(ctx context.Context, command, result any) error {
 	if n.cluster.opts.Program != "" {
-		return ErrForeign
+		return ErrExternal
 	}
 	line, err := json.Marshal(command)
 	if err != nil {
@@ -324,9 +324,9 @@ func (n *Node) Kill(ctx context.Context) error {
 // Restart starts a killed server with the same ports and store.
 func (n *Node) Restart() error { return n.start() }
 
-// Return is like Restart, but picks new ports if one of the old ones has been taken. Existing
+// Rejoin is like Restart, but picks new ports if one of the old ones has been taken. Existing
 // clients cannot reconnect in that case.
-func (n *Node) Return() error {
+func (n *Node) Rejoin() error {
 	if !n.ports.Load().free() {
 		fresh, err := freePorts(portsPerServer)
 		if err != nil {

@@ -10,4 +10,4 @@ import (
 
 // childProcAttr puts a child in its own process group. Without a parent-death signal, the child
 // survives if its supervisor is killed.
-func childProcAttr() *syscall.SysProcAttr { return reexec.OwnGroup() }
+func childProcAttr() *syscall.SysProcAttr { return reexec.NewProcessGroup() }

@@ -48,9 +48,9 @@ func NewLink(node int) (*Link, error) {
 	return l, nil
 }
 
-// Slow limits each direction to speed bytes per second (0 means unlimited) and adds a one-way
+// Throttle limits each direction to speed bytes per second (0 means unlimited) and adds a one-way
 // delay. It also affects existing connections.
-func (l *Link) Slow(speed int64, delay time.Duration) {
+func (l *Link) Throttle(speed int64, delay time.Duration) {
 	limit := rate.Inf
 	if speed > 0 {
 		limit = rate.Limit(speed)

@@ -44,7 +44,7 @@ func TestLink(t *testing.T) {
 		t.Errorf("server 0 says that it is at %s, the others find it at %s", own, others)
 	}
 	const speed, size = 1 << 20, 128 << 10
-	l.Slow(speed, 20*time.Millisecond)
+	l.Throttle(speed, 20*time.Millisecond)
 	done := make(chan error, 2)
 	for range cap(done) {
 		go func() { done <- roundTrip(l.Route(0, 1, address), size) }()

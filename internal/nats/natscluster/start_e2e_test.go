@@ -79,7 +79,7 @@ echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine 
 
 func requireNotFormed(t *testing.T, c *Cluster, err error, missing []int, words ...string) {
 	t.Helper()
-	var formErr *FormError
+	var formErr *FormationError
 	if !errors.As(err, &formErr) {
 		t.Fatalf("%v, want a FormError", err)
 	}
@@ -127,7 +127,7 @@ func TestPortInUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
-		if err := n.Return(); err != nil {
+		if err := n.Rejoin(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.WaitFormed(testContext(t)); err != nil {
@@ -149,7 +149,7 @@ func TestPortInUse(t *testing.T) {
 		if err := n.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "its end", func() bool { return n.Died() != nil })
+		waitFor(t, "its end", func() bool { return n.Err() != nil })
 		before := *p
 		if _, err := c.WaitFormed(testContext(t)); !errors.Is(err, errPortTaken) || !strings.Contains(err.Error(), strconv.Itoa(port)) {
 			t.Errorf("%s port %d: %v", what, port, err)
@@ -166,7 +166,7 @@ func TestPortInUse(t *testing.T) {
 func TestOptions(t *testing.T) {
 	routes := map[[2]int]string{}
 	c := formCluster(t, testOptions(t, Options{
-		Slots: 7, Cipher: "aes", SyncInterval: 1500 * time.Millisecond, MaxOutstandingCatchup: 1 << 20, Profiled: true,
+		MaxConcurrentIO: 7, Cipher: "aes", SyncInterval: 1500 * time.Millisecond, MaxOutstandingCatchup: 1 << 20, Profiled: true,
 		Route: func(from, to int, address string) string {
 			routes[[2]int{from, to}] = address
 			return address

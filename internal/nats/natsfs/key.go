@@ -21,8 +21,8 @@ func NewKey() Key {
 	return Key{secret: &b}
 }
 
-// KeyOf derives a key from text. Use it only for non-secret data that a later run must read.
-func KeyOf(text string) Key {
+// DeriveKey derives a key from text. Use it only for non-secret data that a later run must read.
+func DeriveKey(text string) Key {
 	secret := sha256.Sum256([]byte(text))
 	return Key{secret: &secret}
 }

@@ -18,9 +18,9 @@ import (
 
 // The range and default of max_concurrent_io, from nats-server's dios.go.
 const (
-	MinSlots     = 4
-	MaxSlots     = 8192
-	DefaultSlots = 4096
+	MinConcurrentIO     = 4
+	MaxConcurrentIO     = 8192
+	DefaultConcurrentIO = 4096
 )
 
 // noBackgroundSync is a sync interval longer than any run, which keeps background fsyncs out of
@@ -52,8 +52,8 @@ const (
 func (c Cipher) encrypts() bool { return c != "" && c != CipherNone }
 
 func checkSemaphoreSize(n int) error {
-	if n < MinSlots || n > MaxSlots {
-		return fmt.Errorf("%d I/O slots: nats-server takes %d to %d (max_concurrent_io)", n, MinSlots, MaxSlots)
+	if n < MinConcurrentIO || n > MaxConcurrentIO {
+		return fmt.Errorf("%d I/O slots: nats-server takes %d to %d (max_concurrent_io)", n, MinConcurrentIO, MaxConcurrentIO)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 // NodeCommand triggers a task that nats-server normally runs every minute or two.
 type NodeCommand struct {
-	Do      string `json:"do"` // one of the Command constants
+	Op      string `json:"do"` // one of the Command constants
 	Account string `json:"account,omitempty"`
 	Stream  string `json:"stream,omitempty"`
 }
@@ -27,8 +27,8 @@ const (
 	CommandSync           = "sync"            // the periodic sync of a stream's blocks
 )
 
-// NodeAnswer is the reply to a NodeCommand.
-type NodeAnswer struct {
+// NodeReply is the reply to a NodeCommand.
+type NodeReply struct {
 	Begin time.Time `json:"begin"`
 	End   time.Time `json:"end"`
 	// Generate is the time to build a meta snapshot (CPU and locks), and Install the time to write
@@ -36,8 +36,8 @@ type NodeAnswer struct {
 	Generate float64 `json:"generate_seconds,omitempty"`
 	Install  float64 `json:"install_seconds,omitempty"`
 	Bytes    int     `json:"bytes,omitempty"`
-	// Nothing is true if there was no work to do or nats-server declined to take a snapshot.
-	Nothing bool   `json:"nothing,omitempty"`
+	// Skipped is true if there was no work to do or nats-server declined to take a snapshot.
+	Skipped bool   `json:"nothing,omitempty"`
 	Error   string `json:"error,omitempty"`
 	// NotLeader is true if the command failed because the node is not the meta leader.
 	NotLeader bool `json:"not_leader,omitempty"`
@@ -86,14 +86,14 @@ func (n *node) serveCommands(commands io.Reader, replies io.Writer) error {
 	return nil
 }
 
-func (n *node) do(c NodeCommand) NodeAnswer {
-	reply := NodeAnswer{Begin: time.Now()}
+func (n *node) do(c NodeCommand) NodeReply {
+	reply := NodeReply{Begin: time.Now()}
 	err := n.execute(c, &reply)
 	reply.End = time.Now()
 	switch {
 	case err == nil:
 	case slices.Contains(noopErrors, err.Error()):
-		reply.Nothing = true
+		reply.Skipped = true
 	default:
 		reply.Error, reply.NotLeader = err.Error(), errors.Is(err, errNotLeader)
 	}
@@ -110,8 +110,8 @@ var noopErrors = []string{
 
 var errNotLeader = errors.New("this server does not lead the meta group")
 
-func (n *node) execute(c NodeCommand, reply *NodeAnswer) error {
-	switch c.Do {
+func (n *node) execute(c NodeCommand, reply *NodeReply) error {
+	switch c.Op {
 	case CommandMetaSnapshot:
 		return n.metaSnapshot(reply)
 	case CommandStreamSnapshot:
@@ -121,11 +121,11 @@ func (n *node) execute(c NodeCommand, reply *NodeAnswer) error {
 	case CommandSync:
 		return n.withStore(c, (*Store).SyncBlocks)
 	}
-	return fmt.Errorf("a node cannot %q", c.Do)
+	return fmt.Errorf("a node cannot %q", c.Op)
 }
 
 // metaSnapshot is equivalent to JetStreamSnapshotMeta, but times its two phases.
-func (n *node) metaSnapshot(reply *NodeAnswer) error {
+func (n *node) metaSnapshot(reply *NodeReply) error {
 	if !n.ns.JetStreamIsLeader() {
 		return errNotLeader
 	}

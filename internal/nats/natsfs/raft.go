@@ -17,15 +17,15 @@ const (
 	peersFile      = "peers.idx" // peerStateFile in its raft.go
 )
 
-// NoRoute is the warning of a server whose Raft groups have no reachable peers.
-const NoRoute = "[WRN] Waiting for routing to be established..."
+// NoRouteWarning is the warning of a server whose Raft groups have no reachable peers.
+const NoRouteWarning = "[WRN] Waiting for routing to be established..."
 
 // otherPeers are the other members of a group. They do not exist.
 var otherPeers = []string{"storebnB", "storebnC"}
 
-// MakeGroup creates the files of a three-server Raft group as a clean shutdown leaves them: peers,
+// CreateGroup creates the files of a three-server Raft group as a clean shutdown leaves them: peers,
 // term and vote, a snapshot, and an empty log.
-func (s *Server) MakeGroup(name string) error {
+func (s *Server) CreateGroup(name string) error {
 	log, err := s.openLog(name)
 	if err != nil {
 		return err

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// A group restarts from the files of MakeGroup with its term and snapshot.
+// A group restarts from the files of CreateGroup with its term and snapshot.
 func TestGroup(t *testing.T) {
 	opts := Options{StoreDir: t.TempDir(), Cipher: CipherChaCha, Key: NewKey()}
 	s, err := Open(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.MakeGroup("C-R3F-0"); err != nil {
+	if err := s.CreateGroup("C-R3F-0"); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(t.Context()); err != nil {
@@ -45,7 +45,7 @@ func TestGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range s.Warnings() {
-		if line != NoRoute {
+		if line != NoRouteWarning {
 			t.Errorf("the server warns %q", line)
 		}
 	}

@@ -14,7 +14,7 @@ const cpuRuleText = "4 to 16 by its CPUs (half of them above 32)"
 // semaphoreRule describes the default I/O semaphore size of one minor version.
 type semaphoreRule struct {
 	// The size is 4 before patch byCoresFrom, and sizeForCores before patch fixedFrom. After that
-	// it is DefaultSlots, and max_concurrent_io exists.
+	// it is DefaultConcurrentIO, and max_concurrent_io exists.
 	byCoresFrom, fixedFrom int
 }
 
@@ -46,10 +46,10 @@ func ruleFor(major, minor int) (rule semaphoreRule, newer, known bool) {
 	return rule, false, known && major == 2
 }
 
-// SlotsOf returns the default I/O semaphore size of a nats-server version, 2.10 or newer ("2.12",
+// DefaultSemaphoreSize returns the default I/O semaphore size of a nats-server version, 2.10 or newer ("2.12",
 // "2.12.12", "v2.14.4"), with the given GOMAXPROCS. A version without a patch number means the
 // newest patch. The note, if any, explains the assumptions made.
-func SlotsOf(version string, cores int) (size int, note string, err error) {
+func DefaultSemaphoreSize(version string, cores int) (size int, note string, err error) {
 	if cores < 1 {
 		return 0, "", fmt.Errorf("%d cores: a nats-server has at least 1", cores)
 	}
@@ -75,11 +75,11 @@ func SlotsOf(version string, cores int) (size int, note string, err error) {
 func (r semaphoreRule) size(patch, cores int) (size int, note string) {
 	switch {
 	case patch >= r.fixedFrom:
-		return DefaultSlots, ""
+		return DefaultConcurrentIO, ""
 	case patch >= r.byCoresFrom:
 		return sizeForCores(cores), fmt.Sprintf("%s; %d CPUs assumed", cpuRuleText, cores)
 	default:
-		return MinSlots, fmt.Sprintf("always %d", MinSlots)
+		return MinConcurrentIO, fmt.Sprintf("always %d", MinConcurrentIO)
 	}
 }
 
@@ -90,7 +90,7 @@ func (r semaphoreRule) newestSize(minor, cores int) (size int, note string) {
 	case r.fixedFrom > 0 && r.fixedFrom < never:
 		note = fmt.Sprintf("2.%d was taken as its newest patch; before 2.%d.%d a nats-server has %s", minor, minor, r.fixedFrom, cpuRuleText)
 	case r.byCoresFrom > 0:
-		note += fmt.Sprintf("; 2.%d was taken as its newest patch, before 2.%d.%d it has %d", minor, minor, r.byCoresFrom, MinSlots)
+		note += fmt.Sprintf("; 2.%d was taken as its newest patch, before 2.%d.%d it has %d", minor, minor, r.byCoresFrom, MinConcurrentIO)
 	}
 	return size, note
 }
@@ -100,7 +100,7 @@ func sizeForCores(cores int) int {
 	if cores > 32 {
 		return cores / 2
 	}
-	return min(16, max(MinSlots, cores))
+	return min(16, max(MinConcurrentIO, cores))
 }
 
 // parseServerVersion parses a version. patch is -1 if absent. Suffixes such as "-RC.1" and "+ds"
@@ -126,8 +126,8 @@ func parseServerVersion(version string) (major, minor, patch int, err error) {
 	return numbers[0], numbers[1], numbers[2], nil
 }
 
-// ValidVersion returns an error if version is not a nats-server version number.
-func ValidVersion(version string) error {
+// ValidateVersion returns an error if version is not a nats-server version number.
+func ValidateVersion(version string) error {
 	_, _, _, err := parseServerVersion(version)
 	return err
 }
@@ -142,25 +142,25 @@ func atLeast(version string, minor, patch int) bool {
 	return err == nil && slices.Compare([]int{gotMajor, gotMinor, gotPatch}, []int{2, minor, patch}) >= 0
 }
 
-// SharesFlushes reports whether a replicated stream with sync_interval: always batches fsyncs.
+// BatchesFsyncs reports whether a replicated stream with sync_interval: always batches fsyncs.
 // Before 2.15.0, the stream's file store fsyncs every message.
-func SharesFlushes(version string) bool { return atLeast(version, 15, 0) }
+func BatchesFsyncs(version string) bool { return atLeast(version, 15, 0) }
 
 // TooOld reports whether version is older than 2.10, the oldest whose log format is supported.
-func TooOld(version string) bool { return ValidVersion(version) == nil && !atLeast(version, 10, 0) }
+func TooOld(version string) bool { return ValidateVersion(version) == nil && !atLeast(version, 10, 0) }
 
 // LogsFailedSync reports whether version logs a failed fsync of a block.
 func LogsFailedSync(version string) bool { return atLeast(version, 14, 0) }
 
-// PrefersLeader reports whether version honors the preferred server in a stepdown request.
-func PrefersLeader(version string) bool { return atLeast(version, 11, 0) }
+// HasPreferredLeader reports whether version honors the preferred server in a stepdown request.
+func HasPreferredLeader(version string) bool { return atLeast(version, 11, 0) }
 
 // HasRaftz reports whether version has the /raftz endpoint.
 func HasRaftz(version string) bool { return atLeast(version, 10, 18) }
 
-// TakesSlots reports whether version accepts max_concurrent_io. Older servers reject a
+// HasMaxConcurrentIO reports whether version accepts max_concurrent_io. Older servers reject a
 // configuration that sets it. A version without a patch number means the newest patch.
-func TakesSlots(version string) bool {
+func HasMaxConcurrentIO(version string) bool {
 	major, minor, patch, err := parseServerVersion(version)
 	if patch < 0 {
 		patch = newestPatch

@@ -4,7 +4,7 @@ import "testing"
 
 func TestPrefersLeader(t *testing.T) {
 	for version, want := range map[string]bool{"2.10.29": false, "v2.11.0": true, "2.15": true, "3.0.0": true, "": false} {
-		if got := PrefersLeader(version); got != want {
+		if got := HasPreferredLeader(version); got != want {
 			t.Errorf("PrefersLeader(%q) = %v", version, got)
 		}
 	}
@@ -24,7 +24,7 @@ func TestTakesSlots(t *testing.T) {
 		"2.14.3": false, "v2.14.4": true, "2.15.0": true, "2.15.2": true, "2.16.0-RC.1": true, "2.97.0": true, "3.0.0": true,
 		"2.10": false, "2.12": true, "v2.14": true, "1.4.1": false, "": false, "latest": false,
 	} {
-		if got := TakesSlots(version); got != want {
+		if got := HasMaxConcurrentIO(version); got != want {
 			t.Errorf("version %q: %v, want %v", version, got, want)
 		}
 	}
@@ -64,18 +64,18 @@ func TestSlotsOf(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.version, func(t *testing.T) {
-			got, note, err := SlotsOf(tt.version, tt.cores)
+			got, note, err := DefaultSemaphoreSize(tt.version, tt.cores)
 			if err != nil || got != tt.want || (note != "") != tt.note {
 				t.Errorf("%d cores: %d, %q, %v", tt.cores, got, note, err)
 			}
 		})
 	}
 	for _, version := range []string{"", "2", "2.9.25", "2.13.1", "1.16", "3", "2.12.1.1", "2.16.1.1", "2.x", "2.-12", "2.16.x", "vv2.16", "latest", "2.12.", "2.16."} {
-		if got, _, err := SlotsOf(version, 4); err == nil {
+		if got, _, err := DefaultSemaphoreSize(version, 4); err == nil {
 			t.Errorf("version %q has %d slots", version, got)
 		}
 	}
-	if _, _, err := SlotsOf("2.15", 0); err == nil {
+	if _, _, err := DefaultSemaphoreSize("2.15", 0); err == nil {
 		t.Error("0 cores")
 	}
 }

@@ -5,10 +5,10 @@ import (
 	"unsafe"
 )
 
-// SlotWaits holds nats-server's cumulative wait statistics for an I/O semaphore. A wait in progress
+// SemaphoreStats holds nats-server's cumulative wait statistics for an I/O semaphore. A wait in progress
 // is counted only in Waiters.
-type SlotWaits struct {
-	Slots   int           // size of the semaphore
+type SemaphoreStats struct {
+	Size    int           // size of the semaphore
 	Waiters int64         // currently waiting
 	Waits   uint64        // completed waits
 	Wait    time.Duration // total wait time
@@ -17,7 +17,7 @@ type SlotWaits struct {
 
 // Sub returns the statistics since earlier. MaxWait remains the all-time maximum, or is 0 if there
 // were no waits in between.
-func (w SlotWaits) Sub(earlier SlotWaits) SlotWaits {
+func (w SemaphoreStats) Sub(earlier SemaphoreStats) SemaphoreStats {
 	w.Waits, w.Wait = w.Waits-earlier.Waits, w.Wait-earlier.Wait
 	if w.Waits == 0 {
 		w.MaxWait = 0
@@ -25,28 +25,28 @@ func (w SlotWaits) Sub(earlier SlotWaits) SlotWaits {
 	return w
 }
 
-// Slots is nats-server's I/O semaphore, which limits the number of concurrent disk operations. It
+// Semaphore is nats-server's I/O semaphore, which limits the number of concurrent disk operations. It
 // is safe for concurrent use.
-type Slots struct {
+type Semaphore struct {
 	sem unsafe.Pointer // *diskIOSemaphore
 }
 
-// NewSlots returns a semaphore of size n, from MinSlots to MaxSlots.
-func NewSlots(n int) (*Slots, error) {
+// NewSemaphore returns a semaphore of size n, from MinConcurrentIO to MaxConcurrentIO.
+func NewSemaphore(n int) (*Semaphore, error) {
 	if err := CheckVersion(); err != nil {
 		return nil, err
 	}
 	if err := checkSemaphoreSize(n); err != nil {
 		return nil, err
 	}
-	return &Slots{sem: newDiskIOSemaphore(n)}, nil
+	return &Semaphore{sem: newDiskIOSemaphore(n)}, nil
 }
 
-// Waits returns the wait statistics. The counters are not read atomically as a group.
-func (s *Slots) Waits() SlotWaits {
+// Stats returns the wait statistics. The counters are not read atomically as a group.
+func (s *Semaphore) Stats() SemaphoreStats {
 	stats := diskIOWaitStats(s.sem)
-	return SlotWaits{
-		Slots:   semaphoreCap(s.sem),
+	return SemaphoreStats{
+		Size:    semaphoreCap(s.sem),
 		Waiters: stats.Waiters,
 		Waits:   stats.Waits,
 		Wait:    time.Duration(stats.WaitTime),

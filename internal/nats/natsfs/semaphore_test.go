@@ -12,24 +12,24 @@ import (
 )
 
 func TestNewSlots(t *testing.T) {
-	for _, n := range []int{-1, 0, MinSlots - 1, MaxSlots + 1} {
-		if _, err := NewSlots(n); err == nil {
+	for _, n := range []int{-1, 0, MinConcurrentIO - 1, MaxConcurrentIO + 1} {
+		if _, err := NewSemaphore(n); err == nil {
 			t.Errorf("%d slots were made", n)
 		}
 	}
-	for _, n := range []int{MinSlots, DefaultSlots, MaxSlots} {
-		s, err := NewSlots(n)
+	for _, n := range []int{MinConcurrentIO, DefaultConcurrentIO, MaxConcurrentIO} {
+		s, err := NewSemaphore(n)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(SlotWaits{Slots: n}, s.Waits()); diff != "" {
+		if diff := cmp.Diff(SemaphoreStats{Size: n}, s.Stats()); diff != "" {
 			t.Error(diff)
 		}
 	}
 }
 
 func TestWriteTermVote(t *testing.T) {
-	s, err := NewSlots(MinSlots)
+	s, err := NewSemaphore(MinConcurrentIO)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,8 +69,8 @@ func semaphoreRelease(d unsafe.Pointer)
 
 // Each operation blocks while the server's semaphore is exhausted, and the wait is counted.
 func TestServerSemaphore(t *testing.T) {
-	if got := open(t, Options{}).SlotWaits().Slots; got != DefaultSlots {
-		t.Errorf("default size %d, want %d", got, DefaultSlots)
+	if got := open(t, Options{}).SemaphoreStats().Size; got != DefaultConcurrentIO {
+		t.Errorf("default size %d, want %d", got, DefaultConcurrentIO)
 	}
 	for name, write := range map[string]func(s *Server, dir string) error{
 		"term and vote": func(s *Server, dir string) error { return s.semaphore.WriteTermVote(dir, TermVote(1, "")) },
@@ -83,25 +83,25 @@ func TestServerSemaphore(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, dir := open(t, Options{Slots: MinSlots}), t.TempDir()
-			if got := s.SlotWaits(); got != (SlotWaits{Slots: MinSlots}) {
+			s, dir := open(t, Options{MaxConcurrentIO: MinConcurrentIO}), t.TempDir()
+			if got := s.SemaphoreStats(); got != (SemaphoreStats{Size: MinConcurrentIO}) {
 				t.Fatalf("before any write: %+v", got)
 			}
-			for range MinSlots {
+			for range MinConcurrentIO {
 				semaphoreAcquire(s.semaphore.sem)
 			}
 			done := make(chan error, 1)
 			go func() { done <- write(s, dir) }()
-			for s.SlotWaits().Waiters == 0 && len(done) == 0 {
+			for s.SemaphoreStats().Waiters == 0 && len(done) == 0 {
 				time.Sleep(time.Millisecond)
 			}
-			for range MinSlots {
+			for range MinConcurrentIO {
 				semaphoreRelease(s.semaphore.sem)
 			}
 			if err := <-done; err != nil {
 				t.Fatal(err)
 			}
-			if got := s.SlotWaits(); got.Waits == 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
+			if got := s.SemaphoreStats(); got.Waits == 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
 				t.Errorf("after a blocked write: %+v", got)
 			}
 		})

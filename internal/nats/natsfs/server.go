@@ -30,8 +30,8 @@ const (
 type Options struct {
 	// StoreDir is store_dir, in which nats-server creates the directory jetstream.
 	StoreDir string
-	// Slots is max_concurrent_io, MinSlots to MaxSlots; 0 means DefaultSlots.
-	Slots int
+	// MaxConcurrentIO is max_concurrent_io, MinConcurrentIO to MaxConcurrentIO; 0 means DefaultConcurrentIO.
+	MaxConcurrentIO int
 	// Cipher encrypts the blocks.
 	Cipher Cipher
 	// Key must match any data already in StoreDir. If it is zero, a random key is used.
@@ -48,7 +48,7 @@ type Server struct {
 	nc        *nats.Conn
 	js        jetstream.JetStream
 	log       *logBuffer
-	semaphore *Slots
+	semaphore *Semaphore
 	opts      Options
 	key       Key
 
@@ -62,7 +62,7 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	if err := CheckVersion(); err != nil {
 		return nil, err
 	}
-	opts.Slots = cmp.Or(opts.Slots, DefaultSlots)
+	opts.MaxConcurrentIO = cmp.Or(opts.MaxConcurrentIO, DefaultConcurrentIO)
 	opts.Cipher = cmp.Or(opts.Cipher, CipherNone)
 	if err := opts.check(); err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	}
 	ns.SetLoggerV2(s.log, false, false, false)
 	s.ns = ns
-	s.semaphore = &Slots{sem: serverSemaphore(ns)}
+	s.semaphore = &Semaphore{sem: serverSemaphore(ns)}
 	if err := s.start(ctx); err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (o Options) check() error {
 		// nats-server would silently use the temporary directory.
 		return errors.New("open nats-server: no store directory given")
 	}
-	if err := cmp.Or(checkSemaphoreSize(o.Slots), checkCipher(o.Cipher)); err != nil {
+	if err := cmp.Or(checkSemaphoreSize(o.MaxConcurrentIO), checkCipher(o.Cipher)); err != nil {
 		return fmt.Errorf("open nats-server: %w", err)
 	}
 	return nil
@@ -108,7 +108,7 @@ func (s *Server) natsOptions() *server.Options {
 		StoreDir:               s.opts.StoreDir,
 		JetStreamMaxStore:      maxStore,
 		JetStreamMaxMemory:     maxMemory,
-		JetStreamConcurrentIOs: s.opts.Slots,
+		JetStreamConcurrentIOs: s.opts.MaxConcurrentIO,
 		SyncInterval:           noBackgroundSync,
 		SyncAlways:             s.opts.SyncAlways,
 	}
@@ -161,8 +161,8 @@ func (s *Server) connect() error {
 // such as "[WRN] ".
 func (s *Server) Warnings() []string { return s.log.all() }
 
-// SlotWaits returns the wait statistics of the server's I/O semaphore.
-func (s *Server) SlotWaits() SlotWaits { return s.semaphore.Waits() }
+// SemaphoreStats returns the wait statistics of the server's I/O semaphore.
+func (s *Server) SemaphoreStats() SemaphoreStats { return s.semaphore.Stats() }
 
 // Close shuts the server down, which writes the state of its stores. If ctx ends first, Close
 // returns an error and shutdown continues in the background; call it again to keep waiting.

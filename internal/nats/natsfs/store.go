@@ -144,8 +144,8 @@ func newStore(ss server.StreamStore, dir string, cfg StoreConfig) (*Store, error
 // Dir returns the store's directory. The blocks are in its subdirectory msgs.
 func (s *Store) Dir() string { return s.dir }
 
-// Alone reports whether the store was opened by OpenStore and must be closed with Close.
-func (s *Store) Alone() bool { return s.standalone }
+// Standalone reports whether the store was opened by OpenStore and must be closed with Close.
+func (s *Store) Standalone() bool { return s.standalone }
 
 // Config returns the configuration with which OpenStore can reopen the store.
 func (s *Store) Config() StoreConfig { return s.cfg }

@@ -299,8 +299,8 @@ func TestOpenErrors(t *testing.T) {
 		want string
 	}{
 		{"no directory", Options{}, "store directory"},
-		{"3 slots", Options{StoreDir: "x", Slots: 3}, "4 to 8192"},
-		{"9000 slots", Options{StoreDir: "x", Slots: 9000}, "4 to 8192"},
+		{"3 slots", Options{StoreDir: "x", MaxConcurrentIO: 3}, "4 to 8192"},
+		{"9000 slots", Options{StoreDir: "x", MaxConcurrentIO: 9000}, "4 to 8192"},
 		{"cipher", Options{StoreDir: "x", Cipher: "rot13"}, "rot13"},
 		{"a file", Options{StoreDir: file}, "start nats-server"},
 	}
@@ -396,14 +396,14 @@ func TestStoreMsgAllocations(t *testing.T) {
 	}
 }
 
-// TestLoadMsg reads messages after reopening a store with a key from KeyOf.
+// TestLoadMsg reads messages after reopening a store with a key from DeriveKey.
 func TestLoadMsg(t *testing.T) {
 	for _, cipher := range []Cipher{CipherNone, CipherChaCha} {
 		t.Run(string(cipher), func(t *testing.T) {
 			dir := t.TempDir()
 			reopened := func() *Store {
 				t.Helper()
-				st, err := OpenStore(dir, StoreConfig{Name: "S", Cipher: cipher, Key: KeyOf("a test")})
+				st, err := OpenStore(dir, StoreConfig{Name: "S", Cipher: cipher, Key: DeriveKey("a test")})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -8,7 +8,7 @@ import (
 // WriteTermVote durably writes the result of TermVote to tav.idx in dir, as nats-server does in an
 // election in any sync mode. Holding the semaphore, it writes a temporary file with O_SYNC, renames
 // it, and fsyncs dir (except on Windows). Concurrent calls need different directories.
-func (s *Slots) WriteTermVote(dir string, termVote []byte) error {
+func (s *Semaphore) WriteTermVote(dir string, termVote []byte) error {
 	if err := writeTermVote(s.sem, dir, termVote); err != nil {
 		return fmt.Errorf("write term and vote: %w", err)
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // CheckVersion returns an error if the linked nats-server is not TestedVersion, is replaced or
-// modified, or lacks a required field. It does no I/O. Open, OpenStore and NewSlots call it;
+// modified, or lacks a required field. It does no I/O. Open, OpenStore and NewSemaphore call it;
 // programs can call it at startup to fail early.
 func CheckVersion() error {
 	if err := checkVersion(server.VERSION); err != nil {

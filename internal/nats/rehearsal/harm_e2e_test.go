@@ -143,7 +143,7 @@ func TestUntouched(t *testing.T) {
 
 // TestOtherVolumes: a rehearsal keeps none of them from being unmounted.
 func TestOtherVolumes(t *testing.T) {
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	volume, err := faultfs.NewBlock(t.Context(), faultfs.BlockConfig{Size: 64 << 20})
 	if err != nil {
 		t.Fatal(err)

@@ -62,11 +62,11 @@ func plan(store *storedir.Store, opts Options, settings config.StoreSettings) []
 // they are called by their keys, which are names like others here.
 func configOf(store *storedir.Store, settings config.StoreSettings, alone bool) string {
 	var top strings.Builder
-	fmt.Fprintf(&top, "server_name: %s\nlisten: %q\nhttp: %q\n", config.Quoted(cmp.Or(settings.ServerName(), "rehearsal")), clients, monitors)
+	fmt.Fprintf(&top, "server_name: %s\nlisten: %q\nhttp: %q\n", config.Quote(cmp.Or(settings.ServerName(), "rehearsal")), clients, monitors)
 	accounts := map[string]string{}
 	for _, s := range store.Streams {
 		if s.Account != globalAccount {
-			name := config.Quoted(s.Account)
+			name := config.Quote(s.Account)
 			accounts[s.Account] = fmt.Sprintf("jetstream: enabled, users: [ { user: %s, password: %s } ]", name, name)
 		}
 	}
@@ -76,7 +76,7 @@ func configOf(store *storedir.Store, settings config.StoreSettings, alone bool) 
 		}
 		if g.Account != systemAccount {
 			accounts[g.Account] = ""
-			fmt.Fprintf(&top, "system_account: %s\n", config.Quoted(g.Account))
+			fmt.Fprintf(&top, "system_account: %s\n", config.Quote(g.Account))
 		}
 		if !alone {
 			fmt.Fprintf(&top, "cluster { name: rehearsal, listen: %q, routes: [ %s ] }\n", routes, peers)

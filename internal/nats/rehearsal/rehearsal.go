@@ -153,7 +153,7 @@ func Run(ctx context.Context, dir string, opts Options, tell func(string)) (*Rep
 		if opts.Config == "" {
 			return nil, ErrKey
 		}
-		if err := settings.NoKey(); err != nil {
+		if err := settings.KeyError(); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrKey, err)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // mount mounts for as long as the test runs; it needs what a loop device does.
 func mount(t *testing.T, source, target, kind string, flags uintptr) {
 	t.Helper()
-	volumetest.Need(t, "loop", faultfs.CanBlock("ext4"))
+	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	if err := unix.Mount(source, target, kind, flags, ""); err != nil {
 		t.Fatalf("mount %s: %v", target, err)
 	}

@@ -42,7 +42,7 @@ const changing = "creat,rename,renameat,renameat2,unlink,unlinkat,rmdir,mkdir,mk
 // opened for writing, and no call changes anything.
 func TestNothingWritten(t *testing.T) {
 	strace, err := exec.LookPath("strace")
-	volumetest.Need(t, "strace", err)
+	volumetest.Require(t, "strace", err)
 	dir := t.TempDir()
 	s, js := run(t, dir, server.NoCipher)
 	fill(t, js)

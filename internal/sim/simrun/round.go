@@ -103,7 +103,7 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 		case r = <-ended:
 			waiting = false
 		case <-ctx.Done():
-			go func() { _ = canary.End(true) }() // its process is killed
+			go func() { _ = canary.Stop(true) }() // its process is killed
 			return context.Cause(ctx)
 		}
 	}
@@ -113,12 +113,12 @@ func (x *simulation) perform(ctx context.Context, task runner.SimulatedRound) er
 		one := &r.metrics[i].Rounds[0]
 		one.Start, one.Elapsed, one.Context = x.began.Add(time.Duration(r.start*1e9)), r.elapsed, stats
 	}
-	s.probe.Info().Describe(r.metrics)
+	s.probe.Info().Annotate(r.metrics)
 	task.Record(r.metrics)
 	if r.aborted {
 		task.Abort()
 	}
-	err := canary.End(r.aborted)
+	err := canary.Stop(r.aborted)
 	for len(canaryRounds) > 0 {
 		task.RecordCanary(probes.CanaryMeasurements(<-canaryRounds))
 	}
@@ -232,14 +232,14 @@ func (x *simulation) canaryAlone(s *step) round {
 func (x *simulation) fsync(s *step) round {
 	began, writers, canary := x.now(), int(s.param("concurrency")), x.canary
 	if s.Parameters["pattern"] == "append" {
-		out := x.runLoad(s, writers, nil, func(int) { x.commit(); canary.Answered() })
+		out := x.runLoad(s, writers, nil, func(int) { x.commit(); canary.NoteProgress() })
 		return x.toRound(s, began, out, latencies("fdatasync", out.Response), latencies("append", out.Response))
 	}
 	// As the probe does, it counts bytes from the last fsync in the first half of the round.
 	from, written := began, 0.0
 	out := x.runLoad(s, writers, nil, func(int) {
 		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return sequential(d, x.now()) }))
-		canary.Answered()
+		canary.NoteProgress()
 		if written += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
 			from, written = x.now(), 0
 		}
@@ -270,7 +270,7 @@ func (x *simulation) blockWrite(s *step) round {
 	var pacer load.Pacer = load.Closed{}
 	op, open := func(int) { x.commit() }, s.Parameters["mode"] == "open"
 	if open {
-		pacer = load.Bursts{Rate: s.param("rate") / float64(streams), Times: 1}
+		pacer = load.Bursts{Rate: s.param("rate") / float64(streams), Factor: 1}
 	}
 	if s.Parameters["sync"] != "always" {
 		latency := closedLoopStore
@@ -374,7 +374,7 @@ func (x *simulation) consumerState(s *step) round {
 
 func (x *simulation) recovery(s *step) round {
 	began, restarts := x.now(), measure.NewRecorder(1, s.Duration)
-	timeout, r := s.probe.(*probes.Recovery).CutAfter.Seconds(), round{start: began}
+	timeout, r := s.probe.(*probes.Recovery).Timeout.Seconds(), round{start: began}
 	for r.elapsed < s.Duration.Seconds() && !r.aborted {
 		from := x.now()
 		end := withDisk(x, func(d *sim.Disk) float64 { return d.Restart(from) })
@@ -400,7 +400,7 @@ func (x *simulation) termVote(s *step) round {
 		return x.toRound(s, began, out, latencies("write", out.Response))
 	}
 	groups := s.param("groups")
-	timeout := s.probe.(*probes.TermVote).Bound.Seconds()
+	timeout := s.probe.(*probes.TermVote).Timeout.Seconds()
 	took := withDisk(x, func(d *sim.Disk) float64 { return d.Storm(began, groups) }) - began
 	x.sleepUntil(began + min(took, timeout))
 	r := round{start: began, elapsed: x.now() - began, aborted: took > timeout}

@@ -42,7 +42,7 @@ func TestLimits(t *testing.T) {
 		}, system.Limits{
 			Version: 2, CPUs: 1.5, Periods: 1000, Throttled: 250, ThrottledSeconds: 2.5, Memory: 2 << 30, MemoryHigh: 1 << 30, MemoryUsed: 4096, OOMKills: 1,
 			IO: []system.IOLimit{{Device: "8:0", Name: "sda", WriteBytes: 1 << 20, Writes: 100}}, IOWeight: 50,
-			IOPressure: &system.Stall{Some10: .1, Some60: .2, Some300: .3, Full10: .01, Full60: .02, Full300: .03},
+			IOPressure: &system.Pressure{Some10: .1, Some60: .2, Some300: .3, Full10: .01, Full60: .02, Full300: .03},
 		}},
 		"v1": {"5:blkio:/nats\n4:cpu,cpuacct:/nats\n3:memory:/hidden/above", []string{
 			"cpu/nats/cpu.cfs_quota_us", "50000", "cpu/nats/cpu.cfs_period_us", "100000", "cpu/cpu.cfs_quota_us", "-1", "cpu/cpu.cfs_period_us", "100000",
@@ -83,7 +83,7 @@ func TestLimitOfDevice(t *testing.T) {
 		{"sda", "sdab", false}, {"nvme0n1", "nvme0n10", false}, {"loop1", "loop12", false}, {"dm-1", "dm-12", false}, {"", "sda", false},
 	} {
 		limits := &system.Limits{IO: []system.IOLimit{{Name: tt.disk, Writes: 100}}}
-		if got := limits.On(tt.device); (got != nil) != tt.shared {
+		if got := limits.IOLimitOn(tt.device); (got != nil) != tt.shared {
 			t.Errorf("limit on %q: %v for %q, want shared: %v", tt.disk, got, tt.device, tt.shared)
 		}
 	}

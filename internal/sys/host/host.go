@@ -75,9 +75,9 @@ type Unread struct {
 
 // Pressure is PSI: the share of time in which tasks stood still for want of something.
 type Pressure struct {
-	CPU    system.Stall `json:"cpu"`
-	Memory system.Stall `json:"memory"`
-	IO     system.Stall `json:"io"`
+	CPU    system.Pressure `json:"cpu"`
+	Memory system.Pressure `json:"memory"`
+	IO     system.Pressure `json:"io"`
 }
 
 // Memory is the machine's, in bytes.

@@ -321,7 +321,7 @@ func TestStoreByOpenFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s Server
-		p := process{kernel: linux.Running, Proc: procfs.Proc{PID: os.Getpid()}}
+		p := process{kernel: linux.Host, Proc: procfs.Proc{PID: os.Getpid()}}
 		if err := errors.Join(p.readFiles(&s), file.Close()); err != nil || s.StoreDir != dir {
 			t.Errorf("%s: the store is %s, %v", name, s.StoreDir, err)
 		}

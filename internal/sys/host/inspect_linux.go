@@ -26,7 +26,7 @@ func Own() Facts {
 }
 
 // thisMachine is the one that runs here.
-var thisMachine = machine{linux.Running, "/dev/kmsg"}
+var thisMachine = machine{linux.Host, "/dev/kmsg"}
 
 // machine is where a kernel shows what it knows.
 type machine struct {

@@ -43,7 +43,7 @@ func plainly(err error) error {
 
 func (m machine) pressure() (*Pressure, error) {
 	p := &Pressure{}
-	for name, stall := range map[string]*system.Stall{"cpu": &p.CPU, "memory": &p.Memory, "io": &p.IO} {
+	for name, stall := range map[string]*system.Pressure{"cpu": &p.CPU, "memory": &p.Memory, "io": &p.IO} {
 		text, err := os.ReadFile(filepath.Join(m.Proc, "pressure", name))
 		if err != nil {
 			return nil, err
@@ -54,7 +54,7 @@ func (m machine) pressure() (*Pressure, error) {
 }
 
 // parseStall reads the lines "some" and "full", whose shares are percentages.
-func parseStall(text string) (s system.Stall) {
+func parseStall(text string) (s system.Pressure) {
 	var total uint64
 	for line := range strings.Lines(text) {
 		var ten, sixty, long float64
@@ -83,7 +83,7 @@ func (m machine) memory(fs procfs.FS) (*Memory, error) {
 		}
 		return int64(*n)
 	}
-	counters := linux.Fields(filepath.Join(m.Proc, "vmstat"))
+	counters := linux.ReadFields(filepath.Join(m.Proc, "vmstat"))
 	page := int64(os.Getpagesize())
 	return &Memory{
 		Total: bytes(info.MemTotalBytes), Available: bytes(info.MemAvailableBytes),
@@ -94,12 +94,12 @@ func (m machine) memory(fs procfs.FS) (*Memory, error) {
 
 // clock asks the kernel, which answers for the whole machine also in a container.
 func (m machine) clock() *system.Clock {
-	c := &system.Clock{Source: linux.Text(filepath.Join(m.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
+	c := &system.Clock{Source: linux.ReadString(filepath.Join(m.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
 	var state unix.Timex
 	if _, err := unix.Adjtimex(&state); err == nil {
 		c.Synchronised = new(state.Status&unix.STA_UNSYNC == 0)
 		if *c.Synchronised {
-			c.Off = float64(state.Maxerror) / 1e6
+			c.MaxError = float64(state.Maxerror) / 1e6
 		}
 	}
 	return c

@@ -80,9 +80,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func (c Cgroup) text(name string) string             { return Text(filepath.Join(c.dir, name)) }
+func (c Cgroup) text(name string) string             { return ReadString(filepath.Join(c.dir, name)) }
 func (c Cgroup) number(name string) int64            { return number(c.text(name)) }
-func (c Cgroup) fields(name string) map[string]int64 { return Fields(filepath.Join(c.dir, name)) }
+func (c Cgroup) fields(name string) map[string]int64 { return ReadFields(filepath.Join(c.dir, name)) }
 
 // CPUs returns the CPU quota in cores, or 0 if there is none.
 func (c Cgroup) CPUs() float64 {
@@ -118,10 +118,10 @@ type Memory struct {
 	Limit int64
 	// High is the usage above which the kernel throttles processes to reclaim memory (v2 only).
 	High int64
-	// Used includes the page cache. Idle is the inactive page cache, which can be reclaimed at any
+	// Used includes the page cache. InactiveFile is the inactive page cache, which can be reclaimed at any
 	// time.
-	Used, Idle int64
-	OOMKills   int64 // cumulative
+	Used, InactiveFile int64
+	OOMKills           int64 // cumulative
 }
 
 // noLimit is the threshold above which a v1 limit means unlimited.
@@ -133,12 +133,12 @@ func (c Cgroup) Memory() Memory {
 	if c.unified {
 		return Memory{
 			Limit: c.number("memory.max"), High: c.number("memory.high"), Used: c.number("memory.current"),
-			Idle: stat["inactive_file"], OOMKills: c.fields("memory.events")["oom_kill"],
+			InactiveFile: stat["inactive_file"], OOMKills: c.fields("memory.events")["oom_kill"],
 		}
 	}
 	m := Memory{
 		Limit: c.number("memory.limit_in_bytes"), Used: c.number("memory.usage_in_bytes"),
-		Idle: stat["total_inactive_file"], OOMKills: c.fields("memory.oom_control")["oom_kill"],
+		InactiveFile: stat["total_inactive_file"], OOMKills: c.fields("memory.oom_control")["oom_kill"],
 	}
 	// The lowest limit of any ancestor, including those hidden from a container.
 	if inherited := stat["hierarchical_memory_limit"]; inherited > 0 {

@@ -16,10 +16,10 @@ import (
 // escapes no existing limit.
 func TestRealMemoryLimit(t *testing.T) {
 	if os.Getenv("TELL_MEMORY") != "" {
-		fmt.Println(Running.AvailableMemory())
+		fmt.Println(Host.AvailableMemory())
 		os.Exit(0)
 	}
-	groups, err := Running.Cgroups("self")
+	groups, err := Host.Cgroups("self")
 	if err != nil || len(groups.Memory) == 0 {
 		t.Fatalf("no cgroup has memory here: %v", err)
 	}

@@ -131,22 +131,22 @@ func TestProcesses(t *testing.T) {
 	defer file.Close()
 	self := os.Getpid()
 	var files []OpenFile
-	err = Running.OpenFiles(self, func(f OpenFile) { files = append(files, f) })
+	err = Host.OpenFiles(self, func(f OpenFile) { files = append(files, f) })
 	if want := (OpenFile{strconv.Itoa(int(file.Fd())), file.Name()}); err != nil || !slices.Contains(files, want) {
 		t.Errorf("%v, %v; want %v", files, err, want)
 	}
-	all, err := Running.Processes()
-	if err != nil || !slices.Contains(all, self) || Running.IsKernelThread(self) {
+	all, err := Host.Processes()
+	if err != nil || !slices.Contains(all, self) || Host.IsKernelThread(self) {
 		t.Errorf("%v, %v; want this process %d, and no thread of the kernel", all, err, self)
 	}
 	for _, pid := range all {
 		// Kernel threads have no executable. Only root can check that.
 		_, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
-		if os.Geteuid() == 0 && Running.IsKernelThread(pid) && err == nil {
+		if os.Geteuid() == 0 && Host.IsKernelThread(pid) && err == nil {
 			t.Errorf("process %d has a program", pid)
 		}
 	}
-	if !Running.InContainer() && !Running.IsKernelThread(2) {
+	if !Host.InContainer() && !Host.IsKernelThread(2) {
 		t.Error("kthreadd is a thread of the kernel")
 	}
 }

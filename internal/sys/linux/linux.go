@@ -17,8 +17,8 @@ import (
 // Kernel holds the mount points of procfs and sysfs.
 type Kernel struct{ Proc, Sys string }
 
-// Running is the kernel of this machine.
-var Running = Kernel{Proc: "/proc", Sys: "/sys"}
+// Host is the kernel of this machine.
+var Host = Kernel{Proc: "/proc", Sys: "/sys"}
 
 // AvailableMemory returns the bytes that this process can still allocate, given the machine's
 // available memory and its cgroup limits. It returns 0 if unknown, and at least 1 otherwise.
@@ -35,15 +35,15 @@ func (k Kernel) AvailableMemory() int64 {
 	}
 	for _, g := range groups.Memory {
 		m := g.Memory()
-		if left := max(1, m.Limit-m.Used+m.Idle); m.Limit > 0 && (available == 0 || left < available) {
+		if left := max(1, m.Limit-m.Used+m.InactiveFile); m.Limit > 0 && (available == 0 || left < available) {
 			available = left
 		}
 	}
 	return available
 }
 
-// Text returns the trimmed contents of a file, or "" if it cannot be read.
-func Text(file string) string {
+// ReadString returns the trimmed contents of a file, or "" if it cannot be read.
+func ReadString(file string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return ""
@@ -51,10 +51,10 @@ func Text(file string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// Fields parses a file of "name number" lines.
-func Fields(file string) map[string]int64 {
+// ReadFields parses a file of "name number" lines.
+func ReadFields(file string) map[string]int64 {
 	fields := map[string]int64{}
-	for line := range strings.Lines(Text(file)) {
+	for line := range strings.Lines(ReadString(file)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 			fields[name] = n

@@ -47,7 +47,7 @@ func (k Kernel) IsKernelThread(pid int) bool {
 // sb_start_write in include/linux/fs.h). It needs Linux 5.7. Other brief waits have the same wchan,
 // so it checks again after freezeRecheckDelay.
 func (k Kernel) Frozen(pid int) bool {
-	blocked := func(wchan string) bool { return Text(wchan) == "percpu_rwsem_wait" }
+	blocked := func(wchan string) bool { return ReadString(wchan) == "percpu_rwsem_wait" }
 	threads, _ := filepath.Glob(k.process(strconv.Itoa(pid), "task/*/wchan")) // the pattern is valid
 	i := slices.IndexFunc(threads, blocked)
 	if i < 0 {
@@ -61,7 +61,7 @@ const freezeRecheckDelay = 200 * time.Millisecond
 
 // OpenFile is an open file descriptor of a process.
 type OpenFile struct {
-	Number string
+	FD string
 	// Target is the path as the process sees it, or a name such as "socket:[7]". The path of a
 	// removed file ends with " (deleted)".
 	Target string
@@ -80,7 +80,7 @@ func (k Kernel) OpenFiles(pid int, visit func(OpenFile)) error {
 		numbers, err := dir.Readdirnames(batchSize)
 		for _, number := range numbers {
 			if target, err := os.Readlink(k.process(strconv.Itoa(pid), "fd", number)); err == nil {
-				visit(OpenFile{Number: number, Target: target})
+				visit(OpenFile{FD: number, Target: target})
 			}
 		}
 		if errors.Is(err, io.EOF) {

@@ -19,10 +19,10 @@ import (
 	"time"
 )
 
-// Look resolves file and checks that it can be written. regular is true for a regular or missing
+// Check resolves file and checks that it can be written. regular is true for a regular or missing
 // file, which Save can write. Otherwise it is a pipe or character device at a path that only
 // trusted users can change.
-func Look(file string) (path string, regular bool, err error) {
+func Check(file string) (path string, regular bool, err error) {
 	p, err := resolve(file, false)
 	if err != nil {
 		return "", false, err
@@ -54,8 +54,8 @@ func (p *location) checkSpecial() error {
 	return nil
 }
 
-// Enter changes the working directory to dir, with the same symlink checks as Check.
-func Enter(dir string) error {
+// Chdir changes the working directory to dir, with the same symlink checks as Check.
+func Chdir(dir string) error {
 	_, err := resolve(filepath.Join(dir, rand.Text()), false) // any nonexistent name
 	return err
 }
@@ -122,7 +122,7 @@ func (p *location) open(mode fs.FileMode) (*os.File, error) {
 		}
 		mode = old
 	}
-	f, err := os.OpenFile(strings.Replace(Temporary, "*", rand.Text(), 1), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	f, err := os.OpenFile(strings.Replace(TempPattern, "*", rand.Text(), 1), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if p.existing != nil && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)) { // for example, a container's termination log
 		f, err = p.openExisting()
 	}
@@ -167,8 +167,8 @@ func withoutPath(err error) error {
 }
 
 const (
-	// Temporary is the glob pattern of the temporary files.
-	Temporary = ".storebench-*.tmp"
+	// TempPattern is the glob pattern of the temporary files.
+	TempPattern = ".storebench-*.tmp"
 	// staleAge is the age at which a temporary file must have been abandoned. It exceeds any volume
 	// timeout and any plausible clock skew.
 	staleAge = 10 * time.Minute
@@ -186,7 +186,7 @@ func removeStale(f *os.File) {
 	defer dir.Close()
 	names, _ := dir.Readdirnames(maxScanEntries)
 	for _, name := range names {
-		if match, _ := filepath.Match(Temporary, name); !match {
+		if match, _ := filepath.Match(TempPattern, name); !match {
 			continue
 		}
 		info, err := os.Lstat(name)

@@ -39,7 +39,7 @@ const (
 
 // save calls Check and then Save, as a run does.
 func save(file string) error {
-	path, regular, err := userfile.Look(file)
+	path, regular, err := userfile.Check(file)
 	if err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func TestSymlinkRaces(t *testing.T) {
 			dir := mkdir(t, top+"/home", nobody, 0o755)
 			must(t, os.WriteFile(dir+"/victim", []byte(secret), 0o600))
 			mkdir(t, dir+"/theirs", nobody, 0o755)
-			path, _, err := userfile.Look(dir + "/theirs/victim")
+			path, _, err := userfile.Check(dir + "/theirs/victim")
 			must(t, err)
 			if swap.before != nil {
 				swap.before(t, dir)

@@ -14,7 +14,7 @@ func TestSave(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir) // Save may change the working directory
 	for _, content := range []string{"the first, longer content", "the second"} {
-		path, regular, err := userfile.Look(filepath.Join(dir, "run.json"))
+		path, regular, err := userfile.Check(filepath.Join(dir, "run.json"))
 		if err != nil || !regular {
 			t.Fatalf("Look: regular %v, error %v", regular, err)
 		}

@@ -29,7 +29,7 @@ type backingDevices struct {
 }
 
 func unknownBacking(note string) backingDevices {
-	return backingDevices{persistence: system.Persistence{State: system.PersistenceUnknown, How: note}, notes: []string{note}}
+	return backingDevices{persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: note}, notes: []string{note}}
 }
 
 // durableFileSystems are known to flush the device on fsync. ZFS is excluded, because sync=disabled
@@ -48,7 +48,7 @@ func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 		return unknownBacking("too many layers below the file system to follow")
 	}
 	if (system.Volume{FileSystem: m.FSType}).InMemory() {
-		return backingDevices{persistence: system.Persistence{State: system.NotPersistent, How: m.FSType + " lives in memory alone"}}
+		return backingDevices{persistence: system.Persistence{State: system.NotPersistent, Evidence: m.FSType + " lives in memory alone"}}
 	}
 	var b backingDevices
 	if m.FSType == "overlay" {
@@ -58,7 +58,7 @@ func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 	}
 	if option := noBarrier(m.FSType, filterOptions(m.Options, m.VFSOptions)); option != "" {
 		how := fmt.Sprintf("%s is mounted with %s: an fsync does not wait for the disk", m.FSType, option)
-		b.persistence = system.Persistence{State: system.NotPersistent, How: how}
+		b.persistence = system.Persistence{State: system.NotPersistent, Evidence: how}
 	}
 	return b
 }
@@ -77,7 +77,7 @@ func (r backingResolver) overlayBacking(m *mountinfo.Info, depth int) backingDev
 	layer := system.Layer{Via: "overlay upper directory", FileSystem: lower.FSType, Number: numberOf(lower)}
 	setDevice(&layer, b.device)
 	b.below = append([]system.Layer{layer}, b.below...)
-	b.persistence.How = "the overlay's upper directory: " + b.persistence.How
+	b.persistence.Evidence = "the overlay's upper directory: " + b.persistence.Evidence
 	return b
 }
 
@@ -92,7 +92,7 @@ func (r backingResolver) deviceBacking(m *mountinfo.Info, depth int) backingDevi
 	b := r.diskBacking(device, depth)
 	if b.persistence.State == system.PersistenceAssumed && !slices.Contains(durableFileSystems, m.FSType) {
 		how := fmt.Sprintf("whether %s waits for the disk at an fsync is not known here", m.FSType)
-		b.persistence = system.Persistence{State: system.PersistenceUnknown, How: how}
+		b.persistence = system.Persistence{State: system.PersistenceUnknown, Evidence: how}
 	}
 	return b
 }
@@ -126,16 +126,16 @@ func localSource(m *mountinfo.Info) string {
 func (r backingResolver) diskBacking(device system.Device, depth int) backingDevices {
 	b := backingDevices{device: device}
 	if (system.Volume{Device: device}).InMemory() {
-		b.persistence = system.Persistence{State: system.NotPersistent, How: device.Disk + " is a disk in memory"}
+		b.persistence = system.Persistence{State: system.NotPersistent, Evidence: device.Disk + " is a disk in memory"}
 		return b
 	}
 	if device.Name == "" {
 		note := "the device below is not shown in /proc/diskstats or /sys"
-		b.persistence, b.notes = system.Persistence{State: system.PersistenceUnknown, How: note}, []string{note}
+		b.persistence, b.notes = system.Persistence{State: system.PersistenceUnknown, Evidence: note}, []string{note}
 		return b
 	}
 	how := fmt.Sprintf("nothing known turns flushing of %s off; only a power cut can show that it keeps what it acknowledged", device.Name)
-	b.persistence = system.Persistence{State: system.PersistenceAssumed, How: how}
+	b.persistence = system.Persistence{State: system.PersistenceAssumed, Evidence: how}
 	if device.Kind == system.ThinPool {
 		b.pools = []pool{thinPool(r.sysDir(device.Disk))}
 	}
@@ -156,7 +156,7 @@ func (r backingResolver) addLoopFile(b *backingDevices, depth int) {
 	}
 	if err != nil {
 		note := fmt.Sprintf("the file behind %s cannot be seen from here", b.device.Disk)
-		b.persistence = worse(b.persistence, system.Persistence{State: system.PersistenceUnknown, How: note})
+		b.persistence = worse(b.persistence, system.Persistence{State: system.PersistenceUnknown, Evidence: note})
 		b.notes = append(b.notes, note)
 		return
 	}
@@ -186,7 +186,7 @@ func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	b.below = append(append(b.below, layer), next.below...)
 	b.notes = append(b.notes, next.notes...)
 	b.pools = append(b.pools, next.pools...)
-	next.persistence.How = layer.Via + ": " + next.persistence.How
+	next.persistence.Evidence = layer.Via + ": " + next.persistence.Evidence
 	b.persistence = worse(b.persistence, next.persistence)
 }
 

@@ -126,7 +126,7 @@ func TestThinPool(t *testing.T) {
 		addPools(&f, b.pools)
 		notes := strings.Join(f.Notes, "")
 		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
-			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.Room().Available(), notes, tt.want, tt.note)
+			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.FreeSpace().Available(), notes, tt.want, tt.note)
 		}
 	}
 }

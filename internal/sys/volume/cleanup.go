@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// Asked lists what Clear may remove only at the user's explicit request.
-type Asked struct {
-	Others bool // directories of other users
-	Kept   bool // directories with Marker.Keep
+// ClearOptions lists what Clear may remove only at the user's explicit request.
+type ClearOptions struct {
+	Foreign bool // directories of other users
+	Kept    bool // directories with Marker.Keep
 }
 
 // Clear removes a leftover scratch directory. It waits for the exclusive lock, and returns
@@ -24,7 +24,7 @@ type Asked struct {
 //
 // Clear never follows symlinks, and returns ErrMountInside at a mount point. The marker is removed
 // last, so an interrupted Clear can be repeated.
-func Clear(ctx context.Context, path string, force Asked) error {
+func Clear(ctx context.Context, path string, force ClearOptions) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return fmt.Errorf("make %s absolute: %w", path, err)
@@ -37,7 +37,7 @@ func Clear(ctx context.Context, path string, force Asked) error {
 	return errors.Join(err, d.Close())
 }
 
-func clearLeftover(ctx context.Context, d *dirHandle, force Asked) error {
+func clearLeftover(ctx context.Context, d *dirHandle, force ClearOptions) error {
 	// Check the marker first, to avoid locking an unrelated directory.
 	if _, err := d.leftoverMarker(); err != nil {
 		return err
@@ -58,7 +58,7 @@ func clearLeftover(ctx context.Context, d *dirHandle, force Asked) error {
 		return err
 	}
 	switch {
-	case state.Foreign && !force.Others:
+	case state.Foreign && !force.Foreign:
 		return fmt.Errorf("%s: %w: it belongs to user %d", d.path(), ErrNotScratch, state.Owner)
 	case m.Keep && !force.Kept:
 		return fmt.Errorf("%s is to be kept: storebench clean removes it when it is named", d.path())

@@ -17,9 +17,9 @@ var fileSystemThreads = map[string][]string{
 	"zfs":   {"z_wr_iss", "z_wr_int", "z_rd_int", "txg_sync"},
 }
 
-// Servers returns the FUSE daemons that serve a volume, and substrings of the names of its kernel
+// Daemons returns the FUSE daemons that serve a volume, and substrings of the names of its kernel
 // threads. It cannot see other PID namespaces, and does not access the volume.
-func Servers(v system.Volume) (processes []int, threads []string) {
+func Daemons(v system.Volume) (processes []int, threads []string) {
 	layers := append([]system.Layer{{FileSystem: v.FileSystem, Number: v.Number, Details: &v.Device}}, v.Below...)
 	var connections []string
 	for _, l := range layers {

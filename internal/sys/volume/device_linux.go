@@ -40,7 +40,7 @@ func (k kernel) describe(n deviceNumber) system.Device {
 	device.Kind, device.Model = deviceKind(dir), deviceModel(dir)
 	addQueue(&device, filepath.Join(dir, "queue"))
 	device.MissingDisks = readNumber(filepath.Join(dir, "md/degraded"))
-	if action := linux.Text(filepath.Join(dir, "md/sync_action")); action != "idle" {
+	if action := linux.ReadString(filepath.Join(dir, "md/sync_action")); action != "idle" {
 		device.Syncing = action
 	}
 	return device
@@ -49,8 +49,8 @@ func (k kernel) describe(n deviceNumber) system.Device {
 func addQueue(d *system.Device, dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))
-	d.WriteCache = linux.Text(filepath.Join(dir, "write_cache"))
-	d.Scheduler = selectedOption(linux.Text(filepath.Join(dir, "scheduler")))
+	d.WriteCache = linux.ReadString(filepath.Join(dir, "write_cache"))
+	d.Scheduler = selectedOption(linux.ReadString(filepath.Join(dir, "scheduler")))
 	d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
 	d.LogicalBlock = readNumber(filepath.Join(dir, "logical_block_size"))
 	d.PhysicalBlock = readNumber(filepath.Join(dir, "physical_block_size"))
@@ -58,7 +58,7 @@ func addQueue(d *system.Device, dir string) {
 
 // readFlag returns nil unless the file contains 0 or 1.
 func readFlag(path string) *bool {
-	switch linux.Text(path) {
+	switch linux.ReadString(path) {
 	case "1":
 		return new(true)
 	case "0":
@@ -69,7 +69,7 @@ func readFlag(path string) *bool {
 
 // readNumber returns 0 unless the file contains a number.
 func readNumber(path string) int64 {
-	n, err := strconv.ParseInt(linux.Text(path), 10, 64)
+	n, err := strconv.ParseInt(linux.ReadString(path), 10, 64)
 	if err != nil {
 		return 0
 	}
@@ -99,13 +99,13 @@ func (k kernel) sysDir(disk string) string {
 // numberOf returns the number of a device by its name in /sys.
 func (k kernel) numberOf(name string) (deviceNumber, bool) {
 	var n deviceNumber
-	_, err := fmt.Sscanf(linux.Text(filepath.Join(k.sys, "class/block", name, "dev")), "%d:%d", &n.major, &n.minor)
+	_, err := fmt.Sscanf(linux.ReadString(filepath.Join(k.sys, "class/block", name, "dev")), "%d:%d", &n.major, &n.minor)
 	return n, err == nil
 }
 
 // diskstatsName returns the device's name in /proc/diskstats, or "".
 func (k kernel) diskstatsName(n deviceNumber) string {
-	for line := range strings.Lines(linux.Text(filepath.Join(k.proc, "diskstats"))) {
+	for line := range strings.Lines(linux.ReadString(filepath.Join(k.proc, "diskstats"))) {
 		fields := strings.Fields(line)
 		if len(fields) > 2 && fields[0]+":"+fields[1] == n.String() {
 			return fields[2]

@@ -47,7 +47,7 @@ func deviceKind(dir string) string {
 		}
 		return cmp.Or(kindByUUID[prefix], "device mapper")
 	}
-	if level := linux.Text(filepath.Join(dir, "md/level")); level != "" {
+	if level := linux.ReadString(filepath.Join(dir, "md/level")); level != "" {
 		return "software RAID (" + level + ")"
 	}
 	if strings.HasPrefix(name, "nvme") {
@@ -71,7 +71,7 @@ func deviceKind(dir string) string {
 func nvmeKind(dir string) string {
 	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport"))
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {
-		if transport := linux.Text(file); transport != "" && transport != "pcie" {
+		if transport := linux.ReadString(file); transport != "" && transport != "pcie" {
 			return "NVMe over " + transport
 		}
 	}
@@ -80,9 +80,9 @@ func nvmeKind(dir string) string {
 
 // deviceModel returns the disk's model, preceded by its vendor if that is meaningful.
 func deviceModel(dir string) string {
-	vendor := linux.Text(filepath.Join(dir, "device/vendor"))
+	vendor := linux.ReadString(filepath.Join(dir, "device/vendor"))
 	if strings.HasPrefix(vendor, "0x") || vendor == "ATA" {
 		vendor = ""
 	}
-	return strings.Join(strings.Fields(vendor+" "+linux.Text(filepath.Join(dir, "device/model"))), " ")
+	return strings.Join(strings.Fields(vendor+" "+linux.ReadString(filepath.Join(dir, "device/model"))), " ")
 }

@@ -124,7 +124,7 @@ func (d *dirHandle) marker() (Marker, error) {
 		err = fmt.Errorf("its marker belongs to run %s", m.RunID)
 	case owner != ownerOf(info):
 		err = errors.New("its marker belongs to another user")
-	case info.Mode()&writableByOthers != 0 && !m.Open:
+	case info.Mode()&writableByOthers != 0 && !m.WorldWritable:
 		err = errors.New("every user may write to it")
 	default:
 		return m, nil
@@ -205,7 +205,7 @@ func (d *dirHandle) writeMarker(m Marker) error {
 
 // isScratch reports whether dir is a valid scratch directory.
 func isScratch(dir string) bool {
-	if !NamedAsScratch(dir) {
+	if !IsScratchName(dir) {
 		return false
 	}
 	d, err := openDirHandle(dir)

@@ -57,7 +57,7 @@ func ioctlUUID(dir string) (string, error) {
 
 // udevUUID returns the UUID in udev's database, or "" without udev, as in most containers.
 func udevUUID(number string) string {
-	for line := range strings.Lines(linux.Text("/run/udev/data/b" + number)) {
+	for line := range strings.Lines(linux.ReadString("/run/udev/data/b" + number)) {
 		if uuid, ok := strings.CutPrefix(line, "E:ID_FS_UUID="); ok {
 			return strings.TrimSpace(uuid)
 		}
@@ -72,7 +72,7 @@ var serialFiles = []string{"serial", "device/serial", "wwid", "device/wwid"}
 func (k kernel) serials(devices []string) (all []string) {
 	for _, name := range devices {
 		for _, file := range serialFiles {
-			if serial := linux.Text(filepath.Join(k.sysDir(name), file)); serial != "" {
+			if serial := linux.ReadString(filepath.Join(k.sysDir(name), file)); serial != "" {
 				all = append(all, serial)
 				break
 			}

@@ -23,9 +23,9 @@ func (id Identity) SameFileSystem(other Identity) bool {
 	return id != Identity{} && id.Device == other.Device
 }
 
-// Place refers to a directory across processes. The path alone is not enough, because the owner of
+// DirRef refers to a directory across processes. The path alone is not enough, because the owner of
 // a parent directory can replace it.
-type Place struct {
+type DirRef struct {
 	Path string   `json:"path"`
 	ID   Identity `json:"id"` // the zero value is not compared
 }
@@ -44,7 +44,7 @@ func Identify(dir string) (Identity, error) {
 }
 
 // check returns ErrReplaced if f is not the directory that p refers to.
-func (p Place) check(f *os.File) error {
+func (p DirRef) check(f *os.File) error {
 	if p.ID == (Identity{}) {
 		return nil
 	}

@@ -21,7 +21,7 @@ func Inspect(dir string) (system.Volume, error) {
 	}
 	info := system.Volume{
 		Path:        path,
-		Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the file system below could not be found out"},
+		Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "the file system below could not be found out"},
 	}
 	if err := addSpace(&info, path); err != nil {
 		return system.Volume{}, err
@@ -47,9 +47,9 @@ func locate(dir string) (path string, mounts mountTable, err error) {
 	return path, mounts, err
 }
 
-// Glance describes the volume of dir from the mount table alone. It does not access the volume, so
+// InspectMountTable describes the volume of dir from the mount table alone. It does not access the volume, so
 // it cannot hang, but it does not resolve symlinks.
-func Glance(dir string) (system.Volume, error) {
+func InspectMountTable(dir string) (system.Volume, error) {
 	path := filepath.Clean(dir)
 	if !filepath.IsAbs(path) {
 		cwd, err := os.Readlink("/proc/self/cwd") // os.Getwd would stat the directory
@@ -72,7 +72,7 @@ func Glance(dir string) (system.Volume, error) {
 	if mount == nil {
 		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}
-	v := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, How: "the volume was not asked"}}
+	v := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "the volume was not asked"}}
 	setMount(&v, mount)
 	if mount.Major != 0 {
 		v.Device = hostKernel.describe(deviceNumber{uint32(mount.Major), uint32(mount.Minor)})

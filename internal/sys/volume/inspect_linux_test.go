@@ -165,7 +165,7 @@ func TestUnknownInodeCount(t *testing.T) {
 // not procfs.
 func TestProcRootPath(t *testing.T) {
 	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
-	for name, describe := range map[string]func(string) (system.Volume, error){"Glance": Glance, "Inspect": Inspect} {
+	for name, describe := range map[string]func(string) (system.Volume, error){"Glance": InspectMountTable, "Inspect": Inspect} {
 		if f, err := describe(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
 			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
 		}

@@ -18,7 +18,7 @@ func Inspect(dir string) (system.Volume, error) {
 	}
 	info := system.Volume{
 		Path:        path,
-		Persistence: system.Persistence{State: system.PersistenceUnknown, How: "only looked at on Linux"},
+		Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "only looked at on Linux"},
 		Notes: []string{fmt.Sprintf(
 			"on %s the device, the mount options and persistence are not looked at; only Linux shows them", runtime.GOOS)},
 	}
@@ -28,8 +28,8 @@ func Inspect(dir string) (system.Volume, error) {
 	return info, nil
 }
 
-// Glance returns ErrNotSupported.
-func Glance(dir string) (system.Volume, error) {
+// InspectMountTable returns ErrNotSupported.
+func InspectMountTable(dir string) (system.Volume, error) {
 	return system.Volume{}, fmt.Errorf("find the mount of %s: %w", dir, ErrNotSupported)
 }
 

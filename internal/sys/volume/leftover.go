@@ -37,7 +37,7 @@ func (l Leftover) Removable() bool {
 // Leftovers lists the valid scratch directories in dir, including those of active runs. It waits
 // briefly for runs that are starting.
 func Leftovers(ctx context.Context, dir string) ([]Leftover, error) {
-	parent, err := lockParent(ctx, Place{Path: dir})
+	parent, err := lockParent(ctx, DirRef{Path: dir})
 	if err != nil {
 		return nil, err
 	}

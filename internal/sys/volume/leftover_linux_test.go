@@ -15,11 +15,11 @@ import (
 func TestActiveRunBlocksAnother(t *testing.T) {
 	dir := t.TempDir()
 	first := startChild(t, "create", dir)
-	_, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: "second"})
+	_, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: "second"})
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "run child, process ") {
 		t.Errorf("beside a living run: %v", err)
 	}
-	if err := Clear(canceledContext(), first.path, Asked{}); !errors.Is(err, ErrLocked) || !exists(first.path) {
+	if err := Clear(canceledContext(), first.path, ClearOptions{}); !errors.Is(err, ErrLocked) || !exists(first.path) {
 		t.Errorf("clear of a living run: %v", err)
 	}
 	first.kill()
@@ -27,7 +27,7 @@ func TestActiveRunBlocksAnother(t *testing.T) {
 		t.Fatalf("leftovers %+v, %v; want %s", found, err, first.path)
 	}
 	createScratch(t, dir, "second")
-	if err := Clear(testContext(t), first.path, Asked{}); err != nil || exists(first.path) {
+	if err := Clear(testContext(t), first.path, ClearOptions{}); err != nil || exists(first.path) {
 		t.Errorf("clear of a dead run: %v", err)
 	}
 }
@@ -41,11 +41,11 @@ func TestWorkerHoldsTheScratchOfADeadRun(t *testing.T) {
 	if err != nil || len(found) != 1 || !found[0].Locked || found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v; want one that is locked", found, err)
 	}
-	if err := Clear(canceledContext(), owner.path, Asked{}); !errors.Is(err, ErrLocked) {
+	if err := Clear(canceledContext(), owner.path, ClearOptions{}); !errors.Is(err, ErrLocked) {
 		t.Errorf("clear under a living worker: %v", err)
 	}
 	cleared := make(chan error, 1)
-	go func() { cleared <- Clear(testContext(t), owner.path, Asked{}) }()
+	go func() { cleared <- Clear(testContext(t), owner.path, ClearOptions{}) }()
 	worker.kill()
 	if err := <-cleared; err != nil || exists(owner.path) {
 		t.Errorf("clear after the last process: %v", err)
@@ -124,7 +124,7 @@ func TestWithoutLocks(t *testing.T) {
 			if err != nil || !state.Lockless || state.Locked != test.locked {
 				t.Errorf("state %+v, %v; want lockless, locked: %t", state, err, test.locked)
 			}
-			err = clearLeftover(testContext(t), d, Asked{})
+			err = clearLeftover(testContext(t), d, ClearOptions{})
 			if (err == nil) != test.cleared || err != nil && !errors.Is(err, ErrLocked) || exists(s.Path) == test.cleared {
 				t.Errorf("clear: %v, still there: %t", err, exists(s.Path))
 			}
@@ -209,14 +209,14 @@ func TestInheritedLock(t *testing.T) {
 	if err := s.Release(); err != nil || s.File() != nil {
 		t.Fatalf("release: %v, file %v", err, s.File())
 	}
-	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, ErrLocked) || !exists(s.Path) {
+	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, ErrLocked) || !exists(s.Path) {
 		t.Errorf("clear beside an heir: %v", err)
 	}
 	_ = stdin.Close()
 	if err := inheritor.Wait(); err != nil {
 		t.Error(err)
 	}
-	if err := Clear(testContext(t), s.Path, Asked{}); err != nil || exists(s.Path) {
+	if err := Clear(testContext(t), s.Path, ClearOptions{}); err != nil || exists(s.Path) {
 		t.Errorf("clear after it: %v", err)
 	}
 }
@@ -251,7 +251,7 @@ func TestKilledWithoutMarker(t *testing.T) {
 			if err != nil || (len(found) == 1 && found[0].Removable()) != test.ours {
 				t.Errorf("found %+v, %v; want one that is removable: %t", found, err, test.ours)
 			}
-			if err := Clear(testContext(t), dir, Asked{}); (err == nil) != test.ours || exists(dir) == test.ours {
+			if err := Clear(testContext(t), dir, ClearOptions{}); (err == nil) != test.ours || exists(dir) == test.ours {
 				t.Errorf("clear: %v, still there: %t", err, exists(dir))
 			}
 		})

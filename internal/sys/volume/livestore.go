@@ -27,11 +27,11 @@ const (
 // No flag or environment variable of the shipped binary may set it.
 var StoreSearchRoot string
 
-// Guard is the result of a search for JetStream stores that a run would disturb.
-type Guard struct {
+// StoreSearch is the result of a search for JetStream stores that a run would disturb.
+type StoreSearch struct {
 	Stores []LiveStore `json:"stores,omitempty"`
-	// Blind lists what could not be searched and may hide more stores.
-	Blind []string `json:"blind,omitempty"`
+	// Skipped lists what could not be searched and may hide more stores.
+	Skipped []string `json:"blind,omitempty"`
 }
 
 // LiveStore is a JetStream store on the volume. It appears in reports, so it omits account and
@@ -39,8 +39,8 @@ type Guard struct {
 type LiveStore struct {
 	// Path is as seen by process PID, or by this process if PID is 0.
 	Path string `json:"path"`
-	// Why describes how it was found.
-	Why string `json:"why"`
+	// Reason describes how it was found.
+	Reason string `json:"why"`
 	// PID is a process with open files in the store, or 0 if the directory search found it.
 	PID int `json:"pid,omitempty"`
 }
@@ -50,16 +50,16 @@ type LiveStore struct {
 // no symlinks and skips scratch directories. After ctx's deadline, it checks only dir and its
 // parents. It fails only if dir is inaccessible or ctx is canceled; other problems are listed in
 // Skipped.
-func LiveStores(ctx context.Context, dir string) (Guard, error) {
+func LiveStores(ctx context.Context, dir string) (StoreSearch, error) {
 	path, err := resolve(dir)
 	if err != nil {
-		return Guard{}, err
+		return StoreSearch{}, err
 	}
 	begin := time.Now()
 	s := search{ctx: ctx, seen: make(map[string]bool)}
 	if StoreSearchRoot == "" {
 		if err := s.openFiles(path); err != nil {
-			return Guard{}, err
+			return StoreSearch{}, err
 		}
 	}
 	s.directories(path)
@@ -76,7 +76,7 @@ func LiveStores(ctx context.Context, dir string) (Guard, error) {
 // search is the state of one call of LiveStores.
 type search struct {
 	ctx       context.Context
-	guard     Guard
+	guard     StoreSearch
 	seen      map[string]bool // visited directories
 	scope     searchScope
 	truncated bool // maxDirs was reached
@@ -87,7 +87,7 @@ type search struct {
 }
 
 func (s *search) addGap(format string, args ...any) {
-	s.guard.Blind = append(s.guard.Blind, fmt.Sprintf(format, args...))
+	s.guard.Skipped = append(s.guard.Skipped, fmt.Sprintf(format, args...))
 }
 
 func (s *search) add(store LiveStore) {
@@ -163,7 +163,7 @@ func (s *search) visit(dir string) {
 			continue
 		}
 		if s.hasStream(store) && !inScratch(store, s.scope.mount) {
-			s.add(LiveStore{Path: store, Why: "a directory with JetStream streams"})
+			s.add(LiveStore{Path: store, Reason: "a directory with JetStream streams"})
 		}
 	}
 }

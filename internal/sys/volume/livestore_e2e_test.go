@@ -20,7 +20,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-func liveStores(t *testing.T, dir string) Guard {
+func liveStores(t *testing.T, dir string) StoreSearch {
 	t.Helper()
 	guard, err := LiveStores(testContext(t), dir)
 	if err != nil {
@@ -60,7 +60,7 @@ func TestLiveStoreDirectories(t *testing.T) {
 			createStore(t, filepath.Join(mount, test.store))
 			var want []LiveStore
 			if test.want {
-				want = []LiveStore{{Path: filepath.Join(mount, test.store, "jetstream"), Why: "a directory with JetStream streams"}}
+				want = []LiveStore{{Path: filepath.Join(mount, test.store, "jetstream"), Reason: "a directory with JetStream streams"}}
 			}
 			if diff := cmp.Diff(want, liveStores(t, dir).Stores); diff != "" {
 				t.Errorf("stores (-want +got):\n%s", diff)
@@ -124,7 +124,7 @@ func TestLiveStoreOpenFiles(t *testing.T) {
 			pid := holder.cmd.Process.Pid
 			var want []LiveStore
 			if test.want {
-				want = []LiveStore{{Path: filepath.Join(mount, "a/b/c/d/jetstream"), PID: pid, Why: "process " + strconv.Itoa(pid) + " has it open"}}
+				want = []LiveStore{{Path: filepath.Join(mount, "a/b/c/d/jetstream"), PID: pid, Reason: "process " + strconv.Itoa(pid) + " has it open"}}
 			}
 			if diff := cmp.Diff(want, liveStores(t, mount).Stores); diff != "" {
 				t.Errorf("stores (-want +got):\n%s", diff)
@@ -148,7 +148,7 @@ func TestLiveStoresIgnoresOpenScratchFile(t *testing.T) {
 func TestLiveStoreBounds(t *testing.T) {
 	mount := mountManyEntries(t)
 	guard := liveStores(t, mount)
-	if len(guard.Blind) == 0 {
+	if len(guard.Skipped) == 0 {
 		t.Error("entries were left out and nobody was told")
 	}
 }
@@ -231,8 +231,8 @@ func TestLiveStoresDeadline(t *testing.T) {
 		t.Errorf("stores %+v, want the one in the parent", guard.Stores)
 	}
 	isTimeout := func(blind string) bool { return strings.Contains(blind, "the search for stores ended after") }
-	if !slices.ContainsFunc(guard.Blind, isTimeout) {
-		t.Errorf("nobody was told that the search ended early: %q", guard.Blind)
+	if !slices.ContainsFunc(guard.Skipped, isTimeout) {
+		t.Errorf("nobody was told that the search ended early: %q", guard.Skipped)
 	}
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -45,7 +45,7 @@ func (s *search) openFiles(path string) error {
 	}
 	hidden, err := eachOpenFile(s.ctx.Err, func(f openFile) {
 		if store := storeOf(f.path); store != "" && volume.contains(f) && !f.inScratch() {
-			s.add(LiveStore{Path: store, PID: f.pid, Why: fmt.Sprintf("process %d has it open", f.pid)})
+			s.add(LiveStore{Path: store, PID: f.pid, Reason: fmt.Sprintf("process %d has it open", f.pid)})
 		}
 	})
 	if err != nil && s.ctx.Err() == nil { // LiveStores reports a timeout
@@ -59,7 +59,7 @@ func (s *search) openFiles(path string) error {
 }
 
 func (s *search) addNamespaceGap() {
-	if linux.Running.InContainer() {
+	if linux.Host.InContainer() {
 		s.addGap("this is a container: processes outside of it cannot be seen, nor the stores that they have open")
 		return
 	}
@@ -78,7 +78,7 @@ type openFile struct {
 // eachOpenFile calls do for each open file of each process until stop returns an error. It returns
 // the number of processes that it lacks permission to read.
 func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) {
-	pids, err := linux.Running.Processes()
+	pids, err := linux.Host.Processes()
 	if err != nil {
 		return 0, err
 	}
@@ -86,12 +86,12 @@ func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) 
 		if err := stop(); err != nil {
 			return hidden, err
 		}
-		err := linux.Running.OpenFiles(pid, func(f linux.OpenFile) {
+		err := linux.Host.OpenFiles(pid, func(f linux.OpenFile) {
 			if filepath.IsAbs(f.Target) {
-				do(openFile{pid: pid, fd: f.Number, path: strings.TrimSuffix(f.Target, " (deleted)")})
+				do(openFile{pid: pid, fd: f.FD, path: strings.TrimSuffix(f.Target, " (deleted)")})
 			}
 		})
-		if errors.Is(err, fs.ErrPermission) && !linux.Running.IsKernelThread(pid) {
+		if errors.Is(err, fs.ErrPermission) && !linux.Host.IsKernelThread(pid) {
 			hidden++
 		}
 	}
@@ -111,16 +111,16 @@ func (f openFile) inScratch() bool {
 	}
 }
 
-// Others returns the same user's other active runs on this machine and file system, in any
+// OtherRuns returns the same user's other active runs on this machine and file system, in any
 // directory. It ignores other users, who could otherwise block a run by claiming a lot of space.
-func (s *Scratch) Others(ctx context.Context) ([]Marker, error) {
+func (s *Scratch) OtherRuns(ctx context.Context) ([]Marker, error) {
 	volume, err := newFileSystem(fdPath(s.dir.file, s.Path))
 	if err != nil {
 		return nil, err
 	}
 	runs := map[string]Marker{}
 	_, err = eachOpenFile(ctx.Err, func(f openFile) {
-		if !NamedAsScratch(f.path) || !volume.contains(f) || f.pathOnly() {
+		if !IsScratchName(f.path) || !volume.contains(f) || f.pathOnly() {
 			return
 		}
 		dir, err := os.OpenRoot(fmt.Sprintf("/proc/%d/fd/%s", f.pid, f.fd))
@@ -156,7 +156,7 @@ func (v fileSystem) contains(f openFile) bool { return string(v) == f.mountDevic
 
 // info returns the value of key in the file's fdinfo, or "".
 func (f openFile) info(key string) string {
-	for line := range strings.Lines(linux.Text(fmt.Sprintf("/proc/%d/fdinfo/%s", f.pid, f.fd))) {
+	for line := range strings.Lines(linux.ReadString(fmt.Sprintf("/proc/%d/fdinfo/%s", f.pid, f.fd))) {
 		if value, ok := strings.CutPrefix(line, key); ok {
 			return strings.TrimSpace(value)
 		}

@@ -21,5 +21,5 @@ func (s *search) openFiles(string) error {
 
 func hasOpenFiles(string) bool { return false }
 
-// Others returns nothing, because other runs can only be found on Linux.
-func (s *Scratch) Others(context.Context) ([]Marker, error) { return nil, nil }
+// OtherRuns returns nothing, because other runs can only be found on Linux.
+func (s *Scratch) OtherRuns(context.Context) ([]Marker, error) { return nil, nil }

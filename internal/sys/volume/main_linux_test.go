@@ -28,11 +28,11 @@ func runChild(task, path string) int {
 	switch task {
 	case "create":
 		var s *Scratch
-		if s, err = CreateScratch(context.Background(), Place{Path: path}, Marker{RunID: "child"}); err == nil {
+		if s, err = CreateScratch(context.Background(), DirRef{Path: path}, Marker{RunID: "child"}); err == nil {
 			path = s.Path
 		}
 	case "join":
-		_, err = Join(context.Background(), Place{Path: path})
+		_, err = Join(context.Background(), DirRef{Path: path})
 	case "open":
 		var f *os.File
 		if f, err = os.Create(path); err == nil {

@@ -33,8 +33,8 @@ func runIDOf(name string) string {
 	return id
 }
 
-// NamedAsScratch reports whether the last element of path is a scratch directory name.
-func NamedAsScratch(path string) bool { return runIDOf(filepath.Base(path)) != "" }
+// IsScratchName reports whether the last element of path is a scratch directory name.
+func IsScratchName(path string) bool { return runIDOf(filepath.Base(path)) != "" }
 
 // Marker identifies the run that owns a scratch directory.
 type Marker struct {
@@ -57,9 +57,9 @@ type Marker struct {
 	Canary bool `json:"canary,omitempty"`
 	// Keep marks a directory that outlives its run and is removed only if the user names it.
 	Keep bool `json:"keep,omitempty"`
-	// Open is set by CreateScratch if the new directory was world-writable, as on a file system
+	// WorldWritable is set by CreateScratch if the new directory was world-writable, as on a file system
 	// without permissions.
-	Open bool `json:"open,omitempty"`
+	WorldWritable bool `json:"open,omitempty"`
 }
 
 // validRunID matches IDs that are safe in file names, and generatedRunID those from NewRunID.

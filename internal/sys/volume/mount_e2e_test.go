@@ -67,13 +67,13 @@ func TestSparseLoopFile(t *testing.T) {
 	image := ext4Image(t, base)
 	dir := mountAt(t, t.TempDir(), "-o", "loop", image)
 	dirs := []string{dir, mountOverlay(t, dir, "")}
-	gauges := []func() (system.Free, error){Gauge(dirs[0]), Gauge(dirs[1])}
+	gauges := []func() (system.Free, error){FreeSpaceFunc(dirs[0]), FreeSpaceFunc(dirs[1])}
 	require := func(when, pool string, minBytes, maxBytes int64) {
 		t.Helper()
 		for i, gauge := range gauges {
 			free, err := gauge()
 			if info := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < minBytes || free.Bytes > maxBytes || info.Pool != pool || info.AvailableBytes > maxBytes {
-				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.Room().Available())
+				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.FreeSpace().Available())
 			}
 		}
 	}
@@ -124,7 +124,7 @@ func TestPersistence(t *testing.T) {
 			if test.volatile {
 				want = system.NotPersistent
 			}
-			if got.State != want || !strings.Contains(got.How, test.how) || got.How == "" {
+			if got.State != want || !strings.Contains(got.Evidence, test.how) || got.Evidence == "" {
 				t.Errorf("got %+v, want %s because of %q", got, want, test.how)
 			}
 		})
@@ -236,7 +236,7 @@ func TestPageCache(t *testing.T) {
 	if cached, total, err := Resident(f); cached != pages || total != pages || err != nil {
 		t.Errorf("written: %d of %d pages, %v, want all of %d", cached, total, err, pages)
 	}
-	if err := errors.Join(f.Sync(), ForgetCache(f)); err != nil {
+	if err := errors.Join(f.Sync(), EvictCache(f)); err != nil {
 		t.Fatal(err)
 	}
 	if cached, total, err := Resident(f); cached != 0 || total != pages || err != nil {
@@ -265,7 +265,7 @@ func TestClearRefusesMountInside(t *testing.T) {
 			if err := s.Release(); err != nil {
 				t.Fatal(err)
 			}
-			if err := Clear(testContext(t), s.Path, Asked{}); !errors.Is(err, ErrMountInside) {
+			if err := Clear(testContext(t), s.Path, ClearOptions{}); !errors.Is(err, ErrMountInside) {
 				t.Errorf("clear: %v, want %v", err, ErrMountInside)
 			}
 			if !exists(userFile) || !exists(filepath.Join(s.Path, MarkerName)) {

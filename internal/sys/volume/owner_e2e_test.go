@@ -51,11 +51,11 @@ func TestOwnership(t *testing.T) {
 			if test.found && (found[0].Foreign != test.foreign || found[0].Removable() != test.cleared) {
 				t.Errorf("found %+v; want foreign %t, removable %t", found[0], test.foreign, test.cleared)
 			}
-			if err := Clear(testContext(t), dir, Asked{}); (err == nil) != test.cleared || exists(dir) == test.cleared {
+			if err := Clear(testContext(t), dir, ClearOptions{}); (err == nil) != test.cleared || exists(dir) == test.cleared {
 				t.Errorf("clear: %v, still there: %t", err, exists(dir))
 			}
 			if test.foreign {
-				if err := Clear(testContext(t), dir, Asked{Others: true}); err != nil || exists(dir) {
+				if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err != nil || exists(dir) {
 					t.Errorf("clear as asked: %v, still there: %t", err, exists(dir))
 				}
 			}
@@ -72,7 +72,7 @@ func TestClearRejectsForeignSubdirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := Clear(testContext(t), dir, Asked{Others: true}); err == nil || !exists(file) {
+	if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err == nil || !exists(file) {
 		t.Errorf("clear: %v, the file is still there: %t", err, exists(file))
 	}
 }

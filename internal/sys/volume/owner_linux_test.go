@@ -13,7 +13,7 @@ import (
 // abandonedScratch returns a leftover that contains one file.
 func abandonedScratch(t *testing.T, m Marker) string {
 	t.Helper()
-	s, err := CreateScratch(testContext(t), Place{Path: t.TempDir()}, m)
+	s, err := CreateScratch(testContext(t), DirRef{Path: t.TempDir()}, m)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,12 +32,12 @@ func TestOthersIgnoresPathHandles(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer place.Close()
-	s, err := CreateScratch(testContext(t), Place{Path: t.TempDir()}, Marker{RunID: "run"})
+	s, err := CreateScratch(testContext(t), DirRef{Path: t.TempDir()}, Marker{RunID: "run"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Release()
-	if others, err := s.Others(testContext(t)); err != nil || slices.ContainsFunc(others, func(m Marker) bool { return m.RunID == "dead" }) {
+	if others, err := s.OtherRuns(testContext(t)); err != nil || slices.ContainsFunc(others, func(m Marker) bool { return m.RunID == "dead" }) {
 		t.Errorf("%v, %v", others, err)
 	}
 }
@@ -60,10 +60,10 @@ func TestKeep(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Removable() {
 		t.Errorf("found %+v, %v; want one that is not removable", found, err)
 	}
-	if err := Clear(testContext(t), dir, Asked{Others: true}); err == nil || !exists(dir) {
+	if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err == nil || !exists(dir) {
 		t.Errorf("clear without its name: %v", err)
 	}
-	if err := Clear(testContext(t), dir, Asked{Kept: true}); err != nil || exists(dir) {
+	if err := Clear(testContext(t), dir, ClearOptions{Kept: true}); err != nil || exists(dir) {
 		t.Errorf("clear by its name: %v", err)
 	}
 }
@@ -85,11 +85,11 @@ func TestSwappedScratch(t *testing.T) {
 	t.Chdir(".")
 	dir, victim := t.TempDir(), createFile(t, t.TempDir(), "victim")
 	s := createScratch(t, dir, "run")
-	if err := s.Enter(); err != nil {
+	if err := s.Chdir(); err != nil {
 		t.Fatal(err)
 	}
 	swap(t, s.Path, "file", victim)
-	for name, path := range map[string]string{"the working directory": "file", "Reach": s.Reach("file")} {
+	for name, path := range map[string]string{"the working directory": "file", "Reach": s.StablePath("file")} {
 		if err := os.WriteFile(path, []byte(name), 0o600); err != nil {
 			t.Errorf("write by %s: %v", name, err)
 		}
@@ -100,7 +100,7 @@ func TestSwappedScratch(t *testing.T) {
 			t.Errorf("by %s the scratch directory has %q, %v", name, got, err)
 		}
 	}
-	if _, err := Join(testContext(t), s.Place); !errors.Is(err, ErrReplaced) {
+	if _, err := Join(testContext(t), s.DirRef); !errors.Is(err, ErrReplaced) {
 		t.Errorf("join of what was put there: %v", err)
 	}
 	if err := s.Remove(testContext(t)); err != nil || exists(s.Path+"-moved") || !exists(s.Path) {
@@ -114,7 +114,7 @@ func TestReplacedTarget(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	place, elsewhere := Place{dir, mustIdentify(t, dir)}, t.TempDir()
+	place, elsewhere := DirRef{dir, mustIdentify(t, dir)}, t.TempDir()
 	if err := errors.Join(os.Rename(dir, dir+"-moved"), os.Symlink(elsewhere, dir)); err != nil {
 		t.Fatal(err)
 	}

@@ -68,9 +68,9 @@ func mincore(data, vector []byte) error {
 	return nil
 }
 
-// ForgetCache evicts the pages of a synced file from the page cache. Dirty, mapped and busy pages
+// EvictCache evicts the pages of a synced file from the page cache. Dirty, mapped and busy pages
 // remain, as do all pages on tmpfs, so verify the result with Resident.
-func ForgetCache(f *os.File) error {
+func EvictCache(f *os.File) error {
 	err := withFD(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	if err != nil {
 		return fmt.Errorf("drop %s from the page cache: %w", f.Name(), err)
@@ -81,9 +81,9 @@ func ForgetCache(f *os.File) error {
 // maxInline is the size up to which btrfs stores a file in its metadata (mount option max_inline).
 const maxInline = 2048
 
-// InMetadata reports whether f's contents are inlined in file system metadata, which ForgetCache
+// IsInlined reports whether f's contents are inlined in file system metadata, which EvictCache
 // does not evict.
-func InMetadata(f *os.File) (inlined bool, err error) {
+func IsInlined(f *os.File) (inlined bool, err error) {
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 || info.Size() > maxInline {
 		return false, err

@@ -125,7 +125,7 @@ func thinPool(dir string) pool {
 		// The format is in the kernel's
 		// Documentation/admin-guide/device-mapper/thin-provisioning.rst.
 		var sectors, used, blocks, other uint64
-		status := dmStatus(linux.Text(filepath.Join(dir, "dm/name")))
+		status := dmStatus(linux.ReadString(filepath.Join(dir, "dm/name")))
 		if _, err := fmt.Sscanf(status, "0 %d thin-pool %d %d/%d %d/%d", &sectors, &other, &other, &other, &used, &blocks); err != nil || blocks == 0 {
 			return system.Free{}, false
 		}
@@ -135,7 +135,7 @@ func thinPool(dir string) pool {
 
 // addPools limits the volume's free space to that of its pools.
 func addPools(v *system.Volume, pools []pool) {
-	free, known := limitByPools(v.Room(), pools)
+	free, known := limitByPools(v.FreeSpace(), pools)
 	if free.Pool != "" {
 		v.SizeBytes, v.FreeBytes, v.AvailableBytes, v.Pool = free.Size, free.Bytes, free.Bytes, free.Pool
 	}

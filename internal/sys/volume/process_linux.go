@@ -10,7 +10,7 @@ import (
 )
 
 // BootID returns an ID that is unique to this boot of this machine.
-func BootID() string { return linux.Text("/proc/sys/kernel/random/boot_id") }
+func BootID() string { return linux.ReadString("/proc/sys/kernel/random/boot_id") }
 
 // pidNamespace identifies this process's PID namespace.
 func pidNamespace() string {

@@ -14,7 +14,7 @@ import (
 // until Release or process exit. The lock is on the directory because a locked file would delay the
 // exit of a process while the file system hangs.
 type Scratch struct {
-	Place
+	DirRef
 	Marker Marker
 	// Lockless is true if locks do not work or are invisible to other machines that use the volume,
 	// so concurrent runs cannot be excluded.
@@ -26,17 +26,17 @@ type Scratch struct {
 // It returns ErrLocked if the same user has another active run there, not counting canaries. Of two
 // simultaneous calls, one succeeds, unless a third party holds a lock on dir, in which case both
 // may fail. It leaves nothing behind on error.
-func CreateScratch(ctx context.Context, dir Place, m Marker) (*Scratch, error) {
+func CreateScratch(ctx context.Context, dir DirRef, m Marker) (*Scratch, error) {
 	return newScratch(ctx, dir, m, rejectActiveRun)
 }
 
 // CreateSharedScratch is like CreateScratch, but allows other runs. Use it for directories that are
 // not measured.
-func CreateSharedScratch(ctx context.Context, dir Place, m Marker) (*Scratch, error) {
+func CreateSharedScratch(ctx context.Context, dir DirRef, m Marker) (*Scratch, error) {
 	return newScratch(ctx, dir, m, func([]Leftover) error { return nil })
 }
 
-func newScratch(ctx context.Context, dir Place, m Marker, check func(others []Leftover) error) (*Scratch, error) {
+func newScratch(ctx context.Context, dir DirRef, m Marker, check func(others []Leftover) error) (*Scratch, error) {
 	m, err := m.complete()
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ type parentDir struct {
 // Runs hold it only briefly, and other processes must not be able to block them.
 const parentLockTimeout = 2 * time.Second
 
-func lockParent(ctx context.Context, dir Place) (*parentDir, error) {
+func lockParent(ctx context.Context, dir DirRef) (*parentDir, error) {
 	path, err := resolve(dir.Path)
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (d *dirHandle) claim(m Marker) (*Scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.Open = info.Mode()&writableByOthers != 0
+	m.WorldWritable = info.Mode()&writableByOthers != 0
 	if err := d.writeMarker(m); err != nil {
 		return nil, err
 	}
@@ -157,24 +157,24 @@ func (d *dirHandle) claim(m Marker) (*Scratch, error) {
 
 func (d *dirHandle) scratch(m Marker, noLocks bool) (*Scratch, error) {
 	id, err := identityOf(d.file)
-	return &Scratch{Place: Place{d.path(), id}, Marker: m, Lockless: noLocks || sharedVolume(d.file), dir: d}, err
+	return &Scratch{DirRef: DirRef{d.path(), id}, Marker: m, Lockless: noLocks || sharedVolume(d.file), dir: d}, err
 }
 
 // Join opens a run's scratch directory from another of its processes, and waits for a shared lock
 // until ctx ends. It returns ErrReplaced if the directory was replaced, and ErrNotScratch if its
 // marker is no longer valid.
-func Join(ctx context.Context, place Place) (*Scratch, error) {
+func Join(ctx context.Context, place DirRef) (*Scratch, error) {
 	return openScratch("join", place, func(dir *os.File) error { return waitLock(ctx, dir, shared) })
 }
 
 // Reopen opens and exclusively locks the scratch directory of a finished run. It returns ErrLocked
 // if the run still has a process, and ErrUnmarked if the marker is missing.
 func Reopen(path string) (*Scratch, error) {
-	return openScratch("open", Place{Path: path}, func(dir *os.File) error { return tryLock(dir, exclusive) })
+	return openScratch("open", DirRef{Path: path}, func(dir *os.File) error { return tryLock(dir, exclusive) })
 }
 
 // openScratch opens and locks an existing scratch directory. verb starts its error messages.
-func openScratch(verb string, place Place, lock func(dir *os.File) error) (*Scratch, error) {
+func openScratch(verb string, place DirRef, lock func(dir *os.File) error) (*Scratch, error) {
 	d, err := openDirHandle(place.Path)
 	if err != nil {
 		return nil, fmt.Errorf("%s the scratch directory: %w", verb, err)
@@ -186,7 +186,7 @@ func openScratch(verb string, place Place, lock func(dir *os.File) error) (*Scra
 	return s, nil
 }
 
-func (d *dirHandle) lockAndVerify(place Place, lock func(dir *os.File) error) (*Scratch, error) {
+func (d *dirHandle) lockAndVerify(place DirRef, lock func(dir *os.File) error) (*Scratch, error) {
 	if err := place.check(d.file); err != nil {
 		return nil, err
 	}
@@ -202,19 +202,21 @@ func (d *dirHandle) lockAndVerify(place Place, lock func(dir *os.File) error) (*
 	return d.scratch(m, noLocks)
 }
 
-// Enter changes the working directory to the scratch directory. Relative paths then stay inside it
+// Chdir changes the working directory to the scratch directory. Relative paths then stay inside it
 // even if it is renamed or replaced.
-func (s *Scratch) Enter() error {
+func (s *Scratch) Chdir() error {
 	if runtime.GOOS == "windows" { // a working directory cannot be renamed there
 		return os.Chdir(s.Path)
 	}
 	return s.dir.file.Chdir()
 }
 
-// Reach returns a path to name in the scratch directory that, on Linux, stays valid if the
+// StablePath returns a path to name in the scratch directory that, on Linux, stays valid if the
 // directory is renamed or replaced. It works until Release, and only in this process or as a
 // child's working directory.
-func (s *Scratch) Reach(name string) string { return filepath.Join(fdPath(s.dir.file, s.Path), name) }
+func (s *Scratch) StablePath(name string) string {
+	return filepath.Join(fdPath(s.dir.file, s.Path), name)
+}
 
 // Root returns a handle confined to the scratch directory. The caller must not close it.
 func (s *Scratch) Root() *os.Root { return s.dir.root }

@@ -18,7 +18,7 @@ import (
 
 func createScratch(t *testing.T, dir, run string) *Scratch {
 	t.Helper()
-	s, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{Version: "1.2.3", RunID: run, Started: time.Unix(1e9, 5)})
+	s, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{Version: "1.2.3", RunID: run, Started: time.Unix(1e9, 5)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestCreateScratch(t *testing.T) {
 func TestCreateScratchRefusesRunID(t *testing.T) {
 	dir := t.TempDir()
 	for _, id := range []string{"", ".", "..", "a/b", "../x", "-x", "a b", strings.Repeat("x", 65)} {
-		if _, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: id}); err == nil {
+		if _, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: id}); err == nil {
 			t.Errorf("run id %q was taken", id)
 		}
 	}
@@ -75,7 +75,7 @@ func TestCreateScratchRefusesRunID(t *testing.T) {
 func TestCreateScratchKeepsExistingDirectory(t *testing.T) {
 	dir := t.TempDir()
 	file := createFile(t, dir, "storebench-run", "precious")
-	if _, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: "run"}); !errors.Is(err, fs.ErrExist) {
+	if _, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: "run"}); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("error %v, want that it exists", err)
 	}
 	if !exists(file) {
@@ -90,7 +90,7 @@ func TestConcurrentCreateScratch(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, id := range []string{"a", "b", "c", "d"} {
 		wg.Go(func() {
-			s, err := CreateScratch(testContext(t), Place{Path: dir}, Marker{RunID: id})
+			s, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: id})
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -112,7 +112,7 @@ func TestConcurrentCreateScratch(t *testing.T) {
 func TestJoin(t *testing.T) {
 	dir := t.TempDir()
 	s := createScratch(t, dir, "run")
-	joined, err := Join(testContext(t), s.Place)
+	joined, err := Join(testContext(t), s.DirRef)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestJoin(t *testing.T) {
 	if err := s.Remove(testContext(t)); err != nil {
 		t.Errorf("remove: %v", err)
 	}
-	if _, err := Join(testContext(t), s.Place); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := Join(testContext(t), s.DirRef); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("join of a cleared directory: %v", err)
 	}
 }
@@ -178,10 +178,10 @@ func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 			if err := prepare(t, dir); err != nil {
 				t.Fatal(err)
 			}
-			if err := Clear(testContext(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) {
+			if err := Clear(testContext(t), dir, ClearOptions{}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("clear: %v, want %v", err, ErrNotScratch)
 			}
-			if _, err := Join(testContext(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
+			if _, err := Join(testContext(t), DirRef{Path: dir}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("join: %v, want %v", err, ErrNotScratch)
 			}
 			if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
@@ -204,10 +204,10 @@ func TestLinkInPlaceOfAScratchIsRefused(t *testing.T) {
 	if err := os.Symlink(s.Path, link); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(testContext(t), link, Asked{}); err == nil || !exists(s.Path) {
+	if err := Clear(testContext(t), link, ClearOptions{}); err == nil || !exists(s.Path) {
 		t.Errorf("clear followed a link: %v", err)
 	}
-	if _, err := Join(testContext(t), Place{Path: link}); err == nil {
+	if _, err := Join(testContext(t), DirRef{Path: link}); err == nil {
 		t.Error("join followed a link")
 	}
 	if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
@@ -231,7 +231,7 @@ func TestClearStaysInside(t *testing.T) {
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(testContext(t), s.Path, Asked{}); err != nil || exists(s.Path) {
+	if err := Clear(testContext(t), s.Path, ClearOptions{}); err != nil || exists(s.Path) {
 		t.Errorf("clear: %v", err)
 	}
 	if !exists(userFile) {
@@ -246,14 +246,14 @@ func TestClearInterruptedIsFoundAgain(t *testing.T) {
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, context.Canceled) {
+	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("clear under an ended context: %v", err)
 	}
 	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 1 || !found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v", found, err)
 	}
-	if err := Clear(testContext(t), s.Path, Asked{}); err != nil {
+	if err := Clear(testContext(t), s.Path, ClearOptions{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -274,7 +274,7 @@ func TestHasOpenFiles(t *testing.T) {
 func TestCreateSharedScratch(t *testing.T) {
 	dir := t.TempDir()
 	active := startChild(t, "create", dir)
-	s, err := CreateSharedScratch(testContext(t), Place{Path: dir}, Marker{RunID: "second"})
+	s, err := CreateSharedScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: "second"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -299,10 +299,10 @@ func TestNameAndMarker(t *testing.T) {
 			if found, err := Leftovers(testContext(t), parent); err != nil || len(found) != 0 {
 				t.Errorf("leftovers %+v, %v", found, err)
 			}
-			if err := Clear(testContext(t), dir, Asked{}); !errors.Is(err, ErrNotScratch) || !exists(dir) {
+			if err := Clear(testContext(t), dir, ClearOptions{}); !errors.Is(err, ErrNotScratch) || !exists(dir) {
 				t.Errorf("clear: %v, want %v", err, ErrNotScratch)
 			}
-			if _, err := Join(testContext(t), Place{Path: dir}); !errors.Is(err, ErrNotScratch) {
+			if _, err := Join(testContext(t), DirRef{Path: dir}); !errors.Is(err, ErrNotScratch) {
 				t.Errorf("join: %v, want %v", err, ErrNotScratch)
 			}
 		})
@@ -325,7 +325,7 @@ func TestReopen(t *testing.T) {
 	if diff := cmp.Diff(s.Marker, reopened.Marker); diff != "" {
 		t.Errorf("marker (-created +reopened):\n%s", diff)
 	}
-	if err := Clear(canceledContext(), s.Path, Asked{}); !errors.Is(err, ErrLocked) {
+	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, ErrLocked) {
 		t.Errorf("clear meanwhile: %v, want %v", err, ErrLocked)
 	}
 	if err := errors.Join(reopened.Release(), os.Truncate(filepath.Join(s.Path, MarkerName), 0)); err != nil {

@@ -25,11 +25,11 @@ func limitByPools(f system.Free, pools []pool) (_ system.Free, allKnown bool) {
 }
 
 // FreeSpace returns the free space of the volume of dir, or of an underlying pool if that has less.
-func FreeSpace(dir string) (system.Free, error) { return Gauge(dir)() }
+func FreeSpace(dir string) (system.Free, error) { return FreeSpaceFunc(dir)() }
 
-// Gauge returns a function like FreeSpace that looks up the pools only once. As root on a thin
+// FreeSpaceFunc returns a function like FreeSpace that looks up the pools only once. As root on a thin
 // pool, each call runs dmsetup.
-func Gauge(dir string) func() (system.Free, error) {
+func FreeSpaceFunc(dir string) func() (system.Free, error) {
 	pools := poolsBelow(dir)
 	return func() (system.Free, error) {
 		free, err := fileSystemSpace(dir)

@@ -2,7 +2,7 @@
 // describes the volume (Inspect), checks that it is usable (CheckTarget, FreeSpace), confines all
 // writes to a marked and locked scratch directory (CreateScratch, Join, Clear), finds JetStream
 // stores that a run would disturb (LiveStores), and controls the page cache (Resident,
-// ForgetCache).
+// EvictCache).
 //
 // Functions that take a path block indefinitely on a hung volume, regardless of their context. Call
 // them from a process that can be abandoned.

@@ -57,7 +57,7 @@ func ServeIfChild() {
 type Outcome struct {
 	Code           int
 	Stdout, Stderr string
-	Took           time.Duration
+	Elapsed        time.Duration
 }
 
 // Run runs storebench and waits for it.
@@ -72,13 +72,13 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+scripttest.Columns, Mark(t))
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+scripttest.Columns, ProcessTag(t))
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 
-// Mark returns an environment variable that identifies the processes of a test.
-func Mark(t *testing.T) string { return fmt.Sprintf("PROGRAMTEST=%d %s", os.Getpid(), t.Name()) }
+// ProcessTag returns an environment variable that identifies the processes of a test.
+func ProcessTag(t *testing.T) string { return fmt.Sprintf("PROGRAMTEST=%d %s", os.Getpid(), t.Name()) }
 
 // Finish runs cmd and captures its output.
 func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
@@ -94,20 +94,20 @@ func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
 	return Outcome{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String(), time.Since(begin)}
 }
 
-// Judged is a result file with its verdict.
-type Judged struct {
+// ResultFile is a result file with its verdict.
+type ResultFile struct {
 	results.Run
 	Verdict results.Verdict `json:"verdict"`
 }
 
-// Document reads a result file.
-func Document(t *testing.T, path string) Judged {
+// ReadResult reads a result file.
+func ReadResult(t *testing.T, path string) ResultFile {
 	t.Helper()
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var doc Judged
+	var doc ResultFile
 	if err := json.Unmarshal(data, &doc); err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func Document(t *testing.T, path string) Judged {
 }
 
 // Finding returns the first finding of a step whose name begins with name.
-func (d Judged) Finding(t *testing.T, name, step string) results.Finding {
+func (d ResultFile) Finding(t *testing.T, name, step string) results.Finding {
 	t.Helper()
 	for _, f := range d.Verdict.Findings {
 		if strings.HasPrefix(f.Name, name) && f.Step == step {
@@ -134,14 +134,14 @@ func RequireCode(t *testing.T, o Outcome, want int) {
 	}
 }
 
-// Target returns an empty directory on a healthy volume of its own.
-func Target(t *testing.T) string {
+// NewVolume returns an empty directory on a healthy volume of its own.
+func NewVolume(t *testing.T) string {
 	t.Helper()
 	return volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30, Dir: t.TempDir()}).Path()
 }
 
-// Empty fails the test when a run left something in dir.
-func Empty(t *testing.T, dir string) {
+// RequireEmpty fails the test when a run left something in dir.
+func RequireEmpty(t *testing.T, dir string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -164,8 +164,8 @@ func WaitFor(t *testing.T, what string, timeout time.Duration, condition func() 
 	}
 }
 
-// WorkingOn returns a function that reports whether a round is running in dir.
-func WorkingOn(dir string) func() bool {
+// RoundRunning returns a function that reports whether a round is running in dir.
+func RoundRunning(dir string) func() bool {
 	return func() bool {
 		rounds, err := filepath.Glob(filepath.Join(dir, "storebench-*", "*", "writer-0"))
 		return err == nil && len(rounds) > 0

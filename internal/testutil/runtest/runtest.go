@@ -19,8 +19,8 @@ const ms = time.Millisecond
 // Started is the start time of every run.
 var Started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// Limit parses a threshold and sets its level.
-func Limit(t testing.TB, text string, level profiles.Level) profiles.Threshold {
+// Threshold parses a threshold and sets its level.
+func Threshold(t testing.TB, text string, level profiles.Level) profiles.Threshold {
 	t.Helper()
 	l, err := profiles.ParseThreshold(text)
 	if err != nil {
@@ -47,7 +47,7 @@ func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Ru
 		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
 	}
 	for _, text := range thresholds {
-		run.Profile.Thresholds = append(run.Profile.Thresholds, Limit(t, text, profiles.LevelFail))
+		run.Profile.Thresholds = append(run.Profile.Thresholds, Threshold(t, text, profiles.LevelFail))
 	}
 	return run
 }
@@ -72,8 +72,8 @@ func Latencies(kinds ...Batch) measure.Round {
 	return measure.Round{Start: Started, Elapsed: 1, Distribution: recorder.Distribution()}
 }
 
-// Lost returns r after applying change to its distribution, to add failed or missed operations.
-func Lost(r measure.Round, change func(*measure.Distribution)) measure.Round {
+// WithDistribution returns r after applying change to its distribution, to add failed or missed operations.
+func WithDistribution(r measure.Round, change func(*measure.Distribution)) measure.Round {
 	change(r.Distribution)
 	return r
 }
@@ -100,7 +100,7 @@ func Repeat(n int, r measure.Round) []measure.Round {
 
 // Full returns a run that sets every part of the result file.
 func Full(t testing.TB) *results.Run {
-	slow := Lost(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
+	slow := WithDistribution(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
 		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
 	})
 	rotational := true
@@ -124,20 +124,20 @@ func Full(t testing.TB) *results.Run {
 // latency in milliseconds, or to 0 if it was not measured.
 func Plan(t *testing.T, a, b map[float64]int) *results.Run {
 	t.Helper()
-	l := Limit(t, "writes.write max < 10ms", profiles.LevelFail)
+	l := Threshold(t, "writes.write max < 10ms", profiles.LevelFail)
 	l.Title, l.Why = "Longest write", ""
 	run := &results.Run{Profile: profiles.Profile{Thresholds: []profiles.Threshold{l}}}
 	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000}
 	for name, points := range map[string]map[float64]int{"a": a, "b": b} {
 		for value, latency := range points {
-			step := results.Step{Name: name, Probe: "writes", Variant: d.Text(value), Rounds: 1}
+			step := results.Step{Name: name, Probe: "writes", Variant: d.FormatParameter(value), Rounds: 1}
 			if latency > 0 {
 				recorder := measure.NewRecorder(1, time.Second)
 				recorder.Shard(0).Record(time.Second, time.Duration(latency)*time.Millisecond)
 				step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{{Elapsed: 1, Distribution: recorder.Distribution()}}}}
 			}
 			run.Steps = append(run.Steps, step)
-			d.Points = append(d.Points, results.Point{Value: value, Of: name, Step: step.Title()})
+			d.Points = append(d.Points, results.Point{Value: value, BaseStep: name, Step: step.Title()})
 		}
 	}
 	run.Plan = &results.Plan{Dimensions: []results.Dimension{d}}

@@ -119,7 +119,7 @@ func otherScratch(ts *testscript.TestScript, args []string) *volume.Scratch {
 	if len(args) != 1 {
 		ts.Fatalf("usage: hold|abandon DIR")
 	}
-	scratch, err := volume.CreateScratch(context.Background(), volume.Place{Path: ts.MkAbs(args[0])}, volume.Marker{Version: "test", RunID: "other-run"})
+	scratch, err := volume.CreateScratch(context.Background(), volume.DirRef{Path: ts.MkAbs(args[0])}, volume.Marker{Version: "test", RunID: "other-run"})
 	ts.Check(err)
 	return scratch
 }

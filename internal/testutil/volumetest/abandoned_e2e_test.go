@@ -25,7 +25,7 @@ func TestRemoveAbandoned(t *testing.T) {
 	if err := os.Mkdir(mount, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	Need(t, "loop", unix.Mount("none", mount, "tmpfs", 0, "size=1m")) // both need root
+	Require(t, "loop", unix.Mount("none", mount, "tmpfs", 0, "size=1m")) // both need root
 	t.Cleanup(func() { _ = unix.Unmount(mount, unix.MNT_DETACH) })
 
 	if err := removeAbandoned(); err != nil {

@@ -11,7 +11,7 @@ import (
 // Block creates a block volume, by default of 512 MiB, and closes it when the test ends.
 func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 	t.Helper()
-	Need(t, "loop", faultfs.CanBlock(config.FS))
+	Require(t, "loop", faultfs.CanBlock(config.FS))
 	if config.Size == 0 {
 		config.Size = 512 << 20
 	}
@@ -26,7 +26,7 @@ func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 // File creates a FUSE volume, by default over a temporary directory, and closes it when the test ends.
 func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
 	t.Helper()
-	Need(t, "fuse", faultfs.CanFile())
+	Require(t, "fuse", faultfs.CanFile())
 	if config.Backing == "" {
 		config.Backing = t.TempDir()
 	}
@@ -48,8 +48,8 @@ func Faults(t testing.TB, texts ...string) []faultfs.Fault {
 	return faults
 }
 
-// Need fails the test if err reports that the prerequisite what is missing.
-func Need(t testing.TB, what string, err error) {
+// Require fails the test if err reports that the prerequisite what is missing.
+func Require(t testing.TB, what string, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatalf("this test needs %s: %v", what, err)
