@@ -109,7 +109,7 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		case old.Locked && old.Marker.Canary:
 			r.Note("a canary (storebench monitor) writes to %s meanwhile", t)
 			continue
-		case t.role == roleMemory && old.Foreign:
+		case t.role == roleMemory && (old.Foreign || old.Locked && !old.Dead): // runs share this directory
 			continue
 		case !old.Removable() && (old.Foreign || old.Marker.Keep || t.role == roleMemory):
 			r.warn("%s was not removed: %s", old.Path, leftover.KeptReason(old))

@@ -318,7 +318,9 @@ func TestConcurrentRuns(t *testing.T) {
 	step := raftStep("raft", "leader", smallPeer)
 	other := scratchIn(t, memory)
 	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
-	requireNote(t, r, "was not removed")
+	if notes := strings.Join(r.result.Notes, "\n"); strings.Contains(notes, other.Path) {
+		t.Errorf("the live run's directory is reported as a leftover: %s", notes)
+	}
 	r.close(false)
 	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, entries(t, memory)); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
