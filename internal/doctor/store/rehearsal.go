@@ -121,7 +121,7 @@ func failedStarts(r *rehearsal.Report) (found []*finding.Finding) {
 			}
 		}
 	}
-	if complaints != nil && len(r.Losses) == 0 && found == nil {
+	if complaints != nil && len(r.Losses) == 0 && found == nil && r.Stopped == "" {
 		add(finding.StartComplains.Says("a rehearsed start restored every stream, and says that something is damaged"), complaints...)
 	}
 	if r.Stopped != "" {

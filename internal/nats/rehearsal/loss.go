@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -65,7 +66,10 @@ func losses(store *storedir.Store, r *Report) (all []Loss) {
 				continue
 			}
 			has, restored := start.Streams[name]
-			if !restored && busy && r.restored(name) { // its files are not of one moment, and another start read them
+			if !restored && busy { // the view is no snapshot, so a start may read a block in the middle of an append
+				if !r.restored(name) && r.Stopped == "" {
+					r.Stopped = fmt.Sprintf("no start could read stream %s while a server was writing to it", name)
+				}
 				found[start.Kind] = had
 				continue
 			}

@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -78,6 +79,15 @@ func TestLosses(t *testing.T) {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+// A live stream that no start restores makes the rehearsal incomplete. It is not a loss.
+func TestUnreadLiveStream(t *testing.T) {
+	r := &Report{Starts: []Start{{Kind: Next}, {Kind: Crashed}}, Changed: []string{orders}}
+	got := losses(&storedir.Store{Streams: []storedir.Stream{{Account: "$G", Name: "ORDERS"}}}, r)
+	if got != nil || !strings.Contains(r.Stopped, orders) {
+		t.Errorf("losses %v and stop reason %q, want no loss and a reason that names the stream", got, r.Stopped)
 	}
 }
 
