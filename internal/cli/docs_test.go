@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"storebench/profiles"
 )
 
 // docPages changes to the repository root and returns the text of each page by its path.
@@ -82,6 +84,23 @@ func TestDocumentedOutput(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// TestDocumentedProfiles loads every YAML block that begins with a profile's name.
+func TestDocumentedProfiles(t *testing.T) {
+	count := 0
+	for name, text := range docPages(t) {
+		for _, block := range strings.Split(text, "```yaml\nname: ")[1:] {
+			count++
+			block, _, _ = strings.Cut(block, "```")
+			if _, err := profiles.Load(tempFile(t, "example.yaml", "name: "+block)); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+	if count == 0 {
+		t.Error("found no profile")
 	}
 }
 
