@@ -95,7 +95,7 @@ type CanaryHandle struct {
 	stop    chan struct{}
 	done    chan struct{}
 	aborted atomic.Bool   // the step ended with writes in flight
-	stepOps atomic.Uint64 // number of calls to Answered
+	stepOps atomic.Uint64 // number of calls to NoteProgress
 
 	report       func(measure.Round)
 	ownRequests  uint64 // the fewest device requests that one write took; 0 before the first
@@ -107,7 +107,7 @@ type CanaryHandle struct {
 	nextPause  time.Duration
 }
 
-// Watch starts writing to file, on a volume backed by devices, until End is called or a write
+// Watch starts writing to file, on a volume backed by devices, until Stop is called or a write
 // fails. It reports each round as soon as it ends, so a sick volume shows before the step finishes.
 func (p *Canary) Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle {
 	return p.WatchVolume(newCanaryTarget(devices, func() error {

@@ -154,7 +154,7 @@ func describeCPUWait(clean outcome, excluded measure.Excluded) string {
 }
 
 // withMaxDelay returns a copy of run in which every round knows the longest single
-// scheduling delay of the whole run (measure.CPUWait.Single).
+// scheduling delay of the whole run (measure.CPUWait.RunMaxDelay).
 func withMaxDelay(run *results.Run) *results.Run {
 	longest := 0.0
 	for _, r := range run.Rounds() {

@@ -50,7 +50,7 @@ func (r Round) Uncontended(threshold float64) (*Distribution, Excluded) {
 }
 
 // LowContentionOps returns the round with only the operations whose CPU wait was under
-// contentionShare of span seconds, whatever their latency. Unlike Undisturbed, it does not
+// contentionShare of span seconds, whatever their latency. Unlike Uncontended, it does not
 // overstate the slow fraction.
 func (r Round) LowContentionOps(span float64) Round {
 	r.Distribution, _ = r.exclude(func(start, end, took float64) bool {
@@ -60,7 +60,7 @@ func (r Round) LowContentionOps(span float64) Round {
 	return r
 }
 
-// UncontendedOrDeviceBound is Undisturbed plus the operations that exceeded the threshold while the
+// UncontendedOrDeviceBound is Uncontended plus the operations that exceeded the threshold while the
 // device was slow too. Whichever caused the other, they must prevent a pass. If the waits were not
 // timed, it keeps all of a round whose mean device latency reaches the threshold.
 func (r Round) UncontendedOrDeviceBound(threshold float64) *Distribution {

@@ -76,7 +76,10 @@ func TestKnownFaults(t *testing.T) {
 		{"2.5s stalls without device statistics", "quick", func(v V, m M) { v.Stalls, m.Exposed.Device = every(20, 2.5), false }, results.Fail, false},
 		{"0.4s stalls that a closed loop samples once each", "quick", func(v V, _ M) { v.Stalls = every(5, 0.4) }, results.Warn, false},
 		{"0.3s stalls with sync always", SyncAlways, func(v V, _ M) { v.Stalls = every(10, 0.3) }, results.Fail, false},
-		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, false},
+		// The canary's stall is conclusive while less than half of the CPU time is lost (23% and 66%
+		// here). Above that, the verdict depends on whether a stall happens to hit an fsync round.
+		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 0.5 }, results.Fail, false},
+		{"3s stalls under CPU starvation", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, true},
 		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
 		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.SlowExtra = every(5, 1), 0.02 }, results.Warn, false},
 		{"first-touch penalty", "quick", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, true},
