@@ -27,9 +27,11 @@ race:
 e2e:
 	@go test -tags e2e -p 1 -count 1 -run '^($(E2E_TESTS))$$' $(E2E_PACKAGES)
 
+# The cache is per checkout: a shared one returns findings under another checkout's
+# paths, which the exclusions in .golangci.yml do not match.
 lint:
 	go mod tidy -diff
-	$(GOLANGCI_LINT) run
+	GOLANGCI_LINT_CACHE='$(CURDIR)/.cache/golangci-lint' $(GOLANGCI_LINT) run
 
 # Runs one experiment, such as: make validate ARGS='fio --runs 10'. Without ARGS it lists them.
 validate:
