@@ -51,7 +51,7 @@ func TestDoctorWhat(t *testing.T) {
 	file("pv/jetstream/A/streams/ORDERS/msgs/1.blk", "")
 	file("pv/jetstream/A/streams/ORDERS/msgs/2.blk", "x")
 	file("pv/jetstream/A/streams/ORDERS/meta.inf", "{}")
-	server := started(t, "server_name: alpha").MonitorAddr().String()
+	server := startServer(t, "server_name: alpha").Monitor
 	for name, test := range map[string]struct {
 		args []string
 		code int

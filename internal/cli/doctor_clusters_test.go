@@ -28,7 +28,7 @@ func TestDoctorUnrelatedServers(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			var args []string
 			for _, config := range test.configs {
-				port := "http://" + started(t, config).MonitorAddr().String()
+				port := "http://" + startServer(t, config).Monitor
 				args = append(args, "--monitor", port)
 			}
 			out, err := askDoctor(t, args...)
@@ -42,7 +42,7 @@ func TestDoctorUnrelatedServers(t *testing.T) {
 // TestDoctorServerAskedTwice: a server of a cluster that is asked at two addresses misses no other one.
 func TestDoctorServerAskedTwice(t *testing.T) {
 	t.Parallel()
-	port := started(t, "server_name: alpha\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n").MonitorAddr().String()
+	port := startServer(t, "server_name: alpha\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n").Monitor
 	out, err := askDoctor(t, "--monitor", "http://"+port, "--monitor", "http://"+strings.Replace(port, "127.0.0.1", "localhost", 1))
 	if exitCode(err) != exitPass || !strings.HasPrefix(out, "CLEAR ") {
 		t.Errorf("exit code %d:\n%s", exitCode(err), out)
@@ -54,8 +54,8 @@ func TestDoctorCutCluster(t *testing.T) {
 	t.Parallel()
 	var args []string
 	for _, name := range []string{"alpha", "beta"} {
-		s := started(t, fmt.Sprintf("server_name: %s\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n", name))
-		args = append(args, "--monitor", "http://"+s.MonitorAddr().String())
+		s := startServer(t, fmt.Sprintf("server_name: %s\ncluster { name: east, listen: \"127.0.0.1:-1\" }\n", name))
+		args = append(args, "--monitor", "http://"+s.Monitor)
 	}
 	out, _ := askDoctor(t, args...)
 	if !strings.HasPrefix(out, "WARNING   not storage: ") || !strings.Contains(out, "alpha: it has no route to beta") {

@@ -18,9 +18,10 @@ import (
 // a redacted bundle tells the same without the name.
 func TestDoctorLostStream(t *testing.T) {
 	t.Parallel()
-	config := fmt.Sprintf("server_name: alpha\njetstream { store_dir: %q }", t.TempDir())
-	s := started(t, config)
-	nc, err := nats.Connect(s.ClientURL())
+	store := t.TempDir()
+	config := fmt.Sprintf("server_name: alpha\njetstream { store_dir: %q }", store)
+	s := startServer(t, config)
+	nc, err := nats.Connect(s.Client)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,13 +35,11 @@ func TestDoctorLostStream(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	store := s.StoreDir()
-	s.Shutdown()
-	s.WaitForShutdown()
-	if err := os.WriteFile(filepath.Join(store, "$G", "streams", "ORDERS", "meta.sum"), []byte("0000000000000000"), 0o600); err != nil {
+	s.stop()
+	if err := os.WriteFile(filepath.Join(store, "jetstream", "$G", "streams", "ORDERS", "meta.sum"), []byte("0000000000000000"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	port := "http://" + started(t, config).MonitorAddr().String()
+	port := "http://" + startServer(t, config).Monitor
 	bundle := filepath.Join(t.TempDir(), "bundle.tar")
 	out, err := askDoctor(t, "--monitor", port, "--out", bundle, "--redact")
 	if exitCode(err) != exitFail || !strings.HasPrefix(out, "FAILING ") || !strings.Contains(out, "'$G > ORDERS' could not be recovered") || strings.Contains(out, "$G > PAYMENTS' could") {
@@ -113,7 +112,7 @@ func TestDoctorDeletedStream(t *testing.T) {
 	if err := os.WriteFile(log, []byte(lines), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := askDoctor(t, "--monitor", "http://"+started(t, "server_name: alpha").MonitorAddr().String(), "--log", log)
+	out, err := askDoctor(t, "--monitor", "http://"+startServer(t, "server_name: alpha").Monitor, "--log", log)
 	if exitCode(err) != exitFail || !strings.HasPrefix(out, "FAILING ") || !strings.Contains(out, "SHOP > ORDERS") || strings.Contains(out, "nothing of it now") {
 		t.Errorf("exit code %d:\n%s", exitCode(err), out)
 	}

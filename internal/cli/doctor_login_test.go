@@ -87,8 +87,8 @@ func TestDoctorKeepsLogins(t *testing.T) {
 	}{
 		{"credentials", "guarded", []string{"--server", "nats://" + s.Addr().String(), "--creds", creds}},
 		{"context with credentials", "guarded", []string{"--context", context("creds", map[string]string{"url": "nats://" + s.Addr().String(), "creds": creds})}},
-		{"context with a password", "patient", []string{"--context", context("password", map[string]string{"url": "nats://" + open.Addr().String(), "user": "system", "password": canary})}},
-		{"refused", "patient", []string{"--server", fmt.Sprintf("nats://me:%s@%s", canary, open.Addr()), "--creds", creds, "--monitor", open.MonitorAddr().String()}},
+		{"context with a password", "patient", []string{"--context", context("password", map[string]string{"url": "nats://" + open.Client, "user": "system", "password": canary})}},
+		{"refused", "patient", []string{"--server", fmt.Sprintf("nats://me:%s@%s", canary, open.Client), "--creds", creds, "--monitor", open.Monitor}},
 	} {
 		t.Run(login.name, func(t *testing.T) {
 			bundle := filepath.Join(t.TempDir(), "bundle.tar")

@@ -13,9 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -37,35 +35,11 @@ func askDoctor(t *testing.T, args ...string) (out string, err error) {
 // canary is a secret that stands wherever one may stand, and must come out nowhere.
 const canary = "canary-secret"
 
-// started is a server with a configuration, on free ports of its own.
-func started(t *testing.T, config string) *server.Server {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "nats.conf")
-	if err := os.WriteFile(file, []byte("listen: \"127.0.0.1:-1\"\nhttp: \"127.0.0.1:-1\"\n"+config), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	opts, err := server.ProcessConfigFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	opts.NoLog, opts.NoSigs = true, true
-	s, err := server.NewServer(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
-	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(30 * time.Second) {
-		t.Fatal("the server does not start")
-	}
-	return s
-}
-
 // patient is a healthy server with secrets in its configuration, its streams and its
 // messages.
-func patient(t *testing.T) *server.Server {
+func patient(t *testing.T) *testServer {
 	t.Helper()
-	s := started(t, fmt.Sprintf(`server_name: patient
+	s := startServer(t, fmt.Sprintf(`server_name: patient
 accounts {
   APP { jetstream: enabled, users: [ { user: app, password: %[1]s } ] }
   SYSTEM { users: [ { user: system, password: %[1]s } ] }
@@ -73,7 +47,7 @@ accounts {
 system_account: SYSTEM
 jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
 `, canary, t.TempDir()))
-	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Addr()))
+	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Client))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,8 +85,8 @@ PASSWORD=%[1]s
 	}
 	bundle := filepath.Join(t.TempDir(), "bundle.tar.zst")
 	seen := []string{
-		"--monitor", fmt.Sprintf("http://me:%s@%s/?token=%[1]s", canary, s.MonitorAddr()),
-		"--server", fmt.Sprintf("nats://system:%s@%s", canary, s.Addr()), "--log", log, "--out", bundle,
+		"--monitor", fmt.Sprintf("http://me:%s@%s/?token=%[1]s", canary, s.Monitor),
+		"--server", fmt.Sprintf("nats://system:%s@%s", canary, s.Client), "--log", log, "--out", bundle,
 	}
 	live, liveErr := askDoctor(t, seen...)
 	again, err := askDoctor(t, bundle)
@@ -182,7 +156,7 @@ func unpacked(t *testing.T, file string) string {
 func TestDoctorBadInput(t *testing.T) {
 	t.Parallel()
 	s := patient(t)
-	port := "http://" + s.MonitorAddr().String()
+	port := "http://" + s.Monitor
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -204,10 +178,10 @@ func TestDoctorBadInput(t *testing.T) {
 	guard := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
 	defer guard.Close()
 	context := filepath.Join(t.TempDir(), "system.json")
-	if err := os.WriteFile(context, fmt.Appendf(nil, `{"url": "nats://%s", "user": "system", "password": %q}`, s.Addr(), canary), 0o600); err != nil {
+	if err := os.WriteFile(context, fmt.Appendf(nil, `{"url": "nats://%s", "user": "system", "password": %q}`, s.Client, canary), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, s.Addr()) }
+	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, s.Client) }
 	for _, test := range []struct {
 		name string
 		args []string
@@ -218,7 +192,7 @@ func TestDoctorBadInput(t *testing.T) {
 		{"one of two answers", []string{"--monitor", port, "--monitor", free}, exitInconclusive, "UNKNOWN http://" + free + " could not be looked at: nothing listens there"},
 		{"closed", []string{"--monitor", free}, exitTool, "nothing listens there"},
 		{"a login", []string{"--monitor", guard.URL}, exitTool, "http://USER:PASSWORD@HOST"},
-		{"clients' port", []string{"--monitor", s.Addr().String()}, exitTool, "4222 is for clients"},
+		{"clients' port", []string{"--monitor", s.Client}, exitTool, "4222 is for clients"},
 		{"a page", []string{"--monitor", page.URL, "--monitor", port}, exitInconclusive, "no monitoring port of a nats-server"},
 		{"TLS", []string{"--monitor", strings.Replace(port, "http", "https", 1), "--monitor", port}, exitInconclusive, "write http://"},
 		{"older", []string{"--monitor", old.URL}, exitPass, "?"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"log"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,10 +23,16 @@ const repositoryRoot = "../.."
 const searchRootEnv = "STOREBENCH_TEST_SEARCH_ROOT"
 
 // TestMain runs the tests, or main when this binary is started as storebench by a script or as
-// a worker process.
+// a worker process, or a nats-server when it is started by startServer.
 func TestMain(m *testing.M) {
 	main := func() { os.Exit(Main()) }
 	faultfs.ServeIfChild()
+	if len(os.Args) == 3 && os.Args[1] == serverCommand {
+		if err := runServer(os.Args[2]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	volume.StoreSearchRoot = os.Getenv(searchRootEnv)
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -20,10 +19,10 @@ import (
 
 // busy is a server with two streams of 30 messages of 500 bytes each, and three consumers. Its own word for everything
 // secret is the canary.
-func busy(t *testing.T) (s *server.Server, store string) {
+func busy(t *testing.T) (s *testServer, store string) {
 	t.Helper()
 	store = t.TempDir()
-	s = started(t, fmt.Sprintf(`server_name: busy
+	s = startServer(t, fmt.Sprintf(`server_name: busy
 accounts {
   APP { jetstream: enabled, users: [ { user: app, password: %[1]s } ] }
   EMPTY { jetstream: enabled, users: [ { user: empty, password: %[1]s } ] }
@@ -32,7 +31,7 @@ accounts {
 system_account: SYSTEM
 jetstream { store_dir: %[2]q, max_file_store: 1GB }
 `, canary, store))
-	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Addr()))
+	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Client))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,9 +60,9 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 }
 
 // refusing stands before a server's monitoring port and lets only some endpoints through.
-func refusing(t *testing.T, s *server.Server, endpoint string) string {
+func refusing(t *testing.T, s *testServer, endpoint string) string {
 	t.Helper()
-	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.MonitorAddr().String()})
+	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Monitor})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/"+endpoint) {
 			w.WriteHeader(http.StatusForbidden)
@@ -81,10 +80,10 @@ func TestWorkloadFrom(t *testing.T) {
 	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
 	workload.SampleInterval = 10 * time.Millisecond
 	plain, store := busy(t)
-	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Addr()) }
+	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Client) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
-	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Addr(), canary))
-	port := plain.MonitorAddr().String()
+	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Client, canary))
+	port := plain.Monitor
 	const counts = " --streams 2 --consumers 3 --replicas 1 "
 	for _, test := range []struct {
 		name string
@@ -105,9 +104,9 @@ func TestWorkloadFrom(t *testing.T) {
 		{"a store has the message size", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
 		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
 		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
-		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Addr().String()}, exitTool, []string{"refused"}},
+		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
-		{"a port for clients", []string{plain.Addr().String()}, exitTool, []string{"4222 is for clients"}},
+		{"a port for clients", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
 		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
