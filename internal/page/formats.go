@@ -46,6 +46,12 @@ func (p Part) writeMarkdown(out *strings.Builder) {
 		fmt.Fprintf(out, "\n%s\n", escapeMarkdown(p.Text))
 	}
 	writeMarkdownLines(out, p.Lines)
+	for i, s := range p.Steps {
+		fmt.Fprintf(out, "\n%d. %s\n", i+1, escapeMarkdown(s.Text))
+		if s.Command != "" {
+			fmt.Fprintf(out, "\n       %s\n", html.Visible(s.Command))
+		}
+	}
 	if len(p.Rows) > 0 {
 		out.WriteString("\n" + p.markdownTable())
 	}

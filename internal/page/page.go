@@ -57,6 +57,7 @@ type Part struct {
 	Title  string
 	Text   string // follows the title
 	Lines  Lines
+	Steps  []Step // a numbered list
 
 	// Columns is the table header. A leading # marks a numeric, right-aligned column.
 	Columns      []string
@@ -73,6 +74,9 @@ type Part struct {
 	Figure html.Figure // HTML only
 	Folded bool        // a detail that is collapsed by default
 }
+
+// Step is an instruction with an optional command, which is printed on its own line, ready to copy.
+type Step struct{ Text, Command string }
 
 // Items returns a bullet list of the texts that are not empty.
 func Items(title string, texts ...string) Part {
@@ -96,7 +100,7 @@ type StripRow struct {
 
 // Empty reports whether the part has nothing to show.
 func (p Part) Empty() bool {
-	return p.Status == "" && len(p.Lines)+len(p.Rows)+len(p.Strip.Rows)+len(p.Code) == 0
+	return p.Status == "" && len(p.Lines)+len(p.Steps)+len(p.Rows)+len(p.Strip.Rows)+len(p.Code) == 0
 }
 
 // Header returns the column names without the # prefix.

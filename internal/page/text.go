@@ -65,6 +65,12 @@ func (out *printer) writePage(p Page) {
 			}
 		})
 		out.writeLines("  ", part.Lines)
+		for i, s := range part.Steps {
+			out.writeWrapped(fmt.Sprintf("  %d. ", i+1), 5, s.Text)
+			if s.Command != "" {
+				fmt.Fprintf(out, "       %s\n", html.Visible(s.Command))
+			}
+		}
 		if len(part.Rows) > 0 {
 			out.writeTable(part)
 		}
