@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// managerRules are lines about a server of who started it: systemd (its src/core/service.c and unit.c), and the
-// kernel where it kills for memory. The group is the subject.
+// managerRules match what systemd (src/core/service.c and unit.c), the OOM killer and Docker Compose
+// log when a nats-server exits. The capture group is the reason or the restart count.
 var managerRules = []struct {
 	kind    Kind
 	pattern *regexp.Regexp
@@ -16,14 +16,14 @@ var managerRules = []struct {
 	{UnitFailed, regexp.MustCompile(`^\S*nats\S*\.service: A process of this unit has been killed by the (OOM) killer`)},
 	{UnitFailed, regexp.MustCompile(`(?i)^(?:\[ *[\d.]+\] )?(?:Memory cgroup )?(out of memory): Kill(?:ed)? process \d+ \(nats-server\)`)},
 	{UnitFailed, regexp.MustCompile(`^\S*nats\S*\.service: State '\S+' (timed out)\.`)},
-	{UnitFailed, regexp.MustCompile(`^\S*nats\S* exited with (code [1-9]\d*)$`)}, // docker compose
+	{UnitFailed, regexp.MustCompile(`^\S*nats\S* exited with (code [1-9]\d*)$`)},
 	{UnitRestarted, regexp.MustCompile(`^\S*nats\S*\.service: Scheduled restart job, restart counter is at (\d+)`)},
 }
 
-// managerWords are subjects as systemd's own results name them.
-var managerWords = map[string]string{"oom": "oom-kill", "out of memory": "oom-kill", "timed out": "timeout"}
+// systemdResults normalizes reasons to systemd's result names.
+var systemdResults = map[string]string{"oom": "oom-kill", "out of memory": "oom-kill", "timed out": "timeout"}
 
-// ofManager makes an event of such a line, and says whether it is one.
+// ofManager reports whether text matches one of managerRules and, if so, fills in e.
 func (e *Event) ofManager(text string) bool {
 	if !strings.Contains(text, "nats") {
 		return false
@@ -36,7 +36,7 @@ func (e *Event) ofManager(text string) bool {
 		e.Kind, e.Process = r.kind, 0
 		if r.kind == UnitRestarted {
 			e.Count = parseInt(m[1])
-		} else if e.Subject = managerWords[strings.ToLower(m[1])]; e.Subject == "" {
+		} else if e.Subject = systemdResults[strings.ToLower(m[1])]; e.Subject == "" {
 			e.Subject = shorten(m[1], maxName)
 		}
 		return true

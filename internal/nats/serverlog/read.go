@@ -10,87 +10,34 @@ import (
 	"strings"
 )
 
-// Read gives each line of a log as an event, in their order, until the log ends
-// or reading it fails. It gives a line as soon as it is whole, so it can follow a
-// running server through a pipe; a last line without an end is given as well, and
-// blank ones are not. A crash waits for a line that shows whose it is.
-// What containerd wrote as several parts is one line again, and so is JSON with indents, and a warning that was wrapped in a short log. It
-// holds one line of at most MaxLine bytes, and of its parts as many again.
+const readSize = 64 << 10
+
+// Read calls each for every non-blank line of r until EOF or a read error. It delivers a line as soon
+// as it is complete, so it can follow a pipe, but delays a crash or an unrecognized warning until
+// another line identifies the program. It reassembles containerd's partial lines, indented JSON, and
+// wrapped lines in a pasted excerpt. Lines are truncated to MaxLine bytes.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
-	in := bufio.NewReaderSize(r, readSize)
-	p.programs, p.said, p.last = programs{}, Memo[said]{}, &heading{}
-	var parts partial
-	take, end := p.taking(each)
-	defer end()
-	takeAll := func(first wrapped, more []wrapped) {
-		take(first)
-		for _, w := range more {
-			take(w)
-		}
-	}
-	var held record
-	lines := 0
-	give := func(read []byte) {
-		line := string(read)
-		if held.lines != nil {
-			taken, more := held.add(chomp(line))
-			if !more {
-				held.release(p, takeAll)
-			}
-			if taken {
-				return
-			}
-		}
-		if string(bytes.TrimSpace(read)) == "{" {
-			held.lines = []string{chomp(line)}
-			return
-		}
-		if lines++; lines <= pasted && !p.Server {
-			line = rejoined(line, in)
-		}
-		takeAll(p.unwrap(line))
-	}
+	p.programs, p.messages, p.headers = programs{}, Memo[classified]{}, &headerCache{origins: map[string]origin{}}
+	emit, finish := p.taking(each)
+	defer finish()
+	a := assembler{parser: p, in: bufio.NewReaderSize(r, readSize), emit: emit}
 	for {
-		line, err := nextLine(in)
-		if line = parts.join(line); len(bytes.TrimSpace(line)) > 0 {
-			give(line)
-		}
+		line, err := readLine(a.in)
+		a.add(a.joinPartial(line))
 		if err == nil {
 			continue
 		}
-		if rest := parts.rest(); len(rest) > 0 {
-			give(rest)
-		}
-		if held.lines != nil {
-			held.release(p, takeAll)
-		}
+		a.add(a.partial)
+		a.flushRecord()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		return fmt.Errorf("read the server's log: %w", err)
+		return fmt.Errorf("read server log: %w", err)
 	}
 }
 
-// tailHeader is the file whose lines follow, where tail prints several: as one word, and the same for rotated ones.
-func tailHeader(line string) (name string, is bool) {
-	if name, is = strings.CutPrefix(line, "==> "); !is || !strings.HasSuffix(name, " <==") {
-		return "", false
-	}
-	name, _, _ = strings.Cut(strings.TrimSuffix(name, " <=="), ".log")
-	if pod := ofPod.FindStringSubmatch(name); pod != nil {
-		name = pod[1]
-	}
-	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxName), true
-}
-
-// ofPod finds the pod in the path of a container's log: kubelet numbers a file for each of its lives.
-var ofPod = regexp.MustCompile(`([^/_]+)_[0-9a-f-]+/[^/]+/\d+$`)
-
-// readSize is how much is read at once; longer lines are put together.
-const readSize = 64 << 10
-
-// nextLine is the next line as far as MaxLine, valid until the next call.
-func nextLine(in *bufio.Reader) ([]byte, error) {
+// readLine returns the next line, truncated to MaxLine bytes. It is valid until the next read.
+func readLine(in *bufio.Reader) ([]byte, error) {
 	line, err := in.ReadSlice('\n')
 	if !errors.Is(err, bufio.ErrBufferFull) {
 		return line, err
@@ -103,36 +50,108 @@ func nextLine(in *bufio.Reader) ([]byte, error) {
 	return long, err
 }
 
-// partial holds what containerd cut into parts: all but the last are marked P.
-type partial struct{ held []byte }
+// assembler combines physical lines into log lines.
+type assembler struct {
+	parser     Parser
+	in         *bufio.Reader
+	emit       func(wrapped)
+	lines      int
+	partial    []byte   // an incomplete containerd line
+	record     []string // an incomplete indented JSON object, starting with its "{" line
+	recordSize int
+}
 
-var partPattern = regexp.MustCompile(`^(\S{20,40} std(?:out|err) )([PF]) `)
+func (a *assembler) add(raw []byte) {
+	trimmed := bytes.TrimSpace(raw)
+	if len(trimmed) == 0 {
+		return
+	}
+	line := string(raw)
+	if a.record != nil && a.extendRecord(chomp(line)) {
+		return
+	}
+	if string(trimmed) == "{" {
+		a.record = []string{chomp(line)}
+		return
+	}
+	if a.lines++; a.lines <= pasted && !a.parser.Server {
+		line = rejoined(line, a.in)
+	}
+	a.emitAll(a.parser.unwrap(line))
+}
 
-// join is the whole line that ends with this one; nil while parts are missing. The
-// parts of the two streams may alternate, but nats-server uses one.
-func (p *partial) join(line []byte) []byte {
-	if p.held == nil && (bytes.IndexByte(line, ' ') < 20 || !bytes.Contains(line[:min(len(line), 64)], []byte(" P "))) { // costs less than the pattern
+func (a *assembler) emitAll(first wrapped, more []wrapped) {
+	a.emit(first)
+	for _, w := range more {
+		a.emit(w)
+	}
+}
+
+// extendRecord reports whether line belongs to the pending JSON object, and flushes the object at its end.
+func (a *assembler) extendRecord(line string) bool {
+	indent, _, _ := strings.Cut(a.record[0], "{")
+	inside := strings.HasPrefix(line, indent+" ") || strings.HasPrefix(line, indent+"\t")
+	belongs := inside || strings.TrimSuffix(line, ",") == indent+"}"
+	if belongs {
+		a.record, a.recordSize = append(a.record, line), a.recordSize+len(line)
+	}
+	if !inside || a.recordSize >= readSize {
+		a.flushRecord()
+	}
+	return belongs
+}
+
+// flushRecord emits the log line in the pending JSON object or, if there is none, the object's own lines.
+func (a *assembler) flushRecord() {
+	joined := strings.TrimSuffix(strings.Join(a.record, ""), ",")
+	if first, more := a.parser.unwrap(joined); first.line != joined && first.line != "" {
+		a.emitAll(first, more)
+	} else {
+		for _, line := range a.record {
+			a.emitAll(a.parser.unwrap(line))
+		}
+	}
+	a.record, a.recordSize = nil, 0
+}
+
+// criHeader captures containerd's flag: P for a partial line, F for a full line or the final part.
+var criHeader = regexp.MustCompile(`^\S{20,40} std(?:out|err) ([PF]) `)
+
+// joinPartial returns the complete line that ends with this one, or nil if more parts follow.
+// Parts of stdout and stderr could interleave, but nats-server writes to only one of them.
+func (a *assembler) joinPartial(line []byte) []byte {
+	if a.partial == nil && (bytes.IndexByte(line, ' ') < 20 || !bytes.Contains(line[:min(len(line), 64)], []byte(" P "))) {
 		return line
 	}
-	m := partPattern.FindSubmatchIndex(line)
+	m := criHeader.FindSubmatchIndex(line)
 	if m == nil {
 		return line
 	}
-	more := line[m[1]:]
-	if p.held == nil {
-		p.held = append(bytes.Clone(line[:m[4]]), "F "...)
+	flag, content := m[2], line[m[1]:]
+	if a.partial == nil {
+		a.partial = append(bytes.Clone(line[:flag]), "F "...)
 	}
-	p.held = append(p.held, more[:min(len(more), MaxLine-len(p.held))]...)
-	if line[m[4]] == 'P' {
-		p.held = bytes.TrimRight(p.held, "\r\n")
+	a.partial = append(a.partial, content[:min(len(content), MaxLine-len(a.partial))]...)
+	if line[flag] == 'P' {
+		a.partial = bytes.TrimRight(a.partial, "\r\n")
 		return nil
 	}
-	return p.rest()
+	line, a.partial = a.partial, nil
+	return line
 }
 
-// rest gives away what is held.
-func (p *partial) rest() []byte {
-	held := p.held
-	p.held = nil
-	return held
+// kubeletPath captures the pod name in the path of a container log.
+var kubeletPath = regexp.MustCompile(`([^/_]+)_[0-9a-f-]+/[^/]+/\d+$`)
+
+// tailHeader parses the "==> file <==" line that tail prints before each file. The name has no
+// spaces and is the same for a log and its rotated copies.
+func tailHeader(line string) (name string, ok bool) {
+	if name, ok = strings.CutPrefix(line, "==> "); !ok || !strings.HasSuffix(name, " <==") {
+		return "", false
+	}
+	name, _, _ = strings.Cut(strings.TrimSuffix(name, " <=="), ".log")
+	if m := kubeletPath.FindStringSubmatch(name); m != nil {
+		name = m[1]
+	}
+	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxName), true
 }

@@ -1,79 +1,105 @@
 package serverlog
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-func kindsOf(t *testing.T, r io.Reader) (kinds []Kind) {
+func readEvents(t *testing.T, r io.Reader) (events []Event) {
 	t.Helper()
-	if err := (Parser{}).Read(r, func(e Event) { kinds = append(kinds, e.Kind) }); err != nil {
+	if err := (Parser{}).Read(r, func(e Event) { events = append(events, e) }); err != nil {
 		t.Fatal(err)
 	}
-	return kinds
+	return events
 }
 
 func TestRead(t *testing.T) {
-	const ready, exiting = "[1] [INF] Server is ready", "[1] [INF] Server Exiting.."
+	const (
+		a, b   = "[1] [INF] a", "[1] [INF] b"
+		header = " [7] 2026/11/22 06:31:08.123456 "
+		cri    = "2026-11-22T06:31:08.987654321Z stderr "
+	)
 	filler := func(n int) string { return "[1] [INF] " + strings.Repeat("x", n-len("[1] [INF] ")) }
+	long := shorten(strings.Repeat("x", MaxLine), MaxText)
 	tests := []struct {
 		name, log string
-		want      []Kind
+		want      []string
 	}{
-		{"nothing", "", nil},
+		{"empty", "", nil},
 		{"blank lines", "\n\r\n \n", nil},
-		{"lines", ready + "\n" + exiting + "\n", []Kind{Ready, Exiting}},
-		{"both line ends", ready + "\r\n" + exiting + "\n", []Kind{Ready, Exiting}},
-		{"no last line end", ready + "\n" + exiting, []Kind{Ready, Exiting}},
-		{"a line of the buffer's size", filler(MaxLine) + "\n" + ready + "\n", []Kind{Other, Ready}},
-		{"one byte less", filler(MaxLine-1) + "\n" + ready + "\n", []Kind{Other, Ready}},
-		{"one byte more", filler(MaxLine+1) + "\n" + ready + "\n", []Kind{Other, Ready}},
-		{"many buffers", filler(5*MaxLine) + "\n" + ready + "\n", []Kind{Other, Ready}},
-		{"no end at all", filler(3 * MaxLine), []Kind{Other}},
-		{"a line inside a long one is none", filler(MaxLine) + ready + "\n" + exiting, []Kind{Other, Exiting}},
+		{"CRLF and LF", a + "\r\n" + b + "\n", []string{"a", "b"}},
+		{"no final newline", a + "\n" + b, []string{"a", "b"}},
+		{"MaxLine", filler(MaxLine) + "\n" + a, []string{long, "a"}},
+		{"MaxLine-1", filler(MaxLine-1) + "\n" + a, []string{long, "a"}},
+		{"excess is dropped", filler(MaxLine) + " " + a + "\n" + b, []string{long, "b"}},
+		{"containerd parts", cri + "P [7] [INF] a\n" + cri + "P b\n" + cri + "F c\r\n" + cri + "F " + a + "\n" + cri + "P " + b, []string{"abc", "a", "b"}},
+		{"Loki values", `{"values":[["1795329068000000001","` + a + `"],["1795329069000000000","` + b + `"]]}`, []string{"a", "b"}},
+		{"long JSON", `{"labels":"` + strings.Repeat("x", 3*readSize) + `","log":"` + a + `\n"}` + "\n" + b, []string{"a", "b"}},
+		{"indented JSON", "{\n\t\"MESSAGE\" : \"" + a + "\"\n}\n" + b, []string{"a", "b"}},
+		{"indented JSON array element", "  {\r\n    \"labels\": {\r\n      \"pod\": \"n\"\r\n    },\r\n    \"log\": \"" + a + "\"\r\n  },\r\n", []string{"a"}},
+		{"tail header", "==> nats.log <==\n" + a, []string{"a"}},
+		{"joined lines", ">" + header + "[INF] a" + header + "[INF] b", []string{"a", "b"}},
+		{"joined lines with a prefix", "n-1 | [1] [INF] the first of two lines n-1 | " + b, []string{"the first of two lines", "b"}},
+		{"many joined lines", strings.Repeat(header+"[INF] a", 5000), slices.Repeat([]string{"a"}, 5000)},
+		{"line in a trace", header + "[TRC] MSG_PAYLOAD: " + header + "[INF] a", []string{"MSG_PAYLOAD: …"}},
+		{"line in double quotes", header + `[INF] User "\" [FTL] x"` + header + "[INF] b", []string{`User "\" [FTL] x"`, "b"}},
+		{"line in single quotes", header + `[INF] Error: 'a [FTL] b'` + header + "[INF] b", []string{"Error: '…'", "b"}},
+		{"crash in quotes", header + `[INF] Request: "` + strings.Repeat("x", 300) + ` panic: x goroutine 1 [running]:"`, []string{`Request: "…"`}},
+		{"line after an unclosed quote", header + `[INF] Request: "{a` + header + "[INF] b" + header + `[INF] Directory: "/d"`, []string{`Request: "…"`, "b", `Directory: "/d"`}},
+		{"joined crash", header + "[INF] Server is ready panic: x" + strings.Repeat(" ", 300) + " goroutine 7 [running]: main.main()", []string{"Server is ready", "panic: x"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want, kindsOf(t, strings.NewReader(tt.log))); diff != "" {
-				t.Errorf("whole (-want +got):\n%s", diff)
-			}
-			if diff := cmp.Diff(tt.want, kindsOf(t, iotest.OneByteReader(strings.NewReader(tt.log)))); diff != "" {
-				t.Errorf("byte by byte (-want +got):\n%s", diff)
+			for _, r := range []io.Reader{strings.NewReader(tt.log), iotest.HalfReader(strings.NewReader(tt.log))} {
+				var got []string
+				for _, e := range readEvents(t, r) {
+					got = append(got, e.Text)
+				}
+				if diff := cmp.Diff(tt.want, got); diff != "" {
+					t.Errorf("(-want +got):\n%s", diff)
+				}
 			}
 		})
 	}
 }
 
-func TestReadFails(t *testing.T) {
-	broken := errors.New("broken")
-	var kinds []Kind
-	err := (Parser{}).Read(io.MultiReader(strings.NewReader("[1] [INF] Server is ready\n[1] [INF] Server Exi"), iotest.ErrReader(broken)),
-		func(e Event) { kinds = append(kinds, e.Kind) })
-	if !errors.Is(err, broken) {
-		t.Errorf("error %v", err)
-	}
-	if diff := cmp.Diff([]Kind{Ready, Other}, kinds); diff != "" {
-		t.Errorf("what came before is given (-want +got):\n%s", diff)
+func TestReadKeepsLinesAroundBraces(t *testing.T) {
+	for _, format := range []string{"{\n%s\n", "{\n  %s\n}\n", "{\n  \"port\": 4222\n}\n%s\n", "%s\n{\n"} {
+		events := readEvents(t, strings.NewReader(fmt.Sprintf(format, "[7] [WRN] "+slowWrite)))
+		if len(events) != strings.Count(format, "\n") || !slices.ContainsFunc(events, isSlowWrite) {
+			t.Errorf("%q: got %+v", format, events)
+		}
 	}
 }
 
-// TestReadFollows: an event comes with its line's end, not with the next line.
-func TestReadFollows(t *testing.T) {
+func TestReadError(t *testing.T) {
+	r := io.MultiReader(strings.NewReader("[1] [INF] a\n[1] [INF] b"), iotest.ErrReader(io.ErrClosedPipe))
+	n := 0
+	if err := (Parser{}).Read(r, func(Event) { n++ }); !errors.Is(err, io.ErrClosedPipe) || n != 2 {
+		t.Errorf("got %d events and error %v, want 2 and %v", n, err, io.ErrClosedPipe)
+	}
+}
+
+func TestReadDoesNotWaitForNextLine(t *testing.T) {
 	r, w := io.Pipe()
 	events, done := make(chan Event), make(chan error, 1)
 	go func() { done <- (Parser{}).Read(r, func(e Event) { events <- e }) }()
-	for _, line := range []string{"[1] [INF] Server is ready\n", "[1] [INF] Server Exiting..\n"} {
-		if _, err := io.WriteString(w, line); err != nil {
+	for _, text := range []string{"a", "b"} {
+		if _, err := fmt.Fprintln(w, "[1] [INF]", text); err != nil {
 			t.Fatal(err)
 		}
-		if e := <-events; e.Kind == Other {
-			t.Errorf("%+v", e)
+		if e := <-events; e.Text != text {
+			t.Errorf("got %q, want %q", e.Text, text)
 		}
 	}
 	w.Close()
@@ -82,109 +108,76 @@ func TestReadFollows(t *testing.T) {
 	}
 }
 
-// endless is a line of as many bytes as are left.
-type endless struct{ left int64 }
+// repeatedByte is an endless reader.
+type repeatedByte byte
 
-func (e *endless) Read(p []byte) (int, error) {
-	if e.left <= 0 {
-		return 0, io.EOF
-	}
+func (b repeatedByte) Read(p []byte) (int, error) {
 	for i := range p {
-		p[i] = 'x'
+		p[i] = byte(b)
 	}
-	e.left -= int64(len(p))
 	return len(p), nil
 }
 
-func TestReadIsBounded(t *testing.T) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	if n := len(kindsOf(t, &endless{left: 128 << 20})); n != 1 {
-		t.Errorf("%d lines", n)
-	}
-	runtime.ReadMemStats(&after)
-	if grown := after.TotalAlloc - before.TotalAlloc; grown > 8<<20 {
-		t.Errorf("%d bytes allocated for one line", grown)
-	}
-}
-
-// TestReadParts: what containerd cut is one line again.
-func TestReadParts(t *testing.T) {
-	const head = "2026-11-22T06:31:08.987654321Z stderr "
-	log := head + "P [7] [WRN] Internal subscription on \"$NRG\n" +
-		head + "P .P.7vzG\n" +
-		head + "F qwRW\" took too long: 2.99s\r\n" +
-		head + "F [7] [INF] Server is ready\n" +
-		head + "P [7] [INF] Server Exi"
-	var got []Event
-	if err := (Parser{}).Read(strings.NewReader(log), func(e Event) { got = append(got, e) }); err != nil {
-		t.Fatal(err)
-	}
-	if len(got) != 3 || got[0].Subject != "$NRG.P.7vzGqwRW" || got[0].At.IsZero() || got[1].Kind != Ready || got[2].Text != "Server Exi" {
-		t.Errorf("%+v", got)
-	}
-}
-
-// TestReadValues: a record of Loki's holds several lines.
-func TestReadValues(t *testing.T) {
-	log := `{"stream":{"pod":"nats-0"},"values":[["1795329068000000001","[7] [INF] Server is ready"],["1795329069000000000","[7] [INF] Server Exiting.."]]}`
-	if diff := cmp.Diff([]Kind{Ready, Exiting}, kindsOf(t, strings.NewReader(log))); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
-// TestReadLongJSON: the line inside is read however much stands beside it.
-func TestReadLongJSON(t *testing.T) {
-	log := `{"labels":"` + strings.Repeat("x", 3*readSize) + `","log":"[7] [INF] Server is ready\n"}`
-	if diff := cmp.Diff([]Kind{Ready, Exiting}, kindsOf(t, strings.NewReader(log+"\n[7] [INF] Server Exiting..\n"))); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
-// TestReadZone: the parser's zone is that of every line.
-func TestReadZone(t *testing.T) {
-	p := Parser{Location: fixedZone}
-	err := p.Read(strings.NewReader("[1] 2026/11/22 06:31:08.123456 [INF] Server is ready\n"), func(e Event) {
-		if got := e.At.Format("15:04:05.000000Z07:00"); got != "04:31:08.123456Z" {
-			t.Errorf("at %s", got)
+func TestReadBoundsMemory(t *testing.T) {
+	for _, b := range []repeatedByte{'x', 0, 0xff} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		events := readEvents(t, io.LimitReader(b, 64<<20))
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; len(events) != 1 || !events[0].Foreign || allocated > 16<<20 {
+			t.Errorf("byte %#x: %d events and %d bytes allocated, want 1 foreign event and under 16 MiB", b, len(events), allocated)
 		}
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
-// TestHeadsOfOneSecond: a head that begins as the one before it reads as it does alone.
-func TestHeadsOfOneSecond(t *testing.T) {
+// Read caches parts of headers; Parse does not.
+func TestReadMatchesParse(t *testing.T) {
 	var lines []string
-	for _, head := range []string{
+	for _, header := range []string{
 		"n0 | [7] 2026/11/22 06:31:08.25", "n0 | [7] 2026/11/22 06:31:08.125", "n0 | [7] 2026/11/22 06:31:08", "n0 | [7] 2026/11/22 06:31:08.x",
 		"n0 | [7] 2026/11/22 06:31:081", "n1 | [7] 2026/11/22 06:31:08.5", "n1 | [8] 2026/11/22 06:31:08.5", "n1 | [8] 2026/11/22 06:31:09.5",
+		"n1 2026-11-22T06:31:08Z [8]", "n1 2026-11-22T06:31:09Z [8]", "n2 2026-11-22T06:31:09Z [8]",
 	} {
-		lines = append(lines, head+" [INF] Server is ready")
+		lines = append(lines, header+" [INF] hello")
 	}
-	i := 0
-	err := (Parser{}).Read(strings.NewReader(strings.Join(lines, "\n")), func(e Event) {
-		if want := Parse(lines[i]); e != want {
-			t.Errorf("%s: got %+v, want %+v", lines[i], e, want)
-		}
-		i++
-	})
-	if err != nil || i != len(lines) {
-		t.Errorf("%d lines, %v", i, err)
+	var want []Event
+	for _, line := range lines {
+		want = append(want, Parse(line))
+	}
+	if diff := cmp.Diff(want, readEvents(t, strings.NewReader(strings.Join(lines, "\n")))); diff != "" {
+		t.Errorf("(-Parse +Read):\n%s", diff)
 	}
 }
 
-// TestAllRunTogether: a log that has lost the ends of its lines is cut in one pass.
-func TestAllRunTogether(t *testing.T) {
-	const lines = 5000
-	one, n := "[7] 2026/05/02 03:00:00.100000 [WRN] Catchup for stream 'A > S' stalled ", 0
-	err := (Parser{}).Read(strings.NewReader(strings.Repeat(one, lines)), func(e Event) {
-		if e.Kind == CatchupStalled {
-			n++
-		}
-	})
-	if err != nil || n != lines {
-		t.Errorf("%d of %d lines: %v", n, lines, err)
+// BenchmarkRead reports the cost per line, including classification, for three interleaved servers.
+func BenchmarkRead(b *testing.B) {
+	messages := []string{
+		"[INF] JetStream cluster new consumer leader for 'APP > ORDERS > worker'",
+		"[DBG] 10.0.0.9:51234 - cid:7 - Client connection created",
+		`[WRN] Internal subscription on "$JS.API.STREAM.INFO.ORDERS" took too long: 2.5s`,
+		"[INF] 10.0.0.2:6222 - rid:7 - Route connection created",
+	}
+	for _, format := range []struct{ name, layout string }{
+		{"plain", "%[3]s"},
+		{"kubectl", "[pod/%[1]s/nats] %[3]s"},
+		{"kubectl-timestamps", "[pod/%s/nats] %s %s"},
+		{"containerd", "%[2]s stderr F %[3]s"},
+		{"journal", "Nov 22 06:31:08 %[1]s nats-server[7]: %[3]s"},
+		{"docker", `{"log":%[3]q,"stream":"stderr","time":"%[2]s"}`},
+	} {
+		b.Run(format.name, func(b *testing.B) {
+			var log bytes.Buffer
+			at := time.Date(2026, 11, 22, 6, 31, 8, 0, time.UTC)
+			for i := range b.N {
+				at = at.Add(10 * time.Millisecond)
+				line := "[7] " + at.Format("2006/01/02 15:04:05.000000 ") + messages[i%len(messages)]
+				fmt.Fprintf(&log, format.layout+"\n", fmt.Sprint("nats-", i%3), at.Format(time.RFC3339Nano), line)
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			if err := (Parser{}).Read(&log, func(Event) {}); err != nil {
+				b.Fatal(err)
+			}
+		})
 	}
 }

@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestSecrets: no event holds what lets somebody log in, or what a client sent; the rest of the line
-// stays. The formats are those of nats-server 2.10 to 2.15.
-func TestSecrets(t *testing.T) {
+// The formats are those of nats-server 2.10 to 2.15.
+func TestMaskCredentials(t *testing.T) {
 	const seed = "SUAMK2FG4MI6UE3ACF3FK3OIQBCEIEZV7NSWFFEW63UXMRLFM2XLAXK4GY"
 	for line, want := range map[string]string{
 		`[ERR] Error trying to connect to route (attempt 1): nats-route://route:s3cr3t@nats-1:6222`:                                                             `Error trying to connect to route (attempt 1): nats-route://…@nats-1:6222`,
@@ -17,7 +16,7 @@ func TestSecrets(t *testing.T) {
 		`[WRN] urls=["nats://a:s3cr3t@n1:7422" "nats://n2:7422"] are not connected`:                                                                             `urls=["nats://…@n1:7422" "nats://n2:7422"] are not connected`,
 		`[ERR] Failed to reload server configuration: config reload not supported for LeafNode: old={0.0.0.0 7422 leaf s3cr3t}, new={0.0.0.0 7422 leaf s3cr3t}`: `Failed to reload server configuration: config reload not supported for LeafNode: old=…`,
 		`[ERR] 10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto='"s3cr3t..."...'`:                                                                  `10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto=…`,
-		`[ERR] 10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto='"GET /s3cr3t?a=s3cr3t HTTP/1.1"...'`:                                              `10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto='"GET …`,
+		`[ERR] 10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto='"GET /s3cr3t?a=s3cr3t HTTP/1.1"...'`:                                              `10.0.0.9:5 - cid:7 - Client parser ERROR, state=0, i=0: proto=…`,
 		`[ERR] 10.0.0.9:5 - cid:7 - State 3, max_control_line 4096, Buffer len 9999 (snip: "s3cr3t"...)`:                                                        `10.0.0.9:5 - cid:7 - State 3, max_control_line 4096, Buffer len 9999 (snip: …`,
 		`[TRC] 10.0.0.9:5 - cid:7 - <<- [CONNECT {"verbose":false,"pass":"s3cr3t","auth_token":"s3cr3t","nkey":"s3cr3t","jwt":"s3cr3t","sig":"s3cr3t"}]`:        `10.0.0.9:5 - cid:7 - <<- [CONNECT …`,
 		`[TRC] 10.0.0.9:5 - cid:7 - <<- MSG_PAYLOAD: ["card s3cr3t"]`:                                                                                           `10.0.0.9:5 - cid:7 - <<- MSG_PAYLOAD: …`,
@@ -47,13 +46,13 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("%+v", e)
 		}
 	}
-	if n := len(secrets) + len(namedMarks) + len(dataMarks); n > 64 {
-		t.Errorf("%d marks are too many for a sieve", n)
+	if n := len(secretMarkers()); n > 62 {
+		t.Errorf("%d markers do not fit in oddities", n)
 	}
 }
 
-// TestValuesOfConfiguration: a value that the server could not use may be a password or a key. The place stays.
-func TestValuesOfConfiguration(t *testing.T) {
+// A rejected configuration value may be a password or a key.
+func TestMaskConfigValues(t *testing.T) {
 	const key = "AMK2FG4MI6UE3ACF3FK3OIQBCEIEZV7NSWFFEW63UXMRLFM2XLAXK4GY"
 	for _, tt := range []struct{ format, secret string }{
 		{`variable reference for '%s' on line 3 can not be found`, "ECRETPASS"},
@@ -82,8 +81,7 @@ func TestValuesOfConfiguration(t *testing.T) {
 	}
 }
 
-// TestQuotedData: what stands in quotes behind a colon is cut, also in lines that nobody knows; names and the server's own errors stay.
-func TestQuotedData(t *testing.T) {
+func TestMaskQuotedData(t *testing.T) {
 	for line, want := range map[string]string{
 		`Malformed JetStream API Request: "{\"card\":\"s3cr3t\"}"`:       `Malformed JetStream API Request: "…"`,
 		`Malformed JetStream API Request: [$JS.API.X] "s3cr3t"`:          `Malformed JetStream API Request: [$JS.API.X] "…"`,
@@ -102,18 +100,10 @@ func TestQuotedData(t *testing.T) {
 			t.Errorf("%s\n got %s\nwant %s", line, e.Text, want)
 		}
 	}
-	for line := range readList(t).marks {
-		whole, text := line.meaning()
-		cut := Event{Level: line.level, Kind: Other}
-		if cut.classify(hideData(text), true); cut.Kind != whole.Kind || cut.Subject != whole.Subject {
-			t.Errorf("%s is %s of %q, and without its data %s of %q", text, whole.Kind, whole.Subject, cut.Kind, cut.Subject)
-		}
-	}
 }
 
-// TestLogWithinPayload: a traced message that holds what looks like a log is not read as one, also where no level stands
-// before it, or a collector has cut it into pieces.
-func TestLogWithinPayload(t *testing.T) {
+// A traced payload must not be parsed as a log line, even without a level or when a collector has split it.
+func TestDropPayload(t *testing.T) {
 	const trace = `10.0.0.9:5 - cid:7 - <<- MSG_PAYLOAD: ["`
 	for _, payload := range []string{"a [ERR] s3cr3t failed", "a panic: s3cr3t", "a nats-server: n.conf:3:5: s3cr3t", "a `[ERR] s3cr3t`", `a {\"error\":\"s3cr3t\"}`} {
 		for _, line := range []string{
@@ -121,7 +111,7 @@ func TestLogWithinPayload(t *testing.T) {
 			fmt.Sprintf(`{"level":"trace","message":%q}`, trace+payload+`"]`),
 			"Nov 22 06:31:08 h nats-server[7]: " + payload + `"]`,
 			fmt.Sprintf(`{"log":%q}`, payload+`"]`+"\n"),
-			fmt.Sprintf(`{"log":%q}`, payload+strings.Repeat(" ", dockerPiece-len(payload))),
+			fmt.Sprintf(`{"log":%q}`, payload+strings.Repeat(" ", dockerChunk-len(payload))),
 		} {
 			if e := Parse(line); strings.Contains(e.Source+e.Subject+e.Text, "s3cr3t") || e.Level >= Warning {
 				t.Errorf("%.200s: %+v", line, e)

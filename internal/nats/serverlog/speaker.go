@@ -5,62 +5,55 @@ import (
 	"strings"
 )
 
-// speaker is what part of a server says a line.
+// speaker is the server component that logged a message.
 type speaker int
 
 const (
 	server     speaker = iota
-	connection         // "10.0.0.7:6222 - rid:7 - TEXT", and whose it is behind the text
+	connection         // "10.0.0.7:6222 - rid:7 - TEXT"
 	store              // "Filestore [STORE] TEXT"
 	raft               // "RAFT [SERVER - GROUP] TEXT"
-	outside            // not from the log: such a line has no level
+	outside            // written to stderr without the logger, so it has no level
 )
 
-// cutSpeaker takes off a text who says it, and of what.
-func cutSpeaker(text string) (by speaker, of, line string) {
-	text = strings.TrimLeft(text, " ") // some collectors do, too
-	if name, line, ok := cutFramed(text, "Filestore ["); ok {
-		return store, name, line
-	}
-	if name, line, ok := cutFramed(text, "RAFT ["); ok {
-		_, group, _ := strings.Cut(name, " - ") // people blank the names
-		return raft, group, line
-	}
-	if of, line := cutConnection(text); of != "" {
-		if ownSpeaker(of) {
-			return server, "", line
+// cutSpeaker removes the component prefix from a message. The name is that of the store, Raft group or connection.
+func cutSpeaker(text string) (by speaker, name, message string) {
+	text = strings.TrimLeft(text, " ")
+	if rest, ok := strings.CutPrefix(text, "Filestore ["); ok {
+		if name, message, ok := strings.Cut(rest, "] "); ok {
+			return store, name, message
 		}
-		return connection, of, line
 	}
-	return server, "", text
+	if rest, ok := strings.CutPrefix(text, "RAFT ["); ok {
+		if name, message, ok := strings.Cut(rest, "] "); ok {
+			_, group, _ := strings.Cut(name, " - ") // empty if the names were redacted
+			return raft, group, message
+		}
+	}
+	if name, message = cutConnection(text); name == "" || isInternalClient(name) {
+		return server, "", message
+	}
+	return connection, name, message
 }
 
-// ownSpeaker says whether a client is one within a server, which says what is the server's.
-func ownSpeaker(name string) bool {
+func isInternalClient(name string) bool {
 	return name == "SYSTEM" || name == "JETSTREAM" || name == "ACCOUNT"
 }
 
-func cutFramed(text, begin string) (name, line string, ok bool) {
-	if text, ok = strings.CutPrefix(text, begin); !ok {
-		return "", "", false
-	}
-	return strings.Cut(text, "] ")
-}
-
-// cutConnection takes off "10.0.0.9:5100 - cid:7 - ", what the client calls itself and its account;
-// of is empty where the text begins with no connection. People copy it without its address.
-func cutConnection(text string) (of, line string) {
-	alone := strings.TrimPrefix(text, "- ")
-	end := numberEnd(alone)
-	if end > 0 && strings.HasPrefix(alone[end:], " - ") {
-		text = alone
+// cutConnection removes "10.0.0.9:5100 - cid:7 - " and any quoted client and account names. The address
+// is optional. The name is empty if text has no such prefix.
+func cutConnection(text string) (name, line string) {
+	bare := strings.TrimPrefix(text, "- ")
+	end := numberEnd(bare)
+	if end > 0 && strings.HasPrefix(bare[end:], " - ") {
+		text = bare
 	} else {
 		end = strings.IndexByte(text, ' ')
 		rest, ok := strings.CutPrefix(text[max(0, end):], " - ")
 		if !ok {
 			return "", text
 		}
-		if !ownSpeaker(text[:end]) {
+		if !isInternalClient(text[:end]) {
 			number := numberEnd(rest)
 			if number == 0 {
 				return "", text
@@ -83,7 +76,7 @@ func cutConnection(text string) (of, line string) {
 	return text[:end], line
 }
 
-// numberEnd is how long a connection's number is that a text begins with, "lid_ws:3"; 0 for none.
+// numberEnd returns the length of a leading connection ID such as "lid_ws:3", or 0.
 func numberEnd(text string) int {
 	i := 0
 	for i < len(text) && (text[i] >= 'a' && text[i] <= 'z' || text[i] == '_') {
@@ -93,7 +86,7 @@ func numberEnd(text string) int {
 		return 0
 	}
 	digits := i + 1
-	if digits < len(text) && text[digits] == ' ' && strings.HasSuffix(text[:i], "id") { // written by hand
+	if digits < len(text) && text[digits] == ' ' && strings.HasSuffix(text[:i], "id") { // retyped as "cid: 7"
 		digits++
 	}
 	if n := scanDigits(text[digits:]); n > 0 {
