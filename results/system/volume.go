@@ -67,8 +67,8 @@ type Volume struct {
 	// Unresponsive reports that the volume did not respond, so that only mount table data is known.
 	Unresponsive bool `json:"silent,omitempty"`
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
-	// as Silent. It is not saved: Notes has the reason.
-	Incomplete bool `json:"-"`
+	// as unresponsive.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// ReadLatency is the latency of a direct read in seconds; 0 if none was made.
 	ReadLatency float64 `json:"answer_seconds,omitempty"`
 	// ReadError is the error of that read.

@@ -1,180 +1,132 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"storebench/internal/doctor/finding"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
-	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-// kernelFindings are what the kernel's messages of a kind mean.
-var kernelFindings = map[host.MessageKind]*finding.About{
-	host.DeviceError: finding.DeviceErrors, host.VolumeError: finding.FileSystemErrors, host.DeviceNotice: finding.DeviceWarnings,
-	host.HungTask: finding.HungTasks, host.OutOfMemory: finding.KilledForMemory,
+const (
+	recentMessage = time.Hour      // a kernel message up to this age is part of a current incident
+	staleMessage  = 24 * time.Hour // an older one is only listed
+	nearHighShare = 0.95           // of memory.high, above which the kernel throttles a cgroup
+	cpuPressure   = 0.5            // PSI cpu some; tasks also wait for a CPU on healthy machines
+	maxDirtyBytes = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
+)
+
+func (a *analyzer) checkKernelLog() {
+	for _, m := range slices.Backward(a.Host.Messages) {
+		text := page.Time(m.Last) + page.If(m.Count > 1, " (%s times)", measure.Comma(int64(m.Count))) + ": " + strings.TrimSuffix(m.Text, ".")
+		a.detail("kernel log", "%s%s", text, page.If(m.Earlier, " (before this volume was mounted)"))
+		f, ok := a.classify(m)
+		age := a.Host.At.Sub(m.Last)
+		switch {
+		case !ok || m.Earlier || age > staleMessage:
+			continue
+		case age > recentMessage && f.Kind == diagnosis.Slow: // the stall is over
+			continue
+		case age > recentMessage:
+			f.Severity = min(f.Severity, diagnosis.Warning)
+		}
+		f.Since, f.Until = m.First, m.Last
+		a.report(f, "The kernel logged at %s.", text)
+	}
 }
 
-// recent is how old a message may be that still counts as what is wrong now.
-const recent = time.Hour
+// classify returns the finding for m, or false if m does not concern this volume or a nats-server.
+func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
+	namesServer := strings.Contains(m.Text, "nats-server")
+	switch m.Kind {
+	case host.DeviceError, host.VolumeError:
+		return kernelErrors, true
+	case host.NetworkTimeout:
+		return networkTimeout, system.IsNetwork(a.Volume.FileSystem) || strings.Contains(a.Volume.Device.Kind, "Ceph")
+	case host.HungTask:
+		return hungTask, namesServer && len(a.Host.Servers) > 0 || strings.Contains(m.Text, "jbd2/"+a.Volume.Device.Name+"-")
+	case host.OutOfMemory:
+		return oomKill, namesServer
+	}
+	return advisory("device-warning", "The kernel logged a warning about the device"), true
+}
 
-func kernelMessages(e *examining) {
-	for _, said := range e.machine.Messages {
-		at := page.Time(said.Last)
-		if said.Count > 1 {
-			at = fmt.Sprintf("%d times since %s, %s", said.Count, page.Time(said.First), at)
-		}
-		if said.Earlier {
-			e.isFine("before this volume was mounted: " + at + ": " + said.Text)
+// checkCgroups evaluates the limits of the servers. Without a server, this process stands in for
+// one, but its CPU and memory counters say nothing about JetStream.
+func (a *analyzer) checkCgroups() {
+	if l := a.Host.Limits; len(a.Host.Servers) == 0 && l != nil {
+		a.checkIOLimits("This process", l)
+	}
+	for _, s := range a.Host.Servers {
+		name, l := serverName(s), s.Limits
+		if l == nil {
 			continue
 		}
-		if said.Kind == host.OutOfMemory && !strings.Contains(said.Text, "nats-server") {
-			e.isFine("another process was killed for its memory: " + at + ": " + said.Text)
-			continue
+		a.checkIOLimits(name, l)
+		if l.CPUs > 0 && l.Throttled > 0 && float64(l.Throttled) >= measure.CPUContentionLow*float64(l.Periods) {
+			a.report(cpuThrottled, "%s exhausted its quota of %.3g CPUs in %s of %s periods, for %s in total.",
+				name, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods), page.Seconds(l.ThrottledSeconds))
 		}
-		f := kernelFindings[said.Kind].Says("logged by the kernel: %s: %s", at, said.Text)
-		f.Since, f.Until = cmp.Or(said.First, said.Last), said.Last
-		if e.machine.At.Sub(said.Last) < recent && said.Kind != host.DeviceNotice {
-			f.Status = results.Fail
+		if l.OOMKills > 0 {
+			a.report(oomKill, "The cgroup of %s has had %s.", name, measure.Plural(l.OOMKills, "OOM kill"))
 		}
-		e.find(f)
-	}
-	unread := func(u host.Unread) bool { return strings.Contains(u.What, "kernel") }
-	if len(e.machine.Messages) == 0 && e.machine.Clock != nil && !slices.ContainsFunc(e.machine.Unread, unread) {
-		e.isFine("its log has no device error, no hung task, and no process killed for its memory")
+		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > nearHighShare*float64(l.MemoryHigh) {
+			a.report(lowMemory, "%s uses %s including page cache, and is throttled above %s (memory.high).", name, page.Size(l.MemoryUsed), page.Size(l.MemoryHigh))
+		}
 	}
 }
 
-func diskHealth(e *examining) {
-	for _, d := range e.machine.Disks {
-		what := fmt.Sprintf("%s (%s): %s", d.Name, d.Model, measure.Plural(d.Errors, "media error"))
-		if d.Worn > 0 {
-			what += fmt.Sprintf(", %.0f %% of its rated life used", 100*d.Worn)
+func (a *analyzer) checkIOLimits(name string, l *system.Limits) {
+	var limits []string
+	for _, limit := range l.IO {
+		if slices.Contains(a.Volume.Devices(), limit.Name) {
+			limits = append(limits, limit.Name+strings.TrimPrefix(limit.String(), limit.Device))
 		}
-		f := finding.DiskHealth.Says("%s", what)
-		fails := d.Healthy != nil && !*d.Healthy
-		if fails {
-			f.Says("%s; the disk itself predicts its failure", what).Status = results.Fail
-		}
-		e.judge(!fails && d.Errors == 0 && d.Worn < 1, what, "", f)
 	}
-}
-
-// modestVolume is what gp3 writes as it comes, in bytes a second.
-const modestVolume = 125 << 20
-
-func writeBack(e *examining) {
-	m := e.machine.Memory
-	if m == nil || m.Throttle == 0 || e.on.InMemory() {
-		return
-	}
-	seconds := float64(m.Throttle) / modestVolume
-	what := fmt.Sprintf("%s wait to be written; the kernel starts to write at %s, and slows writers down at %s", page.Size(m.Dirty+m.Writeback), page.Size(m.Background), page.Size(m.Throttle))
-	f := finding.WriteBack.Says("%s", what)
-	f.Threshold += "; this would take " + page.Seconds(seconds)
-	e.judge(seconds < finding.WriteBackTime.Value, what, "", f)
-}
-
-func pressure(e *examining) {
-	if e.machine.Pressure == nil {
-		return
-	}
-	for _, p := range []struct {
-		of    string
-		stall system.Pressure
-		bound finding.Threshold
-		about *finding.About
-	}{
-		{"I/O", e.machine.Pressure.IO, finding.IOPressure, finding.IOPressed},
-		{"memory", e.machine.Pressure.Memory, finding.MemoryPressure, finding.MemoryPressed},
-		{"CPU", e.machine.Pressure.CPU, finding.CPUPressure, finding.CPUPressed},
-	} {
-		what := fmt.Sprintf("%s %.0f %% of the last minute, %.0f %% of the last 5", p.of, 100*p.stall.Some60, 100*p.stall.Some300)
-		e.judge(p.stall.Some60 < p.bound.Value, what, "", p.about.Says("tasks waited for %s", what))
-	}
-}
-
-// slowClocks are read by a system call, or from a device.
-var slowClocks = []string{"hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit", "xen"}
-
-func clockSource(e *examining) {
-	clock := e.machine.Clock
-	if clock == nil || clock.Source == "" {
-		return
-	}
-	if slices.Contains(slowClocks, clock.Source) {
-		e.find(finding.SlowClock.Says("the machine reads its time from %s", clock.Source))
+	limit := page.List(limits...)
+	a.detail("cgroup", "%s: %s", name, page.List(page.If(limit == "", "no I/O limit on this volume"), limit, page.If(l.IOWeight > 0, "I/O weight %d", l.IOWeight),
+		page.If(l.CPUs > 0, "%.3g CPUs (throttled for %s)", l.CPUs, page.Seconds(l.ThrottledSeconds)), page.If(l.Memory > 0, "memory limit %s", page.Size(l.Memory))))
+	f, pressure, tasks := throttled, l.IOPressure, "its tasks"
+	if pressure == nil && a.Host.Pressure != nil { // cgroup v1
+		f, pressure, tasks = likely(throttled), &a.Host.Pressure.IO, "tasks on this machine"
+		f.Summary = "A cgroup I/O limit probably throttles storage on {node}"
 	}
 	switch {
-	case clock.Synchronised == nil:
-		e.isFine(clock.Source)
-	case *clock.Synchronised:
-		e.isFine(clock.Source + ", synchronised")
+	case limit == "":
+	case pressure != nil && pressure.Some10 >= cause.IOPressure && len(a.Host.Servers) > 0:
+		a.report(f, "%s has an I/O limit (%s), and %s waited for I/O %s of the last 10 s.", name, limit, tasks, percent(pressure.Some10))
 	default:
-		e.find(finding.ClockUnsynchronised.Says("this machine's clock is not synchronised"))
+		a.report(advisory("io-limit", "A cgroup limits I/O on this volume"), "%s has an I/O limit (%s). Requests above it wait while the device is idle.", name, limit)
 	}
 }
 
-// limited is who has these limits.
-type limited struct {
-	who, short string
-	system.Limits
-}
-
-// limits are those of the servers, or of this process where none is seen.
-func limits(m host.Facts) (all []limited) {
-	for _, s := range m.Servers {
-		if s.Limits != nil {
-			all = append(all, limited{nameOf(s), strconv.Itoa(s.PID), *s.Limits})
+// checkHost evaluates the counters of the whole machine.
+func (a *analyzer) checkHost() {
+	const waited = "Tasks on this machine waited for %s %s of the last minute (expected: under %s)."
+	if p := a.Host.Pressure; p != nil {
+		a.detail("pressure", "I/O %s, memory %s, CPU %s of the last minute", percent(p.IO.Some60), percent(p.Memory.Some60), percent(p.CPU.Some60))
+		if min(p.IO.Some10, p.IO.Some60) >= cause.IOPressure && !a.Volume.InMemory() {
+			a.report(ioPressure, waited+" This covers all devices.", "I/O", percent(p.IO.Some60), percent(cause.IOPressure))
+		}
+		if p.Memory.Some60 >= cause.MemoryPressure {
+			a.report(lowMemory, waited, "memory", percent(p.Memory.Some60), percent(cause.MemoryPressure))
+		}
+		if p.CPU.Some60 >= cpuPressure {
+			a.report(advisory("cpu-pressure", "The CPUs are contended"), waited, "a CPU", percent(p.CPU.Some60), percent(cpuPressure))
 		}
 	}
-	if all == nil && m.Limits != nil {
-		all = append(all, limited{"this process", "this process", *m.Limits})
-	}
-	return all
-}
-
-func nameOf(s host.Server) string {
-	return strings.TrimSpace("nats-server "+s.Version) + fmt.Sprintf(" (process %d)", s.PID)
-}
-
-func throttledCPU(e *examining) {
-	for _, l := range limits(e.machine) {
-		if l.CPUs == 0 {
-			e.isFine("none", l.short)
-			continue
+	if m := a.Host.Memory; m != nil && m.Throttle > 0 && !a.Volume.InMemory() {
+		a.detail("dirty pages", "%s; writeback starts at %s, writers block at %s", page.Size(m.Dirty+m.Writeback), page.Size(m.Background), page.Size(m.Throttle))
+		if m.Throttle >= maxDirtyBytes {
+			a.report(advisory("dirty-limit", "The kernel's dirty page limit is high"), "An fsync can wait behind up to %s of writeback. Set vm.dirty_bytes to 1 GiB.", page.Size(m.Throttle))
 		}
-		what := fmt.Sprintf("%.3g CPUs; the quota ran out in %s of %s periods, %s were lost", l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods), page.Seconds(l.ThrottledSeconds))
-		e.judge(float64(l.Throttled) < finding.Throttled.Value*float64(l.Periods) || l.Throttled == 0, what, l.short, finding.CPUThrottled.Says("%s may use %s", l.who, what))
 	}
 }
 
-func ioLimits(e *examining) {
-	for _, l := range limits(e.machine) {
-		free := true
-		for _, limit := range l.IO {
-			if !slices.Contains(e.on.Devices(), limit.Name) {
-				continue
-			}
-			free = false
-			what := fmt.Sprintf("%s is limited on %s to %s", l.who, limit.Name, results.FormatIOLimit(limit))
-			if p := l.IOPressure; p != nil {
-				what += fmt.Sprintf("; its tasks waited for I/O %.0f %% of the last 5 minutes", 100*p.Some300)
-			}
-			e.find(finding.IOLimit.Says("%s", what))
-		}
-		if free {
-			e.isFine("none on this volume", l.short)
-		}
-		if l.IOWeight > 0 {
-			e.isFine(fmt.Sprintf("weight %d", l.IOWeight), l.short)
-		}
-	}
-}
+func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }

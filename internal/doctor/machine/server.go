@@ -1,120 +1,114 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"storebench/internal/doctor/finding"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/page"
+	"storebench/internal/page/html"
 	"storebench/internal/sys/host"
-	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
-// goBytes reads a size as Go's runtime takes it (GOMEMLIMIT); 0 for off and what it refuses.
-func goBytes(text string) int64 {
-	digits := strings.TrimRight(text, "KMGTiB")
-	n, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil {
-		return 0
-	}
-	shift := map[string]int{"": 0, "B": 0, "KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40}[text[len(digits):]]
-	return n << shift
+const (
+	defaultStoreShare = 0.75 // of the free space, if max_file_store is not set (diskAvailable in nats-server)
+	smallSemaphore    = 16   // the largest default before 2.12.14 and 2.14.4 on up to 32 CPUs
+	openFilesShare    = 0.8  // of RLIMIT_NOFILE
+)
+
+var semaphoreAdvisory = advisory("small-io-semaphore", "The I/O semaphore is small")
+
+func serverName(s host.Server) string {
+	return fmt.Sprintf("%s (PID %d)", strings.TrimSpace("nats-server "+s.Version), s.PID)
 }
 
-func memoryLimit(e *examining) {
-	for _, l := range limits(e.machine) {
-		if l.OOMKills > 0 {
-			e.find(finding.KilledForMemory.Says("in the cgroup of %s the kernel killed a process for its memory %s", l.who, measure.Plural(l.OOMKills, "time")))
-		}
-		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > finding.NearHigh.Value*float64(l.MemoryHigh) {
-			e.find(finding.MemoryHigh.Says("%s takes %s with its page cache, and is slowed down above %s (memory.high)", l.who, page.Size(l.MemoryUsed), page.Size(l.MemoryHigh)))
-		}
-	}
-}
-
-func memLimit(e *examining, s host.Server, pid string) {
-	if s.Limits == nil {
+func (a *analyzer) checkFrozen(s host.Server) {
+	if !s.Frozen {
 		return
 	}
-	limit, set := s.Limits.Memory, goBytes(s.MemLimit)
-	f := finding.NoMemLimit.On(fmt.Sprintf("%dMiB", limit*9/10>>20)).Says("%s may take %s and has no GOMEMLIMIT", nameOf(s), page.Size(limit))
-	if set > limit {
-		f.Says("%s may take %s, but its GOMEMLIMIT is %s", nameOf(s), page.Size(limit), s.MemLimit)
+	f, dir := frozen, diagnosis.StoreDir
+	if s.StoreDir != "" {
+		dir = html.Command(s.Reach(s.StoreDir))
 	}
-	if limit == 0 {
-		e.isFine("none", pid)
-	} else {
-		e.judge(set > 0 && set <= limit, fmt.Sprintf("GOMEMLIMIT is %s of a limit of %s", s.MemLimit, page.Size(limit)), pid, f)
+	f.Steps = []diagnosis.Step{
+		{Text: "Check whether a snapshot is in progress or the device is suspended.", Command: "dmsetup info -c"},
+		{Text: "If no snapshot is in progress, thaw the file system. The server continues without a restart.", Command: "fsfreeze --unfreeze " + dir},
 	}
+	a.report(f, "%s is blocked in a write to a frozen file system, as during a snapshot or backup.", serverName(s))
 }
 
-func serverSlots(e *examining, s host.Server, pid string) {
-	change := "remove max_concurrent_io from nats.conf: the default of this version is 4,096"
-	if !natsfs.HasMaxConcurrentIO(s.Version) {
-		change = "nats-server 2.12.14 or 2.14.4 and later, which has 4,096"
-	}
-	if slots := measure.Plural(s.Slots, "I/O slot"); s.Slots > 0 {
-		e.judge(float64(s.Slots) > finding.FewSlots.Value, slots, pid, finding.SlotsFew.On(change).Says("%s has %s", nameOf(s), slots))
-	}
-}
-
-func processors(e *examining, s host.Server, pid string) {
-	if procs, err := strconv.Atoi(s.MaxProcs); s.CPUs > 0 {
-		e.judge(err != nil || float64(procs) <= s.CPUs+1, fmt.Sprintf("%s of %.3g CPUs", cmp.Or(s.MaxProcs, "not set: all"), s.CPUs), pid,
-			finding.MaxProcs.Says("%s runs on %d CPUs (GOMAXPROCS) and may use %.3g", nameOf(s), procs, s.CPUs))
-	}
-}
-
-func openFiles(e *examining, s host.Server, pid string) {
-	if what := fmt.Sprintf("%s open of %s", measure.Plural(s.OpenFiles, "file"), measure.Comma(s.MaxFiles)); s.MaxFiles > 0 {
-		e.judge(float64(s.OpenFiles) < finding.ManyOpen.Value*float64(s.MaxFiles), what, pid, finding.OpenFiles.Says("%s has %s", nameOf(s), what))
-	}
-}
-
-func storeMounts(e *examining, s host.Server, pid string) {
-	if own := s.Mount != nil && strings.HasPrefix(s.Mount.Point, "/tmp/"); strings.HasPrefix(s.StoreDir+"/", "/tmp/") && !own {
-		e.find(finding.TemporaryStore.Says("%s stores in %s, which is lost at the next reboot", nameOf(s), s.StoreDir))
-	} else if on := s.Mount; on != nil {
-		e.judge(on.Point != "/" && on.Point != "/tmp" && on.FileSystem != "tmpfs", fmt.Sprintf("%s (%s)", on.Point, on.FileSystem), pid,
-			finding.StoreWithoutVolume.Says("%s stores in %s, on %s (%s): no volume of its own", nameOf(s), s.StoreDir, on.Point, on.FileSystem))
-	}
-}
-
-// sharedVolumes finds servers that store on one file system.
-func sharedVolumes(e *examining) {
-	mounted := slices.DeleteFunc(slices.Clone(e.machine.Servers), func(s host.Server) bool { return s.Mount == nil })
-	for _, servers := range results.GroupBy(mounted, func(s host.Server) string { return s.Mount.Number }) {
-		if len(servers) == 1 {
-			e.isFine("alone on the volume", strconv.Itoa(servers[0].PID))
-			continue
+func (a *analyzer) checkServer(s host.Server) {
+	name := serverName(s)
+	a.details.Add("server", page.List(name, page.If(s.StoreDir != "", "store %s", s.StoreDir), page.If(s.MaxFileStore > 0, "max_file_store %s", page.Size(s.MaxFileStore)),
+		page.If(s.Slots > 0, "I/O semaphore %d", s.Slots), page.If(s.MaxFiles > 0, "%d of %d files open", s.OpenFiles, s.MaxFiles), page.If(s.Resident > 0, "RSS %s", page.Size(s.Resident)),
+		page.If(s.MemLimit != "", "GOMEMLIMIT=%s", s.MemLimit), page.If(s.MaxProcs != "", "GOMAXPROCS=%s", s.MaxProcs)))
+	a.checkStoreMount(s)
+	a.checkStoreLimits(s)
+	if s.Slots > 0 && s.Slots <= smallSemaphore {
+		fix := "Remove max_concurrent_io from nats.conf."
+		if !natsfs.HasMaxConcurrentIO(s.Version) {
+			fix = "Versions 2.12.14, 2.14.4 and later allow 4,096."
 		}
-		f := finding.SharedVolume.Says("%d servers store on one volume", len(servers))
-		for _, s := range servers {
-			f.Where = append(f.Where, nameOf(s)+": "+s.StoreDir)
-		}
-		e.find(f)
+		a.report(semaphoreAdvisory, "%s allows %d concurrent disk operations, so Raft votes can time out. %s", name, s.Slots, fix)
+	}
+	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesShare*float64(s.MaxFiles) {
+		a.report(advisory("open-files", "A server is near its limit of open files"), "%s has %s of %s files open. At the limit, writes fail: raise LimitNOFILE.", name, measure.Comma(s.OpenFiles), measure.Comma(s.MaxFiles))
+	}
+	if l, set := s.Limits, parseMemLimit(s.MemLimit); l != nil && l.Memory > 0 && (set == 0 || set > l.Memory) {
+		a.report(advisory("gomemlimit", "GOMEMLIMIT is not set below the memory limit"), "%s is killed at %s. Set GOMEMLIMIT=%dMiB.", name, page.Size(l.Memory), l.Memory*9/10>>20)
 	}
 }
 
-func fileStoreLimit(e *examining, s host.Server, pid string) {
+func (a *analyzer) checkStoreMount(s host.Server) {
+	name, m, inspected := serverName(s), s.Mount, a.Volume.Path != ""
+	switch {
+	case m != nil && system.Volume{FileSystem: m.FileSystem}.InMemory():
+		if !inspected {
+			a.report(notPersistent, "%s stores in %s, on %s.", name, s.StoreDir, m.FileSystem)
+		}
+	case isTemporary(s.StoreDir) && (m == nil || !strings.HasPrefix(m.Point, "/tmp/")):
+		a.report(temporaryStore, "%s stores in %s, which is emptied at boot or periodically.", name, s.StoreDir)
+	case m != nil && m.FileSystem == "overlay" && !inspected:
+		a.report(containerLayer, "%s stores in %s, in its container's writable layer.", name, s.StoreDir)
+	}
+	if m != nil && slices.ContainsFunc(a.Host.Servers, func(o host.Server) bool { return o.PID != s.PID && o.Mount != nil && o.Mount.Number == m.Number }) {
+		a.report(advisory("shared-volume", "Several servers share one volume"), "%s stores in %s.", name, s.StoreDir)
+	}
+}
+
+func (a *analyzer) checkStoreLimits(s host.Server) {
 	if s.Store == nil {
 		return
 	}
-	room, next := s.Store.Used+s.Store.Available, int64(finding.FileStoreShare.Value*float64(s.Store.Available))
-	f := finding.MaxFileStore.Says("%s has no max_file_store known here: its next start would take %s, and it stores %s already", nameOf(s), page.Size(next), page.Size(s.Store.Used))
-	if s.MaxFileStore > room {
-		f.Says("%s may store %s (max_file_store), and its volume has room for %s", nameOf(s), page.Size(s.MaxFileStore), page.Size(room))
-		f.Threshold, f.Reason = "", "the volume is full before the limit is reached, and a full volume turns JetStream off"
-		f.After = []string{"max_file_store below the size of the volume, or a larger volume"}
+	name, used := serverName(s), s.Store.Used
+	capacity, defaultLimit := used+s.Store.Available, int64(defaultStoreShare*float64(s.Store.Available))
+	a.detail("store", "%s used, %s available; max_bytes total %s, %s without max_bytes", page.Size(used), page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Plural(s.Store.Unbounded, "stream"))
+	if s.MaxFileStore > capacity {
+		a.report(overcommitted, "%s has a max_file_store of %s, but the volume is full at %s.", name, page.Size(s.MaxFileStore), page.Size(capacity))
 	}
-	e.judge(s.MaxFileStore <= room && (s.MaxFileStore > 0 || next >= s.Store.Used), fmt.Sprintf("%s stored, room for %s more; max_bytes of the streams add up to %s, %s without", page.Size(s.Store.Used),
-		page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Plural(s.Store.Unbounded, "stream")), pid, f)
-	if s.Store.Promised > room {
-		e.find(finding.PromisedMore.Says("the streams of %s may grow to %s (max_bytes), and its volume has room for %s", nameOf(s), page.Size(s.Store.Promised), page.Size(room)))
+	if s.Store.Promised > capacity {
+		a.report(overcommitted, "The streams of %s may grow to %s (max_bytes), but the volume is full at %s.", name, page.Size(s.Store.Promised), page.Size(capacity))
 	}
+	// 2.15.3 counts the store itself as free space (finalizeDynamicMaxStore); earlier releases may not.
+	if s.MaxFileStore == 0 && defaultLimit < used {
+		f := limitShrinks
+		if defaultStoreShare*float64(capacity) >= float64(used) {
+			f = advisory(f.ID, "On older versions, the store exceeds its limit after a restart")
+		}
+		a.report(f, "%s stores %s with %s free. Without max_file_store, the limit is %s of the space at startup.", name, page.Size(used), page.Size(s.Store.Available), percent(defaultStoreShare))
+	}
+}
+
+func isTemporary(dir string) bool { return isWithin(dir, "/tmp") || isWithin(dir, "/dev/shm") }
+
+// parseMemLimit returns the bytes of a GOMEMLIMIT value, or 0 if it is off or invalid.
+func parseMemLimit(text string) int64 {
+	digits := strings.TrimRight(text, "KMGTiB")
+	n, _ := strconv.ParseInt(digits, 10, 64)
+	return n << map[string]int{"KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40}[text[len(digits):]]
 }

@@ -2,208 +2,182 @@ package machine
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"storebench/internal/doctor/finding"
 	"storebench/internal/page"
-	"storebench/internal/sys/host"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-func frozen(e *examining, s host.Server, _ string) {
-	if s.Frozen {
-		f := finding.Frozen.On(nameOf(s))
-		f.Leads = true
-		for i, step := range f.Now {
-			f.Now[i] = strings.ReplaceAll(step, "STORE_DIR", finding.Argument(s.Reach(cmp.Or(s.StoreDir, "/STORE_DIR"))))
+// Free space thresholds. nats-server disables JetStream when a write finds no space.
+const (
+	lowSpaceShare = 0.03     // the critical KubePersistentVolumeFillingUp alert of kubernetes-mixin
+	fullBytes     = 32 << 20 // four message blocks of the largest size
+	lowInodes     = 1000
+	fullInodes    = 10 // about what one replicated stream needs
+)
+
+func overview(v system.Volume) (lines page.Lines) {
+	if v.Path == "" {
+		return nil
+	}
+	lines.Add("Volume", page.List(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only")))
+	if all := devices(v); len(all) > 0 {
+		lines.Add("Device", deviceName(all[0])+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
+	}
+	lines.Add("Space", page.If(v.SizeBytes > 0, "%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
+	return lines
+}
+
+func (a *analyzer) checkSpace() {
+	v := a.Volume
+	a.details.Add("inodes", page.If(v.Inodes > 0, "%s of %s free", measure.Comma(v.InodesFree), measure.Comma(v.Inodes)))
+	a.details.Add("reserved", page.If(v.FreeBytes > v.AvailableBytes, "%s are free but not available to users", page.Size(v.FreeBytes-v.AvailableBytes)))
+	if !v.ReadOnly {
+		a.checkFreeSpace(v.Path, v.FreeSpace())
+	}
+	for _, s := range a.Host.Servers {
+		if st := s.Store; st != nil && v.Path == "" {
+			a.checkFreeSpace(s.StoreDir, system.Free{Bytes: st.Available, Size: st.VolumeSize, Pool: st.Pool, Inodes: st.Inodes, InodesKnown: st.InodesKnown})
 		}
-		e.find(f)
 	}
 }
 
-func silentVolume(e *examining) {
-	switch on := e.on; {
-	case on.Unresponsive:
-		e.find(finding.VolumeSilent.Says("the volume of %s (%s) gave no answer within 8 s", on.Path, on.FileSystem))
-	case on.ReadError != "":
-		e.find(finding.ReadFailed.Says("%s", on.ReadError))
-	case on.ReadLatency > 0:
-		e.isFine("a read past the page cache took " + page.Seconds(on.ReadLatency))
-	}
-	for _, u := range e.machine.Unread {
-		if u.Hangs {
-			e.find(finding.VolumeSilent.Says("%s: %s", u.What, u.Why))
+func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
+	if float64(free.Bytes) < lowSpaceShare*float64(free.Size) {
+		f := nearlyFull
+		if free.Bytes < fullBytes {
+			f = volumeFull
 		}
+		if free.Pool != "" {
+			f.Steps = append(f.Steps, enlargePool)
+		}
+		a.report(f, "%s has %s of %s %s (expected: over %s).", dir, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceShare))
+	}
+	if free.InodesKnown && free.Inodes < lowInodes {
+		f := nearlyFull
+		if free.Inodes < fullInodes {
+			f = volumeFull
+		}
+		a.report(f, "%s has %s (expected: over %s).", dir, measure.Plural(free.Inodes, "free inode"), measure.Comma(lowInodes))
 	}
 }
 
-func notDurable(e *examining) {
-	switch how := e.on.Persistence.Evidence; {
-	case e.on.Persistence.State == system.NotPersistent:
-		e.find(finding.NotDurable.Says("%s", how))
-	case e.on.Persistence.State == system.PersistenceAssumed:
-		e.isFine("assumed: " + how)
-	case how != "":
-		e.isFine("unknown: " + how)
+func (a *analyzer) checkResponse() {
+	v := a.Volume
+	for _, s := range a.Host.Servers {
+		a.checkFrozen(s)
 	}
-}
-
-// copying are file systems that never overwrite.
-var copying = []string{"btrfs", "zfs", "bcachefs"}
-
-func fileSystemKind(e *examining) {
-	switch kind := e.on.FileSystem; {
-	case kind == "":
-	case system.IsNetwork(kind):
-		e.find(finding.NetworkFileSystem.Says("%s is a network file system", kind))
-	case strings.HasPrefix(kind, "fuse"):
-		e.find(finding.FUSE.Says("%s is served by a process of its own (FUSE)", kind))
-	case kind == "overlay":
-		e.find(finding.ContainerLayer.Says("an overlay: the writable layer of a container"))
-	case slices.Contains(copying, kind):
-		e.find(finding.CopyOnWrite.Says("%s writes copies instead of overwriting", kind))
-	default:
-		e.isFine(fmt.Sprintf("%s (%s)", kind, strings.Join(e.on.MountOptions, ",")))
-	}
-}
-
-func noMountOfItsOwn(e *examining) {
-	on := e.on
-	told := func(s host.Server) bool { return s.Mount != nil && s.StoreDir == on.Path } // by storeMounts
 	switch {
-	case on.MountPoint == "" || on.FileSystem == "overlay" || slices.ContainsFunc(e.machine.Servers, told):
-	case on.MountPoint == "/":
-		e.find(finding.SystemVolume.Says("%s lies on the system's own volume (/)", on.Path))
-	default:
-		e.isFine(on.MountPoint + " is a mount of its own")
+	case v.Unresponsive:
+		a.report(volumeHung, "A read-only request to %s (%s) timed out (expected: milliseconds).", v.Path, v.FileSystem)
+	case v.ReadError != "":
+		a.report(readFailed, "A direct read failed: %s.", v.ReadError)
+	case v.Incomplete:
+		a.report(incomplete, "The inspection of %s timed out: the volume is slow or hung, or the machine is overloaded.", v.Path)
+	case v.ReadLatency > 0:
+		a.detail("direct read", "%s", page.Seconds(v.ReadLatency))
+	}
+	if v.ReadOnly {
+		a.report(readOnly, "%s is mounted read-only, either on purpose or by the kernel after a disk error.", cmp.Or(v.MountPoint, v.Path))
+	}
+	for _, u := range a.Host.Unread {
+		if u.Hangs {
+			a.report(volumeHung, "Reading the %s timed out.", u.What)
+		} else if u.Incomplete {
+			a.report(incomplete, "Reading the %s did not finish: %s.", u.What, u.Why)
+		}
 	}
 }
 
-func littleSpace(e *examining) {
-	on := e.on
-	if on.SizeBytes == 0 {
-		return
+func (a *analyzer) checkPersistence() {
+	v := a.Volume
+	a.details.Add("persistence", page.If(v.Persistence.Evidence != "", "%s: %s", v.Persistence.State, v.Persistence.Evidence))
+	if v.Persistence.State == system.NotPersistent {
+		a.report(notPersistent, "Data in %s can be lost even after an fsync: %s.", v.Path, v.Persistence.Evidence)
 	}
-	if on.ReadOnly {
-		e.find(finding.ReadOnly.Says("the volume is mounted read-only"))
-		return
-	}
-	what := fmt.Sprintf("%s of %s %s", page.Size(on.AvailableBytes), page.Size(on.SizeBytes), on.FreeSpace().Available())
-	if reserve := on.FreeBytes - on.AvailableBytes; reserve > 0 {
-		what += ", " + page.Size(reserve) + " more for root alone"
-	}
-	if on.Inodes > 0 {
-		what += fmt.Sprintf("; %s of %s free", measure.Comma(on.InodesFree), measure.Plural(on.Inodes, "inode"))
-	}
-	if full := finding.Full(on.FreeSpace()); full != nil {
-		e.find(full.Says("the volume is nearly full: %s", what))
-	} else {
-		e.isFine(what)
+	if v.FileSystem == "overlay" {
+		a.report(containerLayer, "%s is in a container's writable layer, not on a mounted volume.", v.Path)
 	}
 }
 
-// devices are all that are known below a volume, from the top down.
-func devices(on system.Volume) []system.Device {
-	var all []system.Device
-	if on.Device.Name != "" {
-		all = append(all, on.Device)
+func (a *analyzer) checkFileSystem() {
+	v := a.Volume
+	a.details.Add("mount options", strings.Join(v.MountOptions, ","))
+	for _, l := range v.Below {
+		a.details.Add("backed by", page.If(l.FileSystem != "", "%s (%s)", l.FileSystem, l.Via))
 	}
-	for _, l := range on.Below {
-		known := func(d system.Device) bool { return l.Details.Number == d.Number }
-		if l.Details != nil && !slices.ContainsFunc(all, known) {
+	switch fs := v.FileSystem; {
+	case system.IsNetwork(fs):
+		a.report(advisory("network-file-system", "Network file systems are not supported for JetStream"), "%s is on %s. Use ext4 or XFS on a block device.", v.Path, fs)
+	case strings.HasPrefix(fs, "fuse"):
+		a.report(advisory("fuse", "The volume is a FUSE file system"), "A user-space process (%s) decides the latency and durability of fsync.", fs)
+	case fs == "btrfs", fs == "zfs", fs == "bcachefs":
+		a.report(advisory("copy-on-write", "Copy-on-write file systems have a slower fsync"), "%s also writes its metadata trees or intent log on each fsync.", fs)
+	}
+	if v.MountPoint == "/" && v.FileSystem != "overlay" {
+		a.report(advisory("system-volume", "The directory shares the root file system"), "Logs and images compete with %s for space and IOPS. If a volume should be mounted there, it is not.", v.Path)
+	}
+}
+
+// Patterns for the kind and model of a device.
+var (
+	networkDevice = regexp.MustCompile(`iSCSI|NVMe over|Ceph|network block|DRBD`)
+	physicalDisk  = regexp.MustCompile(`^(SATA|SAS|SCSI|USB|Fibre Channel|iSCSI) disk$`)
+	virtualDisk   = regexp.MustCompile(`(?i)virt|qemu|vbox|vmware|msft|google|amazon|cloud|PersistentDisk`) // these claim to rotate
+	ephemeralDisk = regexp.MustCompile(`EC2 NVMe Instance Storage|EphemeralDisk|nvme_card\d*$|Microsoft NVMe Direct Disk`)
+)
+
+func (a *analyzer) checkDevices() {
+	for _, d := range devices(a.Volume) {
+		name := deviceName(d)
+		a.details.Add("device", page.List(name, page.If(d.WriteCache != "", "%s cache", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"),
+			page.If(d.Scheduler != "", "scheduler %s", d.Scheduler), page.If(d.QueueDepth > 0, "queue depth %d", d.QueueDepth),
+			page.If(d.LogicalBlock > 0, "block size %d/%d", d.LogicalBlock, d.PhysicalBlock)))
+		if d.MissingDisks > 0 {
+			a.report(raidDegraded, "%s is missing %s.", name, measure.Plural(d.MissingDisks, "disk"))
+		}
+		if d.Syncing != "" {
+			a.report(advisory("raid-syncing", "A RAID check or rebuild competes for the disks"), "%s is running a %s. dev.raid.speed_limit_max limits its rate.", name, d.Syncing)
+		}
+		switch {
+		case networkDevice.MatchString(d.Kind):
+			a.report(advisory("network-device", "The device is attached over a network"), "Each fsync on %s includes a network round trip.", name)
+		case d.Kind == "loop device":
+			a.report(advisory("loop-device", "The volume is on a loop device"), "Each fsync on %s passes through two file systems.", name)
+		case ephemeralDisk.MatchString(d.Model):
+			a.report(advisory("ephemeral-disk", "The disk is erased when the instance stops"), "%s is instance storage. Keep replicas in other zones.", name)
+		case d.Rotational != nil && *d.Rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
+			a.report(advisory("hard-disk", "The device is a rotating disk"), "An fsync on %s takes about 10 ms. Use an SSD.", name)
+		}
+	}
+	for _, d := range a.Host.Disks {
+		health := page.List(measure.Plural(d.Errors, "media error"), page.If(d.Worn > 0, "%s of its rated life used", percent(d.Worn)))
+		a.detail("SMART", "%s (%s): %s", d.Name, d.Model, health)
+		if d.Healthy != nil && !*d.Healthy {
+			a.report(diskFailing, "%s (%s) fails its SMART health check: %s.", d.Name, d.Model, health)
+		} else if d.Errors > 0 || d.Worn >= 1 {
+			a.report(diskWorn, "%s (%s) reports %s.", d.Name, d.Model, health)
+		}
+	}
+}
+
+// devices returns the distinct block devices of v, from the top down.
+func devices(v system.Volume) (all []system.Device) {
+	if v.Device.Name != "" {
+		all = append(all, v.Device)
+	}
+	for _, l := range v.Below {
+		if l.Details != nil && !slices.ContainsFunc(all, func(d system.Device) bool { return d.Number == l.Details.Number }) {
 			all = append(all, *l.Details)
 		}
 	}
 	return all
 }
 
-// Kinds of disks that may rotate, and words in the kind or model of those that are virtual.
-var (
-	hardware = regexp.MustCompile(`^(SATA|SAS|SCSI|USB|Fibre Channel|iSCSI) disk$`)
-	virtual  = regexp.MustCompile(`(?i)virt|qemu|vbox|vmware|msft|google|amazon|cloud`)
-)
-
-// clouds say what a model stands for.
-var clouds = []struct {
-	model *regexp.Regexp
-	what  string
-	local bool // its data is gone when the machine is stopped
-}{
-	{regexp.MustCompile(`Amazon Elastic Block Store`), "an EBS volume: its provisioned IOPS, burst credit and the instance's own limit hold it back", false},
-	{regexp.MustCompile(`Amazon EC2 NVMe Instance Storage`), "an instance store", true},
-	{regexp.MustCompile(`PersistentDisk|nvme_card-pd`), "a persistent disk: its IOPS follow its size and the machine's CPUs", false},
-	{regexp.MustCompile(`EphemeralDisk|nvme_card`), "a local SSD", true},
-	{regexp.MustCompile(`MSFT NVMe Accelerator|Msft Virtual Disk`), "an Azure disk: its size and the machine's decide its IOPS", false},
-	{regexp.MustCompile(`Microsoft NVMe Direct Disk`), "a local disk of the machine", true},
-}
-
-// overNetwork are kinds of devices whose every request crosses a network.
-var overNetwork = regexp.MustCompile(`iSCSI|NVMe over|Ceph|network block|DRBD`)
-
-func deviceKinds(e *examining) {
-	for _, d := range devices(e.on) {
-		e.isFine(deviceWords(d))
-		if overNetwork.MatchString(d.Kind) {
-			e.find(finding.NetworkDevice.Says("%s: %s", d.Name, d.Kind))
-		}
-		if d.Kind == "loop device" {
-			e.find(finding.LoopDevice.Says("%s: a file used as a disk", d.Name))
-		}
-		if hardDisk(d) {
-			e.find(finding.HardDisk.Says("%s: a rotating disk", d.Name))
-		}
-		if what, local := cloudDisk(d); local {
-			e.find(finding.EphemeralDisk.Says("%s: %s (%s)", d.Name, what, d.Model))
-		}
-	}
-}
-
-// cloudDisk says what a model of a cloud's stands for; empty of any other.
-func cloudDisk(d system.Device) (what string, local bool) {
-	for _, c := range clouds {
-		if c.model.MatchString(d.Model) {
-			return c.what, c.local
-		}
-	}
-	return "", false
-}
-
-// deviceName is a device as the first lines have it: its name, and what it is.
 func deviceName(d system.Device) string {
-	what := page.List(page.If(d.Disk != d.Name && d.Disk != "", "a partition of %s", d.Disk), strings.TrimSpace(d.Kind+" "+d.Model))
-	return d.Name + page.If(what != "", " (%s)", what)
-}
-
-// deviceWords tells all of a device in one line.
-func deviceWords(d system.Device) string {
-	cloud, _ := cloudDisk(d)
-	return page.List(deviceName(d), cloud, page.If(d.WriteCache != "", "cache %s", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"), page.If(d.Scheduler != "", "scheduler %s", d.Scheduler),
-		page.If(d.QueueDepth > 0, "queue of %d", d.QueueDepth), page.If(d.LogicalBlock > 0, "blocks of %d/%d bytes", d.LogicalBlock, d.PhysicalBlock),
-		page.If(rotates(d) && !hardDisk(d), "reports that it rotates, which means nothing for a virtual disk"))
-}
-
-func rotates(d system.Device) bool { return d.Rotational != nil && *d.Rotational }
-
-// hardDisk says whether a disk that claims to rotate can be believed: virtual disks say so
-// without a thought, and a mapped device repeats what those below it say.
-func hardDisk(d system.Device) bool {
-	return rotates(d) && hardware.MatchString(d.Kind) && !virtual.MatchString(d.Kind+" "+d.Model)
-}
-
-func raidAtWork(e *examining) {
-	for _, d := range devices(e.on) {
-		if strings.Contains(d.Kind, "RAID") && d.MissingDisks == 0 && d.Syncing == "" {
-			e.isFine(d.Name + " has all its disks")
-		}
-		if d.MissingDisks > 0 {
-			e.find(finding.RAIDDegraded.On(d.Name).Says("%s (%s) is missing %s", d.Name, d.Kind, measure.Plural(d.MissingDisks, "disk")))
-		}
-		if d.Syncing != "" {
-			e.find(finding.RAIDSyncing.On(d.Name).Says("%s (%s) is reading all its disks: %s", d.Name, d.Kind, d.Syncing))
-		}
-	}
+	description := page.List(d.Kind, d.Model)
+	return d.Name + page.If(description != "", " (%s)", description)
 }

@@ -63,6 +63,7 @@ const Processes = "nats-server processes"
 
 // Unread is something that could not be looked at.
 type Unread struct {
+	PID int `json:"pid,omitempty"`
 	// Hangs says that its volume gave no answer.
 	Hangs bool `json:"hangs,omitempty"`
 	// Incomplete is set if reading it began but did not finish, so a problem may have been missed.
@@ -98,11 +99,12 @@ type MessageKind string
 
 // The kinds of messages that are kept.
 const (
-	DeviceError  MessageKind = "device-error"  // a request failed, timed out, or the device was reset
-	VolumeError  MessageKind = "volume-error"  // the file system reports damage, or went read-only
-	DeviceNotice MessageKind = "device-notice" // any other warning that names the device
-	HungTask     MessageKind = "hung-task"     // a task stood still for minutes
-	OutOfMemory  MessageKind = "out-of-memory" // a process was killed for want of memory
+	DeviceError    MessageKind = "device-error"  // a request failed, timed out, or the device was reset
+	VolumeError    MessageKind = "volume-error"  // the file system reports damage, or went read-only
+	DeviceNotice   MessageKind = "device-notice" // any other warning that names the device
+	NetworkTimeout MessageKind = "network-timeout"
+	HungTask       MessageKind = "hung-task"     // a task stood still for minutes
+	OutOfMemory    MessageKind = "out-of-memory" // a process was killed for want of memory
 )
 
 // Message is lines of the kernel's log that differ in numbers alone.

@@ -1,0 +1,47 @@
+package machine
+
+import (
+	"cmp"
+	"path/filepath"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/config"
+	"storebench/internal/page"
+)
+
+// AnalyzeConfig evaluates the storage settings of the nats.conf at the path name. The result
+// contains no secrets. A file that does not enable JetStream counts as not checked.
+func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
+	file := filepath.Base(name)
+	node := diagnosis.Node{Name: cmp.Or(c.Name, file), StoreDir: c.StoreDir}
+	result := diagnosis.Analysis{Source: diagnosis.Config, Nodes: []diagnosis.Node{node}}
+	if !c.JetStream && c.StoreDir == "" {
+		result.NotChecked = []string{file + " (it does not enable JetStream)"}
+		return result
+	}
+	var a analyzer
+	if c.StoreDir == "" {
+		a.report(temporaryStore, "%s does not set store_dir. Unless the command line does, streams are stored in /tmp/nats.", file)
+	} else if isTemporary(c.StoreDir) {
+		a.report(temporaryStore, "%s sets store_dir to %s, which is emptied at boot or periodically.", file, c.StoreDir)
+	}
+	if c.MaxFileStore == 0 {
+		a.report(advisory("no-max-file-store", "max_file_store is not set"), "The default is %s of the free space at startup, so it can change with each restart.", percent(defaultStoreShare))
+	}
+	if c.MaxConcurrentIO > 0 && c.MaxConcurrentIO <= smallSemaphore {
+		a.report(semaphoreAdvisory, "%s sets max_concurrent_io to %d (default: 4,096), so Raft votes can time out.", file, c.MaxConcurrentIO)
+	}
+	if c.SyncAlways {
+		a.report(advisory("sync-always", "Every write waits for an fsync"), "%s sets sync_interval to always, so fsync latency limits throughput.", file)
+	}
+	for i := range a.findings {
+		a.findings[i].Nodes = []string{node.Name}
+	}
+	a.details.Add("store_dir", c.StoreDir)
+	a.details.Add("max_file_store", page.If(c.MaxFileStore > 0, "%s", page.Size(c.MaxFileStore)))
+	a.details.Add("max_concurrent_io", page.If(c.MaxConcurrentIO > 0, "%d", c.MaxConcurrentIO))
+	a.details.Add("cipher", string(c.Cipher))
+	a.details.Add("note", c.Notes...)
+	result.Checked, result.Findings, result.Details = file, a.findings, []page.Part{{Title: "Configuration " + file, Lines: a.details}}
+	return result
+}
