@@ -157,7 +157,7 @@ var nonHeapParts = map[string]memoryPart{
 func (s heapSample) parts(resident int64) []memoryPart {
 	var all []memoryPart
 	for _, f := range s.profile.Factors {
-		all = append(all, memoryPart{f.Name, f.Title, f.Change, f.Bytes})
+		all = append(all, memoryPart{f.Name, f.Title, f.Advice, f.Bytes})
 	}
 	if s.profile.Rest > 0 {
 		all = append(all, memoryPart{"unknown", "In the heap profile, and known to no rule", "", s.profile.Rest})

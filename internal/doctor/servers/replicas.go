@@ -1,6 +1,8 @@
 package servers
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -9,101 +11,142 @@ import (
 	"storebench/results/measure"
 )
 
-// Replicas of a stream, compared by their figures.
+// Tolerances for comparing replicas.
+const (
+	minInterval      = 2 * time.Second // between snapshots, for an unchanged value to count as stable
+	maxClockSkew     = time.Minute     // by which a message may expire earlier on one server
+	maxTransientGaps = 20              // that out-of-order acks can cause in both snapshots
+)
 
-// Uncompared says whether a stream of these servers has a replica that was not compared with the others: its server
-// was not asked, or not at two times.
-func Uncompared(all []Watched) bool {
-	wanted, compared := map[string]int{}, map[string]int{}
-	for _, w := range all {
-		for name, c := range streamsOf(w) {
-			if c.Config != nil && c.Config.Replicas > 1 {
-				wanted[name] = c.Config.Replicas
-			}
-			if w.apart() {
-				compared[name]++
-			}
+// replica is one server's copy of a stream in the second snapshot and, in before, the first.
+type replica struct {
+	*monitor.Stream
+	before *monitor.Stream
+}
+
+// streamReplicas returns the streams that are in both snapshots and were not recreated in between.
+func streamReplicas(s Sample) map[string]replica {
+	if s.Before.Jsz == nil || s.After.Jsz == nil {
+		return nil
+	}
+	before, replicas := streamsByName(s.Before.Jsz), map[string]replica{}
+	for name, stream := range streamsByName(s.After.Jsz) {
+		if b := before[name]; b != nil && b.Created.Equal(stream.Created) {
+			replicas[name] = replica{stream, b}
 		}
 	}
-	for name, replicas := range wanted {
-		if compared[name] < replicas {
-			return true
+	return replicas
+}
+
+func streamsByName(j *monitor.Jsz) map[string]*monitor.Stream {
+	streams := map[string]*monitor.Stream{}
+	for _, a := range j.Accounts {
+		for i, stream := range a.Streams {
+			streams[a.Name+" > "+stream.Name] = &a.Streams[i]
 		}
 	}
-	return false
+	return streams
 }
 
-// removed is how many messages of all that there were a copy does not hold.
-func removed(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
-
-// gaps is how many of these lie between its first and its last one.
-func gaps(s *monitor.Stream) uint64 { return removed(s) - min(removed(s), max(s.State.First, 1)-1) }
-
-// outOfOrder is how many gaps acknowledgements may make by chance in both looks.
-const outOfOrder = 20
-
-// holed says whether a copy has the same gap in both looks, where another has none. Where gaps come and go, as in a bucket, two
-// answers differ by chance. With max_msgs it has as many messages all the same: it keeps older ones.
-func (c stream) holed(other stream) bool {
-	stays := gaps(c.Stream) == gaps(c.was) && max(c.State.First, other.State.First) <= c.was.State.First+c.was.State.Messages/2
-	return stays && gaps(other.Stream)+gaps(other.was) == 0 && gaps(c.Stream) > 0 && (gaps(c.Stream) > outOfOrder || c.Config != nil && c.Config.Retention == "limits")
-}
-
-// keepsUp says whether a server has carried out by the second look what s had by the first: of a stream, and of its consumers,
-// whose acknowledgements remove messages.
-func (o *server) keepsUp(s *server, c, other stream) bool {
-	behind := func(group string) bool {
-		g, told := o.After.Groups[group]
-		return told && g.Applied < s.Before.Groups[group].Applied
+// eachStream returns a check that reports the first stream for which f holds, and counts the others.
+func eachStream(f func(s *server, name string, r replica) string) check {
+	return func(s *server) string {
+		var found []string
+		for _, name := range slices.Sorted(maps.Keys(s.streams)) {
+			if evidence := f(s, name, s.streams[name]); evidence != "" {
+				found = append(found, evidence)
+			}
+		}
+		if found == nil {
+			return ""
+		}
+		return found[0] + page.If(len(found) > 1, " This also affects %s.", measure.Plural(len(found)-1, "other stream"))
 	}
-	return !o.sick && other.State.Last >= c.was.State.Last && !o.lagging(other) && !behind(c.Group) &&
-		!slices.ContainsFunc(c.Consumers, func(n monitor.Consumer) bool { return n.Cluster != nil && behind(n.Cluster.Group) })
 }
 
-// endsEarlier says whether a copy ends before another, and both stood still. Without a leader nobody tells it what was
-// committed, and it may still name one that has stepped down.
-func (c stream) endsEarlier(other stream) bool {
-	return !leaderless(c) && !leaderless(other) && c.State.Last < other.State.Last && c.State.Last == c.was.State.Last && other.State.Last == other.was.State.Last
-}
+// spansInterval reports whether the two jsz responses are minInterval apart, which those of an archive
+// are not. Both must exist.
+func (s Sample) spansInterval() bool { return s.After.Jsz.Now.Sub(s.Before.Jsz.Now) >= minInterval }
 
-// fewer says whether a copy has removed more messages than another, and not just those that expire at this time.
-func (c stream) fewer(other stream, now time.Time) bool {
-	expires := c.Config != nil && c.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > c.Config.MaxAge-clocksOff
-	return removed(c.Stream) > removed(other.Stream) && c.State.Messages < other.State.Messages && !(expires && c.State.First > other.State.First)
-}
-
-// fewerAtRest says whether it has fewer, and neither removed any between the looks. One that was filled meanwhile has no earlier figure.
-func (c stream) fewerAtRest(other stream, now time.Time) bool {
-	filled := c.was.State.Messages == 0 && other.was.State.Messages > 0
-	return c.fewer(other, now) && (removed(c.Stream) == removed(c.was) || filled) && removed(other.Stream) == removed(other.was)
-}
-
-// fewerEarlier says whether it has fewer, and lacked in the first look more than the other does in the second.
-func (c stream) fewerEarlier(other stream, now time.Time) bool {
-	return c.fewer(other, now) && removed(c.was) > removed(other.Stream)
-}
-
-// fewerMessages: another copy has messages that this one has not. Answers are not of one moment, so figures count that stood
-// still, or that the other one has had the time to reach.
-func fewerMessages(s *server, name string, c stream) string {
-	for _, o := range s.others {
-		other, has := o.streams[name]
-		if !has || other.State.Messages == 0 || !s.apart() || !o.apart() { // of an empty mirror the leader alone knows the sequence
+// missingMessages detects that another replica has messages that r lacks. Servers respond at different
+// times, so it compares only values that are stable, or that the other replica had time to reach.
+func missingMessages(s *server, name string, r replica) string {
+	for _, peer := range s.peers {
+		other, ok := peer.streams[name]
+		// Only the leader knows the sequence of an empty mirror.
+		if !ok || other.State.Messages == 0 || !s.spansInterval() || !peer.spansInterval() || s.isApplying(r) {
 			continue
 		}
-		mine, theirs, now := c.State, other.State, s.After.Jsz.Now
-		if c.endsEarlier(other) || c.fewerAtRest(other, now) || (c.fewerEarlier(other, now) || c.holed(other)) && o.keepsUp(s, c, other) {
-			return page.If(!s.lagging(c), "has %s of the sequences %d to %d, and on %s %s of %d to %d", measure.Plural(int64(mine.Messages), "message"),
-				mine.First, mine.Last, o.name, measure.Comma(int64(theirs.Messages)), theirs.First, theirs.Last)
+		fewer := r.hasFewer(other, s.After.Jsz.Now)
+		justFilled := r.before.State.Messages == 0 && other.before.State.Messages > 0
+		stable := (deleted(r.Stream) == deleted(r.before) || justFilled) && deleted(other.Stream) == deleted(other.before)
+		alreadyFewer := deleted(r.before) > deleted(other.Stream)
+		if r.endsEarlier(other) || fewer && stable || (fewer && alreadyFewer || r.hasStableGap(other)) && peer.keptUp(other, s, r) {
+			return fmt.Sprintf("Stream %s has %s on %s (sequences %d to %d), but %s on %s (%d to %d).", name, measure.Plural(int64(r.State.Messages), "message"),
+				s.label, r.State.First, r.State.Last, measure.Comma(int64(other.State.Messages)), peer.label, other.State.First, other.State.Last)
 		}
 	}
 	return ""
 }
 
-// lagging says whether a copy may still get what it lacks: its Raft group catches up, or any where that one did not tell, or
-// it is still carrying out what was committed by the first look.
-func (s *server) lagging(c stream) bool {
-	g, told := s.After.Groups[c.Group]
-	was := s.Before.Groups[c.Group]
-	return g.CatchingUp || g.Paused || was.Applied < g.Applied && g.Applied < was.Committed || !told && catchingUp(s) != ""
+// deleted returns the number of sequences up to the last that a replica does not hold.
+func deleted(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
+
+// gaps returns the number of deleted sequences after the first message.
+func gaps(s *monitor.Stream) uint64 { return deleted(s) - min(deleted(s), max(s.State.First, 1)-1) }
+
+// hasFewer reports whether r has deleted more messages than other, apart from those that expire about now.
+func (r replica) hasFewer(other replica, now time.Time) bool {
+	expiring := r.Config != nil && r.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > r.Config.MaxAge-maxClockSkew && r.State.First > other.State.First
+	return deleted(r.Stream) > deleted(other.Stream) && r.State.Messages < other.State.Messages && !expiring
+}
+
+// hasStableGap reports whether r has the same gap in both snapshots while other has none. Under
+// max_msgs the message counts are equal nevertheless, because r keeps older messages.
+func (r replica) hasStableGap(other replica) bool {
+	n := gaps(r.Stream)
+	stable := n == gaps(r.before) && max(r.State.First, other.State.First) <= r.before.State.First+r.before.State.Messages/2
+	return stable && n > 0 && gaps(other.Stream)+gaps(other.before) == 0 && (n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits")
+}
+
+// endsEarlier reports whether r ends before other while both are idle. Without a leader, a replica
+// does not learn what was committed.
+func (r replica) endsEarlier(other replica) bool {
+	idle := r.State.Last == r.before.State.Last && other.State.Last == other.before.State.Last
+	return idle && r.State.Last < other.State.Last && !r.leaderless() && !other.leaderless()
+}
+
+func (r replica) leaderless() bool {
+	return r.Cluster != nil && r.before.Cluster != nil && r.Cluster.Leader == "" && r.before.Cluster.Leader == ""
+}
+
+// keptUp reports whether s's replica r had applied, by the second snapshot, all that peer's replica
+// had by the first. That includes the groups of consumers, whose acks delete messages.
+func (s *server) keptUp(r replica, peer *server, peerReplica replica) bool {
+	behind := func(group string) bool {
+		g, ok := s.After.Groups[group]
+		return ok && g.Applied < peer.Before.Groups[group].Applied
+	}
+	return !s.explained && r.State.Last >= peerReplica.before.State.Last && !s.isApplying(r) && !behind(peerReplica.Group) &&
+		!slices.ContainsFunc(peerReplica.Consumers, func(c monitor.Consumer) bool { return c.Cluster != nil && behind(c.Cluster.Group) })
+}
+
+// isApplying reports whether r is catching up, or still applying entries committed before the first snapshot.
+func (s *server) isApplying(r replica) bool {
+	g, ok := s.After.Groups[r.Group]
+	before := s.Before.Groups[r.Group]
+	return g.CatchingUp || g.Paused || before.Applied < g.Applied && g.Applied < before.Committed || !ok && catchingUp(s) != ""
+}
+
+// consumerAhead detects a consumer that had delivered, by the first snapshot, a sequence that the
+// stream's leader lacks in the second.
+func consumerAhead(s *server, name string, r replica) string {
+	leads := r.Cluster == nil || r.before.Cluster == nil || r.Cluster.Leader == s.name && r.before.Cluster.Leader == s.name
+	for _, c := range r.before.Consumers {
+		// One that has delivered nothing may be waiting for a future start sequence.
+		if d := c.Delivered; leads && d.Count > 0 && d.Sequence > r.State.Last && s.spansInterval() && !s.isApplying(r) {
+			return fmt.Sprintf("On %s, consumer %s has delivered sequence %d, but stream %s ends at %d.", s.label, c.Name, d.Sequence, name, r.State.Last)
+		}
+	}
+	return ""
 }

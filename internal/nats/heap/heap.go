@@ -1,11 +1,9 @@
-// Package heap sorts a heap profile of a nats-server by what the memory is for: the
-// buffers of a catch-up, the consumers' messages, Raft's entries. It reads what Go's
-// runtime writes (net/http/pprof, `nats server request profile heap`).
+// Package heap attributes the memory in a nats-server heap profile to purposes, such as catch-up
+// buffers or Raft entries. It reads the output of net/http/pprof and `nats server request profile heap`.
 //
-// A profile shows what lived at the last finished garbage collection, in samples of half
-// a megabyte, and books a buffer of a pool to whoever made it first, not to whoever holds
-// it now. What it does not show is what was allocated since, what was freed and not yet
-// given back to the system, stacks, and the program itself; see Stats.
+// A profile samples the objects that were live at the last garbage collection, and attributes a
+// pooled buffer to its first user, not its current one. It excludes later allocations, freed
+// memory that was not returned to the OS, stacks and the executable; see [Stats].
 package heap
 
 import (
@@ -22,44 +20,42 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// Profile is a heap profile by factor.
+// Profile is the live heap by factor, the largest first.
 type Profile struct {
 	Bytes   int64   `json:"bytes"` // in use
 	Factors []Share `json:"factors"`
-	Unknown []Stack `json:"unknown,omitempty"` // stacks that no rule knows, the largest first
-	Rest    int64   `json:"unknown_bytes"`     // of all of these
+	Unknown []Stack `json:"unknown,omitempty"` // the largest stacks that match no factor
+	Rest    int64   `json:"unknown_bytes"`     // bytes in all such stacks
 }
 
-// Share is what one factor has of a profile.
+// Share is the part of a profile that is attributed to one factor.
 type Share struct {
 	Factor
-	Bytes  int64 `json:"bytes"`
-	Stacks int   `json:"stacks"`
+	Bytes int64 `json:"bytes"`
 }
 
-// Stack is where memory was allocated, the allocating function first, the package paths
-// cut.
+// Stack is an allocation site: function names without import paths, the innermost first.
 type Stack struct {
 	Bytes     int64    `json:"bytes"`
 	Functions []string `json:"functions"`
 }
 
-// maxUnknown is how many unknown stacks are told.
+// maxUnknown limits Profile.Unknown.
 const maxUnknown = 20
 
 const (
-	// maxProfile bounds a profile once it is unpacked; one of a server with 100,000 groups has
-	// a few megabytes. Each of the smallest samples takes a hundred times its size in memory.
+	// maxProfile limits the uncompressed size. A server with 100,000 Raft groups produces a few
+	// megabytes, and parsing can take a hundred times the input size in memory.
 	maxProfile = 8 << 20
-	// maxStacks bounds the names in all stacks together, in bytes: a few samples may name the
-	// same place again and again.
+	// maxStacks limits the total size of the expanded stacks in bytes, since samples can
+	// reference the same location many times.
 	maxStacks = 128 << 20
 )
 
-// ErrNotHeap is in the error of what is no heap profile of a nats-server.
-var ErrNotHeap = errors.New("this is no heap profile of a nats-server")
+// ErrNotHeap is wrapped by the errors for invalid input.
+var ErrNotHeap = errors.New("not a nats-server heap profile")
 
-// Read reads a profile as Go writes it, packed with gzip or not.
+// Read parses a binary heap profile, which may be gzip-compressed.
 func Read(r io.Reader) (*Profile, error) {
 	in := bufio.NewReader(r)
 	magic, err := in.Peek(2)
@@ -75,13 +71,13 @@ func Read(r io.Reader) (*Profile, error) {
 	data, err := io.ReadAll(io.LimitReader(plain, maxProfile+1))
 	switch {
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, fmt.Errorf("%w: it is cut or damaged: %w", ErrNotHeap, err)
+		return nil, fmt.Errorf("%w: it is truncated or corrupt: %w", ErrNotHeap, err)
 	case err != nil:
 		return nil, err
 	case len(data) > maxProfile:
 		return nil, fmt.Errorf("%w: it is larger than %d MiB", ErrNotHeap, maxProfile>>20)
 	case bytes.HasPrefix(data, []byte("heap profile:")):
-		return nil, fmt.Errorf("%w as it is needed: it was taken as text, so take it again without debug=1", ErrNotHeap)
+		return nil, fmt.Errorf("%w in binary format: fetch it again without debug=1", ErrNotHeap)
 	case len(data) == 0:
 		return nil, fmt.Errorf("%w: it is empty", ErrNotHeap)
 	}
@@ -89,39 +85,39 @@ func Read(r io.Reader) (*Profile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotHeap, err)
 	}
-	return sorted(p)
+	return classify(p)
 }
 
-// sorted sorts the samples of a profile by factor.
-func sorted(p *profile.Profile) (*Profile, error) {
+// classify attributes the samples of p to factors.
+func classify(p *profile.Profile) (*Profile, error) {
 	inUse := slices.IndexFunc(p.SampleType, func(t *profile.ValueType) bool { return t.Type == "inuse_space" && t.Unit == "bytes" })
 	if inUse < 0 {
-		return nil, fmt.Errorf("%w: it has no bytes in use, but %s", ErrNotHeap, typesOf(p))
+		return nil, fmt.Errorf("%w: it has no inuse_space samples, only %s", ErrNotHeap, sampleTypes(p))
 	}
-	names := make(map[uint64][]string, len(p.Location)) // of each location
-	sizes := make(map[uint64]int, len(p.Location))      // of the names
-	ours := false
+	names := make(map[uint64][]string, len(p.Location)) // by location ID
+	sizes := make(map[uint64]int, len(p.Location))      // bytes of names
+	isServer := false
 	for _, l := range p.Location {
 		for _, line := range l.Line {
 			if line.Function == nil || line.Function.Name == "" {
 				continue
 			}
-			ours = ours || strings.HasPrefix(line.Function.Name, serverPackage)
-			name := short(line.Function.Name)
+			isServer = isServer || strings.HasPrefix(line.Function.Name, serverPackage)
+			name := shortName(line.Function.Name)
 			names[l.ID] = append(names[l.ID], name)
-			sizes[l.ID] += len(name) + perName
+			sizes[l.ID] += len(name) + stringHeaderSize
 		}
 	}
 	switch {
 	case len(names) == 0 && len(p.Location) > 0:
-		return nil, fmt.Errorf("%w that can be read: it has addresses and no names of functions", ErrNotHeap)
-	case !ours:
-		return nil, fmt.Errorf("%w: no function in it is nats-server's", ErrNotHeap)
+		return nil, fmt.Errorf("%w with symbols: it has no function names", ErrNotHeap)
+	case !isServer:
+		return nil, fmt.Errorf("%w: it contains no nats-server functions", ErrNotHeap)
 	}
 	out := &Profile{}
 	shares := make([]Share, len(factors))
 	unknown := map[string]*Stack{}
-	told := 0
+	expanded := 0
 	for _, s := range p.Sample {
 		bytes := s.Value[inUse]
 		if bytes <= 0 {
@@ -129,7 +125,7 @@ func sorted(p *profile.Profile) (*Profile, error) {
 		}
 		var stack []string
 		for _, l := range s.Location {
-			if told += sizes[l.ID]; told > maxStacks {
+			if expanded += sizes[l.ID]; expanded > maxStacks {
 				return nil, fmt.Errorf("%w: its stacks have over %d MiB of names", ErrNotHeap, maxStacks>>20)
 			}
 			stack = append(stack, names[l.ID]...)
@@ -137,7 +133,6 @@ func sorted(p *profile.Profile) (*Profile, error) {
 		out.Bytes += bytes
 		if i := factorOf(stack); i >= 0 {
 			shares[i].Bytes += bytes
-			shares[i].Stacks++
 			continue
 		}
 		out.Rest += bytes
@@ -163,10 +158,10 @@ func sorted(p *profile.Profile) (*Profile, error) {
 	return out, nil
 }
 
-// perName is what a name takes in a list beside its text, in bytes.
-const perName = 16
+// stringHeaderSize is the per-element overhead of a []string in bytes.
+const stringHeaderSize = 16
 
-func typesOf(p *profile.Profile) string {
+func sampleTypes(p *profile.Profile) string {
 	var all []string
 	for _, t := range p.SampleType {
 		all = append(all, fmt.Sprintf("%q", t.Type))
@@ -174,9 +169,9 @@ func typesOf(p *profile.Profile) string {
 	return strings.Join(all, ", ")
 }
 
-// short cuts the path of a function's package: "server.(*stream).runCatchup.func3". What
-// is in brackets, the types of a generic function, goes, since it holds paths as well.
-func short(name string) string {
+// shortName removes the import path and any type arguments from a function name, leaving for
+// example "server.(*stream).runCatchup.func3".
+func shortName(name string) string {
 	if at := strings.IndexByte(name, '['); at >= 0 {
 		if end := strings.LastIndexByte(name, ']'); end > at {
 			name = name[:at] + name[end+1:]

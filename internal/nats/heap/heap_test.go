@@ -14,13 +14,12 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// recorded are profiles of real servers while one of three caught up with 300,000
-// messages of 1 KiB and 41 consumers read them, with the largest factors as one sees them
-// in their stacks.
+// recorded maps profiles of real servers to their largest factors. One of three servers was catching
+// up on 300,000 messages of 1 KiB while 41 consumers read them.
 var recorded = map[string][]string{
 	"receiver-2.12.4": {"catchup-blocks", "raft-blocks", "catchup-queue"},
 	"receiver-2.15.3": {"catchup-blocks", "catchup-queue", "raft-blocks"},
-	// One without a stream, while 400,000 requests to another account had no response.
+	// No streams, and 400,000 unanswered requests to another account.
 	"requests-2.15.3": {"service-imports"},
 	"sender-2.12.4":   {"send-buffers", "catchup-source", "raft-blocks"},
 	"sender-2.15.3":   {"send-buffers", "consumer-blocks", "raft-blocks"},
@@ -55,13 +54,13 @@ func TestRecorded(t *testing.T) {
 				t.Errorf("the factors and the rest are %d bytes, the profile has %d", sum, p.Bytes)
 			}
 			if p.Rest > p.Bytes/20 {
-				t.Errorf("no rule knows %d of %d bytes: %v", p.Rest, p.Bytes, p.Unknown)
+				t.Errorf("%d of %d bytes are unattributed: %v", p.Rest, p.Bytes, p.Unknown)
 			}
 		})
 	}
 }
 
-// TestUnknown: a stack that no rule knows is told, whatever started its goroutine.
+// A stack that matches no rule is reported, whatever started its goroutine.
 func TestUnknown(t *testing.T) {
 	server := func(name string) string { return serverPackage + "v2/server." + name }
 	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "inuse_objects", Unit: "count"}, {Type: "inuse_space", Unit: "bytes"}}, PeriodType: &profile.ValueType{Type: "space", Unit: "bytes"}, Period: 1}
@@ -103,7 +102,7 @@ func TestNotHeap(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"empty": "", "text": "heap profile: 3: 24 [5: 100] @ heap/1048576\n", "another program's": own("heap"),
-		"goroutines": own("goroutine"), "no profile": strings.Repeat("x", 1000), "a cut one": own("heap")[:100],
+		"goroutines": own("goroutine"), "no profile": strings.Repeat("x", 1000), "truncated": own("heap")[:100],
 	} {
 		if p, err := Read(strings.NewReader(text)); !errors.Is(err, ErrNotHeap) {
 			t.Errorf("%s: %+v, %v", name, p, err)
@@ -111,8 +110,7 @@ func TestNotHeap(t *testing.T) {
 	}
 }
 
-// TestBomb: what unpacks to far more than any profile is refused, and not held.
-func TestBomb(t *testing.T) {
+func TestDecompressionBomb(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	zeros := make([]byte, 1<<20)
@@ -129,8 +127,7 @@ func TestBomb(t *testing.T) {
 	}
 }
 
-// TestResident: the parts of a real server's resident memory make it together, and most
-// of it is known.
+// The parts of a real server's resident memory add up, and most of it is attributed.
 func TestResident(t *testing.T) {
 	const resident = 562_565_120 // mem of /varz at the time of the profile
 	const text = "heap profile: 1: 2 [3: 4] @ heap/1048576\n\n# runtime.MemStats\n# HeapAlloc = 474736504\n# HeapIdle = 82984960\n# HeapInuse = 481280000\n# HeapReleased = 671744\n" +
@@ -149,16 +146,16 @@ func TestResident(t *testing.T) {
 		}
 	}
 	if sum != resident || rest < -resident/10 || rest > resident/10 {
-		t.Errorf("%+v make %d, of which the rest is %d", parts, sum, rest)
+		t.Errorf("%+v: sum %d, rest %d", parts, sum, rest)
 	}
 	if parts := p.Resident(resident, nil); len(parts) != 2 || parts[1].Bytes != resident-p.Bytes {
-		t.Errorf("without the runtime's figures: %+v", parts)
+		t.Errorf("without stats: %+v", parts)
 	}
 	if parts := p.Resident(0, nil); parts != nil {
-		t.Errorf("of nothing: %+v", parts)
+		t.Errorf("without input: %+v", parts)
 	}
 	if _, found := ReadStats(strings.NewReader("# HeapInuse = 3\n")); found {
-		t.Error("figures without HeapAlloc are taken")
+		t.Error("stats without HeapAlloc were accepted")
 	}
 }
 
@@ -180,12 +177,12 @@ func FuzzRead(f *testing.F) {
 			sum += s.Bytes
 		}
 		if sum != p.Bytes {
-			t.Errorf("%d of %d bytes are sorted", sum, p.Bytes)
+			t.Errorf("%d of %d bytes are classified", sum, p.Bytes)
 		}
 	})
 }
 
-// TestReadManyNames: a small profile may name one place again and again.
+// A small profile can reference one location many times.
 func TestReadManyNames(t *testing.T) {
 	f := &profile.Function{ID: 1, Name: serverPackage + "(*raft).run"}
 	l := &profile.Location{ID: 1, Line: slices.Repeat([]profile.Line{{Function: f}}, 10_000)}

@@ -11,9 +11,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// TestAccount: an account tells of more streams than one answer has, with their consumers.
-func TestAccount(t *testing.T) {
-	s := started(t, "")
+func TestStreamsPaginates(t *testing.T) {
+	s := startServer(t, "")
 	nc, err := nats.Connect(clientURL(s, "app"))
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +22,7 @@ func TestAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const many = 300 // an answer has 256
+	const many = 300 // a page holds 256
 	for i := range many {
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprint("S", i), Subjects: []string{fmt.Sprint("s", i)}}); err != nil {
 			t.Fatal(err)
@@ -44,17 +43,16 @@ func TestAccount(t *testing.T) {
 		t.Fatalf("%d streams, %v missing, %v", len(all), missing, err)
 	}
 	consumers := 0
-	for _, one := range all {
-		consumers += len(one.Consumers)
+	for _, stream := range all {
+		consumers += len(stream.Consumers)
 	}
 	if consumers != 2 {
 		t.Errorf("%d consumers", consumers)
 	}
 }
 
-// TestAccountRefuses: who may not ask is told why.
-func TestAccountRefuses(t *testing.T) {
-	s := started(t, fmt.Sprintf(`accounts {
+func TestStreamsErrors(t *testing.T) {
+	s := startServer(t, fmt.Sprintf(`accounts {
   APP { jetstream: enabled, users: [ { user: app, password: %[1]s, permissions: { publish: "elsewhere" } } ] }
   SYSTEM { users: [ { user: system, password: %[1]s } ] }
 }`, secret))
@@ -64,13 +62,13 @@ func TestAccountRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
-		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-		defer stop()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
 		go func() { // a forbidden request gets no reply, so end it once the server has objected
 			for client.nc.LastError() == nil && ctx.Err() == nil {
 				time.Sleep(time.Millisecond)
 			}
-			stop()
+			cancel()
 		}()
 		if _, _, err := client.Streams(ctx, false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", user, err, want)

@@ -9,17 +9,13 @@ import (
 	"time"
 )
 
-// TestArchived: the servers of an archive answer with what was gathered, also where that has several pages.
 func TestArchived(t *testing.T) {
 	archive := func(files map[string]string) *zip.Reader {
 		var data bytes.Buffer
 		w := zip.NewWriter(&data)
-		for _, name := range []string{"variables/0001", "health/0001", "jetstream_info/0001", "jetstream_info/0002", "account_subs/0001", "account_subs/0002"} {
+		for _, name := range []string{"variables/0001", "health/0001", "jetstream_info/0001", "jetstream_info/0002"} {
 			if text := files[name]; text != "" {
 				dir := "capture/clusters/east/nats-0/"
-				if strings.HasPrefix(name, "account_") {
-					dir = "capture/accounts/SYS/servers/east__nats-0/"
-				}
 				out, err := w.Create(dir + name + ".json")
 				if err == nil {
 					_, err = out.Write([]byte(text))
@@ -46,36 +42,29 @@ func TestArchived(t *testing.T) {
 	if err != nil || len(servers) != 1 {
 		t.Fatal(servers, err)
 	}
-	look := Watch(t.Context(), servers, 0, time.Minute)[0].After
-	if look.Varz == nil || look.Varz.Version != "2.12.4" || look.Jsz == nil || len(look.Jsz.Accounts) != 2 || look.Health.Reasons() == nil || look.Routes != nil {
-		t.Errorf("%+v", look)
-	}
-	servers, _ = Archived(archive(map[string]string{
-		"variables/0001": `{"server_id":"A","system_account":"SYS"}`, "jetstream_info/0001": `{"now":"2026-05-02T03:00:00Z","meta_cluster":{},"api":{"level":2}}`,
-		"account_subs/0001": `{"subscriptions_list":[{"subject":"$JSC.SI.A.ONE","cid":7}]}`, "account_subs/0002": `{"subscriptions_list":[{"subject":"$JSC.SI.A.TWO","cid":8}]}`,
-	}))
-	if look := Take(t.Context(), servers[0], time.Minute); look.Timing("subsz").Error != "" || len(look.Unloaded) != 2 {
-		t.Errorf("the subscriptions of the system account: %+v", look)
+	snapshot := Watch(t.Context(), servers, 0, time.Minute)[0].After
+	if snapshot.Varz == nil || snapshot.Varz.Version != "2.12.4" || snapshot.Jsz == nil || len(snapshot.Jsz.Accounts) != 2 || snapshot.Health.Reasons() == nil || snapshot.Routes != nil {
+		t.Errorf("%+v", snapshot)
 	}
 	bomb := archive(map[string]string{"jetstream_info/0001": "{}", "jetstream_info/0002": "{}"})
 	for _, page := range bomb.File {
-		page.UncompressedSize64 = maxAnswer/2 + 1
+		page.UncompressedSize64 = maxResponse/2 + 1
 	}
 	if _, err := Archived(bomb); err == nil || !strings.Contains(err.Error(), "more than") {
-		t.Errorf("pages that are too large together: %v", err)
+		t.Errorf("oversized pages: %v", err)
 	}
 	servers, err = Archived(archive(map[string]string{"health/0001": `{"status":"ok"}`}))
 	if err != nil || len(servers) != 1 {
-		t.Fatal("a server without its variables is left out:", err)
+		t.Fatal("a server without varz is missing:", err)
 	}
 	if _, err := servers[0].Jsz(t.Context()); !errors.Is(err, errNotGathered) {
-		t.Errorf("what was not gathered: %v", err)
+		t.Errorf("missing artifact: %v", err)
 	}
 	servers, _ = Archived(archive(map[string]string{"variables/0001": `{"server_id":"A","now":"2026-05-02T03:00:00Z","jetstream":{}}`}))
 	if j, err := servers[0].Jsz(t.Context()); err != nil || !j.Disabled {
 		t.Errorf("a server without JetStream: %+v, %v", j, err)
 	}
 	if _, err := Archived(archive(nil)); err == nil {
-		t.Error("an archive of something else is taken")
+		t.Error("an unrelated archive was accepted")
 	}
 }

@@ -20,72 +20,70 @@ import (
 	"storebench/internal/safejson"
 )
 
-// DefaultPort is where nats-servers are mostly told to listen for monitoring.
+// DefaultPort is the conventional monitoring port.
 const DefaultPort = "8222"
 
-// At is the server with this monitoring port, such as http://127.0.0.1:8222; a scheme and
-// a port may be left out. A path is that of http_base_path; the name of an endpoint in it
-// is left out. It says of what is no such address how to write one.
-func At(address string) (*Server, error) { return through(client, address) }
+// At returns the server at a monitoring address such as http://127.0.0.1:8222. The scheme and port are
+// optional. A path is taken as http_base_path, without a trailing endpoint name.
+func At(address string) (*Server, error) { return newHTTPServer(client, address) }
 
 // Found is like At for an address discovered from a local process. The address is
 // untrusted: requests fail unless it resolves to an IP of this machine.
-func Found(address string) (*Server, error) { return through(local, address) }
+func Found(address string) (*Server, error) { return newHTTPServer(local, address) }
 
-func through(c *http.Client, address string) (*Server, error) {
-	at, err := parse(address)
+func newHTTPServer(c *http.Client, address string) (*Server, error) {
+	u, err := parseAddress(address)
 	if err != nil {
 		return nil, err
 	}
-	return &Server{Name: place(at), Found: c == local, ask: func(ctx context.Context, q question) (io.ReadCloser, error) {
-		to := at.JoinPath(q.endpoint)
-		to.RawQuery = q.query.Encode()
-		return fetch(ctx, c, to, q.endpoint == "healthz")
+	return &Server{Name: displayURL(u), Found: c == local, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+		to := u.JoinPath(req.endpoint)
+		to.RawQuery = req.query.Encode()
+		return fetch(ctx, c, to, req.endpoint == "healthz")
 	}}, nil
 }
 
-// endpoint finds /varz and its like at the end of a path.
-var endpoint = regexp.MustCompile(`/(var|js|health|conn|route|subs|subscriptions|gateway|leaf|account|accstat|raft|stacks|ipqueues|expvar)z$`)
+// endpointSuffix matches an endpoint name at the end of a path.
+var endpointSuffix = regexp.MustCompile(`/(var|js|health|conn|route|subs|subscriptions|gateway|leaf|account|accstat|raft|stacks|ipqueues|expvar)z$`)
 
-func parse(address string) (*url.URL, error) {
+func parseAddress(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
-	at, err := url.Parse(address)
-	if strings.Contains(address, "@") && (err != nil || strings.Contains(at.Path+at.RawQuery+at.Fragment, "@")) {
-		return nil, errAddress // a part of the password would be taken for the host
+	u, err := url.Parse(address)
+	if strings.Contains(address, "@") && (err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")) {
+		return nil, errAddress // part of the password would be parsed as the host
 	}
-	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Hostname() == "" {
-		return nil, errors.New("it takes the URL of a monitoring port (http_port in nats.conf), such as http://127.0.0.1:8222")
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return nil, errors.New("expected the URL of a monitoring port (http_port in nats.conf), such as http://127.0.0.1:8222")
 	}
-	if at.Port() == "" && at.Scheme == "http" {
-		at.Host = net.JoinHostPort(at.Hostname(), DefaultPort)
+	if u.Port() == "" && u.Scheme == "http" {
+		u.Host = net.JoinHostPort(u.Hostname(), DefaultPort)
 	}
-	if endpoint.MatchString(at.Path) {
-		at.Path = path.Dir(at.Path)
+	if endpointSuffix.MatchString(u.Path) {
+		u.Path = path.Dir(u.Path)
 	}
-	at.RawQuery, at.Fragment = "", ""
-	return at, nil
+	u.RawQuery, u.Fragment = "", ""
+	return u, nil
 }
 
-// place is an address as a person may read it: without a password or a query.
-func place(at *url.URL) string {
-	return (&url.URL{Scheme: at.Scheme, Host: at.Host, Path: strings.TrimSuffix(at.Path, "/")}).String()
+// displayURL formats u without its credentials and query.
+func displayURL(u *url.URL) string {
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")}).String()
 }
 
-// Fetch asks any port of a server over HTTP and gives the answer to read, such as a
-// profile's. An error names the address without what is secret in it.
-func Fetch(ctx context.Context, at *url.URL, read func(io.Reader) error) error {
-	answer, err := fetch(ctx, client, at, false)
+// Fetch sends a GET request to u, such as a profiling URL, and passes the response body to read.
+// Errors omit the credentials and query of u.
+func Fetch(ctx context.Context, u *url.URL, read func(io.Reader) error) error {
+	resp, err := fetch(ctx, client, u, false)
 	if err != nil {
-		return fmt.Errorf("ask %s: %w", place(at), err)
+		return fmt.Errorf("get %s: %w", displayURL(u), err)
 	}
-	defer answer.Close()
-	return read(io.LimitReader(answer, maxAnswer))
+	defer resp.Close()
+	return read(io.LimitReader(resp, maxResponse))
 }
 
-// client reuses connections, as an engine's probes ask many times a second. It asks nobody but
-// who was named.
+// client is for addresses that the user gave. It reuses connections, since probes poll many times per second.
 var client = newClient(&http.Transport{Proxy: http.ProxyFromEnvironment})
 
 // newClient sets the connection limits of t and returns a client that uses it
@@ -100,62 +98,60 @@ func newClient(t *http.Transport) *http.Client {
 	}
 }
 
-// fetch returns the body of an answer. One of health has one whatever its status, but where there is no such
-// endpoint.
-func fetch(ctx context.Context, c *http.Client, at *url.URL, health bool) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at.String(), nil)
+// fetch returns the response body. If health is set, any status but a redirect or 404 is a result, not an error.
+func fetch(ctx context.Context, c *http.Client, u *url.URL, health bool) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, errNotMonitoring // an error would name the whole address
+		return nil, errNotMonitoring // err contains the full URL
 	}
-	answer, err := c.Do(request)
+	resp, err := c.Do(req)
 	if err != nil {
 		return nil, explain(err)
 	}
-	if answer.StatusCode == http.StatusOK {
-		return answer.Body, nil
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
 	}
-	defer answer.Body.Close()
-	if to, err := answer.Location(); err == nil {
-		return nil, fmt.Errorf("it sends on to %s: name that address, if it is the server's", place(to))
+	defer resp.Body.Close()
+	if to, err := resp.Location(); err == nil {
+		return nil, fmt.Errorf("redirected to %s: use that address if it is the server", displayURL(to))
 	}
-	if health && answer.StatusCode != http.StatusNotFound {
-		return unhealthy(answer)
+	if health && resp.StatusCode != http.StatusNotFound {
+		return failedHealth(resp)
 	}
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
 	switch {
-	case answer.StatusCode == http.StatusNotFound:
+	case resp.StatusCode == http.StatusNotFound:
 		return nil, ErrNoEndpoint
-	case strings.Contains(string(said), "HTTP request to an HTTPS server"):
+	case strings.Contains(string(body), "HTTP request to an HTTPS server"):
 		return nil, errNeedsTLS
-	case answer.StatusCode == http.StatusUnauthorized, answer.StatusCode == http.StatusForbidden:
-		return nil, fmt.Errorf("it is refused (%s): something before the server wants a user and a password (http://USER:PASSWORD@HOST)", answer.Status)
+	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
+		return nil, fmt.Errorf("access denied (%s): a proxy requires credentials (http://USER:PASSWORD@HOST)", resp.Status)
 	}
-	return nil, fmt.Errorf("it answers %s; is it the port that was meant?", answer.Status)
+	return nil, fmt.Errorf("unexpected status %s: check the port", resp.Status)
 }
 
-// unhealthy is an answer of health that is an error. Where its body gives no reason, as that of something before
-// the server, the status is the reason.
-func unhealthy(answer *http.Response) (io.ReadCloser, error) {
-	var said Health
-	err := safejson.NewMemory(mostReasons).Decode(io.LimitReader(answer.Body, maxAnswer), &said)
-	if said.Errors == nil && (err != nil || said.Reasons() == nil) { // of many reasons the first are enough
-		said = Health{Status: "error", Error: "it answers " + answer.Status}
+// failedHealth returns the body of a failed health check. If the body has no reason, as that of a
+// proxy, the HTTP status is the reason.
+func failedHealth(resp *http.Response) (io.ReadCloser, error) {
+	var health Health
+	err := safejson.NewMemory(maxHealthBytes).Decode(io.LimitReader(resp.Body, maxResponse), &health)
+	if health.Errors == nil && (err != nil || health.Reasons() == nil) { // a truncated list is sufficient
+		health = Health{Status: "error", Error: "status " + resp.Status}
 	}
-	body, err := json.Marshal(said)
+	body, err := json.Marshal(health)
 	return io.NopCloser(bytes.NewReader(body)), err
 }
 
-// mostReasons bounds the reasons of bad health, in bytes: some 20,000.
-const mostReasons = 4 << 20
+// maxHealthBytes limits the decoded errors of a health check to about 20,000.
+const maxHealthBytes = 4 << 20
 
 var (
-	errNotMonitoring = errors.New("what answers there is no monitoring port of a nats-server (http_port in nats.conf, mostly 8222; 4222 is for clients)")
-	errAddress       = errors.New("the address is not valid: in a password write / as %2F, and so for ? # @ % , and blanks")
-	errNeedsTLS      = errors.New("the port speaks TLS: write https://")
+	errNotMonitoring = errors.New("not a nats-server monitoring port (http_port in nats.conf, usually 8222; 4222 is for clients)")
+	errAddress       = errors.New("invalid address: percent-encode / ? # @ % , and spaces in a password")
+	errNeedsTLS      = errors.New("the port requires TLS: use https://")
 )
 
-// explain says of an error what to do about it. None names the address, which may hold a
-// password.
+// explain adds a remedy to a transport error, and removes the URL, which may contain a password.
 func explain(err error) error {
 	var inner *url.Error
 	if errors.As(err, &inner) {
@@ -170,21 +166,21 @@ func explain(err error) error {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return err
 	case errors.As(err, &dns):
-		return fmt.Errorf("the name %s is not known here: %w", dns.Name, ErrUnreachable)
+		return fmt.Errorf("%w: cannot resolve %s", ErrUnreachable, dns.Name)
 	case strings.Contains(text, "connection refused"), strings.Contains(text, "actively refused"):
-		return fmt.Errorf("nothing listens there: %w; is monitoring on (http_port: 8222 in nats.conf, or -m 8222)?", ErrUnreachable)
+		return fmt.Errorf("%w: connection refused; is monitoring enabled (http_port: 8222 in nats.conf, or -m 8222)?", ErrUnreachable)
 	case errors.As(err, &record), strings.Contains(text, "HTTP response to HTTPS client"):
-		return errors.New("the port does not speak TLS: write http://")
+		return errors.New("the port does not support TLS: use http://")
 	case errors.As(err, &authority):
-		return fmt.Errorf("its certificate is of an unknown authority: name the authority's file in SSL_CERT_FILE")
+		return errors.New("the certificate is signed by an unknown authority: set SSL_CERT_FILE to the CA file")
 	case errors.As(err, &host):
-		return fmt.Errorf("its certificate is for another name: %w", host)
+		return fmt.Errorf("the certificate is for another host: %w", host)
 	case strings.Contains(text, "malformed HTTP"), errors.Is(err, io.EOF),
-		strings.Contains(text, "readLoopPeekFailLocked"): // it spoke before it was asked, as the port for clients does
+		strings.Contains(text, "readLoopPeekFailLocked"): // the client port sends INFO before any request
 		return errNotMonitoring
 	}
 	return err
 }
 
-// ErrUnreachable is of a server that cannot be reached: it is down, or its monitoring is off.
-var ErrUnreachable = errors.New("no connection")
+// ErrUnreachable means that the server is down or its monitoring port is disabled.
+var ErrUnreachable = errors.New("unreachable")

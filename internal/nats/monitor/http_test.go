@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestFound: a server of this machine is asked below any http_base_path and whatever its certificate; one that is named must prove itself.
+// TestFound checks that certificates are verified only for addresses that the user gave.
 func TestFound(t *testing.T) {
 	endpoints := http.NewServeMux()
 	endpoints.HandleFunc("/biz/varz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"server_id":"N"}`) })
@@ -23,10 +23,10 @@ func TestFound(t *testing.T) {
 		}
 		named, _ := At(port.URL + path)
 		if _, err := named.Varz(t.Context()); err == nil || named.Found {
-			t.Errorf("%s: an unknown certificate is taken", path)
+			t.Errorf("%s: an unknown certificate was accepted", path)
 		}
 	}
 	if local.Transport.(*http.Transport).Proxy != nil {
-		t.Error("a proxy is asked for a port of this machine")
+		t.Error("the local client uses a proxy")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"storebench/internal/safejson"
 )
 
-// endless is a text that never ends, with a number in each part.
+// endless is an infinite reader: head, then part formatted with an increasing number.
 type endless struct {
 	head, part string
 	n          int
@@ -29,10 +29,9 @@ func (e *endless) Read(to []byte) (int, error) {
 	return n, nil
 }
 
-// TestMemory: whatever a server answers, what is kept of it is no more than was granted, but for
-// what the runtime takes besides.
+// TestMemory checks that decoding stays within its budget, allowing for runtime overhead.
 func TestMemory(t *testing.T) {
-	const most = 16 << 20
+	const budget = 16 << 20
 	for name, tt := range map[string]struct {
 		in   io.Reader
 		into any
@@ -49,12 +48,12 @@ func TestMemory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := heap()
-			memory := safejson.NewMemory(most)
+			memory := safejson.NewMemory(budget)
 			err := memory.Decode(tt.in, tt.into)
-			kept := heap() - before
-			t.Logf("%d MB are kept of %d MB: %v", kept>>20, most>>20, err)
-			if err == nil || errors.Is(err, io.EOF) || kept > 2*most {
-				t.Errorf("%d MB are kept, %v", kept>>20, err)
+			retained := heap() - before
+			t.Logf("%d MB retained of %d MB: %v", retained>>20, budget>>20, err)
+			if err == nil || errors.Is(err, io.EOF) || retained > 2*budget {
+				t.Errorf("%d MB retained, %v", retained>>20, err)
 			}
 			runtime.KeepAlive(tt.into)
 		})

@@ -1,162 +1,182 @@
-// Package monitor asks nats-servers how they are: at the monitoring port over HTTP, or
-// through the system account as the nats CLI does. What a server's version does not tell
-// is absent from its answer, never zero. Nothing here changes a server, and no answer
-// keeps credentials.
+// Package monitor queries the monitoring endpoints of nats-server over HTTP, through the
+// system account, or from a `nats audit gather` archive. Requests do not modify a server, and
+// the response types hold no credentials, subjects or payloads.
 package monitor
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
+	"strconv"
 
 	"storebench/internal/safejson"
 )
 
-// Server is one nats-server that can be asked. Its methods are safe for concurrent use,
-// return when ctx ends, and give an error that names the server.
+// Server is a client for one nats-server. Its methods are safe for concurrent use, return when
+// ctx ends, and fail with a *RequestError.
 type Server struct {
-	// Name is what a person knows it by: its address without password, or its name in
-	// the cluster.
+	// Name is the address without credentials, or the server name.
 	Name string
-	// Queued says that the server answers one question after another, as it does for the
-	// system account: one that hangs keeps back all behind it, those of others too.
+	// Queued is set if the server handles requests sequentially, as it does for the system
+	// account. A hung request then blocks all later ones, including those of other clients.
 	Queued bool
-	// Found says that nobody named it: anybody may have started what answers there.
+	// Found is set if the address was discovered, not given by the user, and is thus untrusted.
 	Found bool
 
-	memory *safejson.Memory // for its answers; nil for as much as one may take
-	ask    func(context.Context, question) (io.ReadCloser, error)
+	memory *safejson.Memory // budget for decoded responses; nil for maxDecoded per response
+	send   func(context.Context, request) (io.ReadCloser, error)
 }
 
-// question is an endpoint with its options, as HTTP takes them and as the system account
-// does.
-type question struct {
+// request is an endpoint with its options for HTTP (query) and the system account (body).
+type request struct {
 	endpoint string
 	query    url.Values
 	body     map[string]any
 }
 
-// ErrNoEndpoint is of a server that has nothing at an endpoint: its version is older than
-// that, or JetStream is off.
-var ErrNoEndpoint = errors.New("there is no such endpoint (404): is it the port that was meant?")
+// RequestError is a failed request to an endpoint.
+type RequestError struct {
+	Server, Endpoint string
+	Err              error
+}
 
-// maxAnswer bounds what is read of an answer. 1,000 groups take under 1 MB; the stacks of a
-// server with 100,000 goroutines 100 MB.
-const maxAnswer = 256 << 20
+func (e *RequestError) Error() string {
+	return fmt.Sprintf("get %s from %s: %v", e.Endpoint, e.Server, e.Err)
+}
 
-// mostKept bounds what answers are once they are read, in bytes. One look at a server takes some
-// 55 MB for 10,000 replicated streams of three consumers, most of it for their 40,000 Raft groups.
-const mostKept = 384 << 20
+func (e *RequestError) Unwrap() error { return e.Err }
 
-// get asks and decodes the answer, which is JSON.
-func (s *Server) get(ctx context.Context, q question, into any) error {
-	return s.read(ctx, q, func(answer io.Reader) error {
+// ErrNoEndpoint means that the server is too old for an endpoint, or that JetStream is disabled.
+var ErrNoEndpoint = errors.New("no such endpoint (404): check the port")
+
+const (
+	// maxResponse limits the bytes read from a response. 1,000 Raft groups take under 1 MB, and the
+	// stacks of 100,000 goroutines 100 MB.
+	maxResponse = 256 << 20
+	// maxDecoded limits the memory of decoded responses, in bytes. A snapshot of 10,000 replicated
+	// streams with three consumers each takes about 55 MB.
+	maxDecoded = 384 << 20
+	// maxAccounts replaces the default page size of jsz, which is 1,024 accounts.
+	maxAccounts = 100_000
+)
+
+// Sharing returns copies of servers that share one memory budget for their responses. Each
+// discovered server gets its own fraction instead, so that it cannot starve the others.
+func Sharing(servers []*Server) []*Server {
+	shared := safejson.NewMemory(maxDecoded)
+	copies := make([]*Server, len(servers))
+	for i, s := range servers {
+		c := *s
+		if c.memory = shared; s.Found {
+			c.memory = safejson.NewMemory(maxDecoded / int64(len(servers)))
+		}
+		copies[i] = &c
+	}
+	return copies
+}
+
+// get decodes the JSON response to req into v.
+func (s *Server) get(ctx context.Context, req request, v any) error {
+	return s.read(ctx, req, func(body io.Reader) error {
 		memory := s.memory
 		if memory == nil {
-			memory = safejson.NewMemory(mostKept)
+			memory = safejson.NewMemory(maxDecoded)
 		}
-		err := memory.Decode(answer, into)
-		if tooMany := new(safejson.BudgetError); err == nil || ctx.Err() != nil || errors.As(err, &tooMany) {
+		err := memory.Decode(body, v)
+		if err == nil || errors.As(err, new(*safejson.BudgetError)) {
 			return err
 		}
 		return errNotMonitoring
 	})
 }
 
-func (s *Server) read(ctx context.Context, q question, read func(io.Reader) error) error {
-	answer, err := s.ask(ctx, q)
+func (s *Server) read(ctx context.Context, req request, read func(io.Reader) error) error {
+	body, err := s.send(ctx, req)
 	if err == nil {
-		defer answer.Close()
-		err = read(io.LimitReader(answer, maxAnswer))
+		defer body.Close()
+		err = read(io.LimitReader(body, maxResponse))
 	}
-	if ctx.Err() != nil { // whatever that made of the answer
+	if ctx.Err() != nil { // the response may be truncated
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("ask %s for %s: %w", s.Name, q.endpoint, err)
+		return &RequestError{s.Name, req.endpoint, err}
 	}
 	return nil
 }
 
-// Varz is what the server says of itself. It takes the server's own lock and, from 2.11 on,
-// JetStream's.
+// Varz returns general server state. It takes the server lock and, since 2.11, the JetStream lock.
 func (s *Server) Varz(ctx context.Context) (*Varz, error) {
 	v := &Varz{}
-	if err := s.get(ctx, question{endpoint: "varz"}, v); err != nil {
+	if err := s.get(ctx, request{endpoint: "varz"}, v); err != nil {
 		return nil, err
 	}
 	if v.ID == "" {
-		return nil, fmt.Errorf("ask %s for varz: %w", s.Name, errNotMonitoring)
+		return nil, &RequestError{s.Name, "varz", errNotMonitoring}
 	}
 	return v, nil
 }
 
-// allAccounts and allSubs are how many a server is to tell of, which are 1,024 where nobody says.
-const allAccounts, allSubs = "100000", "1000000"
-
-// Jsz is JetStream with every stream and consumer on the server. It takes the lock of each
-// store.
+// Jsz returns all streams and consumers on the server. It takes the lock of each store.
 func (s *Server) Jsz(ctx context.Context) (*Jsz, error) {
 	v := &Jsz{}
-	err := s.get(ctx, question{
+	err := s.get(ctx, request{
 		"jsz",
-		url.Values{"accounts": {"true"}, "streams": {"true"}, "consumers": {"true"}, "config": {"true"}, "raft": {"true"}, "limit": {allAccounts}},
-		map[string]any{"accounts": true, "streams": true, "consumer": true, "config": true, "raft": true, "limit": json.Number(allAccounts)},
+		url.Values{"accounts": {"true"}, "streams": {"true"}, "consumers": {"true"}, "config": {"true"}, "raft": {"true"}, "limit": {strconv.Itoa(maxAccounts)}},
+		map[string]any{"accounts": true, "streams": true, "consumer": true, "config": true, "raft": true, "limit": maxAccounts},
 	}, v)
-	if err == nil && v.Now.IsZero() { // any other JSON would be a server without streams
-		err = fmt.Errorf("ask %s for jsz: %w", s.Name, errNotMonitoring)
+	if err == nil && v.Now.IsZero() { // unrelated JSON would decode as a server without streams
+		err = &RequestError{s.Name, "jsz", errNotMonitoring}
 	}
 	return v, err
 }
 
-// Meta is the meta group as the server sees it; nil where it is in none.
+// Meta returns the server's view of the meta group, or nil if it is not a member.
 func (s *Server) Meta(ctx context.Context) (*Meta, error) {
 	var v Jsz
-	err := s.get(ctx, question{endpoint: "jsz"}, &v)
+	err := s.get(ctx, request{endpoint: "jsz"}, &v)
 	return v.Meta, err
 }
 
-// Raftz are the Raft groups of an account by name, an empty one is the system account with
-// the meta group. It takes each group's lock, so how long it takes shows for how long that
-// is held. Servers before 2.10.18 return ErrNoEndpoint, as do those without such a group.
+// Raftz returns the Raft groups of an account by name, or the meta group if account is empty. It
+// takes the lock of each group. Servers before 2.10.18 or without such a group return ErrNoEndpoint.
 func (s *Server) Raftz(ctx context.Context, account string) (map[string]Group, error) {
-	q := question{endpoint: "raftz"}
+	req := request{endpoint: "raftz"}
 	if account != "" {
-		q.query, q.body = url.Values{"acc": {account}}, map[string]any{"account": account}
+		req.query, req.body = url.Values{"acc": {account}}, map[string]any{"account": account}
 	}
-	var all map[string]map[string]Group
-	if err := s.get(ctx, q, &all); err != nil {
+	var byAccount map[string]map[string]Group
+	if err := s.get(ctx, req, &byAccount); err != nil {
 		return nil, err
 	}
 	var groups map[string]Group
-	for _, of := range all { // mostly one
-		groups = joined(groups, of)
+	for _, more := range byAccount {
+		groups = mergeGroups(groups, more)
 	}
 	return groups, nil
 }
 
-// joined adds more groups to some, and copies none where there were none.
-func joined(groups, more map[string]Group) map[string]Group {
-	if len(groups) == 0 {
-		return more
+// mergeGroups adds src to dst. If dst is empty, it returns src without copying it.
+func mergeGroups(dst, src map[string]Group) map[string]Group {
+	if len(dst) == 0 {
+		return src
 	}
-	maps.Copy(groups, more)
-	return groups
+	maps.Copy(dst, src)
+	return dst
 }
 
-// Healthz is what the server answers a probe of its health. Each answer that is not ok is
-// a warning in the server's log. A server that had no CPU for the millisecond in which it looks at its listeners says
-// that it is not ready, and names none (readyForConnections in server.go): it is asked once more.
+// Healthz runs the server's health check. The server logs a warning for each failure.
+//
+// A server that is descheduled for the millisecond in which it checks its listeners reports a
+// failure without naming a listener (readyForConnections in server.go). Healthz retries that once.
 func (s *Server) Healthz(ctx context.Context) (v *Health, err error) {
 	for range 2 {
 		v = &Health{}
-		err = s.get(ctx, question{"healthz", url.Values{"details": {"true"}}, map[string]any{"details": true}}, v)
+		err = s.get(ctx, request{"healthz", url.Values{"details": {"true"}}, map[string]any{"details": true}}, v)
 		if !slices.Contains(v.Reasons(), "failed to be ready for connections after 1ms: ") {
 			break
 		}
@@ -164,60 +184,24 @@ func (s *Server) Healthz(ctx context.Context) (v *Health, err error) {
 	return v, err
 }
 
-// Ipqueuesz are the queues inside the server that hold something, by name.
+// Ipqueuesz returns the server's non-empty internal queues by name.
 func (s *Server) Ipqueuesz(ctx context.Context) (map[string]Queue, error) {
 	var v map[string]Queue
-	err := s.get(ctx, question{endpoint: "ipqueuesz"}, &v)
+	err := s.get(ctx, request{endpoint: "ipqueuesz"}, &v)
 	return v, err
 }
 
-// Unloaded are the streams, as ACCOUNT > STREAM, for which a server of a cluster answers others, and which are not in its jsz.
-// Those that need a newer server show in this alone (setupInfoSub in jetstream_cluster.go). No other subject is kept.
-// One that is made at this moment looks the same. Each has the number of the client that answers for it: one that is made anew gets another.
-func (s *Server) Unloaded(ctx context.Context, system string, j *Jsz) (map[string]uint64, error) {
-	var v struct {
-		Subs []struct {
-			Subject string `json:"subject"`
-			Client  uint64 `json:"cid"`
-		} `json:"subscriptions_list"`
-	}
-	own := Server{Name: s.Name, ask: s.ask, memory: safejson.NewMemory(mostKept / 8)} // several for each Raft group, which are not kept
-	err := own.get(ctx, question{
-		"subsz", url.Values{"subs": {"true"}, "acc": {system}, "limit": {allSubs}},
-		map[string]any{"subscriptions": true, "account": system, "limit": json.Number(allSubs)},
-	}, &v)
-	has, names := map[string]bool{}, map[string]uint64{}
-	for _, a := range j.Accounts {
-		for _, stream := range a.Streams {
-			has[a.ID+"."+stream.Name] = true
-		}
-	}
-	for _, sub := range v.Subs {
-		if name, is := strings.CutPrefix(sub.Subject, "$JSC.SI."); is && !has[name] && !strings.ContainsAny(name, "*>") {
-			names[strings.Replace(name, ".", " > ", 1)] = sub.Client
-		}
-	}
-	return names, err
-}
-
-// Routez are the connections to the other servers of the cluster, several to each.
+// Routez returns the connections to the other servers of the cluster, several for each.
 func (s *Server) Routez(ctx context.Context) (*Routez, error) {
 	v := &Routez{}
-	return v, s.get(ctx, question{endpoint: "routez"}, v)
+	return v, s.get(ctx, request{endpoint: "routez"}, v)
 }
 
-// Connz asks for one client. It counts how long that takes; nothing is kept of the answer.
-func (s *Server) Connz(ctx context.Context) error {
-	return s.get(ctx, question{"connz", url.Values{"limit": {"1"}}, map[string]any{"limit": 1}}, &struct{}{})
-}
-
-// Stacksz is what every goroutine of the server does. It takes no lock, and so answers when
-// nothing else does; but it stops the server for a moment: some milliseconds for each 1,000
-// goroutines.
-func (s *Server) Stacksz(ctx context.Context) (*Stacks, error) {
-	var v *Stacks
-	err := s.read(ctx, question{"stacksz", nil, map[string]any{"name": "goroutine", "debug": 2}}, func(answer io.Reader) (err error) {
-		v, err = readStacks(answer)
+// Stacksz summarizes the server's goroutines. It takes no lock, so it responds when nothing else
+// does, but it pauses the server for a few milliseconds per 1,000 goroutines.
+func (s *Server) Stacksz(ctx context.Context) (v *Stacks, err error) {
+	err = s.read(ctx, request{"stacksz", nil, map[string]any{"name": "goroutine", "debug": 2}}, func(body io.Reader) (err error) {
+		v, err = parseStacks(body)
 		return err
 	})
 	return v, err

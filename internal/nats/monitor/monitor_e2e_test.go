@@ -10,8 +10,7 @@ import (
 	"testing"
 )
 
-// TestAnswerOfTooManyThings: what answers at an address may be anything.
-func TestAnswerOfTooManyThings(t *testing.T) {
+func TestOversizedResponse(t *testing.T) {
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"account_details":[{"stream_detail":[%s{}]}]}`, strings.Repeat("{},", 5_000_000))
 	}))

@@ -20,11 +20,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// secret is what no answer and no error may hold.
+// secret must not appear in any response or error.
 const secret = "canary-secret"
 
-// started is a nats-server with a system account and JetStream.
-func started(t *testing.T, more string) *server.Server {
+// startServer starts a nats-server with a system account and JetStream.
+func startServer(t *testing.T, more string) *server.Server {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	config := fmt.Sprintf(`server_name: one
@@ -52,7 +52,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	if !s.ReadyForConnections(30 * time.Second) {
-		t.Fatal("the server does not start")
+		t.Fatal("the server did not start")
 	}
 	return s
 }
@@ -63,10 +63,9 @@ func clientURL(s *server.Server, user string) string {
 	return fmt.Sprintf("nats://%s:%s@%s", user, secret, s.Addr())
 }
 
-// TestLook: over HTTP and through the system account a server tells the same, and nothing
-// secret.
-func TestLook(t *testing.T) {
-	s := started(t, monitored)
+// TestTake checks that HTTP and the system account return the same data, without secrets.
+func TestTake(t *testing.T) {
+	s := startServer(t, monitored)
 	nc, err := nats.Connect(clientURL(s, "app"))
 	if err != nil {
 		t.Fatal(err)
@@ -95,41 +94,32 @@ func TestLook(t *testing.T) {
 	if err != nil || len(all) != 1 || all[0].Name != "one" {
 		t.Fatalf("%v, %v", all, err)
 	}
-	for _, subject := range []string{"$JSC.SI.APP.ORDERS", "$JSC.SI.APP.NEWER", "$JSC.SI.>"} { // as a server of a cluster does
-		if _, err := system.nc.SubscribeSync(subject); err != nil || system.nc.Flush() != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, one := range []*Server{byHTTP, all[0]} {
-		l := Take(t.Context(), one, 10*time.Second)
+	for _, target := range []*Server{byHTTP, all[0]} {
+		l := Take(t.Context(), target, 10*time.Second)
 		if l.Varz == nil || l.Jsz == nil || l.Health == nil || l.Timing("connz").Error != "" {
 			t.Fatalf("%+v", l)
 		}
 		if v := l.Varz; v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.DiskWait == nil || v.MemoryLimit != nil || v.Memory <= 0 {
 			t.Errorf("%+v", v)
 		}
-		if a := l.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.MaxBytes != 1<<20 {
+		if a := l.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
 			t.Errorf("%+v", a)
 		}
 		if l.Health.Status != "ok" || !l.Answered() {
 			t.Errorf("%+v", l.Health)
 		}
-		if names, err := one.Unloaded(t.Context(), l.Varz.System, l.Jsz); err != nil || len(names) != 1 || names["APP > NEWER"] == 0 {
-			t.Errorf("%v, %v", names, err)
-		}
-		stacks, err := one.Stacksz(t.Context())
+		stacks, err := target.Stacksz(t.Context())
 		if err != nil || stacks.Goroutines < 10 {
 			t.Errorf("%+v, %v", stacks, err)
 		}
 		if text := fmt.Sprintf("%+v", l); strings.Contains(text, secret) {
-			t.Error("a look holds a secret")
+			t.Error("the snapshot contains a secret")
 		}
 	}
 }
 
-// TestRefused: what is wrong with an address is said, with what to do.
-func TestRefused(t *testing.T) {
-	s := started(t, monitored)
+func TestAddressErrors(t *testing.T) {
+	s := startServer(t, monitored)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -144,20 +134,20 @@ func TestRefused(t *testing.T) {
 	safe.Config.ErrorLog = log.New(io.Discard, "", 0)
 	safe.StartTLS()
 	defer safe.Close()
-	asked := false
-	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked = true }))
+	followed := false
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { followed = true }))
 	defer other.Close()
-	sends := httptest.NewServer(http.RedirectHandler(strings.Replace(other.URL, "//", "//me:"+secret+"@", 1), http.StatusFound))
-	defer sends.Close()
+	redirect := httptest.NewServer(http.RedirectHandler(strings.Replace(other.URL, "//", "//me:"+secret+"@", 1), http.StatusFound))
+	defer redirect.Close()
 	for address, want := range map[string]string{
-		"http://me:" + secret + "@" + free:            "nothing listens there",
+		"http://me:" + secret + "@" + free:            "connection refused",
 		s.Addr().String():                             "4222 is for clients",
-		"https://" + s.MonitorAddr().String():         "write http://",
-		strings.Replace(safe.URL, "https", "http", 1): "write https://",
-		sends.URL:                     "it sends on to " + other.URL,
+		"https://" + s.MonitorAddr().String():         "use http://",
+		strings.Replace(safe.URL, "https", "http", 1): "use https://",
+		redirect.URL:                  "redirected to " + other.URL,
 		safe.URL:                      "SSL_CERT_FILE",
-		page.URL + "?token=" + secret: "no monitoring port of a nats-server",
-		"http://" + s.MonitorAddr().String() + "/elsewhere": "is it the port that was meant",
+		page.URL + "?token=" + secret: "not a nats-server monitoring port",
+		"http://" + s.MonitorAddr().String() + "/elsewhere": "check the port",
 	} {
 		server, err := At(address)
 		if err != nil {
@@ -167,19 +157,18 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %q", address, err, want)
 		}
 	}
-	if asked {
-		t.Error("a server that nobody named was asked")
+	if followed {
+		t.Error("a redirect was followed")
 	}
 	for _, address := range []string{"", "nats://127.0.0.1:4222", "http://", "::", "http://me:12/pw@127.0.0.1:8222"} {
 		if _, err := At(address); err == nil {
-			t.Errorf("%q is taken", address)
+			t.Errorf("%q was accepted", address)
 		}
 	}
 }
 
-// TestRefusedLogin: a client that is not let in, or not in the system account, is told so.
-func TestRefusedLogin(t *testing.T) {
-	s := started(t, "")
+func TestLoginErrors(t *testing.T) {
+	s := startServer(t, "")
 	wrong := fmt.Sprintf("nats://nobody:%s@%s", secret, s.Addr())
 	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": errAddress,
 		"me:" + secret + "#1@127.0.0.1:1": errAddress} {
@@ -194,24 +183,23 @@ func TestRefusedLogin(t *testing.T) {
 	}
 	defer system.Close()
 	if _, err := system.Servers(t.Context()); !errors.Is(err, ErrRefused) {
-		t.Errorf("%v, want that it is not the system account", err)
+		t.Errorf("%v, want ErrRefused", err)
 	}
 }
 
-// TestHung: endpoints that hang are told with their time, and keep no others back; but
-// where a server answers in turn, those behind are not asked.
+// TestHung checks that a hung endpoint blocks later ones only on a queued server.
 func TestHung(t *testing.T) {
-	const wait = 200 * time.Millisecond
-	answers := func(ctx context.Context, q question) (io.ReadCloser, error) {
-		if q.endpoint == "raftz" {
+	const timeout = 200 * time.Millisecond
+	responses := func(ctx context.Context, req request) (io.ReadCloser, error) {
+		if req.endpoint == "raftz" {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
 		return io.NopCloser(strings.NewReader(`{"server_id":"A"}`)), nil
 	}
 	for _, queued := range []bool{false, true} {
-		l := Take(t.Context(), &Server{Name: "one", Queued: queued, ask: answers}, wait)
-		if hung := l.Timing("raftz"); !hung.Hung || hung.Took < wait || l.Varz == nil {
+		l := Take(t.Context(), &Server{Name: "one", Queued: queued, send: responses}, timeout)
+		if hung := l.Timing("raftz"); !hung.Hung || hung.Took < timeout || l.Varz == nil {
 			t.Errorf("%+v", l.Timings)
 		}
 		if behind := l.Timing("healthz"); (behind.Behind == "raftz") != queued || (l.Health == nil) != queued {
@@ -220,28 +208,27 @@ func TestHung(t *testing.T) {
 	}
 }
 
-// TestSettle: a consumer that is not current for a moment leaves a server healthy, and so does a probe in which it did
-// not get to look at its listeners. So does a stream that is missing for a moment. Nothing else does.
-func TestSettle(t *testing.T) {
+// TestRecheckHealth checks which health errors are treated as transient. Each key is a sequence of responses.
+func TestRecheckHealth(t *testing.T) {
 	texts := map[byte]string{'.': `{"status":"ok"}`, 'c': `{"errors":[{"error":"JetStream consumer 'A > S > C' is not current"}]}`, 's': `{"errors":[{"error":"JetStream stream 'A > S' is not current"}]}`}
 	texts['n'], texts['l'] = `{"error":"failed to be ready for connections after 1ms: "}`, `{"error":"failed to be ready for connections after 1ms: server"}`
 	texts['m'] = `{"error":"JetStream stream 'A > S' could not be recovered"}`
-	for answers, healthy := range map[string]bool{".m.": true, "mmml.": true, ".mmmmm": false, ".m?": false, ".n.": true, ".nn": false, ".l.": false, "..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
+	for responses, healthy := range map[string]bool{".m.": true, "mmml.": true, ".mmmmm": false, ".m?": false, ".n.": true, ".nn": false, ".l.": false, "..": true, ".c.": true, ".cc": false, ".cs": false, ".c?": false, "cc.": false, ".s.": false} {
 		n := 0
-		ask := func(_ context.Context, q question) (io.ReadCloser, error) {
-			if q.endpoint != "healthz" {
+		send := func(_ context.Context, req request) (io.ReadCloser, error) {
+			if req.endpoint != "healthz" {
 				return io.NopCloser(strings.NewReader("{}")), nil
 			}
 			n++
-			return io.NopCloser(strings.NewReader(texts[answers[n-1]])), nil
+			return io.NopCloser(strings.NewReader(texts[responses[n-1]])), nil
 		}
-		if h := Watch(t.Context(), []*Server{{Name: "one", ask: ask}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
-			t.Errorf("%s: %+v", answers, h)
+		if h := Watch(t.Context(), []*Server{{Name: "one", send: send}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
+			t.Errorf("%s: %+v", responses, h)
 		}
 	}
 }
 
-// TestLoginAtMaxConnections: the server closes the connection, mostly before a client has read why.
+// At max_connections the server usually closes the connection before the client has read the reason.
 func TestLoginAtMaxConnections(t *testing.T) {
 	if err := explainLogin(errors.New("write tcp: write: broken pipe")); !strings.Contains(err.Error(), "max_connections") {
 		t.Error(err)

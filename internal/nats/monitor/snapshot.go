@@ -5,141 +5,131 @@ import (
 	"context"
 	"errors"
 	"net/http/httptrace"
+	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// Look is what a server answered at one time. What it did not answer is nil, and Timings
-// say why.
-type Look struct {
-	Server  string           `json:"server"` // as Server.Name
+// Snapshot holds a server's responses at one time. A field is nil if its request failed; see Timings.
+type Snapshot struct {
+	Server  string           `json:"server"` // Server.Name
 	At      time.Time        `json:"at"`
-	Timings []Timing         `json:"timings"` // in the order in which the endpoints were asked
+	Timings []Timing         `json:"timings"` // in request order
 	Varz    *Varz            `json:"varz,omitempty"`
 	Jsz     *Jsz             `json:"jsz,omitempty"`
-	Groups  map[string]Group `json:"raftz,omitempty"` // of all accounts that were asked for
+	Groups  map[string]Group `json:"raftz,omitempty"` // the meta group and those of the largest accounts
 	Health  *Health          `json:"healthz,omitempty"`
 	Queues  map[string]Queue `json:"ipqueuesz,omitempty"`
 	Routes  *Routez          `json:"routez,omitempty"`
 	Stacks  *Stacks          `json:"stacksz,omitempty"`
-	// Unloaded is as Server.Unloaded has it.
-	Unloaded map[string]uint64 `json:"unloaded,omitempty"`
 }
 
-// Timing is how an endpoint answered.
+// Timing is the outcome of one request.
 type Timing struct {
-	Endpoint string        `json:"endpoint"` // "raftz" is that of the meta group, "raftz ACCOUNT" an account's
-	Took     time.Duration `json:"took_ns"`  // from the connection until the answer, or until it was given up
-	Hung     bool          `json:"hung,omitempty"`
+	Endpoint string        `json:"endpoint"`       // "raftz" for the meta group, "raftz ACCOUNT" for an account
+	Took     time.Duration `json:"took_ns"`        // excludes connection setup if the request succeeded
+	Hung     bool          `json:"hung,omitempty"` // the request timed out
 	Error    string        `json:"error,omitempty"`
-	// Behind names a hung endpoint for which this one was not asked.
+	// Behind is the hung endpoint because of which this request was skipped.
 	Behind string `json:"behind,omitempty"`
 }
 
-// mostAccounts is for how many accounts, those with the most streams, Raft groups are asked
-// for.
-const mostAccounts = 8
+// maxRaftzAccounts limits the accounts whose Raft groups a snapshot includes.
+const maxRaftzAccounts = 8
 
-// Take asks a server for everything at once and waits for each answer for so long at most.
-// Where its answers are queued it asks for one after the other, those that may hang last,
-// and for nothing behind one that does. Stacks are not part of it: see Stacksz.
-func Take(ctx context.Context, s *Server, wait time.Duration) *Look {
-	l := &Look{Server: s.Name, At: time.Now()}
-	t := &taking{server: s, look: l, wait: wait}
-	t.ask(ctx, "routez", into(s.Routez, &l.Routes))
-	t.ask(ctx, "ipqueuesz", into(s.Ipqueuesz, &l.Queues))
-	t.ask(ctx, "connz", func(ctx context.Context) (func(), error) { return func() {}, s.Connz(ctx) })
-	t.ask(ctx, "varz", into(s.Varz, &l.Varz))
-	t.ask(ctx, "jsz", into(s.Jsz, &l.Jsz))
-	t.ask(ctx, "raftz", t.groups(""))
-	t.ask(ctx, "healthz", into(s.Healthz, &l.Health))
-	t.all.Wait()
-	for _, account := range accounts(l.Jsz) {
-		t.ask(ctx, "raftz "+account, t.groups(account))
+// Take queries all endpoints but stacksz concurrently, each with the given timeout. If s.Queued is
+// set, it queries them sequentially, those that may hang last, and stops at the first that does.
+func Take(ctx context.Context, s *Server, timeout time.Duration) *Snapshot {
+	snap := &Snapshot{Server: s.Name, At: time.Now()}
+	b := &batch{server: s, snapshot: snap, timeout: timeout}
+	b.start(ctx, "routez", assign(s.Routez, &snap.Routes))
+	b.start(ctx, "ipqueuesz", assign(s.Ipqueuesz, &snap.Queues))
+	b.start(ctx, "connz", func(ctx context.Context) (func(), error) { // only its latency is used
+		return func() {}, s.get(ctx, request{"connz", url.Values{"limit": {"1"}}, map[string]any{"limit": 1}}, &struct{}{})
+	})
+	b.start(ctx, "varz", assign(s.Varz, &snap.Varz))
+	b.start(ctx, "jsz", assign(s.Jsz, &snap.Jsz))
+	b.start(ctx, "raftz", b.raftz(""))
+	b.start(ctx, "healthz", assign(s.Healthz, &snap.Health))
+	b.wg.Wait()
+	for _, account := range largestAccounts(snap.Jsz) {
+		b.start(ctx, "raftz "+account, b.raftz(account))
 	}
-	if v, j := l.Varz, l.Jsz; v != nil && v.System != "" && j != nil && j.Meta != nil && j.API.Level > 0 {
-		t.ask(ctx, "subsz", into(func(ctx context.Context) (map[string]uint64, error) { return s.Unloaded(ctx, v.System, j) }, &l.Unloaded))
-	}
-	t.all.Wait()
-	return l
+	b.wg.Wait()
+	return snap
 }
 
-// taking is a look under way.
-type taking struct {
-	server *Server
-	wait   time.Duration
-	all    sync.WaitGroup
-	mu     sync.Mutex
-	look   *Look
+// batch is the set of requests of one snapshot.
+type batch struct {
+	server   *Server
+	timeout  time.Duration
+	wg       sync.WaitGroup
+	mu       sync.Mutex // guards snapshot
+	snapshot *Snapshot
 }
 
-// asking asks an endpoint and returns how its answer is kept.
-type asking func(context.Context) (keep func(), err error)
+// fetcher sends a request and returns a function that stores the response in the snapshot.
+type fetcher func(context.Context) (store func(), err error)
 
-func into[T any](ask func(context.Context) (T, error), to *T) asking {
+func assign[T any](get func(context.Context) (T, error), field *T) fetcher {
 	return func(ctx context.Context) (func(), error) {
-		v, err := ask(ctx)
-		return func() { *to = v }, err
+		v, err := get(ctx)
+		return func() { *field = v }, err
 	}
 }
 
-func (t *taking) groups(account string) asking {
+func (b *batch) raftz(account string) fetcher {
 	return func(ctx context.Context) (func(), error) {
-		groups, err := t.server.Raftz(ctx, account)
-		return func() { t.look.Groups = joined(t.look.Groups, groups) }, err
+		groups, err := b.server.Raftz(ctx, account)
+		return func() { b.snapshot.Groups = mergeGroups(b.snapshot.Groups, groups) }, err
 	}
 }
 
-// ask asks an endpoint, beside the others where the server answers them at once.
-func (t *taking) ask(ctx context.Context, endpoint string, ask asking) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	timing := Timing{Endpoint: endpoint}
-	hung := slices.IndexFunc(t.look.Timings, func(o Timing) bool { return o.Hung })
-	if t.server.Queued && hung >= 0 {
-		timing.Behind = t.look.Timings[hung].Endpoint
+func (b *batch) start(ctx context.Context, endpoint string, f fetcher) {
+	b.mu.Lock()
+	timing, index := Timing{Endpoint: endpoint}, len(b.snapshot.Timings)
+	if i := slices.IndexFunc(b.snapshot.Timings, func(t Timing) bool { return t.Hung }); b.server.Queued && i >= 0 {
+		timing.Behind = b.snapshot.Timings[i].Endpoint
 	}
-	t.look.Timings = append(t.look.Timings, timing)
-	if timing.Behind != "" {
-		return
-	}
-	place := len(t.look.Timings) - 1
-	t.all.Go(func() { t.await(ctx, place, ask) })
-	if t.server.Queued {
-		t.mu.Unlock()
-		t.all.Wait()
-		t.mu.Lock()
+	b.snapshot.Timings = append(b.snapshot.Timings, timing)
+	b.mu.Unlock()
+	switch {
+	case timing.Behind != "":
+	case b.server.Queued:
+		b.run(ctx, index, f)
+	default:
+		b.wg.Go(func() { b.run(ctx, index, f) })
 	}
 }
 
-// await waits for an answer and keeps it, or says why there is none.
-func (t *taking) await(ctx context.Context, place int, ask asking) {
-	ctx, cancel := context.WithTimeout(ctx, t.wait)
+// run calls f and records the outcome in Timings[index].
+func (b *batch) run(ctx context.Context, index int, f fetcher) {
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	begin := time.Now()
-	var connecting atomic.Int64 // which is the network's doing
-	keep, err := ask(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connecting.Store(int64(time.Since(begin))) }}))
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	timing := &t.look.Timings[place]
-	timing.Took = time.Since(begin)
-	if err == nil {
-		timing.Took -= time.Duration(connecting.Load())
-		keep()
+	start := time.Now()
+	var setup atomic.Int64
+	store, err := f(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { setup.Store(int64(time.Since(start))) }}))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	timing := &b.snapshot.Timings[index]
+	timing.Took = time.Since(start)
+	if err != nil {
+		timing.Hung, timing.Error = errors.Is(err, context.DeadlineExceeded), errors.Unwrap(err).Error() // a *RequestError
 		return
 	}
-	timing.Hung, timing.Error = errors.Is(err, context.DeadlineExceeded), err.Error()
+	timing.Took -= time.Duration(setup.Load())
+	store()
 }
 
-// accounts are those whose Raft groups are asked for.
-func accounts(j *Jsz) (ids []string) {
+// largestAccounts returns the IDs of the accounts with the most streams.
+func largestAccounts(j *Jsz) (ids []string) {
 	if j == nil {
 		return nil
 	}
-	most := slices.SortedStableFunc(slices.Values(j.Accounts), func(a, b Account) int { return cmp.Compare(len(b.Streams), len(a.Streams)) })
-	for _, a := range most[:min(len(most), mostAccounts)] {
+	sorted := slices.SortedStableFunc(slices.Values(j.Accounts), func(a, b Account) int { return cmp.Compare(len(b.Streams), len(a.Streams)) })
+	for _, a := range sorted[:min(len(sorted), maxRaftzAccounts)] {
 		if len(a.Streams) > 0 {
 			ids = append(ids, cmp.Or(a.ID, a.Name))
 		}
@@ -147,9 +137,9 @@ func accounts(j *Jsz) (ids []string) {
 	return ids
 }
 
-// Timing is that of an endpoint; it has no name where that was not asked.
-func (l *Look) Timing(endpoint string) Timing {
-	for _, t := range l.Timings {
+// Timing returns the outcome of the request to endpoint, or the zero value if there was none.
+func (s *Snapshot) Timing(endpoint string) Timing {
+	for _, t := range s.Timings {
 		if t.Endpoint == endpoint {
 			return t
 		}
@@ -157,8 +147,7 @@ func (l *Look) Timing(endpoint string) Timing {
 	return Timing{}
 }
 
-// Answered reports whether the server answered anything. An answer of health may be that of something before
-// the server.
-func (l *Look) Answered() bool {
-	return slices.ContainsFunc(l.Timings, func(t Timing) bool { return t.Error == "" && t.Behind == "" && t.Endpoint != "healthz" })
+// Answered reports whether any request succeeded. It ignores healthz, whose response may come from a proxy.
+func (s *Snapshot) Answered() bool {
+	return slices.ContainsFunc(s.Timings, func(t Timing) bool { return t.Error == "" && t.Behind == "" && t.Endpoint != "healthz" })
 }

@@ -3,7 +3,6 @@ package monitor
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -57,28 +56,27 @@ github.com/nats-io/nats-server/v2/server.(*client).readLoop(0xc0001)
 `
 
 func TestStacks(t *testing.T) {
-	got, err := readStacks(strings.NewReader(stacks))
+	got, err := parseStacks(strings.NewReader(stacks))
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := &Stacks{
 		Goroutines: 7, Runnable: 1,
-		Disk:  []Doing{{"(*msgBlock).flushPendingMsgsLocked", "flush", 1, 2 * time.Minute}},
-		Slots: []Doing{{Function: "(*fileStore).writeFullState", Count: 2}},
-		Locks: []Doing{{Function: "(*raft).processVoteRequest", Count: 1, Since: time.Minute}},
+		Disk:      Sites{{"(*msgBlock).flushPendingMsgsLocked", "fsync", 1}},
+		Semaphore: Sites{{Function: "(*fileStore).writeFullState", Count: 2}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if _, err := readStacks(strings.NewReader("<html>")); err == nil {
-		t.Error("a page is taken for stacks")
+	if _, err := parseStacks(strings.NewReader("<html>")); err == nil {
+		t.Error("HTML was parsed as stacks")
 	}
 }
 
-// TestLogging: a write to a pipe that does not block waits in Go, and not in the kernel.
+// A write to a non-blocking pipe waits in the Go poller, not in a system call.
 func TestLogging(t *testing.T) {
 	for state, want := range map[string]bool{"syscall": true, "IO wait": true, "runnable": false} {
-		got, err := readStacks(strings.NewReader("goroutine 7 [" + state + "]:\nos.(*File).Write(0x1)\n" + serverPackage + "(*Server).Warnf.func1(0x1)\n"))
+		got, err := parseStacks(strings.NewReader("goroutine 7 [" + state + "]:\nos.(*File).Write(0x1)\n" + serverPackage + "(*Server).Warnf.func1(0x1)\n"))
 		if err != nil || got.Logging() != want {
 			t.Errorf("%s: %+v, %v", state, got, err)
 		}

@@ -19,31 +19,30 @@ import (
 	"github.com/synadia-io/orbit.go/natscontext"
 )
 
-// Login is how a client gets into an account, mostly the system account: by a context of the nats
-// CLI, or by a server's URL and a credentials file.
+// Login identifies a NATS connection: a nats CLI context, or a URL with an optional credentials file.
 type Login struct {
-	Context string // its name, or the path of its file; "" with no URL is the one selected
+	Context string // name or path; the selected context if both Context and URL are empty
 	URL     string
-	Creds   string // a file; may be empty, as where the URL has user and password
+	Creds   string // path of a credentials file
 }
 
-// System is a client in the system account, from which all servers can be asked. One in another account
-// can ask for that account's streams alone.
+// System is a NATS connection. In the system account it can query all servers, and in any other
+// account only the streams of that account.
 type System struct {
 	nc  *nats.Conn
-	api string // what the subjects of JetStream's API begin with
+	api string // subject prefix of the JetStream API
 }
 
-// ErrRefused is of a login that the server, or the system account, does not take.
+// ErrRefused means that the credentials are invalid or lack permission.
 var ErrRefused = errors.New("refused")
 
-// connectWait bounds how long one server may take to let a client in.
-const connectWait = 5 * time.Second
+// connectTimeout applies to each server that the client tries.
+const connectTimeout = 5 * time.Second
 
-// Connect connects a client. It is for the caller to close.
+// Connect opens a connection, which the caller must close. Errors contain no credentials.
 func Connect(login Login) (*System, error) {
-	silent := func(*nats.Conn, *nats.Subscription, error) {} // what fails is told by who asked
-	options := []nats.Option{nats.Name("storebench"), nats.Timeout(connectWait), nats.NoReconnect(), nats.ErrorHandler(silent)}
+	ignoreErrors := func(*nats.Conn, *nats.Subscription, error) {} // requests report their own errors
+	options := []nats.Option{nats.Name("storebench"), nats.Timeout(connectTimeout), nats.NoReconnect(), nats.ErrorHandler(ignoreErrors)}
 	var nc *nats.Conn
 	var err error
 	api := "$JS.API."
@@ -72,26 +71,26 @@ func explainLogin(err error) error {
 	text := strings.ToLower(err.Error())
 	switch {
 	case strings.Contains(text, "authorization violation"), strings.Contains(text, "authentication"):
-		return fmt.Errorf("log in: %w: the server does not take these credentials", ErrRefused)
+		return fmt.Errorf("log in: %w: the server rejected the credentials", ErrRefused)
 	case strings.Contains(text, "maximum connections"), strings.Contains(text, "broken pipe"), strings.Contains(text, "connection reset"):
-		return errors.New("log in: the server closed the connection at once, as it does at max_connections: name its monitoring port, or another server")
+		return errors.New("log in: the server closed the connection immediately, as it does at max_connections: use its monitoring port or another server")
 	case errors.Is(err, nats.ErrNoServers), strings.Contains(text, "connection refused"):
-		return fmt.Errorf("log in: %w: no server listens at the address given (it is that of clients, mostly port 4222)", ErrUnreachable)
+		return fmt.Errorf("log in: %w: connection refused (use the client port, usually 4222)", ErrUnreachable)
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):
-		return errors.New("log in: the server wants TLS, with a certificate that it knows (a context of the nats CLI names both)")
-	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these, and the next, may quote a password
+		return errors.New("log in: the server requires TLS or a client certificate (set them in a nats CLI context)")
+	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these and DNS errors may quote a password
 		return fmt.Errorf("log in: %w", errAddress)
 	case errors.As(err, new(*net.DNSError)):
-		return fmt.Errorf("log in: the name of the server is not known here: %w", ErrUnreachable)
+		return fmt.Errorf("log in: %w: cannot resolve the host name", ErrUnreachable)
 	}
 	return fmt.Errorf("log in: %w", err)
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (s *System) Close() { s.nc.Close() }
 
-// named is the part of an answer that names the server.
-type named struct {
+// statszResponse is the subset of a STATSZ response that identifies the server.
+type statszResponse struct {
 	Server struct {
 		Name string `json:"name"`
 		ID   string `json:"id"`
@@ -101,30 +100,29 @@ type named struct {
 	} `json:"statsz"`
 }
 
-// quiet is how long after an answer the next one may come: servers that live give theirs
-// at once.
-const quiet = time.Second
+// replyTimeout is how long to wait for further replies. Responsive servers reply immediately.
+const replyTimeout = time.Second
 
-// Servers are all that answer, and those that do not though others have a route to them.
+// Servers returns the servers that respond to a ping, and those to which they have a route.
 func (s *System) Servers(ctx context.Context) ([]*Server, error) {
-	all, err := s.answering(ctx)
+	all, err := s.ping(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	routes := make(chan Route)
-	for _, one := range all {
-		asked.Go(func() {
-			ctx, stop := context.WithTimeout(ctx, quiet)
-			defer stop()
-			if z, err := one.Routez(ctx); err == nil {
+	for _, server := range all {
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, replyTimeout)
+			defer cancel()
+			if z, err := server.Routez(ctx); err == nil {
 				for _, r := range z.Routes {
 					routes <- r
 				}
 			}
 		})
 	}
-	go func() { asked.Wait(); close(routes) }()
+	go func() { wg.Wait(); close(routes) }()
 	for r := range routes {
 		if r.RemoteID != "" && all[r.RemoteID] == nil {
 			all[r.RemoteID] = s.server(r.Remote, r.RemoteID)
@@ -133,12 +131,12 @@ func (s *System) Servers(ctx context.Context) ([]*Server, error) {
 	return slices.SortedFunc(maps.Values(all), func(a, b *Server) int { return strings.Compare(a.Name, b.Name) }), nil
 }
 
-// answering are the servers that answer, by their ids. This question has a queue of its own
-// in each server, so that no hung one keeps it back.
-func (s *System) answering(ctx context.Context) (map[string]*Server, error) {
-	answers := make(chan *nats.Msg, 1024)
+// ping returns the responsive servers by ID. STATSZ has its own queue in each server, so a hung
+// request does not block it.
+func (s *System) ping(ctx context.Context) (map[string]*Server, error) {
+	replies := make(chan *nats.Msg, 1024)
 	inbox := s.nc.NewInbox()
-	sub, err := s.nc.ChanSubscribe(inbox, answers)
+	sub, err := s.nc.ChanSubscribe(inbox, replies)
 	if err != nil {
 		return nil, err
 	}
@@ -147,41 +145,40 @@ func (s *System) answering(ctx context.Context) (map[string]*Server, error) {
 		return nil, err
 	}
 	servers := map[string]*Server{}
-	var late <-chan time.Time // once one has answered
-	for all := 1; len(servers) < all; {
+	var timeout <-chan time.Time // set by the first reply
+	for expected := 1; len(servers) < expected; {
 		select {
-		case <-late:
+		case <-timeout:
 			return servers, nil
 		case <-ctx.Done():
 			if len(servers) == 0 {
-				return nil, fmt.Errorf("no server answers in the system account within the time: %w", context.Cause(ctx))
+				return nil, fmt.Errorf("no server responded in the system account: %w", context.Cause(ctx))
 			}
 			return servers, nil
-		case m := <-answers:
+		case m := <-replies:
 			if m.Header.Get("Status") == "503" {
-				return nil, fmt.Errorf("%w: the user is not one of the system account (system_account in nats.conf)", ErrRefused)
+				return nil, fmt.Errorf("%w: the user is not in the system account (system_account in nats.conf)", ErrRefused)
 			}
-			var one named
-			if err := json.Unmarshal(m.Data, &one); err != nil || one.Server.ID == "" {
+			var reply statszResponse
+			if err := json.Unmarshal(m.Data, &reply); err != nil || reply.Server.ID == "" {
 				continue
 			}
-			all, late = max(all, one.Stats.Servers), time.After(quiet)
-			servers[one.Server.ID] = s.server(one.Server.Name, one.Server.ID)
+			expected, timeout = max(expected, reply.Stats.Servers), time.After(replyTimeout)
+			servers[reply.Server.ID] = s.server(reply.Server.Name, reply.Server.ID)
 		}
 	}
 	return servers, nil
 }
 
-// server is one that is asked through the system account.
 func (s *System) server(name, id string) *Server {
-	return &Server{Name: name, Queued: true, ask: func(ctx context.Context, q question) (io.ReadCloser, error) {
-		endpoint := strings.ToUpper(q.endpoint)
-		if q.endpoint == "stacksz" {
-			endpoint = "PROFILEZ" // which has a goroutine of its own
+	return &Server{Name: name, Queued: true, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+		endpoint := strings.ToUpper(req.endpoint)
+		if req.endpoint == "stacksz" {
+			endpoint = "PROFILEZ" // not queued behind other requests
 		}
 		var body []byte
-		if q.body != nil {
-			body, _ = json.Marshal(q.body) // of strings, numbers and truths
+		if req.body != nil {
+			body, _ = json.Marshal(req.body) // cannot fail for these types
 		}
 		reply, err := s.nc.RequestWithContext(ctx, "$SYS.REQ.SERVER."+id+"."+endpoint, body)
 		if errors.Is(err, nats.ErrNoResponders) {
@@ -190,19 +187,19 @@ func (s *System) server(name, id string) *Server {
 		if err != nil {
 			return nil, err
 		}
-		return unwrap(reply.Data, q.endpoint == "stacksz")
+		return unwrap(reply.Data, req.endpoint == "stacksz")
 	}}
 }
 
-// unwrap takes the data out of an answer of the system account.
-func unwrap(answer []byte, profile bool) (io.ReadCloser, error) {
+// unwrap removes the envelope from a response of the system account.
+func unwrap(reply []byte, profile bool) (io.ReadCloser, error) {
 	var a struct {
 		Data  json.RawMessage `json:"data"`
 		Error *struct {
 			Description string `json:"description"`
 		} `json:"error"`
 	}
-	if err := json.Unmarshal(answer, &a); err != nil {
+	if err := json.Unmarshal(reply, &a); err != nil {
 		return nil, errNotMonitoring
 	}
 	if a.Error != nil {

@@ -1,0 +1,44 @@
+package memory
+
+import (
+	"fmt"
+	"strings"
+
+	"storebench/internal/page"
+)
+
+// factorTable lists the factors that use at least minFraction of the heap.
+func (p *Profile) factorTable(title string, minFraction float64) page.Part {
+	t := page.Part{Title: title, Columns: []string{"purpose", "#size", "#share"}}
+	add := func(purpose string, bytes int64) {
+		if bytes > 0 && float64(bytes) >= minFraction*float64(p.Heap.Bytes) {
+			t.Rows = append(t.Rows, []string{purpose, page.Size(bytes), percent(bytes, p.Heap.Bytes)})
+		}
+	}
+	for _, s := range p.Heap.Factors {
+		add(s.Title, s.Bytes)
+	}
+	add("Unclassified", p.Heap.Rest)
+	if f := p.Heap.Factors; minFraction > 0 && len(f) > 0 && f[0].Bytes >= p.Heap.Rest && f[0].Advice != "" {
+		t.Rest = "To reduce the largest: " + f[0].Advice + "."
+	}
+	return t
+}
+
+func (p *Profile) residentTable() page.Part {
+	t := page.Part{Title: "Resident memory", Columns: []string{"part", "#size"}}
+	for _, part := range p.Heap.Resident(p.Resident, p.Stats) {
+		t.Rows = append(t.Rows, []string{part.Title, page.Size(max(part.Bytes, 0))})
+	}
+	return t
+}
+
+func (p *Profile) unknownTable() page.Part {
+	t := page.Part{Title: "Largest unclassified stacks", Columns: []string{"#size", "functions"}}
+	for _, s := range p.Heap.Unknown {
+		t.Rows = append(t.Rows, []string{page.Size(s.Bytes), strings.Join(s.Functions, " < ")})
+	}
+	return t
+}
+
+func percent(n, total int64) string { return fmt.Sprintf("%.0f%%", 100*float64(n)/float64(total)) }

@@ -1,0 +1,142 @@
+package servers
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/monitor"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+// maxEvidence limits the sentences of a finding.
+const maxEvidence = 4
+
+// Analyze evaluates the rules on each cluster of samples, which were collected at now.
+func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
+	a := diagnosis.Analysis{Source: diagnosis.Monitoring}
+	all, clusters := groupByCluster(slices.DeleteFunc(slices.Clone(samples), func(s Sample) bool { return s.Before == nil || s.After == nil }))
+	for _, r := range rules {
+		for _, c := range clusters {
+			if f := r.evaluate(c); f.Nodes != nil {
+				f.Until = now
+				a.Findings = append(a.Findings, f)
+			}
+		}
+	}
+	var remote []string
+	var answered int
+	for _, s := range all {
+		a.Nodes = append(a.Nodes, s.node())
+		if s.Answered() {
+			answered++
+			a.Checked = fmt.Sprintf("%s, 2 snapshots %s apart", measure.Plural(answered, "server"), page.Duration(s.elapsed()))
+		}
+		if s.Process == nil {
+			remote = append(remote, s.label)
+		}
+	}
+	for _, c := range clusters {
+		if names := unsampledPeers(c.servers); names != nil {
+			a.NotChecked = append(a.NotChecked, "monitoring of "+page.Names(names))
+		}
+	}
+	if slices.ContainsFunc(all, func(s *server) bool { return len(s.peers) > 0 && len(s.streams) > 0 && !s.spansInterval() }) {
+		a.NotChecked = append(a.NotChecked, fmt.Sprintf("replica consistency (needs snapshots %v apart)", minInterval))
+	}
+	if remote != nil {
+		a.NotChecked = append(a.NotChecked, "devices and cgroup limits of "+page.Names(remote))
+	}
+	a.Details = []page.Part{serverTable(all), ioTable(all)}
+	return a
+}
+
+func (s *server) node() diagnosis.Node {
+	n := diagnosis.Node{Name: s.label}
+	if s.Process != nil {
+		n.Version, n.StoreDir = s.Process.Version, s.Process.StoreDir
+	}
+	if v := s.varz(); v != nil {
+		if n.Version = v.Version; v.JetStream.Config != nil {
+			n.StoreDir = cmp.Or(n.StoreDir, strings.TrimSuffix(v.JetStream.Config.StoreDir, "/jetstream"))
+		}
+	}
+	return n
+}
+
+// evaluate returns the rule's finding for c. It has no nodes if the rule matches no server.
+func (r rule) evaluate(c *cluster) diagnosis.Finding {
+	f := diagnosis.Finding{ID: r.id, Severity: r.severity, Storage: r.storage, Kind: r.kind, Cause: r.cause, Summary: r.summary, Steps: r.steps}
+	var matched []*server
+	var evidence [][]string
+	for _, s := range c.servers {
+		if s.explained && r.role != independent {
+			continue
+		}
+		found := r.when.run(s)
+		if found == nil || r.unless.run(s) != nil {
+			continue
+		}
+		if disruption := r.failingIf.run(s); disruption != nil {
+			f.Severity, found = diagnosis.Failing, append(found, disruption...)
+		}
+		matched, evidence = append(matched, s), append(evidence, append(found, r.supporting.run(s)...))
+	}
+	for _, s := range matched { // after the loop, because checks consult the state of peers
+		f.Nodes = append(f.Nodes, s.label)
+		s.explained = s.explained || r.role == rootCause
+	}
+	for i := range maxEvidence { // every node's first sentence precedes any second one
+		for _, sentences := range evidence {
+			if i < len(sentences) && len(f.Evidence) < maxEvidence && !slices.Contains(f.Evidence, sentences[i]) {
+				f.Evidence = append(f.Evidence, sentences[i])
+			}
+		}
+	}
+	return f
+}
+
+// unknownCell marks a value that a server did not report.
+const unknownCell = "?"
+
+func serverTable(all []*server) page.Part {
+	t := page.Part{Title: "Servers", Columns: []string{"server", "version", "#uptime", "#CPU", "#memory", "slowest endpoint", "#replica lag"}}
+	for _, s := range all {
+		var slowest monitor.Timing
+		for _, timing := range s.After.Timings {
+			if timing.Took > slowest.Took {
+				slowest = timing
+			}
+		}
+		row := []string{s.label, unknownCell, unknownCell, unknownCell, unknownCell, slowest.Endpoint + " " + page.Duration(slowest.Took) + page.If(slowest.Hung, " (timeout)"), unknownCell}
+		if v := s.varz(); v != nil {
+			row[1], row[2], row[3], row[4] = v.Version, page.Duration(v.Now.Sub(v.Start).Round(time.Second)), percent(v.CPU/100), page.Size(v.Memory)
+		}
+		if _, lag := s.lag(); lag.groups > 0 {
+			row[6] = measure.Comma(int64(lag.entries))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+func ioTable(all []*server) page.Part {
+	t := page.Part{Title: "Goroutines in I/O, and the store's device", Columns: []string{"server", "#in file I/O", "#at semaphore", "device", "#busy", "#write", "#flush"}}
+	for _, s := range all {
+		row := append([]string{s.label}, slices.Repeat([]string{unknownCell}, 6)...)
+		if stacks := s.Before.Stacks; stacks != nil {
+			row[1], row[2] = measure.Comma(int64(stacks.Disk.Count())), measure.Comma(int64(stacks.Semaphore.Count()))
+		}
+		if d := s.device(); d.Name != "" {
+			row[3], row[4], row[5], row[6] = d.Name, percent(d.Busy), page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds)
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+func percent(fraction float64) string { return fmt.Sprintf("%.0f%%", 100*fraction) }

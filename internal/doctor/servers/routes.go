@@ -1,0 +1,134 @@
+package servers
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"storebench/internal/nats/monitor"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+// Thresholds for routes.
+const (
+	slowRTT      = 100 * time.Millisecond // the servers of a cluster are normally under 10 ms apart
+	contendedRTT = 500 * time.Millisecond // replaces slowRTT under CPU contention
+	routeBacklog = 1 << 20                // bytes in the send buffer
+)
+
+// route is one end of a connection in both snapshots. before is zero if the connection is new.
+type route struct{ before, after monitor.Route }
+
+func (r route) receivedNothing() bool {
+	return r.before.Remote == r.after.Remote && r.before.InBytes == r.after.InBytes
+}
+
+func (r route) sent() bool { return r.after.OutBytes > r.before.OutBytes }
+
+// backlogged ignores a buffer that filled only recently and is draining, as after one large message.
+func (r route) backlogged() bool {
+	draining := r.before.Pending < routeBacklog && r.before.OutBytes-r.before.Pending < r.after.OutBytes-r.after.Pending
+	return r.after.Pending >= routeBacklog && !draining
+}
+
+// routesTo returns the connections to the named server, or all if name is empty.
+func (s *server) routesTo(name string) (routes []route) {
+	if s.Before.Routes == nil || s.After.Routes == nil {
+		return nil
+	}
+	before := map[uint64]monitor.Route{}
+	for _, r := range s.Before.Routes.Routes {
+		before[r.ID] = r
+	}
+	for _, r := range s.After.Routes.Routes {
+		if name == "" || r.Remote == name {
+			routes = append(routes, route{before[r.ID], r})
+		}
+	}
+	return routes
+}
+
+func count[T any](items []T, match func(T) bool) (n int) {
+	for _, item := range items {
+		if match(item) {
+			n++
+		}
+	}
+	return n
+}
+
+// routeLoss detects that there is no route to peer, or that its data does not arrive. Silence alone
+// proves nothing: two followers may not talk for 10 s, and replies may use a gateway or leaf node.
+func (s *server) routeLoss(peer *server) string {
+	if s.After.Routes != nil && !s.After.Routes.To(peer.name) {
+		return fmt.Sprintf("%s has no route to %s, although both are running.", s.label, peer.label)
+	}
+	local, remote := s.routesTo(peer.name), peer.routesTo(s.name)
+	if s.elapsed() < minInterval || local == nil {
+		return ""
+	}
+	receiving, sending := len(local)-count(local, route.receivedNothing), count(remote, route.sent)
+	return page.If(receiving < sending && (receiving == 0 && slices.ContainsFunc(local, route.sent) || bytesMissing(local, remote)),
+		"Within %s, %s sent data to %s on %s, but it arrived on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), receiving)
+}
+
+// bytesMissing reports whether an idle local route lacks bytes that were sent before the first
+// snapshot. All first snapshots precede all second ones, so the byte count of a working idle route
+// lies between the two counts of its remote end. /routez does not identify that end, so any may match.
+func bytesMissing(local, remote []route) bool {
+	return slices.ContainsFunc(local, func(candidate route) bool {
+		received := candidate.after.InBytes
+		return count(local, func(r route) bool { return r.receivedNothing() && r.after.InBytes == received }) >
+			count(remote, func(r route) bool { return r.before.OutBytes <= received && received <= r.after.OutBytes })
+	})
+}
+
+// routeDown considers only running peers that have no problem of their own.
+func routeDown(s *server) string {
+	for _, p := range s.peers {
+		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Answered() {
+			return loss
+		}
+	}
+	return ""
+}
+
+func anyRouteDown(s *server) string {
+	for _, p := range s.peers {
+		if loss := s.routeLoss(p); loss != "" && p.Answered() {
+			return loss
+		}
+	}
+	return ""
+}
+
+func rtt(r route) time.Duration {
+	d, _ := time.ParseDuration(r.after.RTT) // 0 before the first ping
+	return d
+}
+
+func slowRoute(s *server) string {
+	for _, r := range s.routesTo("") {
+		name := r.after.Remote
+		peer := s.peer(name)
+		switch {
+		case peer != nil && peer.explained:
+		case rtt(r) >= slowRTT && (rtt(r) >= contendedRTT || !s.cpuContended()) && !s.isolatedSlowPing(name):
+			return fmt.Sprintf("A ping from %s to %s took %s (normal: under 10 ms).", s.label, name, page.Duration(rtt(r)))
+		case r.backlogged():
+			return fmt.Sprintf("%s has %s waiting to be sent to %s.", s.label, page.Size(r.after.Pending), name)
+		}
+	}
+	return ""
+}
+
+// isolatedSlowPing reports whether only one of several recent pings between two servers was slow.
+// Each end of each pooled route has its own, up to 30 s old.
+func (s *server) isolatedSlowPing(name string) bool {
+	routes := s.routesTo(name)
+	if peer := s.peer(name); peer != nil {
+		routes = append(routes, peer.routesTo(s.name)...)
+	}
+	return count(routes, func(r route) bool { return rtt(r) >= slowRTT }) == 1 && count(routes, func(r route) bool { return rtt(r) > 0 }) > 1
+}

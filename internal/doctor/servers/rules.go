@@ -1,0 +1,218 @@
+package servers
+
+import "storebench/internal/doctor/diagnosis"
+
+// check returns a sentence of evidence if a condition holds on a server, and "" otherwise.
+//
+// Unless a source is given, thresholds were chosen so that the recorded faults in
+// ../testdata/bundles exceed them and healthy clusters, even on a busy machine, do not.
+type check func(*server) string
+
+type checks []check
+
+// run returns the evidence of the checks that hold.
+func (cs checks) run(s *server) (evidence []string) {
+	for _, c := range cs {
+		if sentence := c(s); sentence != "" {
+			evidence = append(evidence, sentence)
+		}
+	}
+	return evidence
+}
+
+// role determines how a rule interacts with earlier ones.
+type role int
+
+const (
+	rootCause   role = iota // a server has at most one: the first that matches
+	symptom                 // reported only for servers without a root cause
+	independent             // always reported
+)
+
+// rule produces one finding per cluster for the servers that match it.
+type rule struct {
+	id, summary string
+	role        role
+	severity    diagnosis.Severity
+	storage     diagnosis.Answer
+	kind        diagnosis.Kind
+	cause       diagnosis.Cause
+	steps       []diagnosis.Step
+
+	when       checks // any one is a match
+	unless     checks // any one prevents a match
+	failingIf  checks // any one raises the severity to Failing
+	supporting checks // further evidence
+}
+
+// disruption shows that a shortage of CPU or memory affects JetStream.
+var disruption = checks{slowResponses, lastingHealthFailure, noMetaLeader, replicaLag}
+
+// mayLag shows that a server's replicas may still receive the messages that they lack.
+var mayLag = checks{replicaLag, anyRouteDown, locksHeld, goroutinesInIO}
+
+var (
+	readLog     = diagnosis.Step{Text: "Find the reason in the log of {node}.", Command: "storebench doctor nats.log"}
+	runLocally  = diagnosis.Step{Text: "On {node}, check the device, its limits and the log.", Command: "storebench doctor"}
+	checkDevice = diagnosis.Step{Text: "On {node}, check the device's latency, and the volume's IOPS and throughput limits.", Command: "iostat -x 1"}
+)
+
+// rules are evaluated in order. Errors come first. The I/O semaphore precedes the device, because
+// any device seems slow behind a small semaphore. Storage precedes memory and CPU, and the network
+// comes last, because a server that is blocked for any reason also stops reading from its routes.
+var rules = []rule{
+	{
+		id: "volume-full", summary: "The volume is full on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Full,
+		when: checks{healthError(`write error.*(no space left|quota exceeded)`), noFreeSpace}, supporting: checks{jetStreamDisabled},
+	},
+	{
+		id: "write-denied", summary: "JetStream may not write to its store on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Permission,
+		when: checks{healthError(`write error.*(permission denied|not permitted)`)},
+	},
+	{
+		id: "write-error", summary: "Writes to the store fail on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.IOError,
+		when: checks{healthError(` write error`), walErrors},
+	},
+	{
+		id: "jetstream-disabled", summary: "JetStream shut down on {node}, probably on a full volume", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Full,
+		when: checks{jetStreamDisabled}, steps: []diagnosis.Step{
+			{Text: "On {node}, check free space and inodes.", Command: "df -h {store}; df -i {store}"},
+			{Text: "If the volume is full, enlarge it. Do not delete files from the store."},
+			readLog,
+			{Text: "JetStream stays disabled until a restart. Copy the store of {node} first.", Command: diagnosis.CopyStore.Command},
+		},
+	},
+	{
+		id: "store-missing", summary: "The store's files have disappeared on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
+		when: checks{storeMissing}, steps: []diagnosis.Step{
+			{Text: "On {node}, check that the volume is mounted.", Command: "findmnt -T {store}"},
+			{Text: "Stop whatever removes the files, such as a cleanup job."},
+			{Text: "Do not restart {node} yet: streams with one replica would come back empty."},
+		},
+	},
+	{
+		id: "frozen-file-system", summary: "The store's file system is frozen on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{frozen}, supporting: checks{locksHeld, replicaLag}, steps: []diagnosis.Step{
+			{Text: "On {node}, look for a running snapshot or backup, or a suspended device.", Command: "dmsetup info -c"},
+			{Text: "If no snapshot is running, thaw the file system. The server needs no restart.", Command: "fsfreeze --unfreeze MOUNT_POINT"},
+		},
+	},
+	{
+		id: "log-blocked", summary: "{node} is blocked writing its log", severity: diagnosis.Failing, storage: diagnosis.Unknown,
+		when: checks{blockedOnLog}, unless: checks{hungDevice, saturatedDevice}, supporting: checks{locksHeld},
+		steps: []diagnosis.Step{{Text: "On {node}, check the container's log driver, the journal, or the volume of log_file."}},
+	},
+	{
+		id: "io-throttled", summary: "A cgroup I/O limit throttles storage on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{ioThrottled}, supporting: checks{goroutinesInIO, locksHeld, replicaLag}, steps: []diagnosis.Step{
+			{Text: "Raise io.max (blkio.throttle.* in cgroup v1) for the server on {node}. It takes effect without a restart."},
+			diagnosis.ReduceLoad, diagnosis.MoveLeaders,
+		},
+	},
+	{
+		id: "hung-volume", summary: "The volume is hung on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{hungDevice}, supporting: checks{goroutinesInIO, slowOperations, locksHeld, replicaLag},
+		steps: []diagnosis.Step{diagnosis.KernelLog, diagnosis.AvoidRestart, diagnosis.MoveLeaders},
+	},
+	{
+		id: "io-semaphore", summary: "File operations queue for the I/O semaphore on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{semaphoreWaits}, unless: checks{cpuQuotaExhausted, slowOperations, saturatedDevice}, supporting: checks{locksHeld, replicaLag},
+		steps: []diagnosis.Step{
+			{Text: "Do not restart any server: each restart triggers elections that queue for the same semaphore."},
+			{Text: "Reduce load until every Raft group has a leader.", Command: "nats server report jetstream"},
+			{Text: "Afterwards, raise max_concurrent_io (nats-server 2.12.14, 2.14.4 or later), or use fewer replicated consumers."},
+		},
+	},
+	{
+		id: "slow-device", summary: "Storage is too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{saturatedDevice}, supporting: checks{goroutinesInIO, locksHeld, replicaLag},
+		steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.AvoidRestart, checkDevice, diagnosis.MoveLeaders},
+	},
+	{
+		id: "slow-file-io", summary: "Storage is too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
+		when: checks{goroutinesInIO, slowOperations}, unless: checks{throttledWithIdleDevice}, supporting: checks{locksHeld, busyDevice, replicaLag},
+	},
+	{
+		id: "locks-held", summary: "Storage is probably too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Slow,
+		when: checks{locksHeld}, supporting: checks{busyDevice, replicaLag},
+	},
+	{
+		id: "catchup-memory", summary: "A catch-up is probably exhausting memory on {node}", severity: diagnosis.Warning, storage: diagnosis.Likely, kind: diagnosis.CatchupMemory,
+		when: checks{memoryDuringCatchup}, failingIf: disruption, supporting: checks{catchingUp},
+	},
+	{
+		id: "memory-limit", summary: "{node} is short of memory", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.Memory,
+		when: checks{nearMemoryLimit}, failingIf: disruption, supporting: checks{cpuSaturated},
+	},
+	{
+		id: "cpu-quota", summary: "A CPU limit throttles {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.CPU,
+		when: checks{cpuQuotaExhausted}, supporting: checks{idleDevice, slowResponses, replicaLag},
+	},
+	{
+		id: "stream-overload", summary: "Publishers overload a stream on {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.Overload,
+		when: checks{ingestBacklog}, supporting: checks{noIOWait, cpuSaturated}, unless: checks{busyDevice, ioUnobserved},
+	},
+	{
+		id: "cpu-saturated", summary: "{node} is short of CPU", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.CPU,
+		when: checks{cpuSaturated, cpuStarved}, failingIf: disruption, supporting: checks{idleDevice},
+	},
+	{
+		id: "slow-responses", summary: "{node} responds slowly to all requests", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
+		when: checks{slowResponses}, supporting: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
+	},
+	{
+		id: "unresponsive", summary: "{node} does not respond", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
+		when: checks{unresponsive}, failingIf: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
+	},
+	{
+		id: "route-down", summary: "Routes are down on {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.Network,
+		when: checks{routeDown}, supporting: checks{noIOWait, replicaLag},
+	},
+	{
+		// Never Failing, which would explain other symptoms: a past disk stall also delays pings.
+		id: "slow-route", summary: "Routes are slow on {node}", role: symptom, severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.Network,
+		when: checks{slowRoute},
+	},
+
+	{
+		id: "max-file-store", summary: "JetStream is at or near max_file_store on {node}", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Full,
+		when: checks{storeLimit(nearStoreLimit)}, failingIf: checks{storeLimit(atStoreLimit)}, steps: []diagnosis.Step{
+			{Text: "Pause publishers, and find the largest streams.", Command: "nats stream report"},
+			{Text: "If the volume has free space, raise max_file_store (a reload suffices since nats-server 2.12.7).", Command: "df -h {store}"},
+		},
+	},
+	{
+		id: "low-free-space", summary: "The volume is nearly full on {node}", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Full,
+		when: checks{lowFreeSpace}, unless: checks{noFreeSpace},
+	},
+	{
+		id: "stream-not-recovered", summary: "Streams could not be loaded from the store on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
+		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.InspectStore},
+	},
+	{
+		id: "replicas-differ", summary: "Replicas on {node} lack messages that other replicas have", role: independent, severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
+		when: checks{eachStream(missingMessages)}, unless: mayLag, steps: []diagnosis.Step{
+			{Text: "Before any restart or repair, copy the store of every server that has a replica.", Command: diagnosis.CopyStore.Command},
+			diagnosis.InspectStore, diagnosis.KernelLog,
+		},
+	},
+	{
+		id: "consumer-ahead", summary: "A stream on {node} has probably lost messages", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
+		when: checks{eachStream(consumerAhead)}, unless: mayLag,
+	},
+
+	{id: "no-meta-leader", summary: "{node} had no meta leader", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{noMetaLeader}},
+	{id: "no-stream-leader", summary: "Streams have no leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{eachStream(noStreamLeader)}},
+	{id: "pending-entries", summary: "Raft entries are piling up on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{pendingEntries}},
+	{
+		id: "unhealthy", summary: "The health check fails on {node}", role: independent, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
+		when: checks{healthFailure}, failingIf: checks{lastingHealthFailure},
+	},
+	{id: "endpoint-timeout", summary: "Monitoring requests hang on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{endpointTimeouts}},
+	{id: "backlog", summary: "Requests are queuing up on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{ingestBacklog, metaBacklog}, supporting: checks{busyDevice}},
+	{id: "replica-lag", summary: "Replicas are behind on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{replicaLag, catchingUp}},
+	{
+		id: "peer-lag", summary: "Peers of {node} are behind", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
+		when: checks{unsampledPeerLag}, steps: []diagnosis.Step{diagnosis.QueryServers},
+	},
+}

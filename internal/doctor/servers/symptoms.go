@@ -1,0 +1,214 @@
+package servers
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/nats/monitor"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+// Thresholds for symptoms.
+const (
+	highLag          = 200             // Raft entries
+	longSilence      = 5 * time.Second // a leader sends a heartbeat every second
+	longIngestQueue  = 5_000           // messages waiting to be stored
+	longCatchupQueue = 1_000           // messages fetched but not stored
+	longMetaQueue    = 100             // API requests
+	manyPending      = 10_000          // append entries; paeWarnThreshold in nats-server's raft.go
+	maxPending       = 20_000          // paeDropThreshold
+)
+
+func unresponsive(s *server) string {
+	if !s.Answered() {
+		return fmt.Sprintf("No endpoint of %s responded within %s, in two attempts.", s.label, page.Duration(s.After.Timing("routez").Took))
+	}
+	return page.If(!s.After.Answered(), "%s responded to the first snapshot, but not to the second.", s.label)
+}
+
+func endpointTimeouts(s *server) string {
+	var hung []string
+	for _, t := range s.After.Timings {
+		if t.Hung {
+			hung = append(hung, "/"+t.Endpoint)
+		}
+	}
+	return page.If(hung != nil, "On %s, %s timed out: a store's lock is held, or the response is very large.", s.label, page.Names(hung))
+}
+
+// healthError returns a check that quotes the first error of /healthz that matches pattern.
+func healthError(pattern string) check {
+	re := regexp.MustCompile(pattern)
+	return func(s *server) string {
+		reasons := slices.DeleteFunc(s.After.Health.Reasons(), func(r string) bool { return !re.MatchString(r) })
+		if len(reasons) == 0 {
+			return ""
+		}
+		return fmt.Sprintf("/healthz on %s reports %.240q%s.", s.label, reasons[0], page.If(len(reasons) > 1, " and %s", measure.Plural(len(reasons)-1, "more error")))
+	}
+}
+
+var healthFailure = healthError("")
+
+// lastingHealthFailure holds if both health checks failed. An error about a consumer counts only if
+// it repeats, because a new consumer is briefly not current.
+func lastingHealthFailure(s *server) string {
+	after := s.After.Health.Reasons()
+	lasting := slices.ContainsFunc(s.Before.Health.Reasons(), func(r string) bool {
+		_, repeated := slices.BinarySearch(after, r)
+		return repeated || !strings.Contains(r, "JetStream consumer ")
+	})
+	return page.If(lasting && after != nil && s.elapsed() >= time.Second, "The health check of %s also failed %s earlier.", s.label, page.Duration(s.elapsed()))
+}
+
+func noMetaLeader(s *server) string {
+	leaderless := func(j *monitor.Jsz) bool { return j != nil && j.Meta != nil && j.Meta.Leader == "" }
+	return page.If(leaderless(s.Before.Jsz) && leaderless(s.After.Jsz), "%s had no meta leader in either snapshot.", s.label)
+}
+
+func noStreamLeader(s *server, name string, r replica) string {
+	return page.If(r.leaderless(), "On %s, stream %s had no leader in either snapshot.", s.label, name)
+}
+
+func metaBacklog(s *server) string {
+	j := s.After.Jsz
+	if j == nil || j.Meta == nil || j.Meta.Requests < longMetaQueue {
+		return ""
+	}
+	return fmt.Sprintf("On %s, %s are waiting for the meta group.", s.label, measure.Plural(j.Meta.Requests, "API request"))
+}
+
+// streamQueue matches the name of a stream's ingest or catch-up queue, and captures account, stream and kind.
+var streamQueue = regexp.MustCompile(`^\[ACC:(.*)\] stream '(.*)' (messages|snapshot)$`)
+
+// longestQueue returns the stream with the longest queue of a kind, and the queue's length.
+func longestQueue(snap *monitor.Snapshot, kind string) (stream string, length int64) {
+	for _, name := range slices.Sorted(maps.Keys(snap.Queues)) {
+		if m, n := streamQueue.FindStringSubmatch(name), int64(snap.Queues[name].Pending); m != nil && m[3] == kind && n > length {
+			stream, length = m[2], n
+		}
+	}
+	return stream, length
+}
+
+func ingestBacklog(s *server) string {
+	_, before := longestQueue(s.Before, "messages")
+	stream, after := longestQueue(s.After, "messages")
+	return page.If(min(before, after) >= longIngestQueue, "On %s, %s messages are waiting to be stored in stream %s.", s.label, measure.Comma(after), stream)
+}
+
+func catchingUp(s *server) string {
+	if stream, n := longestQueue(s.After, "snapshot"); n >= longCatchupQueue {
+		return fmt.Sprintf("%s is catching up on stream %s: %s fetched messages are not stored yet.", s.label, stream, measure.Comma(n))
+	}
+	n := 0
+	for _, g := range s.After.Groups {
+		if g.CatchingUp || g.Paused {
+			n++
+		}
+	}
+	return page.If(n > 0, "%s is catching up in %s.", s.label, measure.Plural(n, "Raft group"))
+}
+
+// pendingEntries reports the Raft group with the most unapplied entries, and when it will reach the
+// server's limit. A group that catches up is expected to have many.
+func pendingEntries(s *server) string {
+	pending := func(g monitor.Group) int64 { return int64(g.PIndex - min(g.PIndex, g.Applied)) }
+	var group string
+	var n int64
+	for name, g := range s.After.Groups {
+		if p := pending(g); !g.CatchingUp && !g.Paused && (p > n || p == n && name < group) {
+			group, n = name, p
+		}
+	}
+	if n < manyPending {
+		return ""
+	}
+	var outlook string
+	if before, ok := s.Before.Groups[group]; n >= maxPending {
+		outlook = fmt.Sprintf(" The limit of %s is reached.", measure.Comma(maxPending))
+	} else if ok && n > pending(before) && s.elapsed() > 0 {
+		rate := float64(n-pending(before)) / s.elapsed().Seconds()
+		outlook = fmt.Sprintf(" At %.0f entries/s, they reach the limit of %s in %s.", rate, measure.Comma(maxPending), page.Seconds(float64(maxPending-n)/rate))
+	}
+	return fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are in the WAL, not lost.%s", s.label, group, measure.Comma(n), outlook)
+}
+
+// lag summarizes one server's replicas as their leaders see them.
+type lag struct {
+	groups, behind int
+	entries        uint64        // maximum
+	silence        time.Duration // maximum
+}
+
+func (l *lag) add(r monitor.Replica) {
+	if l.groups++; r.Lag >= highLag || r.Active >= longSilence || r.Offline {
+		l.behind++
+	}
+	l.entries, l.silence = max(l.entries, r.Lag), max(l.silence, r.Active)
+}
+
+// describe returns evidence if the named server is behind both in l and in the earlier snapshot.
+func (l lag) describe(name string, earlier lag) string {
+	return page.If(l.behind > 0 && earlier.behind > 0, "%s is behind in %d of %s%s%s.", name, l.behind, measure.Plural(l.groups, "Raft group"),
+		page.If(l.entries > 0, ", by up to %s entries", measure.Comma(int64(l.entries))),
+		page.If(l.silence >= longSilence, ", and has been silent for up to %s", page.Duration(l.silence)))
+}
+
+// followerLag returns, for both snapshots, the lag of each follower in the meta group and the
+// streams that leaders lead.
+func followerLag(leaders ...*server) (before, after map[string]lag) {
+	before, after = map[string]lag{}, map[string]lag{}
+	for _, leader := range leaders {
+		addFollowers(before, leader.name, leader.Before.Jsz)
+		addFollowers(after, leader.name, leader.After.Jsz)
+	}
+	return before, after
+}
+
+func addFollowers(byName map[string]lag, leader string, j *monitor.Jsz) {
+	if j == nil {
+		return
+	}
+	var followers []monitor.Replica
+	if j.Meta != nil && j.Meta.Leader == leader {
+		followers = append(followers, j.Meta.Replicas...)
+	}
+	for _, a := range j.Accounts {
+		for _, stream := range a.Streams {
+			if stream.Cluster != nil && stream.Cluster.Leader == leader {
+				followers = append(followers, stream.Cluster.Replicas...)
+			}
+		}
+	}
+	for _, r := range followers {
+		l := byName[r.Name]
+		l.add(r)
+		byName[r.Name] = l
+	}
+}
+
+func (s *server) lag() (before, after lag) {
+	return s.cluster.lagBefore[s.name], s.cluster.lagAfter[s.name]
+}
+
+func replicaLag(s *server) string {
+	before, after := s.lag()
+	return after.describe(s.label, before)
+}
+
+// unsampledPeerLag detects a lagging follower that was not queried, whose disk may be the cause.
+func unsampledPeerLag(s *server) string {
+	before, after := followerLag(s)
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if evidence := after[name].describe(name, before[name]); evidence != "" && name != s.name && s.peer(name) == nil {
+			return evidence + " It was not queried."
+		}
+	}
+	return ""
+}
