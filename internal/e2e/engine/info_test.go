@@ -130,7 +130,7 @@ func TestInfoOnHungVolume(t *testing.T) {
 	hang(t, v)
 	o := clitest.Run(t, "info", v.Path(), "-o", "json")
 	expect(t, o, 3)
-	if got := parseInfo(t, o.Stdout); !got.Volume.Unresponsive || got.Hints[0].Name != "volume-silent" || got.Machine.Clock == nil {
+	if got := parseInfo(t, o.Stdout); !got.Volume.Unresponsive || got.Hints[0].Name != "volume-silent" || got.Machine.Memory == nil {
 		t.Error(o.Stdout)
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 // Host describes this machine without its name.
 func Host() results.Host {
-	facts := host.Own()
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: facts.Clock}
+	facts := host.Counters()
+	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: host.Clock()}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])

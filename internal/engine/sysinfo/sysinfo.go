@@ -1,4 +1,4 @@
-// Package sysinfo collects read-only facts about a volume and the machine, for info and doctor.
+// Package sysinfo collects read-only facts about a volume and the machine.
 // Workers do the reading, so every call returns even if a volume hangs.
 package sysinfo
 
@@ -44,7 +44,7 @@ const (
 )
 
 // Collect returns the facts of dir's volume and of the machine. If the volume hangs, its facts
-// come from the mount table and are marked Silent. Other failures are in the machine's Unread.
+// come from the mount table and are marked Unresponsive. Other failures are in the machine's Unread.
 func Collect(ctx context.Context, dir string) (system.Volume, host.Facts, error) {
 	_, rest := Machine(ctx, dir)
 	return rest()
@@ -76,7 +76,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 	}
 	machine, failed := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
 	if failed != nil && ctx.Err() == nil {
-		machine.Unread = append(machine.Unread, host.Unread{What: "the machine", Why: failed.Error(), Incomplete: true})
+		machine.Unread = append(machine.Unread, host.Unread{What: "machine's state", Why: failed.Error(), Incomplete: true})
 	}
 	return machine, func() (system.Volume, host.Facts, error) {
 		complete := machine
@@ -108,7 +108,7 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 		return on, nil
 	case errors.Is(err, worker.ErrTimeout) && on.Path != "":
 		on.Unresponsive = true
-		on.Notes = append(on.Notes, fmt.Sprintf("the volume gave no answer within %v", worker.IdleTimeout))
+		on.Notes = append(on.Notes, fmt.Sprintf("the volume did not respond within %v", worker.IdleTimeout))
 		return on, nil
 	}
 	return on, task.RestoreUsage(err)
@@ -139,10 +139,10 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			continue
 		}
 		s := machine.Servers[i]
-		unread := host.Unread{What: fmt.Sprintf("the store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
+		unread := host.Unread{PID: s.PID, What: fmt.Sprintf("store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
 		unread.Hangs, unread.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, errTooLarge)
 		if !unread.Hangs && !unread.Incomplete {
-			unread.Remedy = "run it as root or as the user of nats-server"
+			unread.Remedy = "run as root or as the server's user"
 		}
 		machine.Unread = append(machine.Unread, unread)
 	}
@@ -164,7 +164,7 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
-		return cmderr.Usagef("%s cannot be looked at (%v): name a directory on the volume", dir, errors.Unwrap(err))
+		return cmderr.Usagef("cannot access %s (%v): name a directory on the volume", dir, errors.Unwrap(err))
 	case err != nil:
 		return err
 	case !info.IsDir():
@@ -180,8 +180,7 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	}
 	latency, err := volume.DirectRead(found) // everything so far may have come from a cache
 	switch {
-	case errors.Is(err, volume.ErrNotSupported):
-		found.Notes = append(found.Notes, "whether its disk answers: there is nothing on it that this user may read past the page cache; run it as root")
+	case errors.Is(err, volume.ErrNotSupported): // ReadLatency stays 0
 	case err != nil:
 		found.ReadError = err.Error()
 	default:
@@ -194,7 +193,7 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]) error {
 	ctx, stop := context.WithTimeout(ctx, hostTimeout-hostMargin)
 	defer stop()
-	found := host.Look(ctx, host.Question{Devices: devices, Configured: readConfig})
+	found := host.Inspect(ctx, host.Options{Devices: devices, ReadConfig: readConfig})
 	for i := range found.Servers {
 		defaultSemaphore(&found.Servers[i])
 	}
@@ -206,7 +205,7 @@ func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]
 func readConfig(file string, maxBytes int64, lookupEnv func(string) (string, bool)) (host.Settings, error) {
 	c, err := config.Source{LookupEnv: lookupEnv, Open: openAsServer, MaxBytes: maxBytes}.Read(file)
 	return host.Settings{
-		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, Slots: c.MaxConcurrentIO,
+		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, MaxConcurrentIO: c.MaxConcurrentIO,
 		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath,
 	}, err
 }

@@ -10,8 +10,7 @@ import (
 	"storebench/results/system"
 )
 
-// limits reads the cgroups of a process: its number, or "self". Of a limit the lowest counts,
-// since each cgroup on the way up holds its tasks back.
+// limits returns the lowest limits among the cgroups of a process, given as a PID or "self".
 func (m machine) limits(process string) (*system.Limits, error) {
 	groups, err := m.Cgroups(process)
 	if err != nil {
@@ -19,75 +18,54 @@ func (m machine) limits(process string) (*system.Limits, error) {
 	}
 	l := &system.Limits{Version: groups.Version}
 	for _, g := range groups.CPU {
-		if cpus := g.CPUs(); l.CPUs == 0 || cpus > 0 && cpus < l.CPUs {
-			l.CPUs = cpus
-		}
+		l.CPUs = lowerLimit(l.CPUs, g.CPUs())
 		if t, _ := g.Throttling(); t.Seconds > l.ThrottledSeconds || l.Periods == 0 {
 			l.Periods, l.Throttled, l.ThrottledSeconds = t.Periods, t.Throttled, t.Seconds
 		}
 	}
-	for i, g := range groups.Memory {
+	for _, g := range slices.Backward(groups.Memory) { // ends with the process's own cgroup
 		memory := g.Memory()
-		l.Memory, l.MemoryHigh = lower(l.Memory, memory.Limit), lower(l.MemoryHigh, memory.High)
-		l.OOMKills = max(l.OOMKills, memory.OOMKills)
-		if i == 0 {
-			l.MemoryUsed = memory.Used
-		}
+		l.Memory, l.MemoryHigh = lowerLimit(l.Memory, memory.Limit), lowerLimit(l.MemoryHigh, memory.High)
+		l.OOMKills, l.MemoryUsed = max(l.OOMKills, memory.OOMKills), memory.Used
 	}
-	for i, g := range groups.IO {
+	for _, g := range groups.IO {
 		for _, line := range g.IOLimits() {
-			addIOLimit(l, strings.Fields(line))
-		}
-		if i == 0 {
-			l.IOWeight = g.IOWeight()
-			if text := g.IOPressure(); text != "" {
-				l.IOPressure = new(parseStall(text))
-			}
+			m.addIOLimit(l, line)
 		}
 	}
-	for i := range l.IO {
-		l.IO[i].Name = m.deviceName(l.IO[i].Device)
+	if len(groups.IO) > 0 {
+		l.IOWeight = groups.IO[0].IOWeight()
+		if text := groups.IO[0].IOPressure(); text != "" {
+			l.IOPressure = new(parsePressure(text))
+		}
 	}
 	return l, nil
 }
 
-// deviceName is the name of a block device by its number, "" where /sys does not show it.
-func (m machine) deviceName(number string) string {
-	target, err := os.Readlink(filepath.Join(m.Sys, "dev/block", number))
-	if err != nil {
-		return ""
-	}
-	return strings.ReplaceAll(filepath.Base(target), "!", "/")
-}
-
-// addIOLimit takes a line of io.max: a device's number, and limits such as wiops=100.
-func addIOLimit(l *system.Limits, fields []string) {
-	if len(fields) < 2 {
-		return
-	}
-	i := slices.IndexFunc(l.IO, func(known system.IOLimit) bool { return known.Device == fields[0] })
-	limit := system.IOLimit{Device: fields[0]}
-	if i >= 0 {
-		limit = l.IO[i]
-	}
-	of := map[string]*int64{"rbps": &limit.ReadBytes, "wbps": &limit.WriteBytes, "riops": &limit.Reads, "wiops": &limit.Writes}
-	for _, field := range fields[1:] {
-		key, value, _ := strings.Cut(field, "=")
+// addIOLimit merges a line of io.max, such as "8:0 rbps=max wiops=100", into l.
+func (m machine) addIOLimit(l *system.Limits, line string) {
+	device, settings, _ := strings.Cut(line, " ")
+	for setting := range strings.FieldsSeq(settings) {
+		key, value, _ := strings.Cut(setting, "=")
 		n, _ := strconv.ParseInt(value, 10, 64) // 0 for "max"
-		if to := of[key]; to != nil {
-			*to = lower(*to, n)
+		if n <= 0 {
+			continue
+		}
+		i := slices.IndexFunc(l.IO, func(limit system.IOLimit) bool { return limit.Device == device })
+		if i < 0 {
+			target, _ := os.Readlink(filepath.Join(m.Sys, "dev/block", device))
+			_, name := filepath.Split(target)
+			i, l.IO = len(l.IO), append(l.IO, system.IOLimit{Device: device, Name: strings.ReplaceAll(name, "!", "/")})
+		}
+		limit := &l.IO[i]
+		if field := map[string]*int64{"rbps": &limit.ReadBytes, "wbps": &limit.WriteBytes, "riops": &limit.Reads, "wiops": &limit.Writes}[key]; field != nil {
+			*field = lowerLimit(*field, n)
 		}
 	}
-	switch {
-	case i >= 0:
-		l.IO[i] = limit
-	case limit != system.IOLimit{Device: fields[0]}:
-		l.IO = append(l.IO, limit)
-	}
 }
 
-// lower is the lower of two limits, of which 0 is none.
-func lower(a, b int64) int64 {
+// lowerLimit returns the lower of two limits, where 0 means unlimited.
+func lowerLimit[T int64 | float64](a, b T) T {
 	if a <= 0 || b > 0 && b < a {
 		return max(0, b)
 	}

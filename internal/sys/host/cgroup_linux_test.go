@@ -1,31 +1,15 @@
 package host
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"storebench/internal/sys/linux"
 	"storebench/results/system"
 )
 
-// plant writes files below a directory: paths and texts, one after the other.
-func plant(t *testing.T, dir string, files ...string) {
-	t.Helper()
-	for i := 0; i < len(files); i += 2 {
-		path := filepath.Join(dir, files[i])
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(files[i+1]+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// TestLimits: of a pod's two cgroups the lower limit counts, on both versions.
+// The lowest limit of nested cgroups applies.
 func TestLimits(t *testing.T) {
 	const throttled = "nr_periods 1000\nnr_throttled 250\n"
 	for name, test := range map[string]struct {
@@ -55,13 +39,10 @@ func TestLimits(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := machine{Kernel: linux.Kernel{Proc: t.TempDir(), Sys: t.TempDir()}}
-			plant(t, m.Proc, "7/cgroup", test.cgroup)
-			plant(t, filepath.Join(m.Sys, "fs/cgroup"), test.files...)
-			plant(t, m.Sys, "dev/block/x", "")
-			if err := os.Symlink("../../devices/pci0/block/sda", filepath.Join(m.Sys, "dev/block/8:0")); err != nil {
-				t.Fatal(err)
-			}
+			m := fakeMachine(t)
+			writeFiles(t, m.Proc, "7/cgroup", test.cgroup)
+			writeFiles(t, filepath.Join(m.Sys, "fs/cgroup"), test.files...)
+			symlink(t, "../../devices/pci0/block/sda", m.Sys, "dev/block/8:0")
 			got, err := m.limits("7")
 			if err != nil {
 				t.Fatal(err)
@@ -73,7 +54,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestLimitOfDevice: partitions share their disk's limit, and other disks do not, however alike their names.
+// Partitions share the limit of their disk. Disks with similar names do not.
 func TestLimitOfDevice(t *testing.T) {
 	for _, tt := range []struct {
 		disk, device string

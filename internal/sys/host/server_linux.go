@@ -18,143 +18,112 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
-
-	"storebench/internal/sys/linux"
 )
 
-// program is the name of a nats-server's process, and module its main package's.
 const (
-	program = "nats-server"
-	module  = "github.com/nats-io/nats-server/v2"
+	serverProgram = "nats-server"
+	serverModule  = "github.com/nats-io/nats-server/v2"
 )
 
-// process is one of the machine's, with what of it could not be read.
+// Any user can start any number of processes named nats-server and control what they expose.
+// These limits keep such processes from hiding the real servers.
+const (
+	maxServers     = 32
+	serverTimeout  = 4 * time.Second // all servers are read concurrently
+	configTimeout  = 2 * time.Second
+	maxConfigBytes = 8 << 20 // of all servers together
+	maxNameBytes   = 4 << 10
+)
+
+// process is a candidate nats-server. Everything read from it is untrusted.
 type process struct {
 	procfs.Proc
-	kernel linux.Kernel
-	dir    string // in /proc
-	hidden []Unread
-	name   string
-	// environment is read once: a configuration may ask for a million variables.
-	environment func() ([]string, error)
+	machine  machine
+	dir      string // /proc/PID
+	suffixed bool   // its name only starts with nats-server
+	environ  func() ([]string, error)
+	unread   []Unread
 }
 
-// hide notes what a process does not show, with what helps where it is not for want of
-// permission. The error is not told: it may hold what stands in a configuration.
-func (p *process) hide(what string, err error, remedy string) {
+// noteUnread records a failure, but not the text of err, which may quote a configuration.
+func (p *process) noteUnread(what string, err error, remedy string) {
 	if err == nil {
 		return
 	}
-	why := "it cannot be read"
+	why := "not readable"
 	if errors.Is(err, fs.ErrPermission) {
-		why, remedy = "permission denied", "run this as root or as the user of nats-server, in a container with the capability SYS_PTRACE"
+		why, remedy = "permission denied", "run as root or as the server's user; a container needs the capability SYS_PTRACE"
 	}
-	i := slices.IndexFunc(p.hidden, func(u Unread) bool { return u.Why == why && u.Remedy == remedy })
-	if i < 0 {
-		p.hidden = append(p.hidden, Unread{What: fmt.Sprintf("nats-server %d: %s", p.PID, what), Why: why, Remedy: remedy})
+	if i := slices.IndexFunc(p.unread, func(u Unread) bool { return u.Why == why && u.Remedy == remedy }); i >= 0 {
+		p.unread[i].What = what + ", " + p.unread[i].What
 		return
 	}
-	p.hidden[i].What += ", " + what
+	p.unread = append(p.unread, Unread{What: fmt.Sprintf("%s of nats-server %d", what, p.PID), Why: why, Remedy: remedy, PID: p.PID})
 }
 
-// Anybody can name a process nats-server, have as many as he likes, and say what is to be read of
-// each. None may hide the others.
-const (
-	mostServers    = 32              // that are looked at, the first of each user before the second of any
-	serverWait     = 4 * time.Second // for what one shows; all are asked at the same time
-	configWait     = 2 * time.Second // for its configuration
-	mostConfigured = 8 << 20         // bytes of all their configurations
-)
-
-// readServers finds the nats-server processes.
-func (m machine) readServers(ctx context.Context, f *Facts, configured ReadSettings) {
-	table, err := procfs.NewFS(m.Proc)
+func (m machine) readServers(ctx context.Context, f *Facts, readConfig ConfigReader) {
+	found, err := m.candidates()
 	if err != nil {
-		f.unread("processes", err, "")
+		f.unread("list of processes", err.Error(), "")
 		return
 	}
-	all, err := table.AllProcs()
-	if err != nil {
-		f.unread("processes", err, "")
-		return
+	if excess := len(found) - maxServers; excess > 0 {
+		found = found[:maxServers]
+		f.unread(fmt.Sprintf("%d more processes named nats-server", excess), fmt.Sprintf("the limit is %d", maxServers), "")
 	}
-	found := m.named(all)
-	if more := len(found) - mostServers; more > 0 {
-		found = found[:mostServers]
-		f.unread(fmt.Sprintf("%d more processes named nats-server", more), fmt.Errorf("only %d processes of that name are looked at, the first ones of each user", mostServers), "")
-	}
-	ctx, stop := context.WithTimeout(ctx, serverWait)
-	defer stop()
-	for i, shown := range answers(ctx, found, func(p *process) shown { return m.server(p, configured, mostConfigured/int64(len(found))) }) {
-		if shown == nil {
-			f.Servers = append(f.Servers, Server{PID: found[i].PID})
-			f.unread(fmt.Sprintf("nats-server %d", found[i].PID), fmt.Errorf("no answer within %v", serverWait), "")
-			continue
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	for i, s := range mapUntilDone(ctx, found, func(p *process) Server { return p.server(readConfig, maxConfigBytes/int64(len(found))) }) {
+		if p := found[i]; s == nil {
+			f.Servers = append(f.Servers, Server{PID: p.PID})
+			f.unread(fmt.Sprintf("nats-server %d", p.PID), fmt.Sprintf("timed out after %v", serverTimeout), "")
+		} else if s.PID != 0 {
+			f.Servers, f.Unread = append(f.Servers, *s), append(f.Unread, p.unread...)
 		}
-		if shown.PID == 0 {
-			continue
-		}
-		f.Servers = append(f.Servers, shown.Server)
-		f.Unread = append(f.Unread, shown.hidden...)
 	}
 	if len(f.Servers) == 0 && m.InContainer() {
-		f.unread(Processes, errors.New("this container does not see the processes outside of it"),
-			"run it in the server's container; or set shareProcessNamespace: true in its pod, or hostPID: true to see the whole node, and give this container the capability SYS_PTRACE")
+		f.unread(Processes, "this container cannot see processes outside it",
+			"run in the server's container, or set shareProcessNamespace or hostPID in the pod and add the capability SYS_PTRACE")
 	}
 }
 
-// shown is a server with what its process does not show, and nothing of another program.
-type shown struct {
-	Server
-	hidden []Unread
-}
-
-// named are the processes that may be nats-servers by their names: the first of each user, then
-// the second of each. Names with a suffix are the last of their user.
-func (m machine) named(all procfs.Procs) []*process {
-	var found, suffixed []*process
+// candidates returns the processes whose name starts with nats-server, round-robin by user.
+// Each user's exact matches come first.
+func (m machine) candidates() ([]*process, error) {
+	table, err := procfs.NewFS(m.Proc)
+	if err != nil {
+		return nil, err
+	}
+	all, err := table.AllProcs()
+	bySuffix := map[bool][]*process{}
 	for _, proc := range all {
-		name, err := proc.Comm()
-		if err != nil || !strings.HasPrefix(name, program) {
-			continue
-		}
-		p := &process{Proc: proc, kernel: m.Kernel, dir: filepath.Join(m.Proc, strconv.Itoa(proc.PID)), name: name, environment: sync.OnceValues(proc.Environ)}
-		if name == program {
-			found = append(found, p)
-		} else {
-			suffixed = append(suffixed, p)
+		if name, _ := proc.Comm(); strings.HasPrefix(name, serverProgram) {
+			p := &process{Proc: proc, machine: m, dir: filepath.Join(m.Proc, strconv.Itoa(proc.PID)), suffixed: name != serverProgram, environ: sync.OnceValues(proc.Environ)}
+			bySuffix[p.suffixed] = append(bySuffix[p.suffixed], p)
 		}
 	}
-	found = append(found, suffixed...)
-	turn, of := map[*process]int{}, map[uint32]int{}
+	found, round, perUser := slices.Concat(bySuffix[false], bySuffix[true]), map[*process]int{}, map[uint32]int{}
 	for _, p := range found {
-		var owner uint32
-		if info, err := os.Stat(p.dir); err == nil {
-			owner = info.Sys().(*syscall.Stat_t).Uid
-		}
-		turn[p] = of[owner]
-		of[owner]++
+		var st syscall.Stat_t
+		_ = syscall.Stat(p.dir, &st) // a process that has exited counts as root's
+		round[p] = perUser[st.Uid]
+		perUser[st.Uid]++
 	}
-	slices.SortStableFunc(found, func(a, b *process) int { return turn[a] - turn[b] })
-	return found
+	slices.SortStableFunc(found, func(a, b *process) int { return round[a] - round[b] })
+	return found, err
 }
 
-// isServer goes by what the program was built from where a suffix of the name may mean another
-// one, such as nats-server-config-reloader.
-func (p *process) isServer() bool {
-	if p.name == program {
-		return true
+// server returns the zero Server for another program, such as nats-server-config-reloader.
+func (p *process) server(readConfig ConfigReader, maxBytes int64) Server {
+	build, err := buildinfo.ReadFile(filepath.Join(p.dir, "exe"))
+	if p.suffixed && (err != nil || build.Main.Path != serverModule) {
+		return Server{}
 	}
-	info, err := buildinfo.ReadFile(filepath.Join(p.dir, "exe"))
-	return err == nil && info.Main.Path == module
-}
-
-// server tells what a process shows.
-func (m machine) server(p *process, configured ReadSettings, mostConfigured int64) shown {
-	if !p.isServer() {
-		return shown{}
+	s := Server{PID: p.PID, Frozen: p.machine.Frozen(p.PID), Pod: p.pod()}
+	if err == nil {
+		s.Version, err = serverVersion(build)
 	}
-	s := Server{PID: p.PID, Frozen: m.Frozen(p.PID)}
+	p.noteUnread("version", err, "binaries built before Go 1.24 do not record it; see /varz")
 	if stat, err := p.Stat(); err == nil {
 		s.Resident = int64(stat.ResidentMemory())
 		if at, err := stat.StartTime(); err == nil {
@@ -164,99 +133,69 @@ func (m machine) server(p *process, configured ReadSettings, mostConfigured int6
 	if status, err := p.NewStatus(); err == nil {
 		s.User, s.CPUs = new(uint32(status.UIDs[3])), float64(len(status.CpusAllowedList))
 	}
-	var err error
-	s.Version, err = p.version()
-	p.hide("version", err, "its /varz has it; a program built by Go before 1.24 does not name it")
-	p.hide("GOMEMLIMIT and GOMAXPROCS", p.readEnvironment(&s), "")
-	s.Limits, err = m.limits(strconv.Itoa(p.PID))
-	p.hide("limits of its cgroups", err, "mount /sys/fs/cgroup")
-	if l := s.Limits; l != nil && l.CPUs > 0 && (s.CPUs == 0 || l.CPUs < s.CPUs) {
-		s.CPUs = l.CPUs
+	_, err = p.environ()
+	p.noteUnread("environment", err, "")
+	s.MemLimit, s.MaxProcs, s.GC = p.runtimeSetting("GOMEMLIMIT"), p.runtimeSetting("GOMAXPROCS"), p.runtimeSetting("GOGC")
+	if s.Limits, err = p.machine.limits(strconv.Itoa(p.PID)); err == nil {
+		s.CPUs = lowerLimit(s.CPUs, s.Limits.CPUs)
 	}
-	p.readStore(&s, configured, mostConfigured)
-	s.Pod = p.pod()
-	return shown{s, p.hidden}
+	p.noteUnread("cgroup limits", err, "mount /sys/fs/cgroup")
+	p.readSettings(&s, readConfig, maxBytes)
+	p.noteUnread("open files", p.readOpenFiles(&s), "")
+	s.Mount = p.mountOf(s.StoreDir)
+	return s
 }
 
-// pod is found by what Kubernetes mounts into a container: the account to ask it with, of
-// which the namespace alone is read, and the pod's name as the name of the host.
+func serverVersion(build *buildinfo.BuildInfo) (string, error) {
+	for _, module := range append(build.Deps, &build.Main) {
+		if version, _, _ := strings.Cut(module.Version, "+"); module.Path == serverModule && strings.HasPrefix(version, "v") {
+			return version[1:], nil
+		}
+	}
+	return "", errors.New("no version in the build information")
+}
+
+// pod returns nil outside Kubernetes. Of the service account, it reads only the namespace.
 func (p *process) pod() *Pod {
 	root, err := os.OpenRoot(filepath.Join(p.dir, "root"))
 	if err != nil {
 		return nil
 	}
 	defer root.Close()
-	name, err := readSmall(root, "etc/hostname")
-	if err != nil {
-		return nil
-	}
-	for _, run := range []string{"run", "var/run"} { // the second is mostly a link to the first
-		if namespace, err := readSmall(root, run+"/secrets/kubernetes.io/serviceaccount/namespace"); err == nil {
-			return &Pod{Name: strings.TrimSpace(string(name)), Namespace: strings.TrimSpace(string(namespace))}
+	for _, run := range []string{"run", "var/run"} {
+		if pod := (Pod{readName(root, "etc/hostname"), readName(root, run+"/secrets/kubernetes.io/serviceaccount/namespace")}); pod.Name != "" && pod.Namespace != "" {
+			return &pod
 		}
 	}
 	return nil
 }
 
-// mostOfName is more than a file with a name has in bytes.
-const mostOfName = 4 << 10
-
-// readSmall reads the beginning of a regular file. Anybody can have a root directory of his own,
-// with a pipe, a device or terabytes in the place of a name.
-func readSmall(root *os.Root, name string) ([]byte, error) {
-	info, err := root.Stat(name)
-	if err != nil {
-		return nil, err
+// readName returns the start of a regular file, or "". The path may be a pipe, a device or huge.
+func readName(root *os.Root, path string) string {
+	if info, err := root.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return ""
 	}
-	if !info.Mode().IsRegular() {
-		return nil, errors.New("not a regular file")
-	}
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe by now
+	file, err := root.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe
 	if err != nil {
-		return nil, err
+		return ""
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, mostOfName))
+	name, _ := io.ReadAll(io.LimitReader(file, maxNameBytes))
+	return strings.TrimSpace(string(name))
 }
 
-// version is what the Go toolchain noted in the program; older builds have none.
-func (p *process) version() (string, error) {
-	info, err := buildinfo.ReadFile(filepath.Join(p.dir, "exe"))
-	if err != nil {
-		return "", err
-	}
-	for _, part := range append(info.Deps, &info.Main) {
-		if version, _, _ := strings.Cut(part.Version, "+"); part.Path == module && strings.HasPrefix(version, "v") {
-			return strings.TrimPrefix(version, "v"), nil
-		}
-	}
-	return "", errors.New("the program does not name its version")
+var runtimeValue = regexp.MustCompile(`^(off|[0-9]{1,20}([KMGT]?i?B)?)$`)
+
+// runtimeSetting returns a variable of the Go runtime, or "" if its value could be a secret.
+func (p *process) runtimeSetting(name string) string {
+	value, _ := p.lookupEnv(name)
+	return runtimeValue.FindString(value)
 }
 
-// harmless is what the settings of Go's runtime look like: nothing else is told.
-var harmless = regexp.MustCompile(`^(off|[0-9]{1,20}([KMGT]?i?B)?)$`)
-
-// readEnvironment takes three settings of Go's runtime.
-func (p *process) readEnvironment(s *Server) error {
-	settings, err := p.environment()
-	if err != nil {
-		return err
-	}
-	wanted := map[string]*string{"GOMEMLIMIT": &s.MemLimit, "GOMAXPROCS": &s.MaxProcs, "GOGC": &s.GC}
-	for _, setting := range settings {
-		name, value, _ := strings.Cut(setting, "=")
-		if to := wanted[name]; to != nil && harmless.MatchString(value) {
-			*to = value
-		}
-	}
-	return nil
-}
-
-// variable is one of the process's environment.
-func (p *process) variable(name string) (value string, set bool) {
-	all, _ := p.environment() // that it cannot be read is told elsewhere
-	for _, one := range all {
-		if value, set = strings.CutPrefix(one, name+"="); set {
+func (p *process) lookupEnv(name string) (string, bool) {
+	environ, _ := p.environ() // server reports the error
+	for _, entry := range environ {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
 			return value, true
 		}
 	}

@@ -1,100 +1,74 @@
 package host
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"time"
 )
 
-// readHealth asks each disk for its health.
-func readHealth(ctx context.Context, f *Facts, disks []string) {
-	if len(disks) == 0 {
-		return
-	}
-	program, err := exec.LookPath("smartctl")
-	if err != nil {
-		f.unread("the health of the disks", errors.New("smartctl is not installed here"), "install smartmontools, and run it as root; a cloud's volume has no health to tell")
-		return
-	}
-	for _, name := range disks {
-		disk, err := askDisk(ctx, program, name)
+// readSMART runs smartctl for each physical disk among devices.
+func (m machine) readSMART(ctx context.Context, f *Facts, devices []string) {
+	for _, name := range devices {
+		hardware := filepath.Join(m.Sys, "block", name, "device")
+		driver, _ := os.Readlink(filepath.Join(hardware, "driver"))
+		if _, err := os.Stat(hardware); err != nil || filepath.Base(driver) == "virtio_blk" || filepath.Base(driver) == "vbd" {
+			continue
+		}
+		cmd := exec.CommandContext(ctx, "smartctl", "--json=c", "-n", "standby", "-i", "-H", "-A", "/dev/"+name)
+		cmd.WaitDelay = 100 * time.Millisecond
+		var disk Disk
+		output, err := cmd.Output()
+		if len(output) > 0 || err == nil { // the exit code is non-zero for an unhealthy disk
+			disk, err = parseSMART(name, output)
+		}
 		if err != nil {
-			f.unread("the health of "+name, err, "run it as root; a cloud's volume has no health to tell")
+			f.unread("SMART health of "+name, err.Error(), "install smartmontools and run as root; cloud volumes have no SMART data")
 			continue
 		}
 		f.Disks = append(f.Disks, disk)
 	}
 }
 
-// askDisk runs smartctl, which wakes no disk that sleeps (-n standby). Its exit code says
-// what is wrong with the disk, so its output counts.
-func askDisk(ctx context.Context, program, name string) (Disk, error) {
-	cmd := exec.CommandContext(ctx, program, "--json=c", "-n", "standby", "-i", "-H", "-A", "/dev/"+name)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.WaitDelay = &out, 100*time.Millisecond
-	if err := cmd.Run(); out.Len() == 0 {
-		return Disk{}, fmt.Errorf("smartctl: %w", errors.Join(err, ctx.Err()))
+func parseSMART(name string, output []byte) (Disk, error) {
+	var s struct {
+		Model     string                 `json:"model_name"`
+		SCSIModel string                 `json:"scsi_model_name"`
+		Defects   int64                  `json:"scsi_grown_defect_list"`
+		Status    struct{ Passed *bool } `json:"smart_status"`
+		NVMe      *struct {
+			Used   float64 `json:"percentage_used"`
+			Errors int64   `json:"media_errors"`
+		} `json:"nvme_smart_health_information_log"`
+		ATA struct {
+			Table []struct {
+				ID  int
+				Raw struct{ Value int64 }
+			}
+		} `json:"ata_smart_attributes"`
+		Smartctl struct{ Messages []struct{ String string } }
 	}
-	return parseDisk(name, out.Bytes())
-}
-
-// smart is what is taken of smartctl's document.
-type smart struct {
-	Model  string `json:"model_name"`
-	Scsi   string `json:"scsi_model_name"`
-	Status *struct {
-		Passed bool `json:"passed"`
-	} `json:"smart_status"`
-	NVMe *struct {
-		Used   int64 `json:"percentage_used"`
-		Errors int64 `json:"media_errors"`
-	} `json:"nvme_smart_health_information_log"`
-	ATA struct {
-		Table []struct {
-			ID  int `json:"id"`
-			Raw struct {
-				Value int64 `json:"value"`
-			} `json:"raw"`
-		} `json:"table"`
-	} `json:"ata_smart_attributes"`
-	Grown       int64 `json:"scsi_grown_defect_list"`
-	Temperature struct {
-		Current int64 `json:"current"`
-	} `json:"temperature"`
-	Tool struct {
-		Messages []struct {
-			Text string `json:"string"`
-		} `json:"messages"`
-	} `json:"smartctl"`
-}
-
-func parseDisk(name string, document []byte) (Disk, error) {
-	var s smart
-	if err := json.Unmarshal(document, &s); err != nil {
-		return Disk{}, fmt.Errorf("smartctl's answer: %w", err)
+	switch err := json.Unmarshal(output, &s); {
+	case err != nil:
+		return Disk{}, fmt.Errorf("parse smartctl output: %w", err)
+	case s.Status.Passed != nil || s.NVMe != nil:
+	case len(s.Smartctl.Messages) > 0:
+		return Disk{}, errors.New("smartctl: " + s.Smartctl.Messages[0].String)
+	default:
+		return Disk{}, errors.New("the disk has no SMART data")
 	}
-	if s.Status == nil && s.NVMe == nil {
-		if len(s.Tool.Messages) > 0 {
-			return Disk{}, errors.New("smartctl: " + s.Tool.Messages[0].Text)
-		}
-		return Disk{}, errors.New("the disk tells none")
-	}
-	disk := Disk{Name: name, Model: cmp.Or(s.Model, s.Scsi), Errors: s.Grown, Celsius: s.Temperature.Current}
-	if s.Status != nil {
-		disk.Healthy = &s.Status.Passed
-	}
+	disk := Disk{Name: name, Model: cmp.Or(s.Model, s.SCSIModel), Healthy: s.Status.Passed, Errors: s.Defects}
 	if s.NVMe != nil {
-		disk.Worn, disk.Errors = float64(s.NVMe.Used)/100, s.NVMe.Errors
+		disk.Worn, disk.Errors = s.NVMe.Used/100, s.NVMe.Errors
 	}
-	for _, attribute := range s.ATA.Table {
-		switch attribute.ID {
-		case 5, 197, 198: // reallocated, pending, uncorrectable sectors
-			disk.Errors += attribute.Raw.Value
+	for _, a := range s.ATA.Table {
+		if a.ID == 5 || a.ID == 197 || a.ID == 198 { // reallocated, pending and uncorrectable sectors
+			disk.Errors += a.Raw.Value
 		}
 	}
 	return disk, nil
