@@ -28,12 +28,13 @@ var (
 		diagnosis.Step{Text: "Identify the failed disk.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
 
 	volumeFull    = storage("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
+	noInodes      = storage("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
 	nearlyFull    = storage("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
 	overcommitted = storage("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
 	limitShrinks  = storage("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
 		diagnosis.Step{Text: "Set max_file_store above the size of the store and below the size of the volume."})
 
-	notPersistent  = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} does not survive a power failure")
+	notPersistent  = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
 	containerLayer = storage("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
 	temporaryStore = storage("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
 )

@@ -18,7 +18,6 @@ const (
 	recentMessage = time.Hour      // a kernel message up to this age is part of a current incident
 	staleMessage  = 24 * time.Hour // an older one is only listed
 	nearHighShare = 0.95           // of memory.high, above which the kernel throttles a cgroup
-	cpuPressure   = 0.5            // PSI cpu some; tasks also wait for a CPU on healthy machines
 	maxDirtyBytes = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
 )
 
@@ -116,9 +115,6 @@ func (a *analyzer) checkHost() {
 		}
 		if p.Memory.Some60 >= cause.MemoryPressure {
 			a.report(lowMemory, waited, "memory", percent(p.Memory.Some60), percent(cause.MemoryPressure))
-		}
-		if p.CPU.Some60 >= cpuPressure {
-			a.report(advisory("cpu-pressure", "The CPUs are contended"), waited, "a CPU", percent(p.CPU.Some60), percent(cpuPressure))
 		}
 	}
 	if m := a.Host.Memory; m != nil && m.Throttle > 0 && !a.Volume.InMemory() {

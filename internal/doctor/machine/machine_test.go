@@ -119,7 +119,7 @@ func TestAnalyze(t *testing.T) {
 		{"full", func(f fixture) { f.v.AvailableBytes = 4096 }, "failing yes full volume-full", ""},
 		{"nearly full", func(f fixture) { f.v.AvailableBytes = 2 << 30 }, "warning yes full volume-nearly-full", "2.0 GiB"},
 		{"small and empty", func(f fixture) { f.v.SizeBytes, f.v.AvailableBytes = 8<<20, 8<<20 }, "clear none", ""},
-		{"no inodes", func(f fixture) { f.v.InodesFree = 0 }, "failing yes full volume-full", "0 free inodes"},
+		{"no inodes", func(f fixture) { f.v.InodesFree = 0 }, "failing yes full no-inodes", "0 free inodes"},
 		{"few inodes", func(f fixture) { f.v.InodesFree = 500 }, "warning yes full volume-nearly-full", ""},
 		{"thin pool", func(f fixture) { f.v.AvailableBytes, f.v.Pool = 1<<30, system.ThinPool }, "warning yes full volume-nearly-full", "Enlarge the pool"},
 		{"full store", func(f fixture) { *f.v, f.s.Store.Used, f.s.Store.Available = system.Volume{}, 100<<30, 0 }, "failing yes full volume-full", ""},
@@ -154,7 +154,7 @@ func TestAnalyze(t *testing.T) {
 		{"memory.high", func(f fixture) { f.s.Limits.MemoryHigh, f.s.Limits.MemoryUsed = 1<<30, 1<<30 }, "warning none memory memory-pressure", ""},
 		{"memory pressure", func(f fixture) { f.Host.Pressure.Memory = busy }, "warning none memory memory-pressure", ""},
 
-		{"CPU pressure", func(f fixture) { f.Host.Pressure.CPU.Some60 = .9 }, "clear none cpu-pressure", ""},
+		{"CPU pressure", func(f fixture) { f.Host.Pressure.CPU.Some60 = .9 }, "clear none", "CPU 90%"},
 		{"FUSE", func(f fixture) { f.v.FileSystem = "fuse.other" }, "clear none fuse", ""},
 		{"btrfs", func(f fixture) { f.v.FileSystem = "btrfs" }, "clear none copy-on-write", ""},
 		{"root file system", func(f fixture) { f.v.MountPoint = "/" }, "clear none system-volume", ""},

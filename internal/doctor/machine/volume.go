@@ -59,7 +59,7 @@ func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
 	if free.InodesKnown && free.Inodes < lowInodes {
 		f := nearlyFull
 		if free.Inodes < fullInodes {
-			f = volumeFull
+			f = noInodes
 		}
 		a.report(f, "%s has %s (expected: over %s).", dir, measure.Plural(free.Inodes, "free inode"), measure.Comma(lowInodes))
 	}
@@ -72,7 +72,7 @@ func (a *analyzer) checkResponse() {
 	}
 	switch {
 	case v.Unresponsive:
-		a.report(volumeHung, "A read-only request to %s (%s) timed out (expected: milliseconds).", v.Path, v.FileSystem)
+		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).", v.Path, v.FileSystem)
 	case v.ReadError != "":
 		a.report(readFailed, "A direct read failed: %s.", v.ReadError)
 	case v.Incomplete:
@@ -96,7 +96,7 @@ func (a *analyzer) checkPersistence() {
 	v := a.Volume
 	a.details.Add("persistence", page.If(v.Persistence.Evidence != "", "%s: %s", v.Persistence.State, v.Persistence.Evidence))
 	if v.Persistence.State == system.NotPersistent {
-		a.report(notPersistent, "Data in %s can be lost even after an fsync: %s.", v.Path, v.Persistence.Evidence)
+		a.report(notPersistent, "Data in %s can be lost in a reboot or power failure, even after an fsync: %s.", v.Path, v.Persistence.Evidence)
 	}
 	if v.FileSystem == "overlay" {
 		a.report(containerLayer, "%s is in a container's writable layer, not on a mounted volume.", v.Path)

@@ -79,7 +79,7 @@ type Memory struct {
 // MessageKind classifies a kernel message.
 type MessageKind string
 
-// The kinds of kernel message. The first three name one of Options.Devices.
+// The kinds of kernel message. DeviceError, VolumeError and DeviceNotice name one of Options.Devices.
 const (
 	DeviceError    MessageKind = "device-error"    // a failed request, a timeout or a reset
 	VolumeError    MessageKind = "volume-error"    // file system corruption or a read-only remount
