@@ -1,0 +1,105 @@
+package serverlog
+
+import (
+	"bufio"
+	"bytes"
+	"regexp"
+	"strings"
+)
+
+// Limits for repairs that apply only to text that was pasted from a screen or a web page.
+const (
+	maxPastedLines   = 100
+	maxContinuations = 3
+	minQuotedMarker  = 13 // shorter markers could be another program's words
+)
+
+var (
+	// storeError matches a Go PathError for a file of a store.
+	storeError = regexp.MustCompile(`\b[a-z]+ (?:/|[A-Z]:\\)[^\s:]*[/\\]jetstream[/\\][^:]*: [a-zA-Z /-]+[a-z]`)
+	// quotedConnection matches a message about a connection, up to the end of an enclosing quote.
+	quotedConnection = regexp.MustCompile(`\S+:\d+ - [a-z]id(?:_ws)?:\d+ - (?:[^"\\]|"[^"]*")*`)
+	commentMarker    = regexp.MustCompile(`^\s*(?://|#)[ \t]`)
+)
+
+// findQuoted searches a foreign line for a message of nats-server's, such as one in a sentence or in
+// a client's error. The event's text omits what precedes the message.
+func findQuoted(w wrapped) (Event, bool) {
+	line := hide(printable(plain(chomp(w.line)), maxHead))
+	quote := func(text string) (Event, bool) {
+		e := Event{At: w.at, Level: Error, Kind: Other, Text: text}
+		known := e.classify(text, false)
+		return e, known
+	}
+	for at := range len(line) {
+		if c := line[at]; c < '1' || c > 'z' || at > 0 && !strings.Contains(" \"'`(*_>\x9c\x98", line[at-1:at]) { // the last two end “ and ‘
+			continue
+		}
+		by, _, message := cutSpeaker(line[at:])
+		if message == "" {
+			continue
+		}
+		r, _ := matchRule(rulesByInitial[message[0]], message)
+		if by == store || by == raft || len(r.prefix+r.contains) >= minQuotedMarker {
+			return quote(line[at:])
+		}
+	}
+	if e, _ := quote(storeError.FindString(line)); e.Fault != "" {
+		return e, true
+	}
+	if text := quotedConnection.FindString(line); text != "" {
+		return quote(text)
+	}
+	if strings.HasPrefix(line, "panic: ") && findFault(line, server, false) != "" {
+		return quote(line)
+	}
+	for _, f := range faultTexts {
+		if f.scope == always && f.fault != NoFiles && f.fault != NoMemory && strings.Contains(line, f.text) {
+			return Event{At: w.at, Level: Error, Kind: Other, Fault: f.fault, Text: f.text}, true
+		}
+	}
+	if at := strings.Index(line, "has NO quorum"); at >= 0 {
+		return Event{At: w.at, Level: Warning, Kind: NoQuorum, Text: "has NO quorum"}, true
+	}
+	return Event{}, false
+}
+
+// joinWrapped appends to a warning the following lines that continue it. A line counts as a continuation
+// only if it completes a secret or changes the classification: any other could be another program's.
+// It uses only buffered input, so it never blocks.
+func joinWrapped(line string, in *bufio.Reader) string {
+	header, level, _ := cutLevel(plain(chomp(line)))
+	if level < Warning || strings.Count(header, `"`)%2 == 1 || len(line) > MaxText {
+		return line
+	}
+	ahead, _ := in.Peek(in.Buffered())
+	spaced, length, consumed := strings.TrimRight(chomp(line), " "), 0, 0
+	unspaced, best, comment := spaced, Parse(line), commentMarker.FindString(line)
+	for range maxContinuations {
+		raw, _, _ := bytes.Cut(ahead[length:], []byte("\n"))
+		length = min(length+len(raw)+1, len(ahead))
+		next := strings.TrimSpace(strings.TrimPrefix(string(raw[:min(len(raw), MaxText)]), comment))
+		_, level, _ := cutLevel(plain(next))
+		if next == "" || level != Unknown || datePattern.MatchString(next) || crashPattern.MatchString(next) || stackPattern.MatchString(next) ||
+			best.Text != "" && !Parse(next).Foreign {
+			break
+		}
+		lastWord := spaced[strings.LastIndexByte(spaced, ' ')+1:]
+		firstWord, _, _ := strings.Cut(next, " ")
+		if hide(lastWord+firstWord) != hide(lastWord)+hide(firstWord) {
+			spaced += next
+			unspaced, line, consumed = spaced, spaced, length
+			continue
+		}
+		spaced, unspaced = spaced+" "+next, unspaced+next // a page wraps between words, a terminal anywhere
+		for _, joined := range []string{spaced, unspaced} {
+			if e := Parse(joined); best.Kind == Other && e.Kind != Other || best.Fault == "" && e.Fault != "" || best.Text == "" {
+				best, line, consumed = e, joined, length
+				spaced, unspaced = joined, joined
+				break
+			}
+		}
+	}
+	_, _ = in.Discard(consumed) // cannot fail for buffered bytes
+	return line
+}

@@ -1,0 +1,128 @@
+package serverlog
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// All Go programs crash in the same format, and NATS sidecars use the server's logger. Such lines
+// are attributed to nats-server only if another line from the same program identifies it.
+
+const (
+	maxPrograms     = 1 << 10 // also bounds the lines that wait for attribution
+	maxExcerptLines = 20      // input up to this length is searched for quoted messages
+)
+
+// connectionPrefix matches a message about a connection, with or without its address.
+var connectionPrefix = regexp.MustCompile(`^(?:\S+ - |- )?[a-z]?[a-z]id(?:_ws)?: ?\d+ - `)
+
+// programs is the set of program keys that are known to be nats-servers.
+type programs map[string]bool
+
+// programKey appends what distinguishes the line's program from others in the same stream: the collector's
+// metadata and the letters of the header. Digits vary with the time and the PID.
+func (w wrapped) programKey(key []byte, header string) []byte {
+	key = append(append(append(append(key, w.source...), 0), w.container...), 0)
+	if strings.HasPrefix(header, "@4") { // a TAI64N timestamp
+		_, header, _ = strings.Cut(header, " ")
+	}
+	for i := range len(header) {
+		if c := header[i]; c|0x20 >= 'a' && c|0x20 <= 'z' || c >= 0x80 {
+			key = append(key, c)
+		}
+	}
+	return key
+}
+
+func (p programs) has(w wrapped, header string) bool {
+	var buf [256]byte
+	return p[string(w.programKey(buf[:0], header))]
+}
+
+// learn adds the line's program if the line identifies it as nats-server.
+func (p programs) learn(w wrapped, header string, e *Event, known bool) {
+	if p == nil || len(p) >= maxPrograms {
+		return
+	}
+	framed := false
+	if e.Foreign && strings.Contains(w.line, "/nats-server/") {
+		header, _, framed = cutBefore(w.line, serverFrame)
+	}
+	if !framed && (e.Foreign || e.Kind == Panic || e.Kind == Died) || p.has(w, header) {
+		return
+	}
+	if framed || known || connectionPrefix.MatchString(e.Text) || strings.HasPrefix(e.Text, "STREAM: ") { // NATS Streaming embeds the server
+		p[string(w.programKey(nil, header))] = true
+	}
+}
+
+// isServer reports whether a header belongs to nats-server. For a single line, it does unless it names another source.
+func (p Parser) isServer(w wrapped, header string) bool {
+	if p.programs == nil {
+		source, _, _ := p.readPrefix(header)
+		return source == "" || natsTag.MatchString(header)
+	}
+	return p.programs.has(w, header) || natsTag.MatchString(header)
+}
+
+// fromExporter reports whether text is a message of prometheus-nats-exporter.
+func fromExporter(text string) bool {
+	return strings.HasPrefix(text, "Prometheus exporter ") || strings.HasPrefix(text, "Could not find server id: ") ||
+		strings.HasPrefix(text, "Got an error starting the exporter")
+}
+
+// attributor delivers events, and delays those whose program is not yet known.
+type attributor struct {
+	parser  Parser
+	deliver func(Event)
+	pending []wrapped
+	lines   int
+	logged  bool   // some line had the server's level or timestamp
+	file    string // from the last header of tail
+}
+
+// mayQuote reports whether foreign lines should be searched for quoted messages.
+func (a *attributor) mayQuote() bool {
+	return !a.parser.Server && (len(a.parser.programs) == 0 || !a.logged && a.lines <= maxExcerptLines)
+}
+
+func (a *attributor) add(w wrapped) {
+	if name, ok := tailHeader(chomp(w.line)); ok {
+		a.file = name
+		return
+	}
+	a.lines++
+	w.file = a.file
+	before := len(a.parser.programs)
+	e, undecided := a.parser.read(w)
+	a.logged = a.logged || !e.Foreign && (e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack)
+	undecided = undecided || e.Foreign && a.mayQuote() && (a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT ["))
+	if undecided && len(a.pending) < maxPrograms && len(w.line) <= maxInner {
+		a.pending = append(a.pending, w)
+	} else {
+		a.deliver(e)
+	}
+	if len(a.parser.programs) > before {
+		a.pending = slices.DeleteFunc(a.pending, func(w wrapped) bool {
+			e, _ := a.parser.read(w)
+			if !e.Foreign {
+				a.deliver(e)
+			}
+			return !e.Foreign
+		})
+	}
+}
+
+// flush delivers the lines that are still pending at the end of the input.
+func (a *attributor) flush() {
+	for _, w := range a.pending {
+		e, _ := a.parser.read(w)
+		if e.Foreign && a.mayQuote() {
+			if quoted, ok := findQuoted(w); ok {
+				e = quoted
+			}
+		}
+		a.deliver(e)
+	}
+}
