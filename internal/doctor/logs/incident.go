@@ -1,260 +1,207 @@
 package logs
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
-	"sort"
-	"strings"
 	"time"
 
-	"storebench/internal/doctor/finding"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/page"
 	"storebench/results/measure"
 )
 
-// incident is a time of trouble: what came before and after lies more than a quiet
-// time away.
-type incident struct {
-	from, to time.Time
-	servers  []*view // every node of the logs
-	// How the logs end is the same for all incidents, and takes long to find.
-	away   *finding.Finding // by serverAway
-	missed bool             // a route is dialled in vain
+const (
+	incidentGap  = 15 * time.Minute // quiet time that separates two incidents
+	startupGrace = time.Minute      // a starting server may be unhealthy for this long
+	electionTime = 10 * time.Second // nats-server's election timeout is at most 9 s
+	probeWindow  = 10 * time.Minute // a failing Kubernetes probe restarts a pod within this time
+)
+
+// observation is a tally of one signal on one node.
+type observation struct {
+	node   *node
+	signal signal
+	*tally
 }
 
-// view is what the lines of one node tell within an incident.
-type view struct {
-	*node
-	signs    tallies
-	during   []mark
-	endings  []ending
-	starting []start
-	lost     []link // losses
-	crashed  []crashed
-	health   []healthLines
-}
-
-// quiet is how long there must be no trouble for the next one to be another incident.
-const quiet = 30 * time.Minute
-
-// harmless are signs of storage that tell of no trouble by themselves.
-var harmless = map[sign]bool{
-	serverlog.HealthRecovered: true, serverlog.QuorumResumed: true, serverlog.MetaSnapshotBlocking: true,
-}
-
-// troubles are signs of trouble that are not storage's: those that make a finding by themselves, and these.
-var troubles = func() map[sign]bool {
-	all := map[sign]bool{
-		serverlog.Starting: true, serverlog.ProducerStalled: true, serverlog.Panic: true, serverlog.Died: true, leaderless: true,
-		serverlog.SteppedDown: true, serverlog.Orphaned: true, serverlog.OrphanedConsumer: true, serverlog.HealthcheckFailed: true,
-		notUnderstood: true, tooOld: true, slowRestore: true, standsStill: true,
-		raftSlow: true, lockWait: true, routeSlow: true, clientSlow: true, routeLost: true,
-	}
-	for _, r := range slices.Concat(refusals, lineRefusals, lesser) {
-		for _, s := range r.signs {
-			all[s] = true
+// observations returns all tallies in order of time, except those that a normal restart explains.
+func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []observation {
+	unhealthy := map[*run]bool{}
+	for key, t := range a.buckets {
+		if n := nodeOf[key.segment]; key.signal == healthFailed {
+			unhealthy[n.runs[n.runIndex(t.first, key.segment)]] = true
 		}
 	}
-	return all
-}()
-
-func isTrouble(s sign) bool {
-	return troubles[s] || serverlog.Event{Kind: s}.Storage() && !harmless[s] || meant(s) != nil && meant(s).Own()
-}
-
-// incidents are the times of trouble, in order. What has no time is part of the only
-// one there is, or one of its own.
-func incidents(nodes []*node, step time.Duration) (list []*incident) {
-	var each []*incident // of a cell each, from when what it tells began
-	undated := false
-	for _, n := range nodes {
-		for key, t := range n.cells {
-			if !isTrouble(key.sign) {
+	var all []observation
+	for key, t := range a.buckets {
+		n := nodeOf[key.segment]
+		switch key.signal {
+		case healthFailed, notCurrent:
+			if n.isStartupNoise(n.runIndex(t.first, key.segment), t, unhealthy) {
 				continue
 			}
-			if key.at.IsZero() {
-				undated = true
-			} else {
-				each = append(each, &incident{from: earliest(key.at, t.began.Truncate(step)), to: key.at})
+		case routeReset:
+			if slices.ContainsFunc(nodes, func(n *node) bool { return n.startedOrStoppedNear(t.first) }) {
+				continue
 			}
 		}
+		all = append(all, observation{n, key.signal, t})
 	}
-	slices.SortFunc(each, func(a, b *incident) int { return a.from.Compare(b.from) })
-	for _, in := range each {
-		if last := len(list) - 1; last >= 0 && in.from.Sub(list[last].to) <= max(quiet, 2*step) {
-			list[last].to = latest(list[last].to, in.to)
-		} else {
-			list = append(list, in)
-		}
-	}
-	if undated && len(list) != 1 {
-		list = append(list, &incident{})
-	}
-	away, missed := serverAway(nodes), unreached(nodes, "rid") != nil
-	for _, in := range list {
-		in.away, in.missed = away, missed
-		in.look(nodes, step, undated && len(list) == 1)
-	}
-	return list
-}
-
-// look takes from the nodes what lies within the incident.
-func (in *incident) look(nodes []*node, step time.Duration, undated bool) {
-	p := period{from: in.from, to: in.to.Add(step - 1), undated: undated || in.from.IsZero()}
 	for _, n := range nodes {
-		v := &view{node: n, signs: tallies{}}
-		for _, key := range within(n.byTime, p) {
-			t := n.cells[key]
-			v.signs.add(key.sign, *t)
-			if (key.sign == serverlog.HealthcheckFailed || wellKinds[key.sign]) && !key.at.IsZero() {
-				v.health = append(v.health, healthLines{key.sign, *t})
-			}
-		}
-		v.during, v.endings, v.lost, v.starting = within(n.marks, p), within(n.endings, p), within(n.losses, p), within(n.lives, p)
-		v.crashed = chosen(n.crashes.all, func(c crashed) bool { return c.why.count > 0 && p.has(c.why.first) })
-		in.servers = append(in.servers, v)
+		all = append(all, n.derivedObservations()...)
 	}
-}
-
-// period is from one time to another, both included; of lines without a time it has all or none.
-type period struct {
-	from, to time.Time
-	undated  bool
-}
-
-func (p period) has(at time.Time) bool {
-	return at.IsZero() && p.undated || !at.IsZero() && !p.from.IsZero() && !at.Before(p.from) && !at.After(p.to)
-}
-
-// timed is what has a time.
-type timed interface{ when() time.Time }
-
-func (k cellKey) when() time.Time { return k.at }
-func (m mark) when() time.Time    { return m.at }
-func (e ending) when() time.Time  { return e.at }
-func (l link) when() time.Time    { return l.at }
-func (s sample) when() time.Time  { return s.at }
-func (s start) when() time.Time   { return s.at }
-
-func byTime[T timed](a, b T) int { return a.when().Compare(b.when()) }
-
-// span is the part of an ordered list from one time to another, both included. Logs of a year may hold thousands of incidents.
-func span[T timed](list []T, from, to time.Time) []T {
-	rest := list[sort.Search(len(list), func(i int) bool { return !list[i].when().Before(from) }):]
-	return slices.Clip(rest[:sort.Search(len(rest), func(i int) bool { return rest[i].when().After(to) })])
-}
-
-// within is the part of an ordered list that a period has.
-func within[T timed](list []T, p period) []T {
-	if !p.undated {
-		list = span(list, p.from, p.to)
-	}
-	return chosen(list, func(one T) bool { return p.has(one.when()) })
-}
-
-// sum is what all lines with one of these signs tell, on all nodes.
-func (in *incident) sum(signs ...sign) (all tally) {
-	for _, v := range in.servers {
-		all.add(v.signs.sum(signs...))
-	}
+	slices.SortFunc(all, func(a, b observation) int {
+		return cmp.Or(a.first.Compare(b.first), cmp.Compare(a.node.name, b.node.name), cmp.Compare(a.signal, b.signal), cmp.Compare(a.example, b.example))
+	})
 	return all
 }
 
-// lead is how long before an incident a line may be that explains it.
-const lead = 10 * time.Minute
+// isStartupNoise reports whether the health failures t ended with the startup of run i. They did not
+// if the server never joined its cluster, or if it was soon restarted and failed again.
+func (n *node) isStartupNoise(i int, t *tally, unhealthy map[*run]bool) bool {
+	r := n.runs[i]
+	if r.segment == nil || !r.seen[serverlog.Ready] || t.last.Sub(r.ready) > startupGrace {
+		return false
+	}
+	if r.seen[serverlog.MetaLeader] && !r.leaderAt.Before(t.last) {
+		return true
+	}
+	repeats := func(i int) bool {
+		return i > 0 && i+1 < len(n.runs) && unhealthy[n.runs[i]] && unhealthy[n.runs[i+1]] && n.runs[i].end.Sub(n.runs[i].start) < probeWindow
+	}
+	outlived := cmp.Or(r.end, n.last).Sub(t.last) > startupGrace
+	return !repeats(i) && !repeats(i-1) && (r.seen[serverlog.MetaLeader] || outlived && !r.clustered())
+}
 
-// lately is as sum, of a sign that is no trouble by itself, with what came shortly before the incident.
-func (in *incident) lately(s sign) (all tally) {
-	for _, v := range in.servers {
-		for _, key := range span(v.byTime, in.from.Add(-lead), in.to) {
-			if key.sign == s {
-				all.add(*v.cells[key])
+// startedOrStoppedNear reports whether the node started or began an orderly shutdown around that time.
+func (n *node) startedOrStoppedNear(at time.Time) bool {
+	return slices.ContainsFunc(n.runs, func(r *run) bool {
+		return r.segment != nil && at.Sub(r.start).Abs() <= startupGrace || r.stopped() && at.Sub(r.end).Abs() <= startupGrace
+	})
+}
+
+// derivedObservations returns the signals that follow from the time between two lines.
+func (n *node) derivedObservations() (all []observation) {
+	add := func(sig signal, from, to time.Time, text string) {
+		all = append(all, observation{n, sig, &tally{count: 1, first: from, last: to, took: to.Sub(from), example: text}})
+	}
+	for _, r := range n.runs {
+		for _, period := range r.leaderless {
+			if from, to := period[0], period[1]; r.waiting && to.IsZero() && !r.replaced {
+				add(leaderless, from, n.last, "JetStream cluster no metadata leader")
+			} else if to.Sub(from) > electionTime {
+				add(leaderless, from, to, "JetStream cluster no metadata leader")
 			}
+		}
+		if until := cmp.Or(r.ready, r.end, n.last); r.segment != nil && !r.start.IsZero() && until.Sub(r.start) >= longOperation && (!r.replaced || !r.ready.IsZero()) {
+			add(slowStart, r.start, until, "Starting nats-server")
 		}
 	}
 	return all
 }
 
-func (in *incident) count(signs ...sign) int64 { return in.sum(signs...).count }
-
-// on are the names of the nodes with one of these signs.
-func (in *incident) on(signs ...sign) []string {
-	return in.those(func(v *view) bool { return slices.ContainsFunc(signs, v.has) })
+// incident is a period of trouble on any of the nodes.
+type incident struct {
+	nodes   []*node
+	tallies map[*node]map[signal]*tally
 }
 
-func (v *view) has(s sign) bool { return v.signs[s].count > 0 }
-
-// nodes are the servers with all their lines, also those of other times.
-func (in *incident) nodes() (nodes []*node) {
-	for _, v := range in.servers {
-		nodes = append(nodes, v.node)
+// splitIncidents groups observations that are sorted by time. Undated ones join the first incident.
+func splitIncidents(nodes []*node, observations []observation) (incidents []*incident) {
+	var end time.Time
+	for _, o := range observations {
+		if incidents == nil || !end.IsZero() && o.first.Add(-o.took).Sub(end) > incidentGap {
+			incidents = append(incidents, &incident{nodes, map[*node]map[signal]*tally{}})
+		}
+		incidents[len(incidents)-1].add(o)
+		end = latest(end, o.last)
 	}
-	return nodes
+	return incidents
 }
 
-// those are the names of the nodes that fit.
-func (in *incident) those(fit func(*view) bool) (names []string) {
-	for _, v := range chosen(in.servers, fit) {
-		names = append(names, v.key)
+func (in *incident) add(o observation) {
+	if in.tallies[o.node] == nil {
+		in.tallies[o.node] = map[signal]*tally{}
 	}
-	return names
+	tallies := in.tallies[o.node]
+	tallies[o.signal] = cmp.Or(tallies[o.signal], &tally{})
+	tallies[o.signal].merge(o.tally)
 }
 
-// finding is one with the time and the nodes of these signs.
-func (in *incident) finding(about *finding.About, signs ...sign) *finding.Finding {
-	return in.findingOn(in.on(signs...), about, signs...)
+// total is the sum of some signals, with the nodes that logged them.
+type total struct {
+	tally
+	nodes []*node
 }
 
-// findingOn is one of certain nodes.
-func (in *incident) findingOn(nodes []string, about *finding.About, signs ...sign) *finding.Finding {
-	t, f := in.sum(signs...), about.On(page.Names(nodes))
-	f.Since, f.Until, f.Nodes, f.Certainty, f.Line = t.began, t.last, nodes, finding.Likely, t.example
-	return f
-}
+func (in *incident) sum(signals ...signal) *total { return in.sumOn(in.nodes, signals...) }
 
-// locate puts the store's directory into the advice of a finding on one server, and fits it to the versions.
-func (in *incident) locate(f *finding.Finding) {
-	versions, alone := map[string]string{}, map[string]bool{}
-	for _, v := range in.servers {
-		s := v.lastStart()
-		versions[v.key], alone[v.key] = v.version, s.ready && s.stores && !s.recovered && !s.empty && v.cluster == "" && !v.routed
-	}
-	f.Runs(versions, alone)
-	for _, v := range in.servers {
-		if len(f.Nodes) == 1 && v.key == f.Nodes[0] && v.storeDir != "" {
-			f.At(strings.TrimSuffix(strings.TrimSuffix(v.storeDir, "jetstream"), "/"))
+func (in *incident) sumOn(nodes []*node, signals ...signal) *total {
+	sum := &total{}
+	for _, n := range nodes {
+		before, tallies := sum.count, in.tallies[n]
+		for i := 0; tallies != nil && i < len(signals); i++ {
+			if t := tallies[signals[i]]; t != nil {
+				sum.merge(t)
+			}
+		}
+		if sum.count > before {
+			sum.nodes = append(sum.nodes, n)
 		}
 	}
+	return sum
 }
 
-// lasts marks what is a state, and is told until the logs end: nothing shows that it is over.
-func (in *incident) lasts(f *finding.Finding) {
-	f.Lasts = f.Until.After(f.Since) && !slices.ContainsFunc(in.servers, func(v *view) bool { return v.last.Sub(f.Until) > probeEvery })
+func (in *incident) count(signals ...signal) int64 { return in.sum(signals...).count }
+
+// where returns the nodes whose own tally of sig satisfies match.
+func (in *incident) where(sig signal, match func(*node, *tally) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(in.nodes), func(n *node) bool { return in.tallies[n][sig] == nil || !match(n, in.tallies[n][sig]) })
 }
 
-// told is one that the lines say themselves, with how many they are; nil where there is none.
-func (in *incident) told(about *finding.About, signs ...sign) *finding.Finding {
-	t := in.sum(signs...)
-	if t.count == 0 {
-		return nil
-	}
-	f := in.finding(about, signs...)
-	f.AddFor(true, "%s, such as: %s", measure.Plural(t.count, "line"), t.example)
+// apply completes f with the nodes and the period of t, and appends the non-empty evidence.
+func (t *total) apply(f diagnosis.Finding, evidence ...string) diagnosis.Finding {
+	f.Nodes, f.Since, f.Until = nodeNames(t.nodes), t.first, t.last
+	f.Evidence = slices.DeleteFunc(slices.Concat(evidence, f.Evidence), func(e string) bool { return e == "" })
+	f.Evidence = f.Evidence[:min(len(f.Evidence), maxEvidence)]
 	return f
 }
 
-// certain marks a finding, if there is one, as told by the lines themselves.
-func certain(f *finding.Finding) *finding.Finding {
-	if f != nil {
-		f.Certainty = finding.Certain
+const maxEvidence = 4
+
+// who names the nodes of t.
+func (t *total) who() string { return page.Names(nodeNames(t.nodes)) }
+
+// quote returns a sentence with the example line, or "" if there are no lines.
+func (t *total) quote() string {
+	if t.count > 1 {
+		return fmt.Sprintf("%s logged %s such as: %s", t.who(), measure.Plural(t.count, "line"), t.example)
 	}
-	return f
+	return page.If(t.count == 1, "%s logged: %s", t.who(), t.example)
 }
 
-// named is as told, with the streams or groups that the lines are about.
-func (in *incident) named(about *finding.About, signs ...sign) *finding.Finding {
-	if f := in.told(about, signs...); f != nil {
-		return in.naming(f, in.sum(signs...).subjects)
+// upTo formats the maximum duration of t, which is unknown if the lines were truncated.
+func (t *total) upTo() string {
+	if t.took == 0 {
+		return "too long"
 	}
-	return nil
+	return page.If(t.count > 1, "up to ") + page.Duration(t.took)
+}
+
+// incidentFindings applies the rules to each incident, newest first. It omits a finding if a newer
+// one with the same ID and nodes is at least as severe.
+func incidentFindings(nodes []*node, observations []observation) (findings []diagnosis.Finding) {
+	const maxFindings = 50
+	for _, in := range slices.Backward(splitIncidents(nodes, observations)) {
+		for _, f := range slices.Concat(in.errorFindings(), in.slowStorage(), in.symptoms()) {
+			sameID := func(newer diagnosis.Finding) bool { return newer.ID == f.ID && newer.Severity >= f.Severity }
+			sameNodes := func(newer diagnosis.Finding) bool { return sameID(newer) && slices.Equal(newer.Nodes, f.Nodes) }
+			if !slices.ContainsFunc(findings, sameID) || f.Kind != "" && len(findings) < maxFindings && !slices.ContainsFunc(findings, sameNodes) {
+				findings = append(findings, f)
+			}
+		}
+	}
+	return findings
 }

@@ -2,341 +2,220 @@ package logs
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"storebench/internal/nats/defect"
 	"storebench/internal/nats/serverlog"
-	"storebench/internal/page"
 )
 
-// node is what the lines of one server tell.
-type node struct {
-	key         string
-	names       map[string]time.Time // that the server gave itself, and when it last did
-	twin        bool                 // it met another server of its name
-	version     string
-	versionAt   time.Time
-	storeDir    string
-	cluster     string
-	domain      string // of JetStream, at its last start
-	domainAt    time.Time
-	reloadedOff time.Time // when a reload last ended JetStream
-	crashes     crashes
-	encrypted   bool
-	maxStorage  int64
-	temporary   bool
-	routed      bool // another server of the cluster was reached
-	lines       int64
-	first, last time.Time
-	source      *Source // of the line that came last
-	run         period  // from the first line of that source to that one
-	cells       cells
-	marks       []mark
-	leaders     []mark // those of leaderKinds
-	losses      []link // of routes that were lost or not read
-	left        []link // routes that the other server closed
-	refills     []link // in each life, the first line of a replica that is filled from its leader's first message on
-	endings     []ending
-	pending     map[string][]sample
-	applied     map[string]sample // of a group, since when it has applied so many entries
-	processes   map[int]bool      // those that wrote lines
-	links       []link
-	led         map[string]time.Time // streams and consumers, since when they have a leader
-	refused     [8]string            // the last connections whose login was
-	anonymous   string               // the last connection that sent no credentials
-	known       defect.Log
-	reach       reach
-	resets      []serverlog.Event // of routes: only all lines together tell which of them were in use
-	restored    map[string]sample // streams, with their messages at the last start
-
-	// What settle makes of all lines of a server.
-	totals tallies // of all times
-	lives  []start
-	byTime []cellKey // of the cells
+// segment holds the lines of one process in one Source. Only all segments together show which
+// belong to the same node.
+type segment struct {
+	label, name       string
+	version, storeDir string
+	temporary         bool // the server warned that its store is temporary
+	first, last       time.Time
+	transitions       []transition
+	stopped           time.Time // start of the shutdown
+	active            bool      // the process started or connected to a peer
+	warned            bool
+	frames            int // nats-server's stack frames since the last panic
 }
 
-// mark is a line of a server's life.
-type mark struct {
-	at   time.Time
-	kind serverlog.Kind
-	name string // that the server gives itself there
+// transition is a lifecycle event.
+type transition struct {
+	at      time.Time
+	kind    serverlog.Kind
+	oom     bool
+	segment *segment
 }
 
-// ending is a slow line: what it tells of ended when it was written.
-type ending struct {
-	at   time.Time
-	took time.Duration
-	loop bool   // of a connection, else of a subject
-	of   string // which one
-	lock bool   // it waits for JetStream's lock, or may
+func isTransition(kind serverlog.Kind) bool {
+	switch kind {
+	case serverlog.Starting, serverlog.StoreDirectory, serverlog.Bootstrapping, serverlog.Recovering, serverlog.RestoreStarting,
+		serverlog.StreamRestored, serverlog.Ready, serverlog.MetaLeader, serverlog.MetaLeaderNone, serverlog.ShuttingDown,
+		serverlog.Died, serverlog.Panic, serverlog.UnitFailed, serverlog.OutOfResources:
+		return true
+	}
+	return false
 }
 
-// locked finds the subjects whose handlers take JetStream's lock, and the routes that
-// bring them.
-var locked = regexp.MustCompile(`^\$JS\.API\.|^\$JSC\.| - rid:\d+$`)
-
-// sample is how much a group had pending.
-type sample struct {
-	at time.Time
-	n  int64
+// addTransition reports whether it stored e. It skips repetitions.
+func (s *segment) addTransition(e *serverlog.Event) bool {
+	if e.Kind == serverlog.ShuttingDown && s.stopped.IsZero() {
+		s.stopped = e.At
+	}
+	t := transition{e.At, e.Kind, e.Subject == "oom-kill" || e.Fault == serverlog.NoMemory, s}
+	if n := len(s.transitions); n > 0 && (e.Kind == serverlog.RestoreStarting || e.Kind == serverlog.StreamRestored) && s.transitions[n-1].kind == serverlog.StreamRestored {
+		return false
+	}
+	s.transitions = append(s.transitions, t)
+	return true
 }
 
-const (
-	maxMarks   = 4_000
-	maxEndings = 8_000
-	maxGroups  = 200
-	maxSamples = 100
-)
+// serverIDLength is the length of a server's ID, which is its name unless server_name is set.
+const serverIDLength = 56
 
-func newNode(key string) *node {
-	return &node{
-		key: key, names: map[string]time.Time{}, cells: cells{}, pending: map[string][]sample{}, applied: map[string]sample{}, processes: map[int]bool{}, led: map[string]time.Time{},
-		restored: map[string]sample{},
-		reach:    reach{failed: map[target]attempts{}, made: map[target]link{}, names: map[string]string{}},
-	}
-}
+var storeDirPattern = regexp.MustCompile(`(?:/[^"':\s]*|[A-Z]:\\[^"':]*)[/\\]jetstream\b`)
 
-// nodeName is the server in what a collector puts before a line: of a pod its name.
-func nodeName(source string) string {
-	source = strings.TrimPrefix(source, "pod/")
-	source, _, _ = strings.Cut(source, ": ")
-	for _, cut := range []string{"/", " ", "›", "│"} {
-		source, _, _ = strings.Cut(source, cut)
-	}
-	return source
-}
+// storeDirIn returns the JetStream directory in a file error, or "".
+func storeDirIn(text string) string { return storeDirPattern.FindString(text) }
 
-// lifeKinds are those of which every line is kept.
-var lifeKinds = map[serverlog.Kind]bool{
-	serverlog.Starting: true, serverlog.Ready: true, serverlog.ShuttingDown: true, serverlog.Exiting: true, serverlog.Signal: true,
-	serverlog.LameDuck: true, serverlog.Bootstrapping: true, serverlog.Recovering: true, serverlog.Panic: true, serverlog.Died: true,
-	serverlog.StartFailed: true, serverlog.JetStreamFailed: true, serverlog.AddressInUse: true,
-	serverlog.StoreDirectory: true, serverlog.MaxStorage: true, serverlog.Version: true, serverlog.ServerName: true, serverlog.MonitorListener: true,
-}
-
-// goesOn says whether a line is of a signal that stops nothing: for a reload, or a new log file (signal.go in nats-server).
-func goesOn(e serverlog.Event) bool {
-	return e.Kind == serverlog.Signal && (e.Subject == "hangup" || e.Subject == "user defined signal 1")
-}
-
-// leaderKinds are those that tell who leads the meta group, or that nobody does, and the
-// ends and starts of the server that tells it.
-var leaderKinds = map[serverlog.Kind]bool{
-	serverlog.MetaLeaderNone: true, serverlog.MetaLeaderSelf: true, serverlog.MetaLeaderOther: true,
-	serverlog.Starting: true, serverlog.ShuttingDown: true, serverlog.Exiting: true, serverlog.Died: true, serverlog.Panic: true,
-}
-
-// reading is what a line is a sign of by its own words.
-type reading struct {
-	of, kind serverlog.Kind // as the line came, and as it counts
-	meant    sign           // of its meaning, if it has one
-	own      bool           // it counts as that alone
-	signs    []sign
-}
-
-func readingOf(e serverlog.Event) reading {
-	r := reading{of: e.Kind}
-	if m := meaningOf(e); m != nil && m.Own() {
-		r.meant, r.own = signOf(m, ""), true
-		return r
-	} else if m != nil {
-		r.meant = signOf(m, e.Text)
-	}
-	if e.Kind == serverlog.DataDamaged && tooLong(e.Text) {
-		e.Kind = recordTooLong
-	}
-	r.kind, r.signs = e.Kind, signsOf(e)
-	return r
-}
-
-// take counts a line.
-func (n *node) take(e serverlog.Event, l *Lines) {
-	n.lines++
-	n.first, n.last = earliest(n.first, e.At), latest(n.last, e.At)
-	n.learn(e)
-	n.crashes.take(e)
-	n.known.Add(e)
-	if routine(e) {
-		n.wroteIn(e, l.step)
-		return
-	}
-	if lifeKinds[e.Kind] && !goesOn(e) && len(n.marks) < maxMarks {
-		n.marks = append(n.marks, mark{e.At, e.Kind, page.If(e.Kind == serverlog.ServerName && len(e.Subject) != idLength, "%s", e.Subject)})
-	}
-	if e.Kind == serverlog.NotStorage && strings.Contains(e.Text, " - authentication error") {
-		n.refused[n.lines%int64(len(n.refused))] = e.Subject
-		if e.Subject == n.anonymous {
-			e.Text += " (CONNECT without credentials)"
-		}
-	} else if of, is := strings.CutSuffix(e.Text, serverlog.NoLogin); is {
-		n.anonymous, _, _ = strings.Cut(of, ` - "`)
-	} else if e.Kind == serverlog.ReadLoopSlow && e.Subject != "" && slices.Contains(n.refused[:], e.Subject) {
-		e.Kind = loginWaited
-	}
-	r := l.read.Of(e.Level, e.Text, func(string) reading { return readingOf(e) })
-	if r.of != e.Kind { // the same words, told by somebody else
-		r = readingOf(e)
-	}
-	if r.meant != "" {
-		n.count(r.meant, e, l.step)
-	}
-	if r.own {
-		return
-	}
-	if e.Kind = r.kind; e.Kind == serverlog.Other && e.Level == serverlog.Debug && strings.HasPrefix(e.Text, "RAFT") {
-		if m := behindGroup.FindStringSubmatch(e.Text); m != nil {
-			if empty := ofEmptyLog.FindStringSubmatch(e.Text); empty != nil {
-				e.Subject = cmp.Or(empty[1], "this server")
-				n.count(emptyLog, e, l.step)
-			}
-			e.Kind, e.Subject = groupBehind, m[1]
-		}
-	}
-	if e.At.IsZero() && e.Storage() {
-		l.undated++
-	}
-	if leaderKinds[e.Kind] && len(n.leaders) < maxMarks && !e.At.IsZero() {
-		n.leaders = append(n.leaders, mark{at: e.At, kind: e.Kind})
-	}
-	n.takeLink(e)
-	n.wroteIn(e, l.step)
+// describe records what e says about the server itself.
+func (s *segment) describe(e *serverlog.Event) {
 	switch e.Kind {
-	case serverlog.ReadLoopSlow, serverlog.SubscriptionSlow:
-		if len(n.endings) < maxEndings && !e.At.IsZero() {
-			n.endings = append(n.endings, ending{e.At, e.Took, e.Kind == serverlog.ReadLoopSlow, brief(e.Subject), locked.MatchString(e.Subject)})
-		}
-	case serverlog.AppendsPending:
-		n.sample(e)
-		n.countReplica(e, l.step)
-	case serverlog.StreamLeader, serverlog.ConsumerLeader:
-		if !n.led[e.Subject].IsZero() || len(n.led) < maxMarks {
-			n.led[e.Subject] = latest(n.led[e.Subject], e.At)
-		}
-	case serverlog.StreamRestored:
-		n.restore(e.Subject, sample{at: e.At, n: e.Count})
-	case serverlog.HealthBehind:
-		n.standing(e, l.step)
-		n.countReplica(e, l.step)
-	}
-	if e.Kind != serverlog.Other && !quietKinds[e.Kind] && !notRead(e) {
-		n.count(e.Kind, e, l.step)
-	}
-	for _, s := range r.signs {
-		if s == routeLost && closedAtOnce(newTally(e)) && !e.At.IsZero() && len(n.resets) < maxMarks {
-			n.resets = append(n.resets, serverlog.Event{Kind: e.Kind, Level: e.Level, At: e.At, Subject: brief(e.Subject), Text: brief(e.Text)})
-		} else {
-			n.signed(s, e, l.step)
-		}
-	}
-}
-
-// routine says whether a line is of a client that comes, or goes on purpose. Most lines of a busy server are, and they are no sign of anything.
-func routine(e serverlog.Event) bool {
-	return e.Kind == serverlog.Other && (e.Level == serverlog.Info || e.Level == serverlog.Debug) &&
-		(strings.HasSuffix(e.Text, " - Client connection closed: Client Closed") || strings.HasSuffix(e.Text, " - Client connection created"))
-}
-
-// wroteIn counts the first line of each further process.
-func (n *node) wroteIn(e serverlog.Event, step time.Duration) {
-	if e.Process != 0 && !n.processes[e.Process] && len(n.processes) < maxGroups {
-		if n.processes[e.Process] = true; len(n.processes) > 1 {
-			n.count(anotherLife, e, step)
-		}
-	}
-}
-
-// quietKinds are those of every server's start, and of everyday noise, which tell nothing by their number.
-var quietKinds = map[serverlog.Kind]bool{
-	serverlog.Version: true, serverlog.ServerName: true, serverlog.ClusterName: true, serverlog.StoreDirectory: true,
-	serverlog.Encryption: true, serverlog.ClientListener: true, serverlog.RouteListener: true, serverlog.MonitorListener: true,
-	serverlog.MaxStorage: true, serverlog.NotStorage: true, serverlog.Harmless: true, serverlog.RouteCreated: true,
-}
-
-// learn takes what a server says of itself at its start.
-func (n *node) learn(e serverlog.Event) {
-	switch e.Kind {
+	case serverlog.Starting, serverlog.RouteCreated, serverlog.Ready:
+		s.active = true
 	case serverlog.ServerName:
-		if len(n.names) < maxSubjects {
-			n.names[e.Subject] = latest(n.names[e.Subject], e.At)
+		if len(e.Subject) != serverIDLength {
+			s.name = truncate(e.Subject)
 		}
-	case serverlog.DuplicateName:
-		n.twin = true
 	case serverlog.Version:
-		if n.version == "" || !e.At.Before(n.versionAt) {
-			n.version, n.versionAt = e.Subject, e.At
-		}
+		s.version = truncate(e.Subject)
 	case serverlog.StoreDirectory:
-		n.storeDir = e.Subject
-		n.inDomain("", e.At) // the line of a domain follows, if there is one
-	case serverlog.Other:
-		if domain, ok := strings.CutPrefix(strings.TrimSpace(e.Text), "Domain:  "); ok {
-			n.inDomain(brief(strings.TrimSpace(domain)), e.At)
-		}
-	case serverlog.ClusterName:
-		n.cluster = e.Subject
-	case serverlog.Stack:
-		if m := moduleVersion.FindStringSubmatch(e.Text); m != nil {
-			n.version = cmp.Or(n.version, m[1])
-		}
-	case serverlog.Harmless:
-		if n.refills == nil && strings.Contains(e.Text, "' resetting first sequence") {
-			n.refills = []link{{at: e.At, line: brief(e.Text)}}
-		}
-	case serverlog.Encryption:
-		n.encrypted = true
-	case serverlog.MaxStorage:
-		n.maxStorage = e.Bytes
+		s.storeDir = strings.Clone(e.Subject)
 	case serverlog.TemporaryStore:
-		n.temporary = true
-	case serverlog.RouteCreated, serverlog.MetaLeaderSelf, serverlog.MetaLeaderOther:
-		n.routed = true
+		s.temporary = true
 	}
-	if n.storeDir == "" && e.Level >= serverlog.Warning && strings.Contains(e.Text, "jetstream") {
-		n.storeDir = storePath.FindString(e.Text)
+	if s.storeDir == "" && e.Fault != "" && strings.Contains(e.Text, "jetstream") {
+		s.storeDir = truncate(storeDirIn(e.Text))
 	}
 }
 
-// inDomain keeps the newest that is told of the domain.
-func (n *node) inDomain(domain string, at time.Time) {
-	if !at.Before(n.domainAt) {
-		n.domain, n.domainAt = domain, at
-	}
+// node is one server, with the latest values of its segments.
+type node struct {
+	name, version, storeDir string
+	temporary               bool
+	first, last             time.Time
+	runs                    []*run
 }
 
-// moduleVersion finds the version in the path of a source file, as a stack has it.
-var moduleVersion = regexp.MustCompile(`/nats-server/v2@v(\d+\.\d+\.\d+)/`)
-
-// storePath finds the store's directory in the error of a file.
-var storePath = regexp.MustCompile(`(?:/[^"':\s]*|[A-Z]:\\[^"':]*)[/\\]jetstream\b`)
-
-// count adds a line to the cell of a sign.
-func (n *node) count(s sign, e serverlog.Event, step time.Duration) {
-	n.cells.add(cellKey{e.At.Truncate(step), s}, newTally(e))
+// run is the lifetime of one process.
+type run struct {
+	segment           *segment  // that contains its start; nil if the log begins later
+	start, ready, end time.Time // end is the first sign of its exit or, failing that, the next start
+	seen              map[serverlog.Kind]bool
+	oom, replaced     bool
+	leaderAt          time.Time      // latest election of a meta leader
+	leaderless        [][2]time.Time // periods without one; an open period has a zero end
+	waiting           bool           // the last period is open
 }
 
-// widen puts cells of the same step together.
-func (n *node) widen(step time.Duration) {
-	wide := make(cells, len(n.cells)/2)
-	for key, t := range n.cells {
-		wide.add(cellKey{key.at.Truncate(step), key.sign}, *t)
-	}
-	n.cells = wide
+func (r *run) clustered() bool {
+	return r.seen[serverlog.Bootstrapping] || r.seen[serverlog.Recovering]
+}
+func (r *run) stopped() bool { return r.seen[serverlog.ShuttingDown] }
+
+// killed reports whether the process ended without a shutdown or an error of its own.
+func (r *run) killed() bool {
+	ended := r.stopped() || r.seen[serverlog.Died] || r.seen[serverlog.Panic]
+	return r.oom || !ended && (r.replaced || r.seen[serverlog.UnitFailed])
 }
 
-// sample keeps how much is pending; of too many samples every second one goes.
-func (n *node) sample(e serverlog.Event) {
-	list := n.pending[e.Subject]
-	if list == nil && len(n.pending) >= maxGroups || e.At.IsZero() {
-		return
-	}
-	if list = append(list, sample{e.At, e.Count}); len(list) > maxSamples {
-		for i := range maxSamples / 2 {
-			list[i] = list[2*i]
+// failed reports whether the process ended abnormally, or was stopped before it was ready.
+func (r *run) failed() bool {
+	return r.killed() || r.seen[serverlog.Died] || r.seen[serverlog.Panic] || r.replaced && r.segment != nil && !r.seen[serverlog.Ready]
+}
+
+// buildNodes assigns the segments to nodes, sorted by name. A segment without a server name takes
+// that of the others with its label, if they agree.
+func buildNodes(segments []*segment) ([]*node, map[*segment]*node) {
+	segments = slices.Clone(segments)
+	slices.SortStableFunc(segments, func(a, b *segment) int { return a.first.Compare(b.first) })
+	labelNames := map[string]string{}
+	for _, s := range segments {
+		if name, ok := labelNames[s.label]; s.name != "" && !ok {
+			labelNames[s.label] = s.name
+		} else if s.name != "" && name != s.name {
+			labelNames[s.label] = s.label
 		}
-		list = list[:maxSamples/2]
 	}
-	n.pending[e.Subject] = list
+	byName, nodeOf, transitions := map[string]*node{}, map[*segment]*node{}, map[*node][]transition{}
+	for _, s := range segments {
+		name := cmp.Or(s.name, labelNames[s.label], s.label)
+		n := cmp.Or(byName[name], &node{name: name})
+		byName[name], nodeOf[s] = n, n
+		if s.storeDir != "" || s.temporary {
+			n.storeDir, n.temporary = s.storeDir, s.temporary || isTemporary(s.storeDir)
+		}
+		n.version = cmp.Or(s.version, n.version)
+		n.first, n.last = earliest(n.first, s.first), latest(n.last, s.last)
+		transitions[n] = append(transitions[n], s.transitions...)
+	}
+	nodes := slices.SortedFunc(maps.Values(byName), func(a, b *node) int { return cmp.Compare(a.name, b.name) })
+	for _, n := range nodes {
+		n.buildRuns(transitions[n])
+	}
+	return nodes, nodeOf
 }
+
+func (n *node) buildRuns(transitions []transition) {
+	slices.SortStableFunc(transitions, func(a, b transition) int { return a.at.Compare(b.at) })
+	r := &run{seen: map[serverlog.Kind]bool{}}
+	n.runs = []*run{r}
+	for _, t := range transitions {
+		switch t.kind {
+		case serverlog.Starting:
+			if r.segment != nil && !t.at.IsZero() && t.at.Equal(r.start) {
+				continue // the same line in two files
+			}
+			r.replaced = r.segment != nil || r.seen[serverlog.Ready] || t.at.Sub(n.first) >= time.Second
+			r.end = cmp.Or(r.end, t.at)
+			r = &run{segment: t.segment, start: t.at, seen: map[serverlog.Kind]bool{}}
+			n.runs = append(n.runs, r)
+		case serverlog.Ready:
+			r.ready = t.at
+		case serverlog.MetaLeaderNone:
+			if !r.waiting && !r.stopped() {
+				r.leaderless, r.waiting = append(r.leaderless, [2]time.Time{t.at}), true
+			}
+		case serverlog.MetaLeader:
+			r.leaderAt = t.at
+			r.endWait(t.at)
+		case serverlog.OutOfResources:
+			r.endWait(t.at)
+		case serverlog.ShuttingDown, serverlog.Died, serverlog.Panic, serverlog.UnitFailed:
+			r.end, r.oom = cmp.Or(r.end, t.at), r.oom || t.oom
+			r.endWait(t.at)
+		}
+		r.seen[t.kind] = true
+	}
+}
+
+func (r *run) endWait(at time.Time) {
+	if r.waiting {
+		r.leaderless[len(r.leaderless)-1][1], r.waiting = at, false
+	}
+}
+
+// runIndex returns the index of the run that logged a line of seg at the given time.
+func (n *node) runIndex(at time.Time, seg *segment) int {
+	if at.IsZero() {
+		return max(0, slices.IndexFunc(n.runs, func(r *run) bool { return r.segment == seg }))
+	}
+	i, _ := slices.BinarySearchFunc(n.runs[1:], at, func(r *run, at time.Time) int { return cmp.Or(r.start.Compare(at), -1) })
+	return i
+}
+
+// versionBefore reports whether the node's version is known and older than 2.minor.patch.
+func (n *node) versionBefore(minor, patch int) bool {
+	var v [3]int
+	count, _ := fmt.Sscanf(n.version, "%d.%d.%d", &v[0], &v[1], &v[2])
+	return count == len(v) && slices.Compare(v[:], []int{2, minor, patch}) < 0
+}
+
+func nodeNames(nodes []*node) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.name)
+	}
+	return names
+}
+
+var temporaryDir = regexp.MustCompile(`^(?:/private)?/(?:tmp|var/tmp|var/folders|dev/shm|run/shm|run/user)/|(?i:\\Temp\\)`)
+
+// isTemporary reports whether the operating system clears dir at a reboot or periodically.
+func isTemporary(dir string) bool { return temporaryDir.MatchString(dir) }

@@ -1,0 +1,234 @@
+// Package logs determines from nats-server logs whether storage caused an incident.
+//
+// An [Analyzer] reduces each line to a signal and counts the signals per process and minute. Analyze
+// groups the counts into incidents and applies the rules to each. Logs can prove a storage problem,
+// but never its absence.
+package logs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+// Limits that bound the memory of an Analyzer to about 50 MB.
+const (
+	maxSegments    = 4096
+	maxBuckets     = 40_000
+	maxTransitions = 100_000
+	maxStep        = 365 * 24 * time.Hour
+)
+
+// Analyzer accumulates log events. The zero value is ready to use. It is not safe for concurrent use.
+type Analyzer struct {
+	// Since and Until select lines by time; zero is unbounded. Lines without a time are always selected.
+	Since, Until time.Time
+
+	segments    []*segment
+	buckets     map[bucketKey]*tally
+	step        time.Duration // bucket width; doubles when there are too many
+	transitions int
+	groups      groups
+
+	total, foreign, selected int64
+}
+
+// bucketKey identifies the lines of one signal from one segment in one step.
+type bucketKey struct {
+	segment *segment
+	signal  signal
+	start   int64 // Unix time
+}
+
+// Source is one file or stream. It may contain the lines of several servers.
+type Source struct {
+	analyzer *Analyzer
+	label    string
+	segments map[writer]*segment
+	writer   writer // of the previous line
+	current  *segment
+	last     time.Time
+}
+
+// writer identifies a process within a Source. PID 0 stands for the latest process with that prefix.
+type writer struct {
+	prefix string
+	pid    int
+}
+
+// Source starts a stream of lines. The label names the node if the lines do not. Rotated files of
+// one node must have the same label, and may be added in any order.
+func (a *Analyzer) Source(label string) *Source {
+	if a.buckets == nil {
+		a.buckets, a.step = map[bucketKey]*tally{}, time.Minute
+	}
+	return &Source{analyzer: a, label: label, segments: map[writer]*segment{}}
+}
+
+// Counts returns the number of nats-server's lines and of all lines.
+func (a *Analyzer) Counts() (recognized, total int64) { return a.total - a.foreign, a.total }
+
+// Add records one line. Nothing of a foreign line is retained.
+func (s *Source) Add(e serverlog.Event) {
+	a := s.analyzer
+	a.total++
+	if e.Foreign {
+		a.foreign++
+		return
+	}
+	if e.At.IsZero() {
+		e.At = s.last
+	}
+	s.last = e.At
+	seg := s.segmentOf(&e)
+	seg.describe(&e)
+	if !e.At.IsZero() && (e.At.Before(a.Since) || !a.Until.IsZero() && e.At.After(a.Until)) {
+		return
+	}
+	a.selected++
+	seg.first, seg.last = earliest(seg.first, e.At), latest(seg.last, e.At)
+	if e.Kind == serverlog.Other && e.Level > serverlog.Unknown && e.Level < serverlog.Warning {
+		return
+	}
+	if isTransition(e.Kind) && a.transitions < maxTransitions && seg.addTransition(&e) {
+		a.transitions++
+	}
+	sig := seg.signalOf(&e)
+	if sig != noSignal {
+		a.count(seg, sig, &e)
+	}
+	if !sig.reported() {
+		a.groups.add(seg, &e)
+	}
+}
+
+// segmentOf returns the segment that e belongs to. Each start and each new PID begins a new one.
+func (s *Source) segmentOf(e *serverlog.Event) *segment {
+	w, starts := writer{e.Source, e.Process}, e.Kind == serverlog.Starting
+	if s.current != nil && w == s.writer && !starts {
+		return s.current
+	}
+	a, seg := s.analyzer, s.segments[w]
+	if len(a.segments) >= maxSegments {
+		seg = cmp.Or(seg, s.segments[writer{prefix: w.prefix}], a.segments[maxSegments-1])
+	} else {
+		if seg == nil || starts {
+			seg = &segment{label: cmp.Or(strings.Clone(podName(e.Source)), s.label)}
+			a.segments = append(a.segments, seg)
+		}
+		s.segments[w], s.segments[writer{prefix: w.prefix}] = seg, seg
+	}
+	s.writer, s.current = w, seg
+	return seg
+}
+
+// podName returns the pod, container or host in a collector's prefix.
+func podName(prefix string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(prefix, "pod/"), ": ")
+	if end := strings.IndexAny(name, "/ ›│"); end >= 0 {
+		return name[:end]
+	}
+	return name
+}
+
+func (a *Analyzer) count(seg *segment, sig signal, e *serverlog.Event) {
+	key := bucketKey{seg, sig, a.bucketStart(e.At)}
+	t := a.buckets[key]
+	if t == nil {
+		if len(a.buckets) >= maxBuckets && a.step >= maxStep {
+			key.start = a.bucketStart(time.Time{})
+		}
+		t = bucket(a.buckets, key)
+	}
+	t.add(e)
+	for len(a.buckets) > maxBuckets && a.step < maxStep {
+		a.step *= 2
+		wider := map[bucketKey]*tally{}
+		for key, t := range a.buckets {
+			key.start = a.bucketStart(t.first)
+			bucket(wider, key).merge(t)
+		}
+		a.buckets = wider
+	}
+}
+
+func (a *Analyzer) bucketStart(at time.Time) int64 {
+	return at.Unix() - at.Unix()%int64(a.step/time.Second)
+}
+
+func bucket(buckets map[bucketKey]*tally, key bucketKey) *tally {
+	if buckets[key] == nil {
+		buckets[key] = &tally{}
+	}
+	return buckets[key]
+}
+
+// Analyze returns the findings for the lines added so far.
+func (a *Analyzer) Analyze() diagnosis.Analysis {
+	result := diagnosis.Analysis{Source: diagnosis.Logs}
+	nodes, nodeOf := buildNodes(a.segments)
+	var first, last time.Time
+	for _, n := range nodes {
+		result.Nodes = append(result.Nodes, diagnosis.Node{Name: n.name, Version: n.version, StoreDir: n.storeDir})
+		first, last = earliest(first, n.first), latest(last, n.last)
+	}
+	observations := a.observations(nodes, nodeOf)
+	result.Findings = slices.Concat(incidentFindings(nodes, observations), lifecycleFindings(nodes, observations), a.coverage(nodes))
+	if a.selected == 0 {
+		return result
+	}
+	result.Checked = page.List(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"),
+		page.If(!first.IsZero(), "%s to %s", page.Time(first), page.Time(last)))
+	if a.foreign > 0 {
+		result.NotChecked = append(result.NotChecked, measure.Plural(a.foreign, "unrecognized log line"))
+	}
+	if a.transitions >= maxTransitions || len(a.segments) >= maxSegments {
+		result.NotChecked = append(result.NotChecked, "some server restarts (too many)")
+	}
+	result.Warnings = a.groups.list(nodeOf)
+	result.Details = details(observations, a.step)
+	return result
+}
+
+// maxStrayLines is the number of foreign lines that a short excerpt may contain, such as those of a sidecar.
+const maxStrayLines = 10
+
+// coverage returns a finding if too little of the input was examined to call it clean.
+func (a *Analyzer) coverage(nodes []*node) []diagnosis.Finding {
+	f := diagnosis.Finding{Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Nodes: nodeNames(nodes)}
+	switch {
+	case a.total == a.foreign || a.foreign > maxStrayLines && 2*a.foreign > a.total:
+		f.ID, f.Summary = "log-unrecognized", "The log of {node} is mostly unrecognized"
+		f.Evidence = []string{fmt.Sprintf("%s of %s are not in a known nats-server format.", measure.Comma(a.foreign), measure.Plural(a.total, "line"))}
+		f.Steps = []diagnosis.Step{{Text: "Pass the server's own log, without the lines of other programs.", Command: "storebench doctor nats-server.log"}}
+	case a.selected == 0:
+		f.ID, f.Summary = "log-out-of-range", "No line of {node} is in range"
+		f.Evidence = []string{fmt.Sprintf("The log has %s, none of them between --since and --until.", measure.Plural(a.total, "line"))}
+		f.Steps = []diagnosis.Step{{Text: "Widen or omit --since and --until. Log times without a zone are read as UTC."}}
+	default:
+		return nil
+	}
+	return []diagnosis.Finding{f}
+}
+
+// earliest returns the earlier of two times, ignoring a zero one.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,218 @@
+package logs
+
+import (
+	"slices"
+	"strings"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/page"
+)
+
+func storageFinding(id string, answer diagnosis.Answer, kind diagnosis.Kind, summary string, evidence ...string) diagnosis.Finding {
+	return diagnosis.Finding{ID: id, Severity: diagnosis.Failing, Storage: answer, Kind: kind, Summary: summary, Evidence: evidence}
+}
+
+// fact returns a finding for a failure that the log does not attribute to storage.
+func fact(id, summary string, steps ...diagnosis.Step) diagnosis.Finding {
+	return diagnosis.Finding{ID: id, Severity: diagnosis.Failing, Storage: diagnosis.None, Summary: summary, Steps: steps}
+}
+
+// errorRule turns the lines of some signals into a finding that quotes one of them.
+type errorRule struct {
+	signals []signal
+	finding diagnosis.Finding
+	// refine, if set, adjusts the finding to its context. It returns false to discard it.
+	refine func(*incident, *total, *diagnosis.Finding) bool
+}
+
+func faults(list ...serverlog.Fault) (signals []signal) {
+	for _, f := range list {
+		signals = append(signals, faultSignal(f))
+	}
+	return signals
+}
+
+var (
+	findLargestStreams = diagnosis.Step{Text: "Pause publishers, and find the largest streams.", Command: "nats stream report"}
+	checkExitReason    = diagnosis.Step{Text: "On {node}, find out why the process ended.", Command: "kubectl describe pod POD; journalctl -u nats-server"}
+	// storageFaults are the signals that explain a failed write.
+	storageFaults = append(faults(serverlog.IOFailure, serverlog.ReadOnly, serverlog.NoSpace, serverlog.StoreLimit, serverlog.Permission,
+		serverlog.Missing, serverlog.Corrupt, serverlog.BadKey, serverlog.NoFiles), groupMissing)
+)
+
+// errorRules are ordered so that a cause precedes its effects.
+var errorRules = []errorRule{
+	{[]signal{orphaned}, storageFinding("orphans-deleted", diagnosis.Yes, diagnosis.Damaged, "{node} deleted streams as orphans",
+		"The cluster's metadata did not list them. A stream that was deleted while this server was down looks the same."),
+		func(_ *incident, _ *total, f *diagnosis.Finding) bool {
+			f.Urgent = diagnosis.OrphanWarning
+			f.Steps = []diagnosis.Step{{Text: "Copy the store of every server before any restart.", Command: diagnosis.CopyStore.Command}, diagnosis.QueryServers}
+			return true
+		}},
+	{faults(serverlog.IOFailure), storageFinding("io-error", diagnosis.Yes, diagnosis.IOError, "The volume of {node} returns I/O errors"), nil},
+	{faults(serverlog.ReadOnly), storageFinding("read-only", diagnosis.Yes, diagnosis.IOError, "The file system of {node} is read-only",
+		"Either it was mounted read-only, or the kernel remounted it after an I/O error."), nil},
+	{append(faults(serverlog.NoSpace), disabled), storageFinding("volume-full", diagnosis.Yes, diagnosis.Full, "The volume of {node} is full"), refineFull},
+	{faults(serverlog.StoreLimit), storageFinding("store-limit", diagnosis.Yes, diagnosis.Full, "{node} has reached its JetStream storage limit",
+		"The limit is max_file_store, by default 75% of the free space at startup. The max_bytes of streams count against it."),
+		withSteps(diagnosis.Step{Text: "On {node}, check free space.", Command: "df -h {store}"},
+			diagnosis.Step{Text: "Raise max_file_store, and enlarge the volume if necessary."}, findLargestStreams)},
+	{faults(serverlog.BadKey), storageFinding("bad-key", diagnosis.Yes, diagnosis.Damaged, "{node} cannot decrypt its store",
+		"The encryption key is missing or different, or a key file is damaged."),
+		withSteps(diagnosis.CopyStore, diagnosis.Step{Text: "Check that the key and cipher are those that wrote the store. Do not recreate the streams."})},
+	{faults(serverlog.Permission), storageFinding("permission", diagnosis.Yes, diagnosis.Permission, "{node} is denied access to its store"),
+		func(_ *incident, t *total, f *diagnosis.Finding) bool {
+			if t.mayDeleteMeta() && !strings.Contains(t.example, "storage directory") && !strings.HasPrefix(t.example, "Can't start") {
+				f.Urgent = diagnosis.LostMetaWarning
+			}
+			return true
+		}},
+	{append(faults(serverlog.Missing), groupMissing), storageFinding("files-missing", diagnosis.Yes, diagnosis.Damaged, "Files have disappeared from the store of {node}"), refineMissing},
+	{faults(serverlog.Corrupt), storageFinding("corrupt", diagnosis.Yes, diagnosis.Damaged, "The store of {node} is damaged"), warnOfMeta},
+	{[]signal{messagesLost}, storageFinding("messages-lost", diagnosis.Likely, diagnosis.Damaged, "A stream on {node} has probably lost its newest messages",
+		"At startup a consumer was ahead of its stream, as after a power loss before fsync."), nil},
+	{[]signal{notOpened}, storageFinding("store-not-opened", diagnosis.Likely, diagnosis.Damaged, "{node} cannot load a stream, probably because of its files"), unlessExplained},
+	{[]signal{crashedOnFile}, storageFinding("crash-in-recovery", diagnosis.Likely, diagnosis.Damaged, "{node} crashed while reading a probably damaged file"),
+		func(in *incident, t *total, f *diagnosis.Finding) bool {
+			f.Evidence = []string{"The crash is in " + t.subjects[0] + ", which parses a file of the store."}
+			return in.sumOn(t.nodes, crashed).count > 0
+		}},
+	{[]signal{indexDamaged}, storageFinding("index-damaged", diagnosis.Yes, diagnosis.Damaged, "A stream index on {node} was damaged",
+		"The server rebuilds it from the message blocks, which slows the start."),
+		func(_ *incident, t *total, f *diagnosis.Finding) bool {
+			f.Severity = diagnosis.Warning
+			if !containsAny(t.example, "corrupt", "checksum", "too short") {
+				f.Storage, f.Summary = diagnosis.Likely, "A stream index on {node} did not match its blocks"
+			}
+			return true
+		}},
+	{faults(serverlog.AccountLimit), storageFinding("account-limit", diagnosis.Likely, diagnosis.Full, "An account has reached its JetStream limit on {node}"),
+		withSteps(diagnosis.Step{Text: "Compare the account's usage with its limits, and raise them.", Command: "nats account info"}, findLargestStreams)},
+
+	{faults(serverlog.NoFiles), fact("file-limit", "{node} ran out of file descriptors", diagnosis.Step{Text: "Raise the open-file limit of {node} (LimitNOFILE, ulimit -n)."}), nil},
+	{faults(serverlog.NoMemory), fact("out-of-memory", "{node} ran out of memory", raiseMemory), nil},
+	{faults(serverlog.MemoryLimit), fact("memory-store-limit", "{node} has reached max_memory_store", findLargestStreams), nil},
+	{[]signal{crashed}, fact("crash", "{node} crashed or was killed", checkExitReason),
+		func(in *incident, t *total, f *diagnosis.Finding) bool {
+			if slices.Contains(t.subjects, "oom-kill") {
+				f.Summary, f.Steps = "{node} ran out of memory", []diagnosis.Step{raiseMemory}
+			} else if containsAny(t.example, "panic: ", "fatal error: ") {
+				f.Summary, f.Steps = "{node} crashed", nil
+			}
+			return true
+		}},
+	{[]signal{fatal}, fact("fatal-error", "{node} exited with a fatal error"), nil},
+	{[]signal{notLoaded}, fact("not-loaded", "{node} rejected a stored stream or consumer", diagnosis.CopyStore), nil},
+	{[]signal{writeFailed}, diagnosis.Finding{ID: "write-failed", Severity: diagnosis.Failing, Storage: diagnosis.Unknown, Summary: "JetStream writes failed on {node}",
+		Steps: []diagnosis.Step{diagnosis.KernelLog, {Text: "On {node}, check free space.", Command: "df -h {store}"}}}, refineWriteFailure},
+}
+
+var raiseMemory = diagnosis.Step{Text: "Raise the memory limit of {node}, and set GOMEMLIMIT below it."}
+
+// lookalikes are nats-server bugs that resemble a storage fault.
+var lookalikes = []struct {
+	text         string // in the quoted line
+	minor, patch int    // first version of the latest affected series with the fix; zero if there is none
+	note         string
+}{
+	{"unable to recover keys", 12, 4, "If the key is unchanged: before 2.11.12 and 2.12.4, a kill can make the server overwrite a stream's key file."},
+	{"s2: corrupt input", 0, 0, "A server bug can also cause this in a compressed stream after a crash."},
+	{"indexCacheBuf corrupt", 0, 0, "Server bugs can also cause this in compressed or encrypted streams, or with a message over 32 MiB."},
+	{"block data missing", 0, 0, "A server bug can also cause this after a kill, when the index names a block that was removed."},
+	{"open : no such file", 0, 0, "The block has no file name, which a server bug can also cause."},
+	{"no message found", 14, 4, "In 2.14.0 to 2.14.3, a race with a per-subject limit causes this error on a healthy disk."},
+	{"message to", 0, 0, "A message over 32 MiB causes this error on a healthy disk."},
+}
+
+func (in *incident) errorFindings() (findings []diagnosis.Finding) {
+	for _, rule := range errorRules {
+		t := in.sum(rule.signals...)
+		if t.count == 0 {
+			continue
+		}
+		f := rule.finding
+		if rule.refine != nil && !rule.refine(in, t, &f) {
+			continue
+		}
+		f = t.apply(f, t.quote())
+		for _, bug := range lookalikes {
+			affected := func(n *node) bool { return n.version == "" || bug.minor == 0 || n.versionBefore(bug.minor, bug.patch) }
+			if f.Storage != diagnosis.None && strings.Contains(t.example, bug.text) && slices.ContainsFunc(t.nodes, affected) {
+				f.Evidence = append(f.Evidence, bug.note)
+			}
+		}
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+func withSteps(steps ...diagnosis.Step) func(*incident, *total, *diagnosis.Finding) bool {
+	return func(_ *incident, _ *total, f *diagnosis.Finding) bool {
+		f.Steps = steps
+		return true
+	}
+}
+
+func unlessExplained(in *incident, t *total, _ *diagnosis.Finding) bool {
+	return in.sumOn(t.nodes, storageFaults...).count == 0
+}
+
+func warnOfMeta(_ *incident, t *total, f *diagnosis.Finding) bool {
+	if slices.Contains(t.subjects, "_meta_") || strings.Contains(t.example, "_meta_") {
+		f.Urgent = diagnosis.LostMetaWarning
+	}
+	return true
+}
+
+// mayDeleteMeta reports whether a node may have deleted _meta_ when it disabled JetStream. Clustered
+// servers do so up to 2.12.8, and in 2.14.0.
+func (t *total) mayDeleteMeta() bool {
+	return slices.ContainsFunc(t.nodes, func(n *node) bool {
+		r := n.runs[len(n.runs)-1]
+		standalone := r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready] && !r.clustered()
+		return !standalone && (n.version == "" || n.versionBefore(12, 9) || n.version == "2.14.0")
+	})
+}
+
+func refineFull(in *incident, t *total, f *diagnosis.Finding) bool {
+	noSpace := in.sum(faults(serverlog.NoSpace)...)
+	if noSpace.count == 0 && !unlessExplained(in, t, f) {
+		return false // up to 2.9.15, any Raft write error disables JetStream
+	}
+	if in.count(disabled) > 0 || strings.Contains(t.example, "DISABLED") {
+		f.Evidence = []string{"JetStream disabled itself, and stays disabled until the server restarts."}
+	}
+	if t.mayDeleteMeta() && !strings.HasPrefix(t.example, "Can't start") {
+		f.Urgent = diagnosis.LostMetaWarning
+	}
+	return true
+}
+
+func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
+	oneGroup := t.count == in.count(groupMissing) && len(t.subjects) == 1
+	switch {
+	case slices.ContainsFunc(t.nodes, func(n *node) bool { return n.temporary }):
+		f.Kind, f.Summary = diagnosis.NotPersistent, "Files have disappeared from the temporary store of {node}"
+		f.Evidence = []string{"The store is in a temporary directory, which the operating system cleans up periodically."}
+	case oneGroup && in.count(replicaReset) > 0:
+		f.Severity, f.Storage, f.Kind, f.Summary = diagnosis.Inconclusive, diagnosis.Unknown, "", "A Raft group's files vanished on {node}"
+		f.Evidence = []string{"Only one group is affected, and the server itself had just reset it."}
+	case oneGroup:
+		f.Storage = diagnosis.Likely
+		f.Evidence = []string{"Only one Raft group is affected. The server also logs this for a stream or consumer that was just deleted."}
+	}
+	return warnOfMeta(in, t, f)
+}
+
+func refineWriteFailure(in *incident, t *total, f *diagnosis.Finding) bool {
+	if containsAny(t.example, "invalid argument", "not supported", "not implemented", "bad file descriptor", "short write", "timed out", "ncorrect") {
+		f.Storage, f.Kind, f.Summary, f.Steps = diagnosis.Likely, diagnosis.IOError, "The file system of {node} rejects writes", nil
+	}
+	f.Evidence = []string{page.If(f.Kind == "", "The line names no operating system error, so the cause may be the volume or the server.")}
+	return unlessExplained(in, t, f)
+}
+
+func containsAny(text string, substrings ...string) bool {
+	return slices.ContainsFunc(substrings, func(s string) bool { return strings.Contains(text, s) })
+}

@@ -1,0 +1,188 @@
+package logs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/page"
+)
+
+// loopWindow is the longest time between two abnormal exits of a restart loop, and between a
+// catch-up and a kill that is attributed to it.
+const loopWindow = time.Hour
+
+// lifecycleFindings returns the findings that follow from comparing a node's starts.
+func lifecycleFindings(nodes []*node, observations []observation) (findings []diagnosis.Finding) {
+	for _, n := range nodes {
+		for _, f := range []*diagnosis.Finding{n.lostState(nodes), n.catchupKills(observations), n.restarts(observations), n.incompleteStart(), n.temporaryStore()} {
+			if f == nil {
+				continue
+			}
+			f.Nodes = []string{n.name}
+			findings = append(findings, *f)
+		}
+	}
+	return findings
+}
+
+// at formats a time for a sentence, or returns "" if it is unknown.
+func at(t time.Time) string { return page.If(!t.IsZero(), " at %s", page.Time(t)) }
+
+// lostState detects the latest start at which the node lacked data that it had before. The server
+// does not warn of that.
+func (n *node) lostState(cluster []*node) *diagnosis.Finding {
+	var found *diagnosis.Finding
+	hadMeta := false
+	for i, r := range n.runs {
+		var f diagnosis.Finding
+		fresh, restored := r.seen[serverlog.Bootstrapping], r.seen[serverlog.StreamRestored]
+		switch {
+		case fresh && restored:
+			f = storageFinding("meta-lost", diagnosis.Likely, diagnosis.Damaged, "{node} started with its streams but without cluster metadata",
+				fmt.Sprintf("%s restored streams%s, but found no _meta_ state.", n.name, at(r.start)),
+				"The directory was lost, or the server previously ran standalone or with another system account.")
+			f.Urgent = diagnosis.LostMetaWarning
+			if hadMeta {
+				f.Storage = diagnosis.Yes
+			}
+		case fresh && hadMeta:
+			f = storageFinding("store-emptied", diagnosis.Yes, diagnosis.NotPersistent, "{node} restarted with an empty store",
+				fmt.Sprintf("%s found no JetStream state%s, although it had some at an earlier start.", n.name, at(r.start)))
+			f.Urgent, f.Steps = diagnosis.LostMetaWarning, emptyStoreSteps
+		case fresh && slices.ContainsFunc(cluster, func(peer *node) bool { return peer != n && peer.wasEstablished(r.start) }):
+			f = storageFinding("store-empty", diagnosis.Likely, diagnosis.NotPersistent, "{node} joined with an empty store",
+				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, at(r.start)))
+			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
+		case i > 0 && n.runs[i-1].seen[serverlog.StreamRestored] && !restored && !r.clustered() && r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready]:
+			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} restarted without its streams",
+				fmt.Sprintf("%s restored no stream%s, although it did at the previous start. This is normal only if all were deleted.", n.name, at(r.start)))
+			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
+		}
+		if f.ID != "" && (found == nil || f.Severity >= found.Severity) {
+			f.Since, f.Until, found = r.start, r.start, &f
+		}
+		hadMeta = hadMeta || r.clustered()
+	}
+	return found
+}
+
+var emptyStoreSteps = []diagnosis.Step{
+	{Text: "On {node}, check that the intended volume is mounted at the store directory.", Command: "findmnt -T {store}"},
+	{Text: "Copy the stores of the other servers before restarting any of them.", Command: diagnosis.CopyStore.Command},
+}
+
+// wasEstablished reports whether the node had recovered existing cluster state by about that time.
+func (n *node) wasEstablished(at time.Time) bool {
+	first := slices.IndexFunc(n.runs, (*run).clustered)
+	return first >= 0 && n.runs[first].seen[serverlog.Recovering] && !n.runs[first].start.After(at.Add(startupGrace))
+}
+
+// catchupKills detects an OOM kill, or repeated kills, after a long catch-up. A replica buffers new
+// Raft entries in memory while it catches up. Either side of a catch-up may log it.
+func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
+	var kills []*run
+	var catchup *observation
+	for _, r := range n.runs {
+		if !r.killed() || catchup == nil && r.segment == nil && !r.replaced && !r.oom {
+			continue
+		}
+		if len(kills) > 0 && r.end.Sub(kills[len(kills)-1].end) > loopWindow && len(kills) == 1 && !kills[0].oom {
+			kills, catchup = nil, nil
+		}
+		for i := 0; catchup == nil && i < len(observations); i++ {
+			o := &observations[i]
+			backlog := o.signal == catchupLong || o.signal == catchupFail || o.node == n && (o.signal == pending || o.signal == overrun)
+			if backlog && !o.first.After(r.end) && !o.last.Before(r.start) && r.end.Sub(o.last) <= loopWindow {
+				catchup = o
+			}
+		}
+		kills = append(kills, r)
+	}
+	oom := slices.ContainsFunc(kills, func(r *run) bool { return r.oom })
+	if catchup == nil || len(kills) < 2 && !oom {
+		return nil
+	}
+	last := kills[len(kills)-1].end
+	f := storageFinding("catchup-kills", diagnosis.Likely, diagnosis.CatchupMemory, "{node} probably runs out of memory while catching up",
+		fmt.Sprintf("%s was killed %s%s%s.", n.name, times(int64(len(kills))), page.If(oom, " for lack of memory"), page.If(!last.IsZero(), ", last%s", at(last))),
+		fmt.Sprintf("Before that, %s logged: %s", catchup.node.name, catchup.example),
+		"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
+	f.Since, f.Until = catchup.first, last
+	return &f
+}
+
+// restarts reports the latest restart loop or, failing that, the latest kill.
+func (n *node) restarts(observations []observation) *diagnosis.Finding {
+	var chain, loop []*run
+	var killed *run
+	for _, r := range n.runs {
+		if !r.failed() {
+			continue
+		}
+		if len(chain) > 0 && r.end.Sub(chain[len(chain)-1].end) > loopWindow {
+			chain = nil
+		}
+		if chain = append(chain, r); len(chain) > 1 {
+			loop = chain
+		}
+		if r.killed() && !r.oom && !r.seen[serverlog.UnitFailed] {
+			killed = r
+		}
+	}
+	var f diagnosis.Finding
+	switch {
+	case loop != nil:
+		f = fact("restart-loop", "{node} is in a restart loop", checkExitReason)
+		f.Since, f.Until = loop[0].end, loop[len(loop)-1].end
+		f.Evidence = []string{fmt.Sprintf("%s ended abnormally %s%s.", n.name, times(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", at(f.Until)))}
+		if slices.ContainsFunc(loop, (*run).interruptedRecovery) {
+			f.Storage = diagnosis.Unknown
+			f.Evidence = append(f.Evidence, "It was stopped before it had recovered its streams, as happens when a slow volume exceeds a startup probe.")
+			f.Steps = []diagnosis.Step{checkExitReason, {Text: "Give the startup probe of {node} more time, and check its memory limit."}}
+		}
+	case killed != nil:
+		f = fact("unclean-restart", "{node} restarted without a shutdown", checkExitReason)
+		f.Since, f.Until = killed.end, killed.end
+		f.Evidence = []string{fmt.Sprintf("%s started%s, and its previous process had not logged a shutdown.", n.name, at(killed.end))}
+		if killed.interruptedRecovery() {
+			f.Storage, f.Summary = diagnosis.Unknown, "{node} was killed while recovering its streams"
+		} else if !slices.ContainsFunc(observations, func(o observation) bool { return o.signal.reported() && o.first.Sub(killed.end).Abs() <= startupGrace }) {
+			f.Severity = diagnosis.Warning
+		}
+	default:
+		return nil
+	}
+	return &f
+}
+
+func (r *run) interruptedRecovery() bool {
+	recovering := r.seen[serverlog.RestoreStarting] || r.seen[serverlog.StreamRestored] || r.seen[serverlog.Recovering]
+	return recovering && !r.seen[serverlog.Ready] && !r.seen[serverlog.Died] && !r.seen[serverlog.Panic]
+}
+
+// incompleteStart reports a log that ends during startup.
+func (n *node) incompleteStart() *diagnosis.Finding {
+	r := n.runs[len(n.runs)-1]
+	starting := r.segment != nil && !r.segment.warned || r.interruptedRecovery()
+	if !starting || r.seen[serverlog.Ready] || r.seen[serverlog.MetaLeader] || r.stopped() || r.failed() {
+		return nil
+	}
+	f := symptom("start-incomplete", "{node} has not finished starting")
+	f.Since, f.Until = r.start, n.last
+	f.Evidence = []string{fmt.Sprintf(`The log of %s ends%s without "Server is ready".`, n.name, at(n.last))}
+	return &f
+}
+
+func (n *node) temporaryStore() *diagnosis.Finding {
+	if !n.temporary {
+		return nil
+	}
+	f := storageFinding("temporary-store", diagnosis.Yes, diagnosis.NotPersistent, "The store of {node} is in a temporary directory",
+		fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup erases.", n.name, cmp.Or(n.storeDir, "the default directory under /tmp")))
+	f.Severity = diagnosis.Warning
+	return &f
+}

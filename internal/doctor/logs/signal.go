@@ -1,0 +1,284 @@
+package logs
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/nats/serverlog"
+)
+
+// signal is the meaning of a line for the rules. The values name the rows of the verbose table.
+type signal string
+
+const (
+	noSignal signal = ""
+
+	stateWrite    signal = "WriteFullState"
+	storeLock     signal = "store lock held"
+	metaSnapshot  signal = "meta snapshot"
+	metaLockWait  signal = "meta snapshot: lock wait"
+	metaEncode    signal = "meta snapshot: encoding"
+	metaOversized signal = "meta snapshot: many assets"
+
+	raftWait    signal = "slow $NRG handler"
+	usageWait   signal = "slow usage update"  // only takes the JetStream lock
+	createWait  signal = "slow create/delete" // ends in writes of a Raft group's files
+	requestWait signal = "slow request"
+	publishWait signal = "slow publish" // only appends to a queue
+	clientLoop  signal = "slow client readloop"
+	routeLoop   signal = "slow route readloop"
+
+	streamLag    signal = "message lag"
+	acksAhead    signal = "acks past stream end"
+	pending      signal = "append entries pending"
+	overrun      signal = "backlog overrun"
+	apiBacklog   signal = "API unavailable"
+	noQuorum     signal = "no quorum"
+	leaderless   signal = "no meta leader"
+	healthFailed signal = "health check failed"
+	notCurrent   signal = "not current"
+	catchupFail  signal = "catch-up failed"
+	catchupLong  signal = "long catch-up"
+	raftRetry    signal = "Raft catch-up retried"
+	replicaReset signal = "replica reset"
+	routeStalled signal = "route stalled"
+	routeReset   signal = "route reset"
+	slowClient   signal = "slow consumer"
+	slowStart    signal = "slow start"
+
+	writeFailed   signal = "write failed"
+	disabled      signal = "JetStream disabled"
+	groupMissing  signal = "Raft group file missing"
+	indexDamaged  signal = "index damaged"
+	indexOutdated signal = "index outdated"
+	messagesLost  signal = "messages lost"
+	notLoaded     signal = "not loaded"
+	notOpened     signal = "store not opened"
+	orphaned      signal = "orphan deleted"
+	crashed       signal = "crash"
+	crashedOnFile signal = "crash in recovery"
+	fatal         signal = "fatal error"
+)
+
+// faultSignal returns the signal of lines with the given fault.
+func faultSignal(f serverlog.Fault) signal { return signal("error: " + f) }
+
+var kindSignals = map[serverlog.Kind]signal{
+	serverlog.StateWriteSlow: stateWrite, serverlog.StoreWorkSlow: storeLock, serverlog.StreamLag: streamLag,
+	serverlog.AcksPastEnd: acksAhead, serverlog.AppendsPending: pending, serverlog.RaftOverrun: overrun,
+	serverlog.IngestDropped: overrun, serverlog.APIUnavailable: apiBacklog, serverlog.NoQuorum: noQuorum,
+	serverlog.HealthcheckFailed: healthFailed, serverlog.NotCurrent: notCurrent, serverlog.CatchupFailed: catchupFail,
+	serverlog.RaftCatchupFailed: raftRetry, serverlog.ReplicaReset: replicaReset, serverlog.ProducerStalled: slowClient,
+	serverlog.WriteError: writeFailed, serverlog.SnapshotFailed: writeFailed, serverlog.OutOfResources: disabled,
+	serverlog.StateDamaged: indexDamaged, serverlog.StateOutdated: indexOutdated, serverlog.MessagesLost: messagesLost,
+	serverlog.RestoreFailed: notLoaded, serverlog.Orphaned: orphaned, serverlog.Panic: crashed,
+	serverlog.UnitFailed: crashed, serverlog.Died: fatal,
+}
+
+// reported reports whether lines with this signal are left to the rules instead of being listed as warnings.
+func (s signal) reported() bool {
+	return s != noSignal && s != slowClient && s != raftRetry && s != routeReset && s != indexOutdated
+}
+
+// Thresholds for single lines.
+const (
+	longOperation = time.Minute // nats-server's own threshold for slow store operations
+	manyAssets    = 10_000      // streams and consumers; ten times the limit of nats audit
+	smallSnapshot = 256 << 10   // compressed bytes that any CPU encodes in milliseconds
+)
+
+var (
+	createRequest  = regexp.MustCompile(`^\$JS\.API\.(?:STREAM|CONSUMER)\.(?:CREATE|DURABLE\.CREATE|UPDATE|DELETE)\.`)
+	encodingTimes  = regexp.MustCompile(`marshal: ([\d.]+s), s2: ([\d.]+s)`)
+	assetGroupFile = regexp.MustCompile(`[/\\]_js_[/\\]([SC]-R\d+[FM]-\w+)`)
+	// decoderFrame matches the functions that parse a store's files.
+	decoderFrame = regexp.MustCompile(`\.(?:readTermVote|recoverFullState|recoverMsg|indexCacheBuf|msgFromBuf|rebuildState)|^decode(?:Consumer|Peer)State`)
+)
+
+// signalOf returns the signal of e. It may replace e.Subject with the name that the signal is counted by.
+func (s *segment) signalOf(e *serverlog.Event) signal {
+	if e.Fault != "" {
+		return classifyFault(e)
+	}
+	if !s.stopped.IsZero() && !e.At.Before(s.stopped) && slices.Contains(shutdownNoise, e.Kind) {
+		return noSignal
+	}
+	switch e.Kind {
+	case serverlog.MetaSnapshotSlow, serverlog.MetaSnapshotBuildSlow:
+		return classifySnapshot(e)
+	case serverlog.SubscriptionSlow:
+		return classifySubscription(e.Subject)
+	case serverlog.ReadLoopSlow:
+		if strings.Contains(e.Subject, "cid:") {
+			return clientLoop
+		} else if e.OnRoute() {
+			return routeLoop
+		}
+		return requestWait
+	case serverlog.SlowConsumer:
+		if !e.OnRoute() {
+			return slowClient
+		}
+		e.Subject = ""
+		return routeStalled
+	case serverlog.RouteClosed:
+		return classifyClosedRoute(e)
+	case serverlog.CatchupDone:
+		if e.Took >= longOperation {
+			return catchupLong
+		}
+	case serverlog.StreamRestored, serverlog.JetStreamStarted:
+		if e.Took >= longOperation {
+			return slowStart
+		}
+	case serverlog.RestoreFailed, serverlog.HealthcheckFailed:
+		// A name with a leading dot is a stream that is being deleted.
+		if strings.Contains(e.Text, "(10077)") || strings.Contains(e.Text, "could not be recovered") && !strings.Contains(e.Text, " > .") {
+			return notOpened
+		}
+		if strings.Contains(e.Text, " write error: ") {
+			return writeFailed
+		}
+	case serverlog.Panic:
+		s.frames = 0
+	case serverlog.Stack:
+		if e.Subject != "" {
+			if s.frames++; s.frames == 1 && decoderFrame.MatchString(e.Subject) {
+				return crashedOnFile
+			}
+		}
+	}
+	return kindSignals[e.Kind]
+}
+
+// shutdownNoise are the kinds that are normal while a server shuts down.
+var shutdownNoise = []serverlog.Kind{
+	serverlog.HealthcheckFailed, serverlog.NotCurrent, serverlog.NoQuorum, serverlog.RouteClosed, serverlog.CatchupFailed, serverlog.APIUnavailable,
+}
+
+func classifyFault(e *serverlog.Event) signal {
+	switch {
+	case e.Fault == serverlog.Corrupt && e.Kind == serverlog.StateDamaged:
+		return indexDamaged
+	case e.Fault == serverlog.Missing:
+		if m := assetGroupFile.FindStringSubmatch(e.Text); m != nil && !isTemporary(storeDirIn(e.Text)) {
+			e.Subject = m[1]
+			return groupMissing
+		}
+	}
+	return faultSignal(e.Fault)
+}
+
+// classifySnapshot separates waiting from working. Up to v2.12.4 the build time includes the wait for
+// the JetStream lock, which is held while a new Raft group's files are written.
+func classifySnapshot(e *serverlog.Event) signal {
+	var work time.Duration
+	m := encodingTimes.FindStringSubmatch(e.Text)
+	if m != nil {
+		marshal, _ := time.ParseDuration(m[1])
+		compress, _ := time.ParseDuration(m[2])
+		work = marshal + compress
+	}
+	switch {
+	case m != nil && work < e.Took/2 && !strings.Contains(e.Text, " generation ") && e.Count < manyAssets:
+		return metaLockWait
+	case e.Count >= manyAssets || m != nil && e.Bytes >= smallSnapshot:
+		return metaOversized
+	case m != nil:
+		return metaEncode
+	}
+	return metaSnapshot
+}
+
+func classifySubscription(subject string) signal {
+	switch {
+	case strings.HasPrefix(subject, "$NRG."):
+		return raftWait
+	case strings.HasPrefix(subject, "$JSC.ARU."):
+		return usageWait
+	case createRequest.MatchString(subject):
+		return createWait
+	case isMessageSubject(subject):
+		return publishWait
+	}
+	return requestWait
+}
+
+// isMessageSubject reports whether subject is an application's, including those of KV and object stores.
+func isMessageSubject(subject string) bool {
+	return subject != "" && subject[0] != '$' && subject[0] != '_' || strings.HasPrefix(subject, "$KV.") || strings.HasPrefix(subject, "$O.")
+}
+
+// classifyClosedRoute sets e.Subject to the peer's name, if the line has it.
+func classifyClosedRoute(e *serverlog.Event) signal {
+	var sig signal
+	switch reason, _, _ := strings.Cut(e.Subject, " ("); reason {
+	case "Stale Connection", "Slow Consumer", "Write Deadline":
+		sig = routeStalled
+	case "Read Error", "Write Error":
+		sig = routeReset
+	default:
+		return noSignal
+	}
+	_, peer, _ := strings.Cut(e.Text, "Remote: ")
+	e.Subject, _, _ = strings.Cut(peer, ",")
+	return sig
+}
+
+const maxSubjects = 4
+
+// tally summarizes the lines of a signal.
+type tally struct {
+	count       int64
+	first, last time.Time
+	took        time.Duration // maximum
+	bytes       int64         // of the example
+	peak        int64         // maximum Event.Count
+	peakAt      time.Time
+	low         int64 // Event.Count of the first line
+	example     string
+	subjects    []string // at most maxSubjects; never message subjects
+}
+
+func (t *tally) add(e *serverlog.Event) {
+	line := tally{count: 1, first: e.At, last: e.At, took: e.Took, bytes: e.Bytes, peak: e.Count, peakAt: e.At, low: e.Count}
+	if t.prefers(&line) {
+		line.example = redact(e.Text)
+	}
+	t.merge(&line)
+	if e.Subject != "" && e.Kind != serverlog.SubscriptionSlow && len(t.subjects) < maxSubjects && !slices.Contains(t.subjects, e.Subject) {
+		t.subjects = append(t.subjects, truncate(e.Subject))
+	}
+}
+
+// prefers reports whether o has a better example: the slowest line, and of equals the earliest.
+func (t *tally) prefers(o *tally) bool {
+	return t.count == 0 || cmp.Or(cmp.Compare(o.took, t.took), t.first.Compare(o.first)) > 0
+}
+
+func (t *tally) merge(o *tally) {
+	if o.count == 0 {
+		return
+	}
+	if t.prefers(o) {
+		t.example, t.took, t.bytes = o.example, o.took, o.bytes
+	}
+	if t.count == 0 || o.first.Before(t.first) {
+		t.low = o.low
+	}
+	if o.peak > t.peak {
+		t.peak, t.peakAt = o.peak, o.peakAt
+	}
+	t.count += o.count
+	t.first, t.last = earliest(t.first, o.first), latest(t.last, o.last)
+	for _, s := range o.subjects {
+		if len(t.subjects) < maxSubjects && !slices.Contains(t.subjects, s) {
+			t.subjects = append(t.subjects, s)
+		}
+	}
+}
+
+func (t *tally) span() time.Duration { return t.last.Sub(t.first) }

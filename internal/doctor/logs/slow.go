@@ -1,0 +1,121 @@
+package logs
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/serverlog"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+// The rules in this file separate a slow disk from a shortage of CPU. Without CPU, a server is slow at
+// what it does most: reading from clients and queueing their messages. Neither waits for a write.
+// A slow disk first delays whatever needs the JetStream lock, which is held while Raft groups are
+// created and deleted. In the recordings, CPU faults produce 5 to 20 times as many lines of the first
+// type as of the second, and disk faults fewer.
+
+const (
+	minWaits      = 3                // slow lines that make a pattern
+	smallState    = 1 << 20          // bytes that any disk writes at once
+	longSnapshot  = 10 * time.Second // under CPU starvation, recorded snapshots took up to 5.3 s
+	minAcksAhead  = 5 * time.Second  // a new consumer leader may be ahead of its replica for a moment
+	minQuorumLoss = 5                // more lines than one election produces
+)
+
+var (
+	cpuWaits  = []signal{clientLoop, publishWait}
+	diskWaits = []signal{usageWait, createWait}
+	allWaits  = []signal{raftWait, usageWait, createWait, requestWait, publishWait, clientLoop, routeLoop}
+)
+
+// cpuStarved reports whether the slow lines have the pattern of a CPU shortage or a paused process.
+func (in *incident) cpuStarved() bool {
+	cpu, disk := in.count(cpuWaits...), in.count(diskWaits...)
+	return (cpu >= minWaits && cpu > 2*disk || in.count(publishWait, metaEncode) > 0 && disk == 0) && !in.blockedByClients()
+}
+
+// blockedByClients reports whether all slow lines are read loops that waited for a slow client
+// until write_deadline (flushClients in nats-server).
+func (in *incident) blockedByClients() bool {
+	deadline, loops := in.sum(slowClient).took, in.sum(clientLoop, routeLoop)
+	return deadline > 0 && loops.count == in.count(allWaits...) && loops.took >= deadline && loops.took <= deadline+deadline/5
+}
+
+// lockContended reports whether the JetStream lock was repeatedly held for seconds. A slow create request
+// alone is not enough, because it can be expensive in itself.
+func (in *incident) lockContended() bool {
+	blocked := in.count(usageWait) > 0 || in.count(createWait) > 0 && in.count(noQuorum) > 0
+	return blocked && in.count(usageWait, createWait, requestWait, routeLoop) >= minWaits && in.count(diskWaits...) > in.count(cpuWaits...)
+}
+
+// stuckReplicas returns the nodes that keep processing acks for messages that they have not stored,
+// other than those that are catching up after a restart.
+func (in *incident) stuckReplicas() []*node {
+	if in.cpuStarved() {
+		return nil
+	}
+	return in.where(acksAhead, func(n *node, t *tally) bool {
+		r := n.runs[n.runIndex(t.first, nil)]
+		return t.span() >= minAcksAhead && (!r.seen[serverlog.Recovering] || t.first.Sub(r.start) > incidentGap)
+	})
+}
+
+// slowStorage returns a finding if there is direct or indirect evidence of slow writes.
+func (in *incident) slowStorage() []diagnosis.Finding {
+	state, lock, snapshot := in.sum(stateWrite), in.sum(storeLock), in.sum(metaSnapshot, metaLockWait)
+	stuck, contended, starved := in.sumOn(in.stuckReplicas(), acksAhead), in.lockContended(), in.cpuStarved()
+	if starved && (snapshot.took < longSnapshot || snapshot.took <= in.sum(cpuWaits...).took) {
+		snapshot = &total{} // a snapshot is also slow without CPU, but no slower than everything else
+	}
+	slowSnapshots := snapshot.count > 1 || snapshot.took >= longSnapshot || snapshot.count > 0 && in.count(metaLockWait, raftWait, usageWait) > 0
+	if state.count+lock.count+stuck.count == 0 && !slowSnapshots && !contended || in.sumOn(stuck.nodes, storageFaults...).count > 0 && state.count == 0 {
+		return nil
+	}
+
+	f := storageFinding("slow-storage", diagnosis.Likely, diagnosis.Slow, "Storage is probably too slow on {node}")
+	effects := in.count(allWaits...) + in.count(streamLag, pending, acksAhead, noQuorum, overrun)
+	if state.count > 0 && (state.bytes < smallState || effects > 0) || snapshot.took >= longSnapshot && (contended || in.count(raftWait) > 0) {
+		f.Storage, f.Summary = diagnosis.Yes, "Storage is too slow on {node}"
+	}
+	// A node that waits for its own lock, or keeps losing quorum, has a problem of its own.
+	suspects := slices.Concat(state.nodes, lock.nodes, snapshot.nodes, stuck.nodes)
+	if contended {
+		suspects = append(suspects, in.sum(diskWaits...).nodes...)
+		if state.count == 0 && stuck.count == 0 {
+			suspects = append(suspects, in.where(noQuorum, func(_ *node, t *tally) bool { return t.count >= minQuorumLoss })...)
+		}
+	}
+	suspects = slices.DeleteFunc(slices.Clone(in.nodes), func(n *node) bool { return !slices.Contains(suspects, n) })
+	t := in.sumOn(suspects, stateWrite, storeLock, metaSnapshot, metaLockWait, acksAhead, usageWait, createWait, noQuorum)
+	if !state.first.IsZero() {
+		t.first = earliest(t.first, state.first.Add(-state.took))
+	}
+
+	held := in.sum(diskWaits...)
+	oldSemaphore := slices.ContainsFunc(suspects, func(n *node) bool { return n.version != "" && !natsfs.HasMaxConcurrentIO(n.version) })
+	return []diagnosis.Finding{t.apply(f,
+		page.If(state.count > 0, "WriteFullState took %s%s on %s (expected: under 100 ms).", state.upTo(), page.If(state.bytes > 0, " for %s", page.Size(state.bytes)), state.who()),
+		page.If(state.bytes >= smallState, "A stream with millions of subjects or deleted messages also has a slow index."),
+		page.If(lock.count > 0, "Applying a stream's limits took %s on %s; a very large stream can also cause this.", lock.upTo(), lock.who()),
+		page.If(snapshot.count > 0, "A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.upTo(), assets(snapshot), snapshot.who()),
+		page.If(stuck.count > 0, "For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.who(), measure.Plural(stuck.peak, "message")),
+		page.If(contended, "%s on %s waited %s for the JetStream lock, which is held during writes; a CPU shortage would delay clients first.",
+			measure.Plural(held.count, "request"), held.who(), held.upTo()),
+		page.If(oldSemaphore, "This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4)."),
+		page.If(len(suspects) > 1, "%d nodes are affected, which suggests shared storage or the load.", len(suspects)),
+	)}
+}
+
+var assetCounts = regexp.MustCompile(`streams: (\d+), consumers: (\d+)`)
+
+func assets(snapshot *total) string {
+	if m := assetCounts.FindStringSubmatch(snapshot.example); m != nil {
+		return fmt.Sprintf(" for %s streams and %s consumers", m[1], m[2])
+	}
+	return ""
+}

@@ -1,0 +1,179 @@
+package logs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/page"
+	"storebench/results/measure"
+)
+
+const (
+	lastingOutage = time.Minute      // loss of quorum or health beyond this is a failure, not a blip
+	longRebuild   = 30 * time.Second // of rebuilding indexes or retrying Raft catch-ups after a restart
+	pendingLimit  = 20_000           // entries that a follower caches (cachePendingEntry in nats-server)
+)
+
+func symptom(id, summary string) diagnosis.Finding {
+	return diagnosis.Finding{ID: id, Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: summary}
+}
+
+// symptomRules describe effects that a slow disk can have, in the order in which they appear.
+var symptomRules = []struct {
+	id, summary string
+	signals     []signal
+	// lasting makes the finding a failure if the lines continue for lastingOutage.
+	lasting bool
+	// evidence returns "" if the lines are too few to matter.
+	evidence func(*incident, *total) string
+}{
+	{"slow-handlers", "{node} was slow to process messages", allWaits, false, describeWaits},
+	{"slow-meta-snapshot", "Metadata snapshots were slow on {node}", []signal{metaSnapshot, metaLockWait, metaEncode, metaOversized}, false,
+		func(_ *incident, t *total) string {
+			return fmt.Sprintf("A metadata snapshot took %s%s on %s (expected: under 1 s).", t.upTo(), assets(t), t.who())
+		}},
+	{"stream-lag", "Streams fell behind on {node}", []signal{streamLag}, false, func(_ *incident, t *total) string {
+		return fmt.Sprintf("%s reported high message lag (over 10,000 messages not yet applied)%s.", t.who(), t.about())
+	}},
+	{"appends-pending", "Raft entries piled up on {node}", []signal{pending}, false, describePending},
+	{"no-quorum", "Streams or consumers lost quorum on {node}", []signal{noQuorum}, true, func(_ *incident, t *total) string {
+		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.who(), times(t.count), t.during(), t.about())
+	}},
+	{"no-meta-leader", "{node} had no metadata leader", []signal{leaderless}, true, func(_ *incident, t *total) string {
+		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.who(),
+			cmp.Or(page.If(t.took > electionTime, "for %s", t.upTo()), "at the end of the log"))
+	}},
+	{"unhealthy", "{node} failed its health checks", []signal{healthFailed}, true, quoteLines},
+	{"backlog", "{node} could not keep up", []signal{overrun, apiBacklog}, false, quoteLines},
+	{"catchup-failed", "Replicas failed to catch up on {node}", []signal{catchupFail, replicaReset, raftRetry}, false, func(in *incident, t *total) string {
+		return page.If(t.count > in.count(raftRetry) || t.span() >= longRebuild, "%s", t.quote())
+	}},
+	{"replica-behind", "Replicas were behind on {node}", []signal{notCurrent, acksAhead}, false, func(in *incident, t *total) string {
+		return page.If(in.stuckReplicas() == nil, "%s", t.quote()) // otherwise slowStorage reports it
+	}},
+	{"slow-start", "{node} was slow to start", []signal{slowStart}, false, func(_ *incident, t *total) string {
+		return fmt.Sprintf("Startup took %s on %s%s.", t.upTo(), t.who(), t.about())
+	}},
+	{"slow-rebuild", "{node} was slow to recover its store", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
+		t := in.sumOn(in.where(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
+		return page.If(t.count > 0, "%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.who(), page.Duration(t.span()))
+	}},
+}
+
+// symptoms returns the findings whose cause the log leaves open. A pattern that suggests CPU or the
+// network comes first, with the severity of the worst symptom.
+func (in *incident) symptoms() (findings []diagnosis.Finding) {
+	worst := diagnosis.Inconclusive
+	for _, rule := range symptomRules {
+		t := in.sum(rule.signals...)
+		if t.count == 0 {
+			continue
+		}
+		if evidence := rule.evidence(in, t); evidence != "" {
+			f := t.apply(symptom(rule.id, rule.summary), evidence)
+			if rule.lasting && (t.took >= lastingOutage || t.count >= minWaits && t.span() >= lastingOutage) {
+				f.Severity, worst = diagnosis.Failing, diagnosis.Failing
+			}
+			findings = append(findings, f)
+		}
+	}
+	routes := in.lostRoutes()
+	var causes []diagnosis.Finding
+	switch {
+	case in.count(stateWrite) > 0:
+	case in.cpuStarved():
+		t := in.sum(clientLoop, publishWait, metaEncode)
+		f := symptom("cpu-pattern", "{node} seems short of CPU")
+		f.Cause = diagnosis.CPU
+		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk took %s, against %d that wait for writes. A CPU limit or a paused process has this pattern.",
+			measure.Plural(t.count, "operation"), t.upTo(), in.count(diskWaits...))))
+	case in.count(routeStalled) > 0 && in.count(allWaits...) == 0:
+		causes, routes = routes, nil
+	}
+	for i := range causes {
+		causes[i].Severity = worst
+	}
+	return slices.Concat(causes, findings, routes)
+}
+
+// lostRoutes returns a finding if routes stalled or broke. A server whose disk hangs stops reading its
+// routes, so only a stall in both directions suggests the network.
+func (in *incident) lostRoutes() []diagnosis.Finding {
+	t, stalled := in.sum(routeStalled, routeReset), in.sum(routeStalled)
+	if t.count == 0 {
+		return nil
+	}
+	f := symptom("routes-lost", "{node} lost routes to other servers")
+	hasStalled := func(name string) bool { return slices.Contains(nodeNames(stalled.nodes), name) }
+	note := "A peer that hangs on its disk, is paused or was killed looks the same as a network fault."
+	switch {
+	case len(stalled.nodes) > 1 && len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) }) && in.count(allWaits...) == 0:
+		f.Cause, note = diagnosis.Network, "Routes stalled in both directions while no server reported slow processing, which suggests the network."
+	case len(in.nodes) == 1:
+		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.Names(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
+	}
+	if stalled.count > 0 {
+		t = stalled
+	}
+	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s%s stalled or broke %s%s.", t.who(),
+		page.If(t.subjects != nil, " to %s", page.Names(t.subjects)), times(t.count), t.during()), note)}
+}
+
+func quoteLines(_ *incident, t *total) string { return t.quote() }
+
+func describeWaits(in *incident, t *total) string {
+	if in.blockedByClients() {
+		return ""
+	}
+	var parts []string
+	for _, w := range []struct {
+		name    string
+		signals []signal
+	}{
+		{"Raft ($NRG) subscriptions", []signal{raftWait}},
+		{"requests", []signal{usageWait, createWait, requestWait, publishWait}},
+		{"read loops", []signal{clientLoop, routeLoop}},
+	} {
+		if sum := in.sum(w.signals...); sum.count > 0 {
+			parts = append(parts, fmt.Sprintf("%s took %s", w.name, sum.upTo()))
+		}
+	}
+	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.who(), page.Names(parts), measure.Plural(t.count, "warning"))
+}
+
+// describePending extrapolates when the fastest-growing Raft group reaches pendingLimit.
+func describePending(in *incident, t *total) string {
+	outlook := page.If(t.peak >= pendingLimit, " The cache limit of 20,000 is reached.")
+	var fastest float64
+	for _, n := range t.nodes {
+		own := in.tallies[n][pending]
+		elapsed := own.peakAt.Sub(own.first).Seconds()
+		if rate := float64(own.peak-own.low) / elapsed; t.peak < pendingLimit && elapsed > 0 && rate > fastest {
+			fastest = rate
+			outlook = fmt.Sprintf(" At %s entries/s, the cache limit of 20,000 is reached in %s.", measure.Significant(rate), page.Seconds(float64(pendingLimit-own.peak)/rate))
+		}
+	}
+	return fmt.Sprintf("%s Raft entries are pending on %s.%s They are in the WAL, not lost.", measure.Comma(t.peak), t.who(), outlook)
+}
+
+func times(n int64) string {
+	if n == 1 {
+		return "once"
+	}
+	return measure.Comma(n) + " times"
+}
+
+func (t *total) during() string {
+	return page.If(t.span() >= time.Second, " in %s", page.Duration(t.span()))
+}
+
+// about names the first subject of t.
+func (t *total) about() string {
+	if len(t.subjects) == 0 {
+		return ""
+	}
+	return " for " + t.subjects[0] + page.If(len(t.subjects) > 1, " and others")
+}
