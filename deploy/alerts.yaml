@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: "The nats-server on {{ $labels.path }} of {{ $labels.instance }} waits for I/O slots: raise max_concurrent_io, or take a faster volume"
       - alert: StorebenchServerLogsStorage
-        expr: increase(storebench_log_lines_total{kind=~"write-error|message-not-stored|raft-state-not-written|out-of-resources|turned-off|data-damaged|state-write-slow|leader-overrun|no-quorum"}[5m]) > 0
+        expr: increase(storebench_log_lines_total{kind=~"write-error|out-of-resources|data-damaged|restore-failed|state-write-slow|raft-overrun|no-quorum"}[5m]) > 0
         labels:
           severity: warning
         annotations:

@@ -36,7 +36,7 @@ func (c *catchupRound) countCatchups() int {
 
 // catchupErrors are the log events of a failed catch-up. Most of them make it start over.
 var catchupErrors = map[serverlog.Kind]bool{
-	serverlog.CatchupStalled: true, serverlog.CatchupAborted: true, serverlog.CatchupFailed: true, serverlog.RaftCatchupFailed: true, serverlog.StreamReset: true,
+	serverlog.CatchupFailed: true, serverlog.RaftCatchupFailed: true,
 }
 
 // countErrors counts the catchupErrors and attaches their log lines.

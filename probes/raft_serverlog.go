@@ -50,7 +50,7 @@ func (l serverLine) logLine() measure.LogLine {
 }
 
 func severity(l serverLine) int {
-	if l.Grave() {
+	if l.Severe() {
 		return 1
 	}
 	return 0
@@ -99,8 +99,7 @@ func (e writeError) Unwrap() error { return e.errno }
 // writeKinds are the log events of failed writes. A server that stops or steps down logs some of
 // them too, but without an errno.
 var writeKinds = map[serverlog.Kind]bool{
-	serverlog.WriteError: true, serverlog.RaftStateNotWritten: true, serverlog.MessageNotStored: true, serverlog.SnapshotFailed: true,
-	serverlog.OutOfResources: true, serverlog.TurnedOff: true, serverlog.PermissionDenied: true,
+	serverlog.WriteError: true, serverlog.SnapshotFailed: true, serverlog.OutOfResources: true,
 }
 
 // writeErrno returns the errno of a logged write failure, or 0. The servers may use the whole
@@ -112,7 +111,7 @@ func writeErrno(e serverlog.Event) syscall.Errno {
 	if errno := errnoIn(e.Text); errno != 0 {
 		return errno
 	}
-	if e.Kind == serverlog.TurnedOff || e.Kind == serverlog.OutOfResources && e.Subject != "Memory" {
+	if e.Kind == serverlog.OutOfResources && e.Fault != serverlog.MemoryLimit {
 		return syscall.ENOSPC
 	}
 	return 0

@@ -54,14 +54,14 @@ var errorRules = []errorRule{
 	{faults(serverlog.ReadOnly), storageFinding("read-only", diagnosis.Yes, diagnosis.IOError, "The file system of {node} is read-only",
 		"Either it was mounted read-only, or the kernel remounted it after an I/O error."), nil},
 	{append(faults(serverlog.NoSpace), disabled), storageFinding("volume-full", diagnosis.Yes, diagnosis.Full, "The volume of {node} is full"), refineFull},
-	{faults(serverlog.StoreLimit), storageFinding("store-limit", diagnosis.Yes, diagnosis.Full, "{node} has reached its JetStream storage limit",
+	{faults(serverlog.StoreLimit), storageFinding("store-limit", diagnosis.Yes, diagnosis.Full, "{node} reached the JetStream storage limit",
 		"The limit is max_file_store, by default 75% of the free space at startup. The max_bytes of streams count against it."),
 		withSteps(diagnosis.Step{Text: "On {node}, check free space.", Command: "df -h {store}"},
 			diagnosis.Step{Text: "Raise max_file_store, and enlarge the volume if necessary."}, findLargestStreams)},
-	{faults(serverlog.BadKey), storageFinding("bad-key", diagnosis.Yes, diagnosis.Damaged, "{node} cannot decrypt its store",
+	{faults(serverlog.BadKey), storageFinding("bad-key", diagnosis.Yes, diagnosis.Damaged, "{node} cannot decrypt the store",
 		"The encryption key is missing or different, or a key file is damaged."),
 		withSteps(diagnosis.CopyStore, diagnosis.Step{Text: "Check that the key and cipher are those that wrote the store. Do not recreate the streams."})},
-	{faults(serverlog.Permission), storageFinding("permission", diagnosis.Yes, diagnosis.Permission, "{node} is denied access to its store"),
+	{faults(serverlog.Permission), storageFinding("permission", diagnosis.Yes, diagnosis.Permission, "The store of {node} is not accessible"),
 		func(_ *incident, t *total, f *diagnosis.Finding) bool {
 			if t.mayDeleteMeta() && !strings.Contains(t.example, "storage directory") && !strings.HasPrefix(t.example, "Can't start") {
 				f.Urgent = diagnosis.LostMetaWarning
@@ -73,11 +73,8 @@ var errorRules = []errorRule{
 	{[]signal{messagesLost}, storageFinding("messages-lost", diagnosis.Likely, diagnosis.Damaged, "A stream on {node} has probably lost its newest messages",
 		"At startup a consumer was ahead of its stream, as after a power loss before fsync."), nil},
 	{[]signal{notOpened}, storageFinding("store-not-opened", diagnosis.Likely, diagnosis.Damaged, "{node} cannot load a stream, probably because of its files"), unlessExplained},
-	{[]signal{crashedOnFile}, storageFinding("crash-in-recovery", diagnosis.Likely, diagnosis.Damaged, "{node} crashed while reading a probably damaged file"),
-		func(in *incident, t *total, f *diagnosis.Finding) bool {
-			f.Evidence = []string{"The crash is in " + t.subjects[0] + ", which parses a file of the store."}
-			return in.sumOn(t.nodes, crashed).count > 0
-		}},
+	{[]signal{crashedOnFile}, storageFinding("crash-in-recovery", diagnosis.Likely, diagnosis.Damaged, "{node} crashed while reading a probably damaged file",
+		"That function parses a file of the store."), nil},
 	{[]signal{indexDamaged}, storageFinding("index-damaged", diagnosis.Yes, diagnosis.Damaged, "A stream index on {node} was damaged",
 		"The server rebuilds it from the message blocks, which slows the start."),
 		func(_ *incident, t *total, f *diagnosis.Finding) bool {
@@ -92,12 +89,12 @@ var errorRules = []errorRule{
 
 	{faults(serverlog.NoFiles), fact("file-limit", "{node} ran out of file descriptors", diagnosis.Step{Text: "Raise the open-file limit of {node} (LimitNOFILE, ulimit -n)."}), nil},
 	{faults(serverlog.NoMemory), fact("out-of-memory", "{node} ran out of memory", raiseMemory), nil},
-	{faults(serverlog.MemoryLimit), fact("memory-store-limit", "{node} has reached max_memory_store", findLargestStreams), nil},
+	{faults(serverlog.MemoryLimit), fact("memory-store-limit", "{node} reached max_memory_store", findLargestStreams), nil},
 	{[]signal{crashed}, fact("crash", "{node} crashed or was killed", checkExitReason),
 		func(in *incident, t *total, f *diagnosis.Finding) bool {
 			if slices.Contains(t.subjects, "oom-kill") {
 				f.Summary, f.Steps = "{node} ran out of memory", []diagnosis.Step{raiseMemory}
-			} else if containsAny(t.example, "panic: ", "fatal error: ") {
+			} else if containsAny(t.example, "panic: ", "fatal error: ", "nats-io/") {
 				f.Summary, f.Steps = "{node} crashed", nil
 			}
 			return true

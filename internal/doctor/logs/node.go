@@ -22,8 +22,9 @@ type segment struct {
 	transitions       []transition
 	stopped           time.Time // start of the shutdown
 	active            bool      // the process started or connected to a peer
-	warned            bool
-	frames            int // nats-server's stack frames since the last panic
+	warned            bool      // it logged a warning that is not routine
+	panicked          bool
+	inStack           bool // past the innermost nats-server frame of a panic
 }
 
 // transition is a lifecycle event.

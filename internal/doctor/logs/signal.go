@@ -143,12 +143,15 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 			return writeFailed
 		}
 	case serverlog.Panic:
-		s.frames = 0
+		s.panicked, s.inStack = true, false
 	case serverlog.Stack:
-		if e.Subject != "" {
-			if s.frames++; s.frames == 1 && decoderFrame.MatchString(e.Subject) {
-				return crashedOnFile
-			}
+		if e.Subject == "" || s.inStack {
+			break
+		}
+		if s.inStack = true; decoderFrame.MatchString(e.Subject) {
+			return crashedOnFile
+		} else if !s.panicked { // an excerpt without the first line
+			return crashed
 		}
 	}
 	return kindSignals[e.Kind]

@@ -30,7 +30,7 @@ var symptomRules = []struct {
 	// evidence returns "" if the lines are too few to matter.
 	evidence func(*incident, *total) string
 }{
-	{"slow-handlers", "{node} was slow to process messages", allWaits, false, describeWaits},
+	{"slow-handlers", "Request processing stalled on {node}", allWaits, false, describeWaits},
 	{"slow-meta-snapshot", "Metadata snapshots were slow on {node}", []signal{metaSnapshot, metaLockWait, metaEncode, metaOversized}, false,
 		func(_ *incident, t *total) string {
 			return fmt.Sprintf("A metadata snapshot took %s%s on %s (expected: under 1 s).", t.upTo(), assets(t), t.who())
@@ -46,7 +46,7 @@ var symptomRules = []struct {
 		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.who(),
 			cmp.Or(page.If(t.took > electionTime, "for %s", t.upTo()), "at the end of the log"))
 	}},
-	{"unhealthy", "{node} failed its health checks", []signal{healthFailed}, true, quoteLines},
+	{"unhealthy", "Health checks failed on {node}", []signal{healthFailed}, true, quoteLines},
 	{"backlog", "{node} could not keep up", []signal{overrun, apiBacklog}, false, quoteLines},
 	{"catchup-failed", "Replicas failed to catch up on {node}", []signal{catchupFail, replicaReset, raftRetry}, false, func(in *incident, t *total) string {
 		return page.If(t.count > in.count(raftRetry) || t.span() >= longRebuild, "%s", t.quote())
@@ -54,10 +54,10 @@ var symptomRules = []struct {
 	{"replica-behind", "Replicas were behind on {node}", []signal{notCurrent, acksAhead}, false, func(in *incident, t *total) string {
 		return page.If(in.stuckReplicas() == nil, "%s", t.quote()) // otherwise slowStorage reports it
 	}},
-	{"slow-start", "{node} was slow to start", []signal{slowStart}, false, func(_ *incident, t *total) string {
+	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, func(_ *incident, t *total) string {
 		return fmt.Sprintf("Startup took %s on %s%s.", t.upTo(), t.who(), t.about())
 	}},
-	{"slow-rebuild", "{node} was slow to recover its store", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
+	{"slow-rebuild", "Store recovery was slow on {node}", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
 		t := in.sumOn(in.where(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
 		return page.If(t.count > 0, "%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.who(), page.Duration(t.span()))
 	}},
@@ -86,7 +86,7 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 	case in.count(stateWrite) > 0:
 	case in.cpuStarved():
 		t := in.sum(clientLoop, publishWait, metaEncode)
-		f := symptom("cpu-pattern", "{node} seems short of CPU")
+		f := symptom("cpu-pattern", "CPU seems short on {node}")
 		f.Cause = diagnosis.CPU
 		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk took %s, against %d that wait for writes. A CPU limit or a paused process has this pattern.",
 			measure.Plural(t.count, "operation"), t.upTo(), in.count(diskWaits...))))

@@ -299,7 +299,7 @@ func TestLogIsBounded(t *testing.T) {
 	n := c.Node(0)
 	waitFor(t, "its end", func() bool { return n.Err() != nil })
 	kept := n.Log(time.Time{})
-	if len(kept) != maxEvents || !kept[maxEvents-2].Grave() || !kept[maxEvents-1].Grave() || kept[maxEvents-3].Grave() {
+	if len(kept) != maxEvents || !kept[maxEvents-2].Severe() || !kept[maxEvents-1].Severe() || kept[maxEvents-3].Severe() {
 		t.Errorf("%d events, the last of them %+v; want %d, the last two grave", len(kept), kept[max(0, len(kept)-3):], maxEvents)
 	}
 	if later := n.Log(time.Now()); len(later) > 0 {

@@ -200,8 +200,8 @@ func appendEvent(log []logEntry, e logEntry) []logEntry {
 	if len(log) < maxEvents {
 		return append(log, e)
 	}
-	for i := len(log) - 1; i >= 0 && e.Grave(); i-- {
-		if !log[i].Grave() {
+	for i := len(log) - 1; i >= 0 && e.Severe(); i-- {
+		if !log[i].Severe() {
 			return append(slices.Delete(log, i, i+1), e)
 		}
 	}

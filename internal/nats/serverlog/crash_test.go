@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestCrashes: what Go's runtime prints is the server's where it stands as the server's
-// other lines do, however they were collected; another program's crash is not.
+// TestCrashes checks that a crash is attributed to nats-server only if it has the same prefix as the
+// server's other lines.
 func TestCrashes(t *testing.T) {
 	const (
 		panicked = "panic: runtime error: index out of range [3] with length 3"
@@ -16,7 +16,7 @@ func TestCrashes(t *testing.T) {
 	)
 	before, after := "[7] 2026/05/02 03:10:02.100000 [INF] Server is ready", "[9] 2026/05/02 05:10:09.100000 [INF] Starting nats-server"
 	for _, tt := range []struct {
-		name, line, other string // %s is what is carried; other carries another program's
+		name, line, other string // formats for a line of the server and of another program
 	}{
 		{"plain", "%s", ""},
 		{"docker", `{"log":"%s\n","stream":"stderr","time":"2026-05-02T03:11:02.1Z"}`, ""},
@@ -51,23 +51,21 @@ func TestCrashes(t *testing.T) {
 			}
 		}
 		if tt.other != "" {
-			for _, text := range []string{panicked, fatal + exporter} { // the exporter logs as nats-server does
+			for _, text := range []string{panicked, fatal + exporter} { // the exporter uses the same logger
 				if e := second(t, []string{fmt.Sprintf(tt.line, before), fmt.Sprintf(tt.other, text)}); !e.Foreign || e.Kind != Other {
-					t.Errorf("%s: another program's crash is taken for the server's: %+v", tt.name, e)
+					t.Errorf("%s: another program's crash is attributed to the server: %+v", tt.name, e)
 				}
 			}
 		}
 	}
 	for _, line := range []string{"http: panic serving 10.0.0.1:5: x", "recovered panic: x", before + " panic: x"} {
 		if e := second(t, []string{before, line}); e.Kind == Panic {
-			t.Errorf("%q is taken for a crash", line)
+			t.Errorf("%q is classified as a crash", line)
 		}
 	}
 }
 
-// TestWhoseCrash: a log in which no line is nats-server's has no crash of it, and a crash for a file that is
-// not the store's is another program's.
-func TestWhoseCrash(t *testing.T) {
+func TestCrashAttribution(t *testing.T) {
 	const (
 		ready  = "[1] 2026/05/02 03:10:02.100000 [INF] Server is ready"
 		closed = "[1] 2026/05/02 03:10:02.100000 [INF] 10.0.0.3:1 - cid:9 - Client connection closed: Client Closed"
@@ -79,14 +77,14 @@ func TestWhoseCrash(t *testing.T) {
 	}{
 		{"of the reloader", []string{"2026/05/02 03:10:00 Starting NATS Server Config Reloader", "panic: too many open files"}, false},
 		{"of the exporter", []string{"[1] 2026/05/02 03:10:00.10 [INF] Prometheus exporter listening at http://0.0.0.0:7777/metrics", "fatal error: concurrent map writes"}, false},
-		{"of the exporter, as it logs", []string{"[12] 2026/05/02 03:10:02.10 [FTL] Got an error starting the exporter: no such host"}, false},
+		{"fatal line of the exporter", []string{"[12] 2026/05/02 03:10:02.10 [FTL] Got an error starting the exporter: no such host"}, false},
 		{"a stack alone", []string{"panic: x", "goroutine 41 [running]:", "github.com/nats-io/nats-server/v2/server.(*stream).processJetStreamMsg(0xc0001)", "\t/src/server/stream.go:5211 +0x1d"}, true},
 		{"a stack of containerd", []string{"2026-05-02T03:11:02.1Z stderr F panic: x", "2026-05-02T03:11:02.1Z stderr F created by github.com/nats-io/nats-server/v2/server.(*Server).startGoRoutine in goroutine 1"}, true},
 		{"a stack of main", []string{"panic: x", "main.main()", "\tgithub.com/nats-io/nats-server/v2/main.go:133 +0x1d"}, true},
 		{"another program's stack", []string{"panic: x", "main.main()", "\t/go/src/github.com/nats-io/prometheus-nats-exporter/main.go:297 +0x1d"}, false},
 		{"a stack beside another's crash", []string{"[pod/nats-0/reloader] panic: x", "[pod/nats-0/nats] github.com/nats-io/nats-server/v2/server.(*Server).Start(0xc0001)"}, false},
-		{"in its own words", []string{"panic: JetStream Cluster Unknown group entry op type: 8"}, true},
-		{"in a client's", []string{"panic: nats: JetStream not enabled"}, false},
+		{"server-specific panic", []string{"panic: JetStream Cluster Unknown group entry op type: 8"}, true},
+		{"client panic", []string{"panic: nats: JetStream not enabled"}, false},
 		{"clients alone", []string{closed, "panic: x"}, true},
 		{"the crash first", []string{"panic: x", "goroutine 1 [running]:", ready}, true},
 		{"for the store", []string{ready, "panic: sync /data/jetstream/$SYS/_js_/_meta_/tav.idx: input/output error"}, true},
@@ -99,20 +97,19 @@ func TestWhoseCrash(t *testing.T) {
 	}
 }
 
-// TestWhoseWarning: a warning that nobody knows is the server's, unless only another program stands so in the log.
-func TestWhoseWarning(t *testing.T) {
-	const ready, strange = "[1] 2026/05/02 03:10:02.100000 [INF] Server is ready", "[1] 2026/05/02 03:10:03.100000 [WRN] nobody knows this"
+func TestWarningAttribution(t *testing.T) {
+	const ready, unknown = "[1] 2026/05/02 03:10:02.100000 [INF] Server is ready", "[1] 2026/05/02 03:10:03.100000 [WRN] a new warning"
 	for _, tt := range []struct {
 		name string
 		log  []string
 		ours bool
 	}{
-		{"alone", []string{strange}, true},
-		{"beside the server's", []string{ready, strange}, true},
-		{"before the server's", []string{strange, ready}, true},
+		{"alone", []string{unknown}, true},
+		{"after the server's", []string{ready, unknown}, true},
+		{"before the server's", []string{unknown, ready}, true},
 		{"of the exporter alone", []string{"[1] 2026/05/02 03:10:03.100000 [ERR] Could not find server id: Get \"http://localhost:8222/varz\": connection refused"}, false},
-		{"of the exporter", []string{"[pod/nats-0/metrics] " + strange, "[pod/nats-0/nats] " + ready}, false},
-		{"of the exporter, behind", []string{"[pod/nats-0/nats] " + ready, "[pod/nats-0/metrics] " + strange}, false},
+		{"of the exporter", []string{"[pod/nats-0/metrics] " + unknown, "[pod/nats-0/nats] " + ready}, false},
+		{"of the exporter, last", []string{"[pod/nats-0/nats] " + ready, "[pod/nats-0/metrics] " + unknown}, false},
 	} {
 		ours := false
 		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
@@ -123,7 +120,7 @@ func TestWhoseWarning(t *testing.T) {
 	}
 }
 
-// second is the event of a log's second line.
+// second returns the event of a log's second line.
 func second(t *testing.T, log []string) Event {
 	t.Helper()
 	var events []Event
@@ -133,8 +130,8 @@ func second(t *testing.T, log []string) Event {
 	return events[1]
 }
 
-// TestCrashBehindTAI: the letters of such a time are not those of another program.
-func TestCrashBehindTAI(t *testing.T) {
+// The hex digits of a TAI64N timestamp must not count as another program's name.
+func TestCrashAfterTAITimestamp(t *testing.T) {
 	if e := second(t, []string{"@400000006a028c363ad468c0 [7] [INF] Server is ready", "@400000006a028c37000fffff panic: oops"}); e.Kind != Panic {
 		t.Errorf("%+v", e)
 	}

@@ -24,7 +24,7 @@ var (
 
 // findQuoted searches a foreign line for a message of nats-server's, such as one in a sentence or in
 // a client's error. The event's text omits what precedes the message.
-func findQuoted(w wrapped) (Event, bool) {
+func (p Parser) findQuoted(w wrapped) (Event, bool) {
 	line := hide(printable(plain(chomp(w.line)), maxHead))
 	quote := func(text string) (Event, bool) {
 		e := Event{At: w.at, Level: Error, Kind: Other, Text: text}
@@ -50,8 +50,14 @@ func findQuoted(w wrapped) (Event, bool) {
 	if text := quotedConnection.FindString(line); text != "" {
 		return quote(text)
 	}
-	if strings.HasPrefix(line, "panic: ") && findFault(line, server, false) != "" {
-		return quote(line)
+	if header, level, text := cutLevel(line); level == Fatal && !fromExporter(text) {
+		e := Event{Level: Fatal, Kind: Other, Text: text}
+		e.Source, e.At, e.Process = p.readHead(header)
+		e.classify(text, true)
+		return e, true
+	}
+	if e, _ := quote(line); e.Kind == Panic && e.Fault != "" && e.Fault != NoFiles {
+		return e, true
 	}
 	for _, f := range faultTexts {
 		if f.scope == always && f.fault != NoFiles && f.fault != NoMemory && strings.Contains(line, f.text) {
@@ -95,9 +101,10 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		for _, joined := range []string{spaced, unspaced} {
 			if e := Parse(joined); best.Kind == Other && e.Kind != Other || best.Fault == "" && e.Fault != "" || best.Text == "" {
 				best, line, consumed = e, joined, length
-				spaced, unspaced = joined, joined
-				break
 			}
+		}
+		if consumed == length {
+			spaced, unspaced = line, line
 		}
 	}
 	_, _ = in.Discard(consumed) // cannot fail for buffered bytes

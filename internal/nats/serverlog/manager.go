@@ -23,8 +23,8 @@ var managerRules = []struct {
 // systemdResults normalizes reasons to systemd's result names.
 var systemdResults = map[string]string{"oom": "oom-kill", "out of memory": "oom-kill", "timed out": "timeout"}
 
-// ofManager reports whether text matches one of managerRules and, if so, fills in e.
-func (e *Event) ofManager(text string) bool {
+// classifyManager reports whether text matches one of managerRules and, if so, fills in e.
+func (e *Event) classifyManager(text string) bool {
 	if !strings.Contains(text, "nats") {
 		return false
 	}

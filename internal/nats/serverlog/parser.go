@@ -19,7 +19,6 @@ type Parser struct {
 
 	// Set by Read; nil when a single line is parsed.
 	programs programs
-	messages Memo[classified]
 	headers  *headerCache
 }
 
@@ -43,7 +42,6 @@ type parts struct {
 	labeled      bool // the level is in nats-server's format, "[WRN]"
 	tagged       bool // syslog or the journal attributes the line to nats-server
 	own          bool // the format indicates that nats-server wrote the line
-	inferred     bool // the level was inferred from the message
 }
 
 // splitUnlabeled splits a line that has no nats-server level label.
@@ -52,7 +50,7 @@ func (p Parser) splitUnlabeled(w wrapped) (s parts) {
 	if !s.own {
 		s.header, s.text, s.level = cutSyslog(w.line)
 		s.tagged = w.tag == "nats-server" || natsTag.MatchString(s.header)
-		s.own = s.tagged || ofConnection.MatchString(s.text)
+		s.own = s.tagged || connectionPrefix.MatchString(s.text)
 	}
 	if s.tagged {
 		s.text = strings.TrimLeft(s.text, " ") // rsyslog keeps the space after the tag
@@ -63,7 +61,7 @@ func (p Parser) splitUnlabeled(w wrapped) (s parts) {
 		}
 	}
 	s.level = cmp.Or(s.level, w.level)
-	if s.inferred = s.tagged && s.level == Unknown; s.inferred {
+	if s.tagged && s.level == Unknown {
 		s.level = inferLevel(s.text)
 	}
 	return s
@@ -85,83 +83,54 @@ func (p Parser) read(w wrapped) (e Event, undecided bool) {
 		source = hide(printable(w.source, maxName))
 	}
 
-	serverLevel := Unknown // set only if nats-server itself assigned the level
-	if s.labeled || s.tagged && s.level >= Warning {
-		serverLevel = s.level
-	}
-	c := p.messages.Of(serverLevel, s.text, func(text string) classified { return classifyMessage(s.level, text, serverLevel != Unknown) })
-	e = c.Event
-	e.Source, e.At, e.Process = source, cmp.Or(at, w.at), pid
-	text, own := e.Text, s.own
-
-	known := c.known || !s.labeled && (own && e.ofStack(text) || !own && e.ofManager(text))
-	own = own && (e.Kind != Died || known || p.owns(w, s.header))
-	if own && !known && e.Level == Unknown && ofTrouble.MatchString(text) {
+	e = Event{Source: source, At: cmp.Or(at, w.at), Process: pid, Level: s.level, Kind: Other}
+	text, own := sanitize(s.text), s.own
+	known := e.classify(text, s.labeled || s.tagged && s.level >= Warning) ||
+		!s.labeled && (own && e.classifyStack(text) || !own && e.classifyManager(text))
+	own = own && (e.Kind != Died || known || p.isServer(w, s.header))
+	if (own || known) && e.Kind == Other && e.Level == Unknown && failureWords.MatchString(text) {
 		e.Level = Error
 	}
-	known = known && (own || e.Kind != NotStorage || ofConnection.MatchString(text) || ofServer.MatchString(text))
 	// Other NATS programs use the same format, so an unrecognized warning counts only if its source is a known server.
 	unattributed := own && !known && e.Level >= Warning && p.programs != nil && !p.programs.has(w, s.header)
-	own = own && (!unattributed || len(p.programs) == 0) && (known || !ofExporter(text))
+	own = own && (!unattributed || len(p.programs) == 0) && (known || !fromExporter(text))
 	if !own && (!known || e.Kind == Panic || e.Kind == Stack) {
-		e.Foreign, e.Kind, e.Subject, e.Level = true, Other, "", min(e.Level, Error)
+		e.Foreign, e.Kind, e.Fault, e.Subject, e.Level = true, Other, "", "", min(e.Level, Error)
 	}
-	e.Text, e.Guessed = shorten(text, MaxText), s.inferred && !known && e.Level == Info
-	p.programs.learn(w, s.header, &e)
+	e.Text = shorten(text, MaxText)
+	p.programs.learn(w, s.header, &e, known)
 	e.Source = cmp.Or(e.Source, w.file)
 
 	if unattributed || !e.Foreign {
 		return e, unattributed
 	}
-	return e, len(p.programs) == 0 && mayQuote(w.line) || s.labeled && s.level == Fatal ||
-		crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text)
+	return e, s.labeled && s.level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text)
 }
 
-// classified holds the fields of an event that depend only on the level and the message.
-type classified struct {
-	Event
-	known bool // a rule matched
-}
+// unsafeText detects in one pass a possible secret or a non-printable byte.
+var unsafeText = newSieve(secretMarkers()...).orByte(notPlain)
 
-var (
-	// oddities detects in one pass a possible secret, annotation or non-printable byte.
-	oddities = NewSieve(append(secretMarkers(), "  ")...).orByte(notPlain)
-	// annotationPattern matches a comment that someone appended to a pasted line.
-	annotationPattern = regexp.MustCompile(`([^ :]) {2,}(?:\([^() ][^()]*\)|(?:#|//|<-+|←) .*)$`)
-)
-
-// classifyMessage sanitizes a message, masks its secrets and applies the rules.
-func classifyMessage(level Level, text string, logged bool) (c classified) {
-	c.Level, c.Kind, c.Text = level, Other, strings.TrimRight(text[:min(len(text), maxInner)], " ")
-	dirty := oddities.May(c.Text) != 0
-	if dirty {
-		c.Text = hide(strings.TrimRight(printable(c.Text, maxInner), " "))
+// sanitize makes a message printable and masks its secrets.
+func sanitize(text string) string {
+	text = strings.TrimRight(text[:min(len(text), maxInner)], " ")
+	if unsafeText.scan(text) == 0 {
+		return text
 	}
-	c.known = c.classify(c.Text, logged)
-	if !c.known && dirty && logged && level >= Info && strings.Contains(c.Text, "  ") {
-		bare := Event{Level: level, Kind: Other, Text: annotationPattern.ReplaceAllString(c.Text, "$1")}
-		if bare.Text != c.Text && bare.classify(bare.Text, logged) {
-			return classified{bare, true}
-		}
-	}
-	return c
+	return hide(strings.TrimRight(printable(text, maxInner), " "))
 }
 
 // connectionNotice matches routine notices that can contain words such as "error".
 var connectionNotice = regexp.MustCompile(`id(?:_ws)?:\d+ - (?:.* - )?\w+ connection (?:created|closed)`)
 
 // inferLevel estimates the level of a message from a syslog that drops priorities, as most do by
-// default. It returns Unknown if the message can be classified without a level.
+// default. It returns Unknown if the message has a kind or may report a failure.
 func inferLevel(text string) Level {
 	e := Event{Kind: Other}
-	switch text = text[:min(len(text), MaxText)]; {
-	case strings.Contains(text, " connection c") && connectionNotice.MatchString(text):
+	text = text[:min(len(text), MaxText)]
+	if strings.Contains(text, " connection c") && connectionNotice.MatchString(text) {
 		return Info
-	case e.classify(text, false) && e.Kind != Harmless:
-		return Unknown
-	case e.Kind == Harmless, e.classify(text, true):
-		return Warning
-	case ofTrouble.MatchString(text):
+	}
+	if e.classify(text, false); e.Kind != Other || e.Fault != "" || failureWords.MatchString(text) {
 		return Unknown
 	}
 	return Info

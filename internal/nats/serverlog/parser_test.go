@@ -276,7 +276,7 @@ func TestParseSanitizes(t *testing.T) {
 			}
 		})
 	}
-	if e := Parse(`[1] [WRN] Internal subscription on "a\x1b[31m\nb" took too long: 3s`); e.Subject != "a\ufffd[31m\ufffdb" {
+	if e := Parse(`[1] [WRN] Internal subscription on "a\x1b[31m\nb" took too long: 3s`); e.Subject != `a\x1b[31m\nb` {
 		t.Errorf("subject %q", e.Subject)
 	}
 	if e := Parse("\x1b]0;x\x07 [1] [INF] hello"); e.Source != "\ufffd]0;x\ufffd" {

@@ -97,7 +97,8 @@ func (a *attributor) add(w wrapped) {
 	before := len(a.parser.programs)
 	e, undecided := a.parser.read(w)
 	a.logged = a.logged || !e.Foreign && (e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack)
-	undecided = undecided || e.Foreign && a.mayQuote() && (a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT ["))
+	undecided = undecided || e.Foreign && a.mayQuote() &&
+		(a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT ["))
 	if undecided && len(a.pending) < maxPrograms && len(w.line) <= maxInner {
 		a.pending = append(a.pending, w)
 	} else {
@@ -119,7 +120,7 @@ func (a *attributor) flush() {
 	for _, w := range a.pending {
 		e, _ := a.parser.read(w)
 		if e.Foreign && a.mayQuote() {
-			if quoted, ok := findQuoted(w); ok {
+			if quoted, ok := a.parser.findQuoted(w); ok {
 				e = quoted
 			}
 		}

@@ -17,10 +17,10 @@ const readSize = 64 << 10
 // another line identifies the program. It reassembles containerd's partial lines, indented JSON, and
 // wrapped lines in a pasted excerpt. Lines are truncated to MaxLine bytes.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
-	p.programs, p.messages, p.headers = programs{}, Memo[classified]{}, &headerCache{origins: map[string]origin{}}
-	emit, finish := p.taking(each)
-	defer finish()
-	a := assembler{parser: p, in: bufio.NewReaderSize(r, readSize), emit: emit}
+	p.programs, p.headers = programs{}, &headerCache{origins: map[string]origin{}}
+	events := &attributor{parser: p, deliver: each}
+	defer events.flush()
+	a := assembler{parser: p, in: bufio.NewReaderSize(r, readSize), emit: events.add}
 	for {
 		line, err := readLine(a.in)
 		a.add(a.joinPartial(line))
@@ -74,8 +74,8 @@ func (a *assembler) add(raw []byte) {
 		a.record = []string{chomp(line)}
 		return
 	}
-	if a.lines++; a.lines <= pasted && !a.parser.Server {
-		line = rejoined(line, a.in)
+	if a.lines++; a.lines <= maxPastedLines && !a.parser.Server {
+		line = joinWrapped(line, a.in)
 	}
 	a.emitAll(a.parser.unwrap(line))
 }

@@ -82,7 +82,7 @@ var (
 	namedSecret  = regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)
 	namedMarkers = []string{"password ", "token ", "secret "}
 	dataMarkers  = []string{`: "`, `: '`, `: \`, `] "`, `] \`}
-	secretSieve  = NewSieve(secretMarkers()...)
+	secretSieve  = newSieve(secretMarkers()...)
 )
 
 // secretMarkers returns all markers in the order of their bits in secretSieve.
@@ -95,7 +95,7 @@ func secretMarkers() (markers []string) {
 
 // hide replaces credentials and client data with an ellipsis.
 func hide(text string) string {
-	hits := secretSieve.May(text)
+	hits := secretSieve.scan(text)
 	if hits == 0 {
 		return text
 	}

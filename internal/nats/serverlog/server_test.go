@@ -12,8 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// runServer starts a server that logs to a file, does what it is asked with a
-// connection to it, and ends it.
+// runServer starts a server that logs to a file, calls do with a connection to it, and shuts it down.
 func runServer(t *testing.T, logFile, store string, do func(nats.JetStreamContext) error) {
 	t.Helper()
 	s, err := natsserver.NewServer(&natsserver.Options{
@@ -45,8 +44,7 @@ func runServer(t *testing.T, logFile, store string, do func(nats.JetStreamContex
 	}
 }
 
-// TestServer reads what a nats-server of this build really logs, from its start
-// to its end, twice: the second time it finds a stream.
+// TestServer parses the log of two runs of the embedded nats-server. The second restores a stream.
 func TestServer(t *testing.T) {
 	dir := t.TempDir()
 	store := filepath.Join(dir, "a store")
@@ -66,8 +64,8 @@ func TestServer(t *testing.T) {
 	runServer(t, logs[1], store, func(nats.JetStreamContext) error { return nil })
 
 	first, second := readLog(t, logs[0]), readLog(t, logs[1])
-	checkOrder(t, first, Starting, Version, ServerName, StoreDirectory, ClientListener, Ready, ShuttingDown, JetStreamStopped, Exiting)
-	checkOrder(t, second, Starting, StreamRestored, JetStreamStarted, Ready, Exiting)
+	checkOrder(t, first, Starting, Version, ServerName, StoreDirectory, Ready, ShuttingDown)
+	checkOrder(t, second, Starting, StreamRestored, JetStreamStarted, Ready, ShuttingDown)
 	for kind, want := range map[Kind]string{
 		Version: natsserver.VERSION, ServerName: "nats-0", StoreDirectory: filepath.Join(store, "jetstream"), StreamRestored: "$G > ORDERS",
 	} {
@@ -97,7 +95,7 @@ func readLog(t *testing.T, name string) (events []Event) {
 	return events
 }
 
-// checkOrder looks for the kinds, one after another.
+// checkOrder checks that kinds is a subsequence of the events.
 func checkOrder(t *testing.T, events []Event, kinds ...Kind) {
 	t.Helper()
 	left := kinds

@@ -13,7 +13,6 @@ const (
 	connection         // "10.0.0.7:6222 - rid:7 - TEXT"
 	store              // "Filestore [STORE] TEXT"
 	raft               // "RAFT [SERVER - GROUP] TEXT"
-	outside            // written to stderr without the logger, so it has no level
 )
 
 // cutSpeaker removes the component prefix from a message. The name is that of the store, Raft group or connection.
