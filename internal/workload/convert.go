@@ -124,8 +124,8 @@ func readStore(ctx context.Context, dir string, progress func(files, bytes int64
 	}
 	uncounted, bytes := false, int64(0)
 	for _, s := range store.Streams {
-		held := s.Log.Holds()
-		uncounted = uncounted || s.Log.BlockBytes > 0 && (held == nil || held.Msgs == 0)
+		totals := s.Log.Totals()
+		uncounted = uncounted || s.Log.BlockBytes > 0 && (totals == nil || totals.Msgs == 0)
 		bytes += s.Log.BlockBytes
 	}
 	for _, g := range store.Groups {
@@ -154,8 +154,8 @@ func storeServer(store *storedir.Store) Server {
 		if stored.Cipher != storedir.Plain {
 			s.Cipher = string(stored.Cipher)
 		}
-		if held := stored.Log.Holds(); held != nil {
-			stream.State = monitor.StreamState{Messages: held.Msgs, Bytes: held.Bytes, First: held.First, Last: held.Last}
+		if totals := stored.Log.Totals(); totals != nil {
+			stream.State = monitor.StreamState{Messages: totals.Msgs, Bytes: totals.Bytes, First: totals.First, Last: totals.Last}
 		}
 		if state := stored.Log.State; state != nil {
 			stream.State.FirstTime, stream.State.LastTime = state.FirstTime, state.LastTime

@@ -300,8 +300,7 @@ func (p storePath) measure(ctx context.Context, send func(*host.Store)) error {
 	if err != nil {
 		return err
 	}
-	unread := slices.ContainsFunc(read.Unread.Items, func(i storedir.Item) bool { return !i.Damaged })
-	found.Used, found.Gone = read.Bytes, read.Bytes == 0 && !unread
+	found.Used, found.Gone = read.Bytes, read.Bytes == 0 && read.Complete()
 	for _, s := range read.Streams {
 		if s.Config == nil || s.Config.MaxBytes <= 0 {
 			found.Unbounded++

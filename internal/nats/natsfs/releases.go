@@ -155,6 +155,10 @@ func LogsFailedSync(version string) bool { return atLeast(version, 14, 0) }
 // HasPreferredLeader reports whether version honors the preferred server in a stepdown request.
 func HasPreferredLeader(version string) bool { return atLeast(version, 11, 0) }
 
+// ValidatesCompressionHeader reports whether version can distinguish a compressed block from one
+// whose first record length merely starts with the same three bytes.
+func ValidatesCompressionHeader(version string) bool { return atLeast(version, 14, 7) }
+
 // HasRaftz reports whether version has the /raftz endpoint.
 func HasRaftz(version string) bool { return atLeast(version, 10, 18) }
 

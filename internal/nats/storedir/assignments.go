@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
+	"path"
 
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/klauspost/compress/s2"
@@ -11,84 +12,105 @@ import (
 	"storebench/internal/safejson"
 )
 
-// assignments are what a meta snapshot says: it lies in clear also in an encrypted store.
+// assignments is the content of the meta snapshot, which is readable even in an encrypted store.
 type assignments struct {
-	configs map[string]*Config // by ACCOUNT > STREAM
-	assets  map[string]string  // ACCOUNT > STREAM [> CONSUMER] by Raft group
+	configs map[Asset]*Config
+	assets  map[string]Asset // by Raft group
 }
 
-// maxAssignments bounds a meta snapshot, packed and unpacked, that is read whole, and
-// maxRatio how much memory a small one may ask for: configurations shrink to a twentieth.
+func newAssignments() assignments { return assignments{map[Asset]*Config{}, map[string]Asset{}} }
+
+// Limits on the memory for a meta snapshot. Real ones compress by a factor of about 20.
 const (
-	maxAssignments = 256 << 20
-	maxRatio       = 200
+	maxAssignmentsSize  = 256 << 20
+	maxCompressionRatio = 200
 )
 
-// add reads a meta snapshot's file: behind the peers, an S2 block of a JSON array
-// (metaSnapshot and writeableStreamAssignment in jetstream_cluster.go). One that it cannot
-// read adds nothing.
-func (a *assignments) add(file []byte) {
-	if len(file) < snapshotMinLength {
-		return
-	}
-	peers := uint64(binary.LittleEndian.Uint32(file[16:]))
-	body := file[snapshotHead : len(file)-hashLength]
-	if peers > uint64(len(body)) {
-		return
-	}
-	packed := body[peers:]
-	if n, err := s2.DecodedLen(packed); err != nil || n > min(maxAssignments, maxRatio*len(packed)) {
-		return
-	}
-	data, err := s2.Decode(nil, packed)
-	if err != nil {
-		return
-	}
-	var list []streamAssignment
-	_ = safejson.Unmarshal(data, &list, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)) // what is before a fault counts
-	for _, s := range list {
-		a.take(s)
-	}
-}
-
-type groupName struct {
-	Name string `json:"name"`
-}
-
-// streamAssignment is the part of an assignment that is needed.
+// streamAssignment is a subset of writeableStreamAssignment in jetstream_cluster.go.
 type streamAssignment struct {
 	Client struct {
 		Account string `json:"acc"`
 		Service string `json:"svc"`
 	} `json:"client"`
 	Config    json.RawMessage `json:"stream"`
-	Group     groupName       `json:"group"`
+	Group     named           `json:"group"`
 	Consumers []struct {
-		Name  string    `json:"name"`
-		Group groupName `json:"group"`
+		Name  string `json:"name"`
+		Group named  `json:"group"`
 	}
 }
 
-func (a *assignments) take(s streamAssignment) {
-	var named struct {
-		Name string `json:"name"`
-	}
-	config, err := parseConfig(s.Config, false)
-	if err != nil || json.Unmarshal(s.Config, &named) != nil {
+type named struct {
+	Name string `json:"name"`
+}
+
+// load adds the assignments of a meta snapshot file, whose data is an S2 block of a JSON array.
+// It ignores what it cannot decode.
+func (a assignments) load(snapshot []byte) {
+	if len(snapshot) < minSnapshotSize {
 		return
 	}
-	name := asset(cmp.Or(s.Client.Service, s.Client.Account), named.Name)
-	a.configs[name] = config
-	a.assets[s.Group.Name] = name
-	for _, c := range s.Consumers {
-		a.assets[c.Group.Name] = asset(name, c.Name)
+	peersSize := uint64(binary.LittleEndian.Uint32(snapshot[16:]))
+	body := snapshot[snapshotHeaderSize : len(snapshot)-checksumSize]
+	if peersSize > uint64(len(body)) {
+		return
+	}
+	body = body[peersSize:]
+	if n, err := s2.DecodedLen(body); err != nil || n > min(maxAssignmentsSize, maxCompressionRatio*len(body)) {
+		return
+	}
+	data, err := s2.Decode(nil, body)
+	if err != nil {
+		return
+	}
+	var streams []streamAssignment
+	_ = safejson.Unmarshal(data, &streams, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)) // keeps a partial result
+	for _, s := range streams {
+		var stream named
+		config, err := parseConfig(s.Config)
+		if err != nil || json.Unmarshal(s.Config, &stream) != nil {
+			continue
+		}
+		asset := Asset{Account: cmp.Or(s.Client.Service, s.Client.Account), Stream: stream.Name}
+		a.configs[asset], a.assets[s.Group.Name] = config, asset
+		for _, c := range s.Consumers {
+			a.assets[c.Group.Name] = Asset{asset.Account, asset.Stream, c.Name}
+		}
 	}
 }
 
-// readAssignments reads the newest meta snapshot, for what the encryption hides elsewhere.
-func (w *walk) readAssignments(d folder, file string) {
-	w.bytes(d, file, maxAssignments, func(data []byte) error {
-		w.known.add(data)
-		return nil
-	})
+// matchGroups links streams and Raft groups, completes them from the meta snapshot, and reports
+// either one without the other. Only assets in the meta snapshot are reported, because others may
+// be new, and only if they still exist, because a running server may have deleted them meanwhile.
+func (r *reader) matchGroups(top directory) {
+	store, complete := r.store, r.store.Complete()
+	groupOf := map[Asset]string{}
+	for i := range store.Groups {
+		g := &store.Groups[i]
+		assigned, isAssigned := r.assignments.assets[g.Name]
+		if g.Asset = cmp.Or(g.Asset, assigned); g.Asset.Stream == "" || g.Asset.Consumer != "" {
+			continue
+		}
+		groupOf[g.Asset] = g.Name
+		onDisk := g.Log.Blocks > 0 // false for a memory stream
+		if complete && isAssigned && onDisk && top.missing(g.Asset.streamPath()) && !top.missing(path.Join(g.Account, "_js_", g.Name, "meta.inf")) {
+			store.Damaged.add(g.Asset.streamPath(), "missing, although its Raft group exists")
+		}
+	}
+	for i := range store.Streams {
+		s := &store.Streams[i]
+		s.Group = groupOf[s.Asset()]
+		assigned, dir := r.assignments.configs[s.Asset()], s.Asset().streamPath()
+		replicated := s.Config != nil && s.Config.Replicas > 1 || s.Cipher != Plain && len(store.Groups) > 0
+		switch {
+		case !complete || !replicated:
+		case r.standalone:
+			store.LostMeta.add(dir, "belongs to a cluster, but the store has no _meta_ directory")
+		case s.Group == "" && s.Cipher == Plain && assigned != nil && assigned.Replicas > 1 && !top.missing(dir+"/meta.inf"):
+			store.Damaged.add(dir, "replicated, but its Raft group is missing")
+		}
+		if s.Config == nil && s.Cipher != Plain {
+			s.Config = assigned
+		}
+	}
 }

@@ -1,87 +1,143 @@
 package storedir
 
-import "time"
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash"
+	"hash/maphash"
+	"io"
+	"slices"
 
-// Sizes of message blocks (autoTuneFileStorageBlockSize in stream.go, dynBlkSize in
-// filestore.go; no version has a setting for them).
-const (
-	tinyBlock      = 32_000
-	mediumBlock    = 4 << 20
-	largeBlock     = 8 << 20
-	encryptedBlock = 2 << 20
-	metaBlock      = 1 << 20
-	maxPayload     = 1 << 20 // nats-server's default, for a stream without a limit of its own
+	"github.com/klauspost/compress/s2"
 )
 
-// blockSize is the size at which a stream of this configuration starts a new block.
-func (c *Config) blockSize(encrypted bool) int64 {
-	total := c.MaxBytes
-	if total <= 0 && c.MaxMsgs > 0 {
-		total = min(c.MaxMsgs, 1<<30) * min(c.messageSize(), 1<<30)
-	}
-	switch quarter := total / 4; {
-	case total > 0 && quarter < tinyBlock:
-		return tinyBlock
-	case total > 0 && quarter >= largeBlock:
-		return largeBlock
-	case total > 0, c.MaxMsgsPer > 0:
-		return mediumBlock
-	case encrypted:
-		return encryptedBlock
-	case c.Retention == "limits":
-		return largeBlock
-	}
-	return mediumBlock
+// The layout of a record (msgFromBufEx in filestore.go).
+const (
+	recordHeaderSize = 22 // length, sequence, timestamp, subject length
+	minRecordSize    = recordHeaderSize + checksumSize
+	maxRecordSize    = 32 << 20
+	hasHeadersFlag   = 1 << 31 // in the length
+	tombstoneFlag    = 1 << 62 // in the sequence
+	erasedFlag       = 1 << 63
+	sequenceFlags    = tombstoneFlag | erasedFlag
+)
+
+const (
+	// compressedMagic starts a compressed block. It is followed by the original size, an S2 stream
+	// and the uncompressed checksum of the last record.
+	compressedMagic = "cmp\x01"
+	// ambiguousLength is the record length whose encoding starts like compressedMagic.
+	ambiguousLength = 'c' | 'm'<<8 | 'p'<<16
+	// maxDecompressedSize guards against decompression bombs. A real block has 8 MiB plus one message.
+	maxDecompressedSize = 256 << 20
+)
+
+// record is the metadata of a message or tombstone.
+type record struct {
+	seq         uint64 // including sequenceFlags
+	timestamp   int64  // Unix nanoseconds
+	subjectHash uint64
+	length      int64
 }
 
-// messageSize is the largest message that a stream takes.
-func (c *Config) messageSize() int64 {
-	if c.MaxMsgSize > 0 {
-		return c.MaxMsgSize
+// scanBlock verifies the records of a block of the given size, and passes each valid one to yield
+// until that returns false. On an invalid record it returns a damage error and the record's offset
+// in the decompressed block.
+func scanBlock(in io.Reader, size int64, key string, yield func(record) bool) (offset int64, err error) {
+	body, err := decompress(bufio.NewReaderSize(in, blockReadSize), size)
+	if err != nil {
+		return 0, err
 	}
-	return maxPayload
+	records := recordReader{in: body, hash: newHash(key)}
+	for offset <= max(size, maxDecompressedSize) {
+		if _, err := body.Peek(1); errors.Is(err, io.EOF) {
+			return offset, nil
+		} else if err != nil {
+			return offset, classifyReadError(err)
+		}
+		rec, err := records.next()
+		if err != nil || !yield(rec) {
+			return offset, classifyReadError(err)
+		}
+		offset += rec.length
+	}
+	return offset, errTooLarge
 }
 
-// block is a block's file.
-type block struct {
-	index uint64
-	size  int64
-	write time.Time
+func classifyReadError(err error) error {
+	if errors.Is(err, s2.ErrCorrupt) || errors.Is(err, s2.ErrCRC) || errors.Is(err, s2.ErrUnsupported) || errors.Is(err, s2.ErrTooLarge) {
+		return damage("corrupt compressed data")
+	}
+	return eofAsTruncated(err)
 }
 
-// add counts a block of a log whose messages have at most maxMessage bytes.
-func (l *Log) add(b block, maxMessage int64) {
-	l.Blocks++
-	l.BlockBytes += b.size
-	l.Largest = max(l.Largest, b.size)
-	if l.Blocks == 1 || b.index < l.FirstBlock {
-		l.FirstBlock = b.index
+// decompress returns a reader for the records of a block, whether or not it is compressed.
+func decompress(in *bufio.Reader, size int64) (*bufio.Reader, error) {
+	header, err := in.Peek(len(compressedMagic) + binary.MaxVarintLen64)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
 	}
-	if b.index >= l.LastBlock {
-		l.LastBlock, l.LastBlockBytes, l.LastWrite = b.index, b.size, b.write
+	if !bytes.HasPrefix(header, []byte(compressedMagic)) {
+		return in, nil
 	}
-	if b.size < minRecord {
-		l.Empty++
+	_, n := binary.Uvarint(header[len(compressedMagic):])
+	compressedSize := size - int64(len(compressedMagic)+n+checksumSize)
+	if n <= 0 || compressedSize < 0 {
+		return nil, damage("invalid compression header")
 	}
-	if l.small(b.size) {
-		l.Small++
-	}
-	if b.size > largeBlock+maxMessage { // an update leaves blocks of the size before it
-		l.Oversized++
-	}
+	_, _ = in.Discard(len(compressedMagic) + n) // already buffered
+	return bufio.NewReaderSize(io.MultiReader(s2.NewReader(io.LimitReader(in, compressedSize)), in), 64<<10), nil
 }
 
-// Missing is how many blocks are not there between the first and the last one.
-func (l *Log) Missing() int64 { return int64(l.LastBlock-l.FirstBlock) + min(l.Blocks, 1) - l.Blocks }
+var subjectSeed = maphash.MakeSeed()
 
-func (l *Log) small(size int64) bool { return size < l.BlockSize/10 }
+// recordReader verifies records without holding their payloads in memory.
+type recordReader struct {
+	in      *bufio.Reader
+	hash    hash.Hash
+	subject []byte
+}
 
-// finish leaves the last block, which is still being filled, out of the small and the empty ones.
-func (l *Log) finish() {
-	if l.Blocks > 0 && l.LastBlockBytes < minRecord {
-		l.Empty--
+func (r *recordReader) next() (record, error) {
+	var header [recordHeaderSize]byte
+	if _, err := io.ReadFull(r.in, header[:]); err != nil {
+		return record{}, err
 	}
-	if l.Blocks > 0 && l.small(l.LastBlockBytes) {
-		l.Small--
+	le := binary.LittleEndian
+	length, subjectSize := le.Uint32(header[:]), int(le.Uint16(header[20:]))
+	rec := record{seq: le.Uint64(header[4:]), timestamp: int64(le.Uint64(header[12:])), length: int64(length &^ hasHeadersFlag)}
+	var headersSizeField []byte // not covered by the checksum
+	if length&hasHeadersFlag != 0 {
+		headersSizeField = make([]byte, 4)
 	}
+	bodySize := rec.length - minRecordSize - int64(subjectSize+len(headersSizeField))
+	if bodySize < 0 || rec.length > maxRecordSize {
+		return record{}, damage("invalid record length")
+	}
+	r.subject = slices.Grow(r.subject[:0], subjectSize)[:subjectSize]
+	for _, field := range [][]byte{r.subject, headersSizeField} {
+		if _, err := io.ReadFull(r.in, field); err != nil {
+			return record{}, err
+		}
+	}
+	if headersSizeField != nil && int64(le.Uint32(headersSizeField)) > bodySize {
+		return record{}, damage("invalid header length")
+	}
+	r.hash.Reset()
+	r.hash.Write(header[4:20])
+	r.hash.Write(r.subject)
+	if _, err := io.CopyN(r.hash, r.in, bodySize); err != nil {
+		return record{}, err
+	}
+	var want [checksumSize]byte
+	if _, err := io.ReadFull(r.in, want[:]); err != nil {
+		return record{}, err
+	}
+	if !bytes.Equal(r.hash.Sum(nil), want[:]) {
+		return record{}, errChecksum
+	}
+	rec.subjectHash = maphash.Bytes(subjectSeed, r.subject)
+	return rec, nil
 }

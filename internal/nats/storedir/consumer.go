@@ -1,65 +1,103 @@
 package storedir
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
+	"encoding/json"
+	"io/fs"
+	"slices"
 )
 
-// ConsumerState is what o.dat says, with its long lists as counts.
+// ConsumerState summarizes a consumer's o.dat.
 type ConsumerState struct {
-	DeliveredConsumer uint64 `json:"delivered_consumer"`
-	DeliveredStream   uint64 `json:"delivered_stream"`
-	AckedConsumer     uint64 `json:"ack_floor_consumer"`
-	AckedStream       uint64 `json:"ack_floor_stream"`
-	// Pending were delivered and not acknowledged, Redelivered more than once.
-	Pending     uint64 `json:"pending"`
-	Redelivered uint64 `json:"redelivered"`
+	// DeliveredConsumer and DeliveredStream are the last delivered consumer and stream sequences.
+	DeliveredConsumer uint64 `json:"delivered_consumer_seq"`
+	DeliveredStream   uint64 `json:"delivered_stream_seq"`
+	// Pending is the number of unacknowledged messages.
+	Pending uint64 `json:"pending"`
 }
 
 const (
 	consumerMagic = 22
-	// maxConsumerState bounds what is read of one o.dat; the largest known of is 58 MB
-	// (nats-server issue 5423).
-	maxConsumerState = 256 << 20
+	// maxConsumerStateSize exceeds the largest known o.dat, 58 MB (nats-server issue 5423).
+	maxConsumerStateSize = 256 << 20
 )
 
-// parseConsumer reads an o.dat, which has no checksum (decodeConsumerState in
-// filestore.go).
-func parseConsumer(data []byte) (*ConsumerState, error) {
-	in := &fields{in: bufio.NewReader(bytes.NewReader(data)), left: int64(len(data))}
-	magic, version := in.byte(), in.byte()
-	switch {
-	case in.err != nil || magic != consumerMagic || version == 0:
-		return nil, errDamaged
-	case version > 2:
-		return nil, errNewer
-	}
-	s := &ConsumerState{AckedConsumer: in.uvarint(), AckedStream: in.uvarint(), DeliveredConsumer: in.uvarint(), DeliveredStream: in.uvarint()}
-	if version == 1 { // delivered was relative to the floor, and the next one
-		s.DeliveredConsumer += max(s.AckedConsumer, 1) - 1
-		s.DeliveredStream += max(s.AckedStream, 1) - 1
-	}
-	if s.Pending = in.count(); s.Pending > 0 {
-		in.varint() // the time that the others are relative to
-	}
-	for i := uint64(0); i < s.Pending && in.err == nil; i++ {
-		in.uvarint()
-		if version == 2 {
-			in.uvarint()
+func (r *reader) readConsumers(d directory, s *Stream) {
+	r.listAssets(d, func(name string, _ fs.FileInfo) {
+		n := len(s.Consumers)
+		r.readStable(d, name, func() bool {
+			s.Consumers = s.Consumers[:n]
+			problems := r.store.Damaged.Count + r.store.Incomplete.Count
+			r.enter(d, name, func(d directory) { s.Consumers = append(s.Consumers, r.readConsumer(d, s, name)) })
+			return r.store.Damaged.Count+r.store.Incomplete.Count > problems
+		})
+	})
+	slices.SortFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+func (r *reader) readConsumer(d directory, s *Stream, name string) Consumer {
+	c := Consumer{Name: name}
+	var encrypted, established bool
+	r.list(d, func(name string, info fs.FileInfo) {
+		switch name {
+		case "meta.inf":
+			established = r.store.ReadAt.Sub(info.ModTime()) > settleTime
+		case "o.dat":
+			c.StateBytes = info.Size()
+		case "meta.key":
+			encrypted = true
+		case "meta.sum":
+		default:
+			r.addLeftover(d, info)
 		}
-		in.varint()
+	})
+	// An unreplicated consumer writes o.dat right after meta.inf (selectStartingSeqNo in consumer.go).
+	if established && (r.standalone || s.Config != nil && s.Config.Replicas == 1) {
+		r.reportTo(&r.store.Incomplete, d.join("o.dat"), r.require(d, "o.dat", "meta.inf"))
 	}
-	s.Redelivered = in.count()
-	for i := uint64(0); i < s.Redelivered && in.err == nil; i++ {
-		in.uvarint()
-		in.uvarint()
+	r.readMeta(d, "o.dat", func(data []byte) error {
+		if encrypted {
+			return r.verifyMeta(d, s.Name+"/"+name, data)
+		}
+		if !json.Valid(data) { // servers before 2.14.11 and 2.15.4 ignore a consumer's meta.sum
+			return errInvalidJSON
+		}
+		return nil
+	})
+	if !encrypted || c.StateBytes == 0 {
+		r.parseFile(d, "o.dat", maxConsumerStateSize, func(data []byte) (err error) {
+			if !encrypted || len(data) == 0 {
+				c.State, err = parseConsumerState(data)
+			}
+			return err
+		})
 	}
-	const top = 1 << 63
-	if in.err == nil && (s.AckedStream&top != 0 || s.DeliveredStream&top != 0) {
-		return nil, errDamaged
+	return c
+}
+
+// parseConsumerState decodes an o.dat, which has no checksum (decodeConsumerState in filestore.go).
+func parseConsumerState(data []byte) (*ConsumerState, error) {
+	d := newDecoder(bytes.NewReader(data), int64(len(data)))
+	magic, version := d.byte(), d.byte()
+	switch {
+	case magic != consumerMagic || version == 0:
+		return nil, errMalformed
+	case version > 2:
+		return nil, errNewerFormat
 	}
-	if in.err != nil {
-		return nil, in.err
+	ackedConsumer, ackedStream := d.uvarint(), d.uvarint()
+	s := &ConsumerState{DeliveredConsumer: d.uvarint(), DeliveredStream: d.uvarint()}
+	if version == 1 { // stores the next sequence, relative to the ack floor
+		s.DeliveredConsumer += max(ackedConsumer, 1) - 1
+		s.DeliveredStream += max(ackedStream, 1) - 1
+	}
+	if s.Pending = d.count(); s.Pending > 0 {
+		d.skipVarints(1 + s.Pending*uint64(1+version)) // a base time, then 2 or 3 values per message
+	}
+	d.skipVarints(2 * d.count()) // redelivered messages
+	if d.err != nil || (ackedStream|s.DeliveredStream)>>63 != 0 {
+		return nil, errMalformed
 	}
 	return s, nil
 }

@@ -9,28 +9,29 @@ import (
 	"path/filepath"
 )
 
-// NotStoreError says that a directory is no JetStream store.
+// NotStoreError reports that a path is not a JetStream store.
 type NotStoreError struct {
 	Dir string
-	// Meant is the store that lies above or below, empty when there is none.
-	Meant string
+	// Nearby is a store above or below Dir, if there is one.
+	Nearby string
 }
 
 func (e *NotStoreError) Error() string {
-	if e.Meant != "" {
-		return fmt.Sprintf("%s is not a JetStream store, but %s is: use that path", e.Dir, e.Meant)
+	if e.Nearby != "" {
+		return fmt.Sprintf("%s is not a JetStream store, but %s is: use that path", e.Dir, e.Nearby)
 	}
-	return fmt.Sprintf("%s is not a JetStream store: looked for ACCOUNT/streams and ACCOUNT/_js_ in it, and in a directory jetstream below it (the store_dir of nats.conf)", e.Dir)
+	return fmt.Sprintf("%s is not a JetStream store: neither it nor its jetstream subdirectory contains ACCOUNT/streams or ACCOUNT/_js_ (use the store_dir of nats.conf)", e.Dir)
 }
 
-// storeName is the directory that nats-server makes in its store_dir.
-const storeName = "jetstream"
+const (
+	// storeName is the directory that nats-server creates in store_dir.
+	storeName = "jetstream"
+	// maxSearch limits the number of directories examined in a search.
+	maxSearch = 1000
+)
 
-// mostLooked bounds how many directories are looked at to find a store that was not named.
-const mostLooked = 1000
-
-// Find returns the directory of the accounts: dir itself, or jetstream in it. The error
-// is a NotStoreError when dir is neither.
+// Find returns the directory that contains the accounts: dir or its jetstream subdirectory.
+// It returns a *NotStoreError if dir is readable and neither is a store.
 func Find(dir string) (string, error) {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -39,33 +40,34 @@ func Find(dir string) (string, error) {
 	if !info.IsDir() {
 		return "", &NotStoreError{Dir: dir}
 	}
-	below := filepath.Join(dir, storeName)
 	if isStore(dir) {
 		return dir, nil
 	}
-	if link, err := os.Lstat(below); err == nil && link.Mode()&fs.ModeSymlink != 0 {
-		if target, err := filepath.EvalSymlinks(below); err == nil && isStore(target) {
-			return "", &NotStoreError{Dir: dir, Meant: target}
+	sub := filepath.Join(dir, storeName)
+	if info, err := os.Lstat(sub); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		if target, err := filepath.EvalSymlinks(sub); err == nil && isStore(target) {
+			return "", &NotStoreError{Dir: dir, Nearby: target}
 		}
-	} else if isStore(below) || isEmpty(below) {
-		return below, nil
+	} else if err == nil && info.IsDir() {
+		if entries, err := readDir(sub, 1); err != nil {
+			return "", err
+		} else if len(entries) == 0 || isStore(sub) {
+			return sub, nil
+		}
 	}
-	if isEmpty(dir) && filepath.Base(dir) == storeName {
+	if entries, err := readDir(dir, 1); err != nil {
+		return "", err
+	} else if len(entries) == 0 && filepath.Base(dir) == storeName {
 		return dir, nil
 	}
-	if f, err := os.Open(dir); errors.Is(err, fs.ErrPermission) {
-		return "", err
-	} else if err == nil {
-		_ = f.Close()
-	}
-	return "", &NotStoreError{Dir: dir, Meant: meant(dir)}
+	return "", &NotStoreError{Dir: dir, Nearby: findNearby(dir)}
 }
 
-// isStore says whether a directory holds accounts. It follows no link below it.
+// isStore reports whether dir contains an account. It follows no symbolic link below dir.
 func isStore(dir string) bool {
-	for _, account := range directories(dir) {
+	for _, account := range subdirectories(dir) {
 		for _, name := range []string{"streams", "_js_"} {
-			if info, err := os.Lstat(filepath.Join(dir, account, name)); err == nil && info.IsDir() {
+			if info, err := os.Lstat(filepath.Join(account, name)); err == nil && info.IsDir() {
 				return true
 			}
 		}
@@ -73,52 +75,46 @@ func isStore(dir string) bool {
 	return false
 }
 
-func isEmpty(dir string) bool {
-	f, err := os.Open(dir + "/.") // which opens no pipe of that name
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	_, err = f.Readdirnames(1) // of a million
-	return errors.Is(err, io.EOF)
-}
-
-// meant looks for a store above dir, as when an account or a stream was named, and two
-// levels below.
-func meant(dir string) string {
-	if full, err := filepath.Abs(dir); err == nil {
-		for above := filepath.Dir(full); above != filepath.Dir(above); above = filepath.Dir(above) {
-			if isStore(above) {
-				return above
+// findNearby returns a store above dir or up to two levels below it, or "".
+func findNearby(dir string) string {
+	if abs, err := filepath.Abs(dir); err == nil {
+		for parent := filepath.Dir(abs); parent != filepath.Dir(parent); parent = filepath.Dir(parent) {
+			if isStore(parent) {
+				return parent
 			}
 		}
 	}
-	looked := 0
-	for _, child := range directories(dir) {
-		for _, path := range []string{filepath.Join(dir, child), filepath.Join(dir, child, storeName)} {
-			if looked++; looked > mostLooked {
-				return ""
-			}
-			if isStore(path) {
-				return path
+	for _, child := range subdirectories(dir) {
+		for _, candidate := range []string{child, filepath.Join(child, storeName)} {
+			if isStore(candidate) {
+				return candidate
 			}
 		}
 	}
 	return ""
 }
 
-// directories are the first names in dir that are directories.
-func directories(dir string) (names []string) {
-	f, err := os.Open(dir + "/.") // as in isEmpty
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	entries, _ := f.ReadDir(mostLooked) // what was read until an error
+// subdirectories returns the paths of the directories among the first maxSearch entries of dir.
+func subdirectories(dir string) (paths []string) {
+	entries, _ := readDir(dir, maxSearch) // a partial result is still useful
 	for _, entry := range entries {
 		if entry.IsDir() {
-			names = append(names, entry.Name())
+			paths = append(paths, filepath.Join(dir, entry.Name()))
 		}
 	}
-	return names
+	return paths
+}
+
+// readDir returns up to n entries of dir.
+func readDir(dir string, n int) ([]fs.DirEntry, error) {
+	f, err := os.Open(dir + "/.") // fails instead of blocking if dir is a FIFO
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	entries, err := f.ReadDir(n)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return entries, err
 }

@@ -8,13 +8,10 @@ import (
 	"testing"
 )
 
-// TestFindPipe: a pipe in the place of the store is not waited for.
-func TestFindPipe(t *testing.T) {
+func TestFindDoesNotBlockOnFIFO(t *testing.T) {
 	dir := t.TempDir()
-	if err := syscall.Mkfifo(filepath.Join(dir, storeName), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, syscall.Mkfifo(filepath.Join(dir, storeName), 0o600))
 	if found, err := Find(dir); err == nil {
-		t.Errorf("%s is taken for a store", found)
+		t.Errorf("Find = %s, want an error", found)
 	}
 }

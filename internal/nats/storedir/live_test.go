@@ -1,153 +1,116 @@
+//go:build !windows
+
+// These tests move and remove open files, which Windows does not allow.
+
 package storedir
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
+	"strings"
 	"testing"
-	"time"
-
-	"github.com/klauspost/compress/s2"
 )
 
-// TestWorkUnderWay: what a live server does while a stream is read is neither left over nor lost.
-func TestWorkUnderWay(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot move or remove an open file")
-	}
-	remove := func(name string) func(string) error {
-		return func(stream string) error { return os.RemoveAll(filepath.Join(stream, name)) }
-	}
-	purge := func(stream string) error {
-		msgs, old := filepath.Join(stream, "msgs"), filepath.Join(stream, "__msgs__")
+// Changes that a running server makes during the read are neither damage nor leftovers.
+func TestConcurrentChanges(t *testing.T) {
+	const stream, consumer, group = "A/streams/S", "A/streams/S/obs/C", "SYS/_js_/G"
+	purge := func(dir string) error {
+		msgs, old := dir+"/msgs", dir+"/__msgs__"
 		return errors.Join(os.Rename(msgs, old), os.Mkdir(msgs, 0o700), os.RemoveAll(old))
 	}
+	moveAway := func(dir string) error { return os.Rename(dir, t.TempDir()+"/deleted") }
 	for name, test := range map[string]struct {
-		file string // the work is done as soon as the bytes of this file are counted
-		work func(stream string) error
+		trigger string // an invalid file; the change happens as soon as it has been listed
+		target  string
+		change  func(string) error
 	}{
-		"a state is written":  {"obs/C/o.dat.tmp", remove("obs/C/o.dat.tmp")},
-		"a block is packed":   {"msgs/1.blk.tmp", remove("msgs/1.blk.tmp")},
-		"a stream is purged":  {"msgs/1.blk", purge},
-		"a stream is deleted": {"msgs/1.blk", remove("")},
+		"consumer state written": {consumer + "/o.dat.tmp", consumer + "/o.dat.tmp", os.Remove},
+		"block compressed":       {stream + "/msgs/1.blk.tmp", stream + "/msgs/1.blk.tmp", os.Remove},
+		"stream purged":          {stream + "/msgs/1.blk", stream, purge},
+		"stream deleted":         {stream + "/msgs/1.blk", stream, moveAway},
+		"consumer deleted":       {consumer + "/o.dat", consumer, moveAway},
+		"Raft log purged":        {group + "/msgs/index.db", group, purge},
+		"Raft group deleted":     {group + "/msgs/1.blk", group, moveAway},
 	} {
-		dir := t.TempDir()
-		large := string(bytes.Repeat([]byte("x"), 5000))
-		plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/" + test.file: large})
-		if err := os.MkdirAll(filepath.Join(dir, "A", "streams", "S", "msgs"), 0o700); err != nil {
-			t.Fatal(err)
+		t.Run(name, func(t *testing.T) {
+			dir, large := storeWithBlocks(t, 1), strings.Repeat("x", 5000)
+			writeFiles(t, dir, map[string]string{consumer + "/meta.inf": "{}", group + "/meta.inf": "{}", group + "/msgs/1.blk": "", "SYS/_js_/_meta_/peers.idx": "\x00\x00\x00\x00\x00\x00\x00\x00"})
+			writeFiles(t, dir, map[string]string{test.trigger: large})
+			changed := false
+			store := read(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
+				if !changed && bytes >= int64(len(large)) {
+					changed = true
+					must(t, test.change(filepath.Join(dir, test.target)))
+				}
+			}})
+			if wantNoProblems(t, store); !changed || len(store.Streams) > 1 {
+				t.Errorf("changed = %v, streams = %+v", changed, store.Streams)
+			}
+		})
+	}
+}
+
+func TestListingIsRepeatedWhenBlocksChange(t *testing.T) {
+	dir := t.TempDir() + "/msgs"
+	writeFiles(t, filepath.Dir(dir), map[string]string{"msgs/1.blk": "x", "msgs/3.blk": "x", "msgs/5.blk": "x"})
+	r, d := openDir(t, dir)
+	r.opts.Progress = func(int64, int64) {
+		for from, to := range map[string]string{"/1.blk": "/7.blk", "/3.blk": "/8.blk", "/5.blk": "/9.blk"} {
+			_ = os.Rename(dir+from, dir+to) // succeeds only once
 		}
-		done := false
-		store := read(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
-			if !done && bytes >= int64(len(large)) {
-				done = true
-				if err := test.work(filepath.Join(dir, "A", "streams", "S")); err != nil {
-					t.Fatal(err)
+	}
+	var l Log
+	if r.listBlocks(d, &l, logOwner{}); l.FirstBlock != 7 || l.Blocks != 3 || r.store.Files != 3 {
+		t.Errorf("got %+v and %d files, want blocks 7 to 9", l, r.store.Files)
+	}
+}
+
+func TestBlocksVanish(t *testing.T) {
+	const blocks = 3 * listBatch
+	for _, afterFiles := range []int64{listBatch, blocks + 2} { // during and after the listing
+		dir, calls := storeWithBlocks(t, blocks), 0
+		store := read(t, dir, Options{Deep: true, Progress: func(files, _ int64) {
+			if files < afterFiles {
+				return
+			}
+			if calls++; calls == 10 {
+				for i := range uint64(blocks) {
+					must(t, os.Remove(filepath.Join(dir, "A/streams/S/msgs", blockName(i+1))))
 				}
 			}
 		}})
-		if !done || store.Leftovers.Count+store.Unread.Count > 0 || len(store.Streams) > 1 || len(store.Streams) == 1 && store.Streams[0].Log.Blocks > 0 {
-			t.Errorf("%s: done %v, %+v", name, done, store)
+		if wantNoProblems(t, store); store.Deep.Blocks > 10 {
+			t.Errorf("verified %d blocks, although they were removed", store.Deep.Blocks)
 		}
 	}
 }
 
-// TestBlocksMoveOn: where all blocks that were listed are gone when they are looked at, the log is listed again.
-func TestBlocksMoveOn(t *testing.T) {
-	dir := t.TempDir()
-	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/streams/S/msgs/1.blk": "x", "A/streams/S/msgs/3.blk": "x", "A/streams/S/msgs/5.blk": "x"})
-	msgs := filepath.Join(dir, "A", "streams", "S", "msgs")
-	if err := os.Chtimes(msgs, time.Time{}, time.Now().Add(-time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	root, err := os.OpenRoot(msgs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer root.Close()
-	var l Log
-	w := &walk{ctx: t.Context(), store: &Store{}}
-	w.opts.Progress = func(int64, int64) { // after the first was looked at, which is gone then
-		for old, now := range map[string]string{"1.blk": "7.blk", "3.blk": "8.blk", "5.blk": "9.blk"} {
-			_ = os.Rename(filepath.Join(msgs, old), filepath.Join(msgs, now)) // once
-		}
-	}
-	if w.log(folder{root: root}, &l, store{}); l.FirstBlock != 7 || l.Blocks != 3 || w.store.Files != 3 {
-		t.Errorf("%+v, %d files", l, w.store.Files)
-	}
-}
-
-// TestWriteUnderWay: a record that is cut short at the end, and at a later place when it is read again, is no damage.
-// One that is wrong is, also where each reading finds another.
-func TestWriteUnderWay(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot move or remove an open file")
-	}
-	one := make([]byte, minRecord-hashLength)
-	one[0] = minRecord
-	hash, err := newHash("S-1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	hash.Write(one[4:20])
-	record := string(hash.Sum(one))
-	cut, wrong := record[:10], record[:minRecord-1]+string([]byte{^record[minRecord-1]})
-	for ends, want := range map[[2]string]int64{{cut, record + cut}: 0, {cut, cut}: 1, {cut, record + wrong}: 1, {wrong, record + wrong}: 1, {wrong, record + cut}: 1} {
-		dir, reads := t.TempDir(), 0
-		plant(t, dir, map[string]string{"1.blk": record + ends[0]})
-		root, err := os.OpenRoot(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := &walk{ctx: t.Context(), store: &Store{Deep: &Deep{}}}
-		w.opts.Progress = func(int64, int64) {
-			if reads++; reads == 1 { // the first reading has the old file
-				plant(t, dir, map[string]string{"new": record + ends[1]})
-				if err := os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "1.blk")); err != nil {
-					t.Fatal(err)
-				}
+func TestLastBlockChangesBetweenReads(t *testing.T) {
+	valid := emptyRecord("S-1")
+	short, corrupt := valid[:10], valid[:minRecordSize-1]+string([]byte{^valid[minRecordSize-1]})
+	for name, test := range map[string]struct {
+		first, second       string
+		incomplete, damaged int64
+	}{
+		"write completes":    {short, valid, 0, 0},
+		"writes continue":    {short, valid + short, 0, 0},
+		"write interrupted":  {short, short, 1, 0},
+		"corrupt":            {corrupt, corrupt, 0, 1},
+		"corrupt further on": {short, valid + corrupt, 0, 1},
+	} {
+		dir, replaced := t.TempDir(), false
+		writeFiles(t, dir, map[string]string{"1.blk": valid + test.first, "next": valid + test.second})
+		r, d := openDir(t, dir)
+		r.opts.Progress = func(int64, int64) {
+			if !replaced { // the first read has the old file open
+				replaced = true
+				must(t, os.Rename(dir+"/next", dir+"/1.blk"))
 			}
 		}
-		w.readBlocks(folder{root: root}, &Log{LastBlock: 1}, []block{{index: 1}}, store{name: "S"})
-		if root.Close(); w.store.Deep.Damaged != want || reads == 0 {
-			t.Errorf("%q: %+v", ends, w.store.Deep)
+		r.verifyBlocks(d, &Log{LastBlock: 1}, []blockFile{{index: 1}}, logOwner{name: "S"})
+		if r.store.Incomplete.Count != test.incomplete || r.store.DamagedBlocks.Count != test.damaged {
+			t.Errorf("%s: incomplete %+v, damaged %+v", name, r.store.Incomplete, r.store.DamagedBlocks)
 		}
-	}
-}
-
-// TestAfterRestore: the directory in which a restore was staged stays, and counts only by what is in it.
-func TestAfterRestore(t *testing.T) {
-	dir := t.TempDir()
-	plant(t, dir, map[string]string{"A/streams/S/meta.inf": "{}", "A/__snapshots__/left/meta": "x"})
-	if err := os.MkdirAll(filepath.Join(dir, "B", "__snapshots__"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if l := read(t, dir, Options{}).Leftovers; l.Count != 1 || l.Items[0].Path != "A/__snapshots__/left" {
-		t.Errorf("%+v", l)
-	}
-}
-
-// TestBlockWithoutEnd: a small block of sound records is not unpacked for ever.
-func TestBlockWithoutEnd(t *testing.T) {
-	one := make([]byte, 1<<20-hashLength)
-	binary.LittleEndian.PutUint32(one, 1<<20)
-	hash, err := newHash("S-1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	hash.Write(one[4:20])
-	hash.Write(one[recordHead:])
-	var packed bytes.Buffer
-	out := s2.NewWriter(&packed)
-	_, err = out.Write(hash.Sum(one))
-	if err = errors.Join(err, out.Close()); err != nil {
-		t.Fatal(err)
-	}
-	block := append([]byte(compressed+"\x00"), bytes.Repeat(packed.Bytes(), 1000)...)
-	if found, err := checkBlock(bytes.NewReader(block), int64(len(block)), "S-1", func(record) bool { return true }); !errors.Is(err, errTooLarge) {
-		t.Errorf("%d bytes: %+v, %v", len(block), found, err)
 	}
 }

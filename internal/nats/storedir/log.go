@@ -9,253 +9,267 @@ import (
 	"time"
 )
 
-// store is what a log belongs to, a stream or a Raft group.
-type store struct {
+// logOwner is the stream or Raft group that a log belongs to.
+type logOwner struct {
 	name       string
 	encrypted  bool
-	maxMessage int64     // bytes
-	config     *Config   // nil when it has no limits
-	configured time.Time // when that was written
-	// open decrypts what lies beside the blocks; nil without the key.
-	open func(sealed []byte) ([]byte, error)
+	config     *Config // nil for a Raft group, or if unknown
+	configTime time.Time
 }
 
-// msgs reads the log of a stream or a Raft group. Its directory is made before meta.inf, and only a purge moves it away.
-func (w *walk) msgs(d folder, l *Log, of store) {
-	if d.lacks("__msgs__") && d.lacks("__new_msgs__") {
-		w.needs(d, "msgs", "meta.inf")
-	}
-	w.within(d, "msgs", func(d folder) { w.log(d, l, of) })
-}
-
-// log reads a directory of blocks.
-func (w *walk) log(d folder, l *Log, of store) {
-	var keys, state bool
-	var blocks []block           // for --deep alone
-	var unfinished []fs.FileInfo // to wait for these would make the listing old
-	list := func(entry string, info fs.FileInfo) {
-		base, ext, _ := strings.Cut(entry, ".")
-		index, err := strconv.ParseUint(base, 10, 32)
-		switch {
-		case err == nil && ext == "blk" && !info.IsDir():
-			b := block{index, info.Size(), info.ModTime()}
-			l.add(b, of.maxMessage)
-			if of.encrypted && b.size > 0 {
-				_ = w.settled(d.below(base+".key"), func() error { return w.blockKey(d, base, of.name) })
-			}
-			if w.store.Deep != nil {
-				blocks = append(blocks, b)
-			}
-		case err == nil && ext == "key" && !info.IsDir():
-			l.EncryptedBlocks++
-			keys = true
-		case entry == "index.db":
-			state = true
-		case (entry == "thw.db" || entry == "sched.db") && !info.IsDir():
-			w.indexes(d, l, entry, info)
-		case strings.HasSuffix(entry, ".tmp") && len(unfinished) < batch:
-			unfinished = append(unfinished, info)
-		default:
-			w.leftover(d, entry, info, blockLeftover(entry))
-		}
-	}
-	empty := *l
-	w.steady(d, ".", func() bool {
-		*l, blocks, unfinished = empty, nil, nil
-		w.each(d, list)
-		return l.Missing() > 0 || d.lacks(blockName(l.LastBlock))
-	})
-	if last := blockName(l.LastBlock); !of.configured.IsZero() && l.LastBlock > 1 && l.LastBlockBytes == 0 { // a live server fills it at once
-		info, err := d.root.Lstat(last)
-		l.EmptyLast = err == nil && w.lasts(info, func() bool { now, err := d.root.Lstat(last); return err == nil && now.Size() == 0 })
-	}
-	for _, info := range unfinished {
-		w.leftover(d, info.Name(), info, blockLeftover(info.Name()))
-	}
-	l.finish()
-	encrypted := of.encrypted || keys
-	if state {
-		w.state(d, l, of, encrypted)
-	}
-	if !encrypted && of.config != nil && of.config.Compression != "none" && !l.Current() { // these tell their length themselves
-		for index := max(l.FirstBlock+newestCompressed, l.LastBlock) - newestCompressed; index < l.LastBlock; index++ {
-			if w.progress(); w.cutShort(d, held{index: index}) {
-				l.Empty++
-			}
-		}
-	}
-	switch {
-	case w.store.Deep != nil && encrypted:
-		w.store.Deep.Encrypted += int64(len(blocks))
-	case w.store.Deep != nil:
-		if count := w.readBlocks(d, l, blocks, of); count != nil {
-			l.Counted = count.result(l.State)
-		}
-	}
-}
-
-func blockLeftover(name string) string {
-	switch {
-	case strings.HasSuffix(name, ".blk.tmp"):
-		return "a compression or an erase that did not finish"
-	case strings.HasSuffix(name, ".new"):
-		return "a compaction that did not finish"
-	case strings.HasSuffix(name, ".tmp"), strings.HasPrefix(name, "index.db."):
-		return "a write that did not finish"
-	case strings.HasSuffix(name, ".idx"), strings.HasSuffix(name, ".fss"):
-		return "an index of nats-server 2.9"
-	}
-	return streamLeftover(name)
-}
-
-// leastKey is the size of the smallest key of a block (minBlkKeySize in filestore.go).
-const leastKey = 64
-
-// blockKey says whether a block has its key. One from before the store had a key needs none: it stays in
-// clear until the server reads it.
-func (w *walk) blockKey(d folder, number, stream string) error {
-	switch key, err := d.root.Lstat(number + ".key"); {
-	case err == nil && key.Mode().IsRegular() && key.Size() < leastKey:
-		return errShort
-	case !errors.Is(err, fs.ErrNotExist):
-		return err
-	}
-	return w.tryRead(d, number+".blk", func(in opened, size int64) error {
-		found, err := checkBlock(in, size, stream+"-"+number, func(record) bool { return false })
-		if found != nil {
-			return errMissing
-		}
-		return err
-	})
-}
-
-func (w *walk) state(d folder, l *Log, of store, encrypted bool) {
-	var s State
-	var written time.Time
-	lost := func(b held) bool { return of.keeps(b, l, written) && w.lacksBytes(d, b, l, of, encrypted) }
-	err := w.read(d, "index.db", func(in opened, size int64) error {
-		info, err := in.Stat()
-		if err == nil {
-			written = info.ModTime()
-			s, err = readState(in, size, of.name, encrypted, lost)
-		}
-		if err == nil && encrypted && of.open != nil {
-			err = s.decrypt(in, of.open, lost)
-		}
-		return err
-	})
-	switch s.Written = written; {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return
-	case err != nil:
-		s.Outdated = err.Error()
-	default:
-		w.outdated(d, l, &s, of, encrypted)
-	}
-	l.State = &s
-}
-
-// keeps says whether a server can have removed the messages of a stream's block only with a write to its last
-// one. It needs none for those that expire, that new limits drop, and for the last message of a block.
-func (of store) keeps(b held, l *Log, written time.Time) bool {
-	return of.config != nil && b.msgs > 1 && of.configured.Sub(written) < copiedWithin && !of.expires(b, l)
-}
-
-// expires says whether the time of a block may be over. A start that finds all so begins again with 1.blk.
-func (of store) expires(b held, l *Log) bool {
-	c := of.config
-	return l.Expiries != nil || l.Schedules != nil || c != nil && c.MaxAge > 0 && time.Since(b.first) >= c.MaxAge
-}
-
-// hides says whether a server may have removed blocks and left no trace in the last one: with replicas or
-// persist_mode async its tombstones wait in memory (2.12), and limits that a state is over are newer than it.
-func (c *Config) hides(s *State) bool {
-	return c != nil && (c.Replicas > 1 || c.Persist == "async" || c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.MsgBytes > uint64(c.MaxBytes))
-}
-
-// So many blocks of a compressed stream are looked into, each with a read for a chunk: that is 1 MiB of messages.
-const newestCompressed, mostChunks = 64, 64
-
-// lacksBytes says whether a block is missing or cut short. A size tells that only of one that is not compressed.
-func (w *walk) lacksBytes(d folder, b held, l *Log, of store, encrypted bool) bool {
-	w.progress()
-	info, err := d.root.Lstat(blockName(b.index))
-	plain := of.config.Compression == "none" // and it may have had compression
-	if err != nil || encrypted || plain && uint64(info.Size()) >= b.bytes || !plain && b.index+newestCompressed <= l.LastBlock {
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	return w.cutShort(d, b)
-}
-
-// cutShort says whether a block ends within a chunk, or is not compressed and smaller than its messages.
-func (w *walk) cutShort(d folder, b held) (cut bool) {
-	err := w.tryRead(d, blockName(b.index), func(in opened, size int64) error {
-		notAhead(in.File)
-		var head [len(compressed) + maxVarint]byte
-		if _, err := in.ReadAt(head[:min(size, int64(len(head)))], 0); err != nil || string(head[:len(compressed)]) != compressed {
-			cut = size >= minRecord && uint64(size) < b.bytes // empty ones are counted as such
-			return err
-		}
-		_, n := binary.Uvarint(head[len(compressed):])
-		at := int64(len(compressed) + max(n, 0))
-		for range mostChunks { // of S2: a byte for its kind, three for its length
-			if at+hashLength >= size {
-				cut = at+hashLength > size
-				break
-			}
-			if _, err := in.ReadAt(head[:4], at); err != nil {
-				return err
-			}
-			at += 4 + int64(binary.LittleEndian.Uint32(head[:])>>8)
-		}
-		return nil
-	})
-	return err == nil && cut
-}
-
-// outdated finds whether a start would take the state file (recoverFullState). Where the log was written to
-// since, deletes and limits may have taken any block but the last one.
-func (w *walk) outdated(d folder, l *Log, s *State, of store, encrypted bool) {
-	if late := l.LastWrite.Sub(s.Written); encrypted && late > time.Second { // no checksum can be read
-		s.Outdated, s.Guessed, s.Lost = "the last block was written after it", true, 0
-	}
-	if !s.Known {
-		return
-	}
-	name := blockName(s.lastBlock)
-	var end [hashLength]byte
-	var size int64
-	err := w.tryRead(d, name, func(in opened, n int64) (err error) {
-		if size = n; size >= hashLength {
-			_, err = in.ReadAt(end[:], size-hashLength)
-		}
-		return err
-	})
-	var last int64
-	if !of.expires(s.last, l) {
-		last = 1
-	}
-	is := func(why string, lost int64) { s.Outdated, s.Lost, s.Guessed = why, lost, false }
-	switch gone := errors.Is(err, fs.ErrNotExist); {
-	case gone && l.Blocks == 0 && s.Msgs == 0:
-	case l.LastBlock > s.lastBlock, !d.lacks(blockName(s.lastBlock + 1)): // that one is younger than the listing
-		is("there are blocks after the last one it knows", 0)
-	case gone:
-		is("block "+name+", the last one it knows, is missing", max(last, s.Lost))
-	case err != nil:
-		w.unread(d.below(name), err)
-	case end == s.checksum, encrypted && uint64(size) >= s.last.bytes:
-		if s.Lost > 0 {
-			is("blocks that it knows are missing or cut short", s.Lost)
-		}
-		if of.config.hides(s) {
-			s.Lost, s.Absent = 0, s.Lost
-		}
-	case uint64(size) < s.last.bytes, size > 0 && end == [hashLength]byte{}:
-		is("block "+name+", the last one it knows, is cut short or ends in zeros", last)
-	default:
-		is("the last block has records that it does not know", 0)
-	}
+// blockFile is a directory entry N.blk.
+type blockFile struct {
+	index uint64
+	size  int64
 }
 
 func blockName(index uint64) string { return strconv.FormatUint(index, 10) + ".blk" }
+
+// blockKey returns the checksum key for the records of a block.
+func (o logOwner) blockKey(index uint64) string { return o.name + "-" + strconv.FormatUint(index, 10) }
+
+const (
+	// minKeySize is minBlkKeySize in filestore.go.
+	minKeySize = 64
+	// Without Options.Deep, only the newest blocks of a compressed stream are checked for
+	// truncation, and only if they have few chunks. Each chunk (1 MiB of messages) takes one read.
+	compressedBlocksChecked = 64
+	maxChunks               = 64
+)
+
+// readLog reads the msgs subdirectory of d. nats-server creates it before meta.inf, and only a
+// purge moves it away.
+func (r *reader) readLog(d directory, l *Log, owner logOwner) {
+	purging := func() bool { return !d.missing("__msgs__") || !d.missing("__new_msgs__") }
+	if l.Purging = purging(); !l.Purging {
+		r.report(d.join("msgs"), r.require(d, "msgs", "meta.inf"))
+	}
+	r.enter(d, "msgs", func(d directory) {
+		blocks := r.listBlocks(d, l, owner)
+		owner.encrypted = owner.encrypted || l.EncryptedBlocks > 0
+		r.readState(d, l, owner)
+		if !owner.encrypted && owner.config != nil && owner.config.Compression != "none" && !l.Current() {
+			for i := max(l.FirstBlock+compressedBlocksChecked, l.LastBlock) - compressedBlocksChecked; i < l.LastBlock; i++ {
+				if r.isTruncated(d, blockEntry{index: i}) {
+					l.EmptyBlocks++
+				}
+			}
+		}
+		if r.opts.Deep && owner.encrypted {
+			r.store.Deep.EncryptedBlocks += l.Blocks
+		} else if r.opts.Deep {
+			r.verifyBlocks(d, l, blocks, owner)
+		}
+	})
+	l.Purging = l.Purging || purging()
+}
+
+// listBlocks fills l from the entries of d. It returns the blocks only with Options.Deep.
+func (r *reader) listBlocks(d directory, l *Log, owner logOwner) (blocks []blockFile) {
+	var temporary []fs.FileInfo // checked last, because waiting for them would outdate the listing
+	initial := *l
+	r.readStable(d, ".", func() bool {
+		*l, blocks, temporary = initial, nil, nil
+		r.list(d, func(name string, info fs.FileInfo) {
+			base, ext, _ := strings.Cut(name, ".")
+			index, err := strconv.ParseUint(base, 10, 32)
+			switch numbered := err == nil && !info.IsDir(); {
+			case numbered && ext == "blk":
+				l.addBlock(index, info)
+				if owner.encrypted && info.Size() > 0 {
+					r.report(d.join(base+".key"), r.retry(func() error { return r.checkKey(d, index, owner) }))
+				}
+				if r.opts.Deep {
+					blocks = append(blocks, blockFile{index, info.Size()})
+				}
+			case numbered && ext == "key":
+				l.EncryptedBlocks++
+			case name == "index.db":
+			case name == "thw.db", name == "sched.db":
+				l.HasTimers = true
+			case strings.HasSuffix(name, ".tmp") && len(temporary) < listBatch:
+				temporary = append(temporary, info)
+			default:
+				r.addLeftover(d, info)
+			}
+		})
+		return l.Gaps() > 0 || d.missing(blockName(l.LastBlock))
+	})
+	for _, info := range temporary {
+		r.addLeftover(d, info)
+	}
+	if l.Blocks > 0 {
+		l.countBySize(l.LastBlockBytes, -1) // the last block is still being filled
+	}
+	return blocks
+}
+
+func (l *Log) addBlock(index uint64, info fs.FileInfo) {
+	l.Blocks++
+	l.BlockBytes += info.Size()
+	if l.Blocks == 1 || index < l.FirstBlock {
+		l.FirstBlock = index
+	}
+	if index >= l.LastBlock {
+		l.LastBlock, l.LastBlockBytes, l.LastWrite = index, info.Size(), info.ModTime()
+	}
+	l.countBySize(info.Size(), 1)
+}
+
+func (l *Log) countBySize(size, delta int64) {
+	if size < minRecordSize {
+		l.EmptyBlocks += delta
+	}
+	if size < l.BlockSize/10 {
+		l.SmallBlocks += delta
+	}
+}
+
+// checkKey returns an error if the key file of a block is missing or truncated. A block written
+// before encryption was enabled needs no key: it stays plaintext until the server loads it.
+func (r *reader) checkKey(d directory, index uint64, owner logOwner) error {
+	switch info, err := d.root.Lstat(strconv.FormatUint(index, 10) + ".key"); {
+	case err == nil && info.Mode().IsRegular() && info.Size() < minKeySize:
+		return errTruncated
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	_, err := r.firstRecord(d, index, owner)
+	if isDamage(err) {
+		return errMissing
+	}
+	return err
+}
+
+// firstRecord returns the first record of a plaintext block, or zero if the block is empty.
+func (r *reader) firstRecord(d directory, index uint64, owner logOwner) (first record, err error) {
+	err = r.open(d, blockName(index), func(f file) error {
+		_, err := scanBlock(f, f.size(), owner.blockKey(index), func(rec record) bool { first = rec; return false })
+		return err
+	})
+	return first, err
+}
+
+// readState reads index.db and compares it with the blocks.
+func (r *reader) readState(d directory, l *Log, owner logOwner) {
+	err := r.retry(func() error {
+		return r.open(d, "index.db", func(f file) (err error) {
+			written := f.info.ModTime()
+			l.State, err = decodeState(f, f.size(), owner.name, owner.encrypted, func(b blockEntry) bool {
+				return owner.mustKeep(b, l, written) && r.isMissingOrTruncated(d, b, l, owner.config)
+			})
+			if err == nil {
+				l.State.Written = written
+			}
+			return err
+		})
+	})
+	switch {
+	case err != nil:
+		r.reportTo(&r.store.DamagedStates, d.join("index.db"), err)
+	case owner.encrypted:
+		l.State.Stale = l.LastWrite.Sub(l.State.Written) > copySkew
+	default:
+		r.compareLastBlock(d, l, owner)
+	}
+}
+
+// mustKeep reports whether the server can remove block b only by appending tombstones to the last
+// block. It writes none for expired messages, new limits, or the only message of a block.
+func (o logOwner) mustKeep(b blockEntry, l *Log, stateTime time.Time) bool {
+	return o.config != nil && b.msgs > 1 && o.configTime.Sub(stateTime) < copySkew && !o.mayExpire(b, l)
+}
+
+// mayExpire reports whether messages of b may have expired. If all have, a restart begins again at 1.blk.
+func (o logOwner) mayExpire(b blockEntry, l *Log) bool {
+	return l.HasTimers || o.config != nil && o.config.MaxAge > 0 && time.Since(b.firstTime) >= o.config.MaxAge
+}
+
+// mayRemoveSilently reports whether the server may have removed blocks without changing the last
+// one. Since 2.12, replicated and async streams buffer their tombstones; and limits that the state
+// exceeds were lowered after it was written.
+func (c *Config) mayRemoveSilently(s *State) bool {
+	return c != nil && (c.Replicas > 1 || c.PersistMode == "async" ||
+		c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.Bytes > uint64(c.MaxBytes))
+}
+
+func (r *reader) isMissingOrTruncated(d directory, b blockEntry, l *Log, c *Config) bool {
+	r.progress()
+	info, err := d.root.Lstat(blockName(b.index))
+	switch {
+	case err != nil:
+		return errors.Is(err, fs.ErrNotExist)
+	case c.Compression == "none": // a short block may have been compressed under an earlier configuration
+		return uint64(info.Size()) < b.bytes && r.isTruncated(d, b)
+	}
+	return b.index+compressedBlocksChecked > l.LastBlock && r.isTruncated(d, b)
+}
+
+// isTruncated reports whether a compressed block ends within a chunk, or an uncompressed block is
+// smaller than its messages.
+func (r *reader) isTruncated(d directory, b blockEntry) (truncated bool) {
+	r.progress()
+	err := r.open(d, blockName(b.index), func(f file) error {
+		disableReadahead(f.File)
+		var buf [len(compressedMagic) + binary.MaxVarintLen64]byte
+		if _, err := f.ReadAt(buf[:min(f.size(), int64(len(buf)))], 0); err != nil {
+			return err
+		}
+		if string(buf[:len(compressedMagic)]) != compressedMagic {
+			truncated = f.size() >= minRecordSize && uint64(f.size()) < b.bytes // listBlocks counts empty blocks
+			return nil
+		}
+		_, n := binary.Uvarint(buf[len(compressedMagic):])
+		offset, end := int64(len(compressedMagic)+max(n, 0)), f.size()-checksumSize
+		for chunk := 0; chunk < maxChunks && offset < end; chunk++ {
+			if _, err := f.ReadAt(buf[:4], offset); err != nil { // S2 chunk header: 1 byte type, 3 bytes length
+				return err
+			}
+			offset += 4 + int64(binary.LittleEndian.Uint32(buf[:])>>8)
+		}
+		truncated = offset > end
+		return nil
+	})
+	if isIOError(err) {
+		r.report(d.join(blockName(b.index)), err)
+	}
+	return err == nil && truncated
+}
+
+// compareLastBlock decides whether a restart would accept the state file (recoverFullState in
+// filestore.go), and corrects its LostBlocks: if the log was written to afterwards, deletes and
+// limits may have removed any block but the last.
+func (r *reader) compareLastBlock(d directory, l *Log, owner logOwner) {
+	s := l.State
+	var checksum [checksumSize]byte
+	var size int64
+	err := r.open(d, blockName(s.lastBlock), func(f file) (err error) {
+		if size = f.size(); size >= checksumSize {
+			_, err = f.ReadAt(checksum[:], size-checksumSize)
+		}
+		return eofAsTruncated(err)
+	})
+	var lastLost int64
+	if !owner.mayExpire(s.lastEntry, l) {
+		lastLost = 1
+	}
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && l.Blocks == 0 && s.Msgs == 0:
+	case l.LastBlock > s.lastBlock, !d.missing(blockName(s.lastBlock + 1)), isDamage(err): // changed since
+		s.Stale, s.LostBlocks = true, 0
+	case missing:
+		s.Stale, s.LostBlocks = true, max(s.LostBlocks, lastLost)
+	case err != nil:
+		r.report(d.join(blockName(s.lastBlock)), err)
+		s.Stale, s.LostBlocks = true, 0
+	case checksum == s.lastChecksum:
+		s.Stale = s.LostBlocks > 0
+		if owner.config.mayRemoveSilently(s) {
+			s.LostBlocks, s.AbsentBlocks = 0, s.LostBlocks
+		}
+	case uint64(size) < s.lastEntry.bytes, size > 0 && checksum == [checksumSize]byte{}: // truncated or zeroed
+		s.Stale, s.LostBlocks = true, lastLost
+	default: // appended to
+		s.Stale, s.LostBlocks = true, 0
+	}
+}

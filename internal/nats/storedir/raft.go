@@ -1,94 +1,186 @@
 package storedir
 
 import (
+	"cmp"
 	"encoding/binary"
+	"encoding/json"
+	"fmt"
 	"io"
+	"io/fs"
 	"time"
 )
 
-// metaGroup is the group that holds the cluster's assignments.
-const metaGroup = "_meta_"
-
-// Snapshot is a Raft group's newest snapshot. It lies in clear also in an encrypted store.
+// Snapshot describes a Raft snapshot with a valid checksum. Snapshots are never encrypted.
 type Snapshot struct {
-	Term    uint64    `json:"term"`
-	Index   uint64    `json:"index"`
-	Bytes   int64     `json:"bytes"`
+	Size    int64     `json:"size"`
 	Written time.Time `json:"written"`
-	Intact  bool      `json:"intact"`
-	// Stream is what a stream's snapshot says of the stream as of then.
-	Stream *SnapshotState `json:"stream,omitempty"`
-}
-
-// SnapshotState is a stream's state in a snapshot.
-type SnapshotState struct {
-	Msgs  uint64 `json:"messages"`
-	Bytes uint64 `json:"bytes"`
-	First uint64 `json:"first_seq"`
-	Last  uint64 `json:"last_seq"`
+	// Stream is the replicated stream's state at the time of the snapshot. It is nil for other groups.
+	Stream *Totals `json:"stream,omitempty"`
 }
 
 const (
-	snapshotHead      = 20 // term, index, length of the peers
-	streamStateMagic  = 42
-	maxPeers          = 1 << 16 // bytes; a peer takes 8
-	snapshotMinLength = snapshotHead + hashLength
+	snapshotHeaderSize = 20 // term, index, size of the peer list
+	minSnapshotSize    = snapshotHeaderSize + checksumSize
+	streamStateMagic   = 42
+	maxPeersSize       = 1 << 16 // 8 bytes per peer
 )
 
-// readSnapshot reads a snapshot of size bytes of a group in bounded memory
-// (loadLastSnapshot in raft.go).
-func readSnapshot(in io.Reader, size int64, group string) (s Snapshot, err error) {
-	s.Bytes = size
-	if size < snapshotMinLength {
-		return s, errShort
+func (r *reader) readGroups(d directory, account string) {
+	r.listAssets(d, func(name string, _ fs.FileInfo) {
+		r.readStable(d, name, func() bool {
+			r.enter(d, name, func(d directory) { r.readGroup(d, Group{Account: account, Name: name}) })
+			return false
+		})
+	})
+}
+
+func (r *reader) readGroup(d directory, g Group) {
+	files, bytes := r.store.Files, r.store.Bytes
+	owner := logOwner{name: g.Name}
+	r.list(d, func(name string, info fs.FileInfo) {
+		switch name {
+		case "meta.key":
+			owner.encrypted = true
+		case "meta.inf", "meta.sum", "tav.idx", "peers.idx", "commit.idx", "snapshots", "msgs", "obs":
+		case "__msgs__": // the log before a snapshot: shutdown does not wait for its removal
+			r.enter(d, name, r.countFiles)
+		default:
+			r.addLeftover(d, info)
+		}
+	})
+	r.parseFile(d, "meta.inf", maxMetaSize, func(data []byte) error {
+		var meta struct{ Metadata Asset } // since nats-server 2.10.4
+		if json.Unmarshal(data, &meta) != nil && !owner.encrypted {
+			return errInvalidJSON
+		}
+		g.Asset = meta.Metadata
+		return nil
+	})
+	r.parseFile(d, "tav.idx", maxPeersSize, func(data []byte) (err error) {
+		g.Term, err = parseTerm(data)
+		return err
+	})
+	r.parseFile(d, "peers.idx", maxPeersSize, func(data []byte) (err error) {
+		g.Peers, err = parsePeerCount(data)
+		return err
+	})
+	r.enter(d, "snapshots", func(d directory) { r.readSnapshot(d, &g) })
+	r.readStable(d, "msgs", func() bool { // a snapshot of all entries purges the log
+		g.Log = Log{}
+		r.readLog(d, &g.Log, owner)
+		r.checkRaftLog(d, g, owner)
+		return false
+	})
+	g.Files, g.Bytes = r.store.Files-files, r.store.Bytes-bytes
+	r.store.Groups = append(r.store.Groups, g)
+}
+
+// checkRaftLog reports lost blocks, and a missing snapshot. Only a snapshot removes the first
+// entries of a log. For an encrypted log, the only sign of that is the absence of 1.blk.
+func (r *reader) checkRaftLog(d directory, g Group, owner logOwner) {
+	if d.missing("meta.inf") { // being created or deleted
+		return
 	}
-	if err := checked(in, size, group, s.head); err != nil {
-		return Snapshot{Bytes: size}, err
+	l, s := g.Log, cmp.Or(g.Log.State, &State{})
+	var first record
+	if g.Snapshot == nil || s.LostBlocks > 0 {
+		r.enter(d, "msgs", func(d directory) { first, _ = r.firstRecord(d, l.FirstBlock, owner) }) // zero if unreadable
 	}
-	s.Intact = true
+	// A reset restarts the log at entry 1, and leaves the old state file.
+	reset := first.seq == 1 && time.Unix(0, first.timestamp).After(s.LastTime)
+	if l.EmptyBlocks > 0 || s.LostBlocks > 0 && !reset && !l.Purging {
+		r.store.Damaged.add(d.join("msgs"), "Raft log blocks are missing or truncated")
+	}
+	compacted := l.FirstBlock > 1 || first.seq&^sequenceFlags > 1 || s.First > 1 && (l.Current() || first.seq > 0 && !reset)
+	if compacted && g.Snapshot == nil {
+		r.reportTo(r.snapshotList(g), d.join("snapshots"), r.retry(func() error {
+			if names, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); names == nil && r.store.Complete() && !d.missing("meta.inf") {
+				return damage("no snapshot, although the Raft log was compacted")
+			}
+			return nil
+		}))
+	}
+}
+
+// snapshotList returns the list for a missing or corrupt snapshot of g.
+func (r *reader) snapshotList(g Group) *List {
+	if g.Name == MetaGroup {
+		return &r.store.LostMeta
+	}
+	return &r.store.Damaged
+}
+
+// readSnapshot reads the newest file snap.TERM.INDEX in d.
+func (r *reader) readSnapshot(d directory, g *Group) {
+	const format = "snap.%d.%d"
+	var newest string
+	var maxTerm, maxIndex uint64
+	r.list(d, func(name string, info fs.FileInfo) {
+		var term, index uint64
+		if _, err := fmt.Sscanf(name, format, &term, &index); err != nil || name != fmt.Sprintf(format, term, index) {
+			r.addLeftover(d, info)
+		} else if term > maxTerm || term == maxTerm && index >= maxIndex {
+			newest, maxTerm, maxIndex = name, term, index
+		}
+	})
+	if newest == "" {
+		return
+	}
+	r.reportTo(r.snapshotList(*g), d.join(newest), r.retry(func() error {
+		return r.open(d, newest, func(f file) (err error) {
+			if g.Snapshot, err = decodeSnapshot(f, f.size(), g.Name); err == nil {
+				g.Snapshot.Written = f.info.ModTime()
+			}
+			return err
+		})
+	}))
+	if g.Name == MetaGroup && g.Snapshot != nil && g.Snapshot.Size <= maxAssignmentsSize {
+		r.parseFile(d, newest, maxAssignmentsSize, func(data []byte) error {
+			r.assignments.load(data)
+			return nil
+		})
+	}
+}
+
+// decodeSnapshot verifies a snapshot of the given size (loadLastSnapshot in raft.go).
+func decodeSnapshot(in io.Reader, size int64, group string) (*Snapshot, error) {
+	if size < minSnapshotSize {
+		return nil, errTruncated
+	}
+	s := &Snapshot{Size: size}
+	err := decodeChecksummed(in, size, group, func(d *decoder) {
+		var header [snapshotHeaderSize]byte
+		d.read(header[:])
+		d.skip(uint64(binary.LittleEndian.Uint32(header[16:])))
+		if magic, version := d.byte(), d.byte(); magic != streamStateMagic || version == 0 || version > 2 {
+			return
+		}
+		if t := (Totals{Msgs: d.uvarint(), Bytes: d.uvarint(), First: d.uvarint(), Last: d.uvarint()}); d.err == nil {
+			s.Stream = &t
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 
-// head reads what comes first, and a stream's state behind it.
-func (s *Snapshot) head(f *fields) {
-	var head [snapshotHead]byte
-	f.read(head[:])
-	s.Term = binary.LittleEndian.Uint64(head[:])
-	s.Index = binary.LittleEndian.Uint64(head[8:])
-	peers := binary.LittleEndian.Uint32(head[16:])
-	if peers > maxPeers {
-		return
+// parseTerm decodes tav.idx: the term, optionally followed by the vote.
+func parseTerm(data []byte) (uint64, error) {
+	if len(data) != 8 && len(data) != 16 {
+		return 0, errMalformed
 	}
-	f.skip(uint64(peers))
-	if magic, version := f.byte(), f.byte(); f.err != nil || magic != streamStateMagic || version == 0 || version > 2 {
-		return
-	}
-	state := SnapshotState{Msgs: f.uvarint(), Bytes: f.uvarint(), First: f.uvarint(), Last: f.uvarint()}
-	if f.err == nil {
-		s.Stream = &state
-	}
+	return binary.LittleEndian.Uint64(data), nil
 }
 
-// parseVote reads a tav.idx: the term, and the peer voted for in it.
-func parseVote(data []byte) (term uint64, voted string, err error) {
-	switch len(data) {
-	case 8:
-	case 16:
-		voted = string(data[8:])
-	default:
-		return 0, "", errDamaged
-	}
-	return binary.LittleEndian.Uint64(data), voted, nil
-}
-
-// parsePeers reads how many peers a peers.idx names.
-func parsePeers(data []byte) (int, error) {
+// parsePeerCount decodes peers.idx: the cluster size, the number of peers, and their IDs.
+func parsePeerCount(data []byte) (int, error) {
 	if len(data) < 8 {
-		return 0, errShort
+		return 0, errTruncated
 	}
 	n := binary.LittleEndian.Uint32(data[4:])
 	if uint64(n)*8 > uint64(len(data)-8) {
-		return 0, errDamaged
+		return 0, errMalformed
 	}
 	return int(n), nil
 }

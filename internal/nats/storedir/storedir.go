@@ -1,203 +1,245 @@
-// Package storedir reads what lies in a JetStream store directory: accounts, streams,
-// consumers, Raft groups, and what does not belong there. It opens no file for writing,
-// follows no link out of the store, and holds no more in memory than a record for each
-// stream, consumer and group, however many blocks there are; reading the blocks, also a
-// few bytes for each block of the log at hand, the messages of one block (at most
-// 2 million) and up to a million subjects. A file that vanishes while it reads is no
-// error: a live server removes and renames files at any time.
+// Package storedir reads a JetStream store directory: its streams, consumers and Raft groups,
+// and the files that are damaged, missing or left over. It supports the formats of nats-server
+// 2.10 to 2.15 (filestore.go, raft.go, store.go).
 //
-// The layout and the formats are those of nats-server 2.10 to 2.15 (filestore.go,
-// raft.go, store.go).
+// It never opens a file for writing and follows no symbolic link. It is safe to use while a
+// server runs: files that vanish or are being rewritten are not reported. Memory use grows with
+// the number of streams, consumers and groups, and with [Options.Deep] also with the number of
+// blocks and subjects of one stream.
 package storedir
 
 import (
-	"slices"
+	"path"
 	"time"
 )
 
-// Store is what a store directory held when it was read.
+// Store describes a store directory at the time it was read.
 type Store struct {
-	// Dir is the directory that holds the accounts: STORE_DIR/jetstream.
+	// Dir contains the accounts: STORE_DIR/jetstream.
 	Dir    string    `json:"dir"`
 	ReadAt time.Time `json:"read_at"`
-	// Bytes and Files count every regular file seen.
-	Bytes   int64    `json:"bytes"`
-	Files   int64    `json:"files"`
+	// Bytes and Files count all regular files.
+	Bytes int64 `json:"bytes"`
+	Files int64 `json:"files"`
+	// Streams and Groups are ordered by size, largest first.
 	Streams []Stream `json:"streams"`
 	Groups  []Group  `json:"groups"`
-	// Leftovers are files and directories that a healthy store does not keep.
-	Leftovers List `json:"leftovers"`
-	// Mounts are directories of the store that are mounts of something else, which is read
-	// all the same.
-	Mounts List `json:"mounts"`
-	// Foreign is what the server's user may not read or write, by owners and modes.
-	Foreign List `json:"foreign,omitzero"`
-	// OnlyUser was taken for the server's, as files are closed to the other members of the store's group; else 0.
-	OnlyUser uint32 `json:"only_user,omitempty"`
-	// Unread is what could not be read.
-	Unread List `json:"unread"`
-	// Deep is nil unless the blocks were read.
+	// Deep is nil unless Options.Deep was set.
 	Deep *Deep `json:"deep,omitempty"`
+
+	// Damaged lists corrupt or missing files that nats-server cannot rebuild, such as a stream's
+	// configuration, a key, a consumer's state or a Raft snapshot.
+	Damaged List `json:"damaged,omitzero"`
+	// DamagedBlocks lists blocks with an invalid record. It requires Options.Deep.
+	DamagedBlocks List `json:"damaged_blocks,omitzero"`
+	// DamagedStates lists corrupt state files (index.db), which nats-server rebuilds from the blocks.
+	DamagedStates List `json:"damaged_states,omitzero"`
+	// LostMeta lists evidence that the meta group or its snapshot is missing or corrupt.
+	LostMeta List `json:"lost_meta,omitzero"`
+	// Incomplete lists files in a state that both damage and a killed server can cause.
+	Incomplete List `json:"incomplete,omitzero"`
+	// IOErrors lists files that could not be read because of a device or file system error, and
+	// Unreadable those that were not read for any other reason.
+	IOErrors   List `json:"io_errors,omitzero"`
+	Unreadable List `json:"unreadable,omitzero"`
+	// Denied lists files that the server's user may not read or write, according to their owner
+	// and mode. It is filled only on Linux.
+	Denied List `json:"denied,omitzero"`
+	// UserKnown is false if the server's user was inferred from file ownership.
+	UserKnown bool `json:"user_known,omitempty"`
+	// Leftovers lists files and directories that a healthy store does not keep.
+	Leftovers List `json:"leftovers,omitzero"`
 }
 
-// Whole says that all could be read, damaged or not: only then what was not seen is not there.
-func (s *Store) Whole() bool {
-	return s.Unread.Count == int64(len(s.Unread.Items)) && !slices.ContainsFunc(s.Unread.Items, func(i Item) bool { return !i.Damaged })
+// Complete reports whether every file could be read. Only then is an unseen file known to be missing.
+func (s *Store) Complete() bool { return s.Unreadable.Count == 0 && s.IOErrors.Count == 0 }
+
+// Lists returns all lists of s.
+func (s *Store) Lists() []*List {
+	return []*List{&s.Damaged, &s.DamagedBlocks, &s.DamagedStates, &s.LostMeta, &s.Incomplete, &s.IOErrors, &s.Unreadable, &s.Denied, &s.Leftovers}
 }
 
-// mostItems bounds a list: a store may hold a million leftovers.
-const mostItems = 1000
+// maxItems limits the length of a List: a store may contain a million leftovers.
+const maxItems = 1000
 
-// List is the first items of a list, and how many there are.
+// List counts files and holds the first 1,000 of them.
 type List struct {
-	Count int64  `json:"count"`
+	Count int64 `json:"count"`
+	// Bytes is set only for leftovers.
 	Bytes int64  `json:"bytes,omitempty"`
 	Items []Item `json:"items,omitempty"`
 }
 
-// Item is a path below the store and what is to be said of it.
+// Item is a file or directory with a problem.
 type Item struct {
+	// Path is slash-separated and relative to Store.Dir.
 	Path string `json:"path"`
-	Why  string `json:"why"`
-	// Damaged says of what was not read that it is wrong or missing, for a server too.
-	Damaged bool `json:"damaged,omitempty"`
+	// Reason never contains a name or file content from the store.
+	Reason string `json:"reason"`
 }
 
-func (l *List) add(path, why string, bytes int64) {
-	l.Bytes += bytes
-	l.note(Item{Path: path, Why: why})
-}
-
-func (l *List) note(item Item) {
+func (l *List) add(path, reason string) {
 	l.Count++
-	if len(l.Items) < mostItems {
-		l.Items = append(l.Items, item)
+	if len(l.Items) < maxItems {
+		l.Items = append(l.Items, Item{path, reason})
 	}
 }
 
-// Cipher is what a file is encrypted with.
+// Cipher is the encryption of a stream.
 type Cipher string
 
-// The ciphers that nats-server has; Plain is none.
+// The ciphers of nats-server.
 const (
 	Plain   Cipher = ""
 	ChaCha  Cipher = "chacha"
 	AES     Cipher = "aes"
-	Unknown Cipher = "unknown" // encrypted, and the key file has no known length
+	Unknown Cipher = "unknown" // the key file has an unexpected size
 )
 
-// Stream is a stream's directory.
+// Asset identifies a stream or, if Consumer is set, a consumer.
+type Asset struct {
+	Account  string `json:"account"`
+	Stream   string `json:"stream"`
+	Consumer string `json:"consumer,omitempty"`
+}
+
+// String returns "ACCOUNT > STREAM > CONSUMER" as in nats-server's log, or "" for the zero Asset.
+func (a Asset) String() string {
+	switch {
+	case a.Consumer != "":
+		return a.Account + " > " + a.Stream + " > " + a.Consumer
+	case a.Stream != "":
+		return a.Account + " > " + a.Stream
+	}
+	return ""
+}
+
+func (a Asset) streamPath() string { return path.Join(a.Account, "streams", a.Stream) }
+
+// Stream describes a stream's directory.
 type Stream struct {
 	Account string `json:"account"`
 	Name    string `json:"name"`
-	// Config is nil when meta.inf is missing, or cannot be read. Of an encrypted stream it
-	// is the meta snapshot's, as of then, where there is one.
+	// Config is nil if meta.inf cannot be decoded. For an encrypted stream it comes from the meta
+	// snapshot, if any, and may be outdated.
 	Config *Config `json:"config,omitempty"`
 	Cipher Cipher  `json:"cipher,omitempty"`
-	// Configured is when meta.inf was written.
-	Configured time.Time `json:"configured,omitzero"`
-	// KeyRewritten says that meta.key is newer than the configuration that it opens.
+	// KeyRewritten is set if meta.key is newer than the meta.inf that it must decrypt.
 	KeyRewritten bool `json:"key_rewritten,omitempty"`
-	// Group is the Raft group that replicates it, empty when none is known.
+	// Group is the name of the stream's Raft group, if known.
 	Group string `json:"group,omitempty"`
-	// Bytes and Files count all below the stream's directory.
+	// Bytes and Files include the consumers.
 	Bytes     int64      `json:"bytes"`
 	Files     int64      `json:"files"`
 	Log       Log        `json:"log"`
 	Consumers []Consumer `json:"consumers,omitempty"`
 }
 
-// Config is the part of a stream's configuration that decides what it costs.
-type Config struct {
-	Retention   string `json:"retention"`
-	Replicas    int    `json:"replicas"`
-	Compression string `json:"compression"`
-	MaxBytes    int64  `json:"max_bytes"`
-	MaxMsgs     int64  `json:"max_msgs"`
-	MaxMsgsPer  int64  `json:"max_msgs_per_subject"`
-	MaxMsgSize  int64  `json:"max_msg_size"`
-	FirstSeq    uint64 `json:"first_seq,omitempty"`
-	DenyDelete  bool   `json:"deny_delete,omitempty"`
-	// Discard is "old" when messages over max_bytes or max_msgs drop the first ones.
-	Discard string `json:"discard"`
-	// Rollup says that a message may replace others, as in buckets of keys and of objects.
-	Rollup bool `json:"allow_rollup_hdrs,omitempty"`
-	// Persist is "async" where a stream without replicas is written later.
-	Persist string `json:"persist_mode,omitempty"`
+// Asset returns the identity of s.
+func (s Stream) Asset() Asset { return Asset{Account: s.Account, Stream: s.Name} }
 
-	MaxAge time.Duration `json:"max_age"` // ns; 0 for no limit
+// Config is a subset of nats-server's StreamConfig. Limits are unset unless positive.
+type Config struct {
+	Retention         string        `json:"retention"`
+	Replicas          int           `json:"num_replicas"`
+	Compression       string        `json:"compression"`
+	MaxBytes          int64         `json:"max_bytes"`
+	MaxMsgs           int64         `json:"max_msgs"`
+	MaxMsgsPerSubject int64         `json:"max_msgs_per_subject"`
+	MaxMsgSize        int64         `json:"max_msg_size"`
+	MaxAge            time.Duration `json:"max_age"`
+	Discard           string        `json:"discard"`
+	AllowRollup       bool          `json:"allow_rollup_hdrs,omitempty"`
+	PersistMode       string        `json:"persist_mode,omitempty"`
 }
 
-// Log is a directory of message blocks, a stream's or a Raft group's, with its state file.
+// Log describes the message blocks and the state file of a stream or a Raft group.
 type Log struct {
-	Blocks int64 `json:"blocks"`
-	// BlockBytes is the sum of the blocks' sizes, Largest the largest of them.
+	Blocks     int64 `json:"blocks"`
 	BlockBytes int64 `json:"block_bytes"`
-	Largest    int64 `json:"largest_block"`
-	// BlockSize is the size at which this log starts a new block, 0 when unknown.
+	// BlockSize is the size in bytes at which a stream starts a new block, or 0 if unknown.
 	BlockSize int64 `json:"block_size"`
-	// Small are blocks under a tenth of BlockSize but for the last, Oversized those
-	// larger than any block and a message together can be.
-	Small     int64 `json:"small_blocks"`
-	Oversized int64 `json:"oversized_blocks"`
-	// Empty are blocks too small for a record, or compressed and cut short, that are not the last one: what stood there is lost.
-	Empty int64 `json:"empty_blocks,omitempty"`
-	// EmptyLast says that a stream's last block stays empty, and is not the 1.blk of a new one.
-	EmptyLast bool `json:"empty_last_block,omitempty"`
-	// LikeCompressed are blocks that begin as a compressed one does, and are none: the length of their first record
-	// makes it so. It is known where every block was read.
-	LikeCompressed int64 `json:"blocks_like_compressed,omitempty"`
-	// EncryptedBlocks have a key file beside them.
+	// SmallBlocks are under a tenth of BlockSize. EmptyBlocks are too short for a record, or
+	// compressed and truncated. Neither includes the last block, which is still being filled.
+	SmallBlocks int64 `json:"small_blocks"`
+	EmptyBlocks int64 `json:"empty_blocks,omitempty"`
+	// AmbiguousBlocks are uncompressed, but the length of their first record equals the marker of
+	// a compressed block. Finding them requires Options.Deep.
+	AmbiguousBlocks int64 `json:"ambiguous_blocks,omitempty"`
+	// EncryptedBlocks is the number of key files.
 	EncryptedBlocks int64     `json:"encrypted_blocks"`
 	FirstBlock      uint64    `json:"first_block"`
 	LastBlock       uint64    `json:"last_block"`
-	LastWrite       time.Time `json:"last_write,omitzero"`
 	LastBlockBytes  int64     `json:"last_block_bytes"`
-	// SideBytes is the size of thw.db, sched.db and sources.db together.
-	SideBytes int64 `json:"side_bytes"`
-	// Expiries are the messages with a TTL of their own (thw.db, since nats-server 2.11),
-	// Schedules those to be sent later (sched.db, 2.12), Sources the streams that this one
-	// copies (sources.db, 2.15). Each is nil when there is no such file.
-	Expiries  *Index `json:"expiries,omitempty"`
-	Schedules *Index `json:"schedules,omitempty"`
-	Sources   *Index `json:"sources,omitempty"`
-	// State is nil when there is no state file.
+	LastWrite       time.Time `json:"last_write,omitzero"`
+	// HasTimers is set if messages can have their own TTL or schedule (thw.db, sched.db).
+	HasTimers bool `json:"has_timers,omitempty"`
+	// Purging is set if a purge is in progress or was interrupted.
+	Purging bool `json:"purging,omitempty"`
+	// State is nil if the state file is missing, corrupt or unreadable.
 	State *State `json:"state,omitempty"`
 	// Counted is nil unless every block was read.
-	Counted *Counted `json:"counted,omitempty"`
+	Counted *Totals `json:"counted,omitempty"`
 }
 
-// Consumer is a consumer's directory below a stream.
+// Totals summarizes the messages of a log.
+type Totals struct {
+	Msgs  uint64 `json:"messages"`
+	Bytes uint64 `json:"bytes"`
+	First uint64 `json:"first_seq"` // Last + 1 if all messages were removed
+	Last  uint64 `json:"last_seq"`
+}
+
+// Deleted returns the number of interior deletes.
+func (t Totals) Deleted() uint64 {
+	if t.Last <= t.First || t.Last-t.First+1 < t.Msgs {
+		return 0
+	}
+	return t.Last - t.First + 1 - t.Msgs
+}
+
+// Gaps returns the number of blocks that are absent between the first and the last.
+func (l Log) Gaps() int64 { return int64(l.LastBlock-l.FirstBlock) + min(l.Blocks, 1) - l.Blocks }
+
+// Current reports whether the state file is known to match the blocks.
+func (l Log) Current() bool { return l.State != nil && l.State.Decoded && !l.State.Stale }
+
+// Totals returns the best available totals: those of a current state file, else those counted in
+// the blocks, else those of a stale state file. It returns nil if there are none.
+func (l Log) Totals() *Totals {
+	switch {
+	case l.Counted != nil && !l.Current():
+		return l.Counted
+	case l.State != nil && l.State.Decoded:
+		return &l.State.Totals
+	}
+	return nil
+}
+
+// Consumer describes a consumer's directory.
 type Consumer struct {
 	Name string `json:"name"`
-	// StateBytes is the size of o.dat, 0 when there is none yet.
+	// StateBytes is the size of o.dat.
 	StateBytes int64 `json:"state_bytes"`
-	// Unsummed says that meta.inf does not fit meta.sum, which servers before 2.14.11 and 2.15.4 do not look at.
-	Unsummed bool `json:"unsummed,omitempty"`
-	// State is nil when there is no o.dat, or it is encrypted or damaged.
+	// State is nil if o.dat is missing, encrypted or corrupt.
 	State *ConsumerState `json:"state,omitempty"`
 }
 
-// Group is a Raft group's directory.
+// MetaGroup is the name of the Raft group that holds the cluster's stream and consumer assignments.
+const MetaGroup = "_meta_"
+
+// Group describes a Raft group's directory.
 type Group struct {
+	// Account is the system account.
 	Account string `json:"account"`
 	Name    string `json:"name"`
-	// Kind is stream, consumer or meta, empty when it is not known.
-	Kind string `json:"kind,omitempty"`
-	// Asset is ACCOUNT > STREAM [> CONSUMER], empty when it is not known.
-	Asset string `json:"asset,omitempty"`
-	// Term and Voted are those of tav.idx, 0 and empty when there is none.
+	// Asset is what the group replicates. It is zero for the meta group, or if unknown.
+	Asset Asset  `json:"asset,omitzero"`
 	Term  uint64 `json:"term"`
-	Voted string `json:"voted_for,omitempty"`
 	Peers int    `json:"peers"`
-	// Entries is how many the log holds by its blocks or its state file; nil when neither
-	// could be read.
-	Entries  *uint64   `json:"entries,omitempty"`
-	Bytes    int64     `json:"bytes"`
-	Files    int64     `json:"files"`
-	Log      Log       `json:"log"`
+	Bytes int64  `json:"bytes"`
+	Files int64  `json:"files"`
+	Log   Log    `json:"log"`
+	// Snapshot is nil if the newest snapshot is missing, corrupt or unreadable.
 	Snapshot *Snapshot `json:"snapshot,omitempty"`
 }
-
-// Meta says whether it is the group that holds the cluster's assignments.
-func (g Group) Meta() bool { return g.Name == metaGroup }

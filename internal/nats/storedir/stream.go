@@ -1,154 +1,98 @@
 package storedir
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
-	"slices"
-	"strings"
 	"time"
 )
 
-func (w *walk) streams(d folder, account string) {
-	w.each(d, func(name string, info fs.FileInfo) {
-		switch {
-		case !info.IsDir():
-			w.leftover(d, name, info, "no version writes this file here")
-		case strings.HasPrefix(name, "."):
-			w.leftover(d, name, info, "a stream that was being deleted")
-		case fits(w.opts.Stream, name) && w.keeps(d, name):
-			if w.lasts(info, func() bool { return d.lacks(name+"/meta.inf") && !d.lacks(name) }) {
-				w.store.Leftovers.add(d.below(name), "a stream's directory without meta.inf: nats-server does not load it", 0)
-			}
-			w.steady(d, name+"/msgs", func() bool {
-				w.within(d, name, func(d folder) { w.stream(d, account, name) })
-				return false
-			})
-		}
-	})
-}
-
-func (w *walk) stream(d folder, account, name string) {
-	seen := w.seen()
-	s := Stream{Account: account, Name: name}
-	var key bool
-	var keyWritten, metaWritten time.Time
-	w.each(d, func(entry string, info fs.FileInfo) {
-		switch entry {
-		case "meta.inf":
-			metaWritten = info.ModTime()
-		case "meta.key":
-			key, s.Cipher, keyWritten = true, cipherOf(info.Size()), info.ModTime()
-		case "meta.sum", "msgs", "obs":
-		case "sources.db":
-			w.indexes(d, &s.Log, entry, info)
-		case "batches":
-			w.within(d, entry, w.countAll)
-		default:
-			w.leftover(d, entry, info, streamLeftover(entry))
-		}
-	})
-	s.Configured = metaWritten
-	s.KeyRewritten = key && !metaWritten.IsZero() && keyWritten.Sub(metaWritten) > copiedWithin
-	var open func([]byte) ([]byte, error)
-	if key && w.opts.Decrypt != nil {
-		w.bytes(d, "meta.key", maxMeta, func(key []byte) error {
-			open = func(sealed []byte) ([]byte, error) { return w.opts.Decrypt(account, name, key, sealed) }
-			return nil
-		})
-	}
-	w.meta(d, "msgs", func(data []byte) (err error) {
-		plain := data
-		if open != nil {
-			plain, err = open(data)
-		}
-		if err == nil {
-			s.Config, err = parseConfig(plain, key)
-		}
-		return cmp.Or(w.summed(d, name, data), err)
-	})
-	var maxMessage int64 = maxRecord
-	if s.Config != nil {
-		s.Log.BlockSize, maxMessage = s.Config.blockSize(key), s.Config.messageSize()
-	}
-	w.within(d, "obs", func(d folder) { w.consumers(d, &s) }) // first: so they know no message that the log does not
-	w.msgs(d, &s.Log, store{name, key, maxMessage, s.Config, metaWritten, open})
-	s.Files, s.Bytes = seen()
-	w.store.Streams = append(w.store.Streams, s)
-}
-
-// meta reads a meta.inf. A start loads neither a stream nor a consumer without it and its meta.sum (EnableJetStream in
-// jetstream.go); data is what would be lost.
-func (w *walk) meta(d folder, data string, parse func([]byte) error) {
-	w.needs(d, "meta.inf", data)
-	w.needs(d, "meta.sum", data)
-	w.bytes(d, "meta.inf", maxMeta, parse)
-}
-
-// summed says whether meta.sum, if it can be read, is the hash of a meta.inf, or of the one that is staged to take its place
-// (recoverStagedMeta in filestore.go, since 2.14.11 and 2.15.4).
-func (w *walk) summed(d folder, key string, meta []byte) error {
-	err := w.sums(d, key, bytes.NewReader(meta))
-	if err != nil && w.sumsFile(d, key, "meta.inf.new") == nil {
-		return nil
-	}
-	return err
-}
-
-func (w *walk) sumsFile(d folder, key, name string) error {
-	return w.tryRead(d, name, func(in opened, _ int64) error { return w.sums(d, key, in) })
-}
-
-func (w *walk) sums(d folder, key string, meta io.Reader) error {
-	hash, err := newHash(key)
-	if err != nil {
-		return err
-	}
-	if _, err := io.Copy(hash, io.LimitReader(meta, maxMeta)); err != nil {
-		return err
-	}
-	err = w.tryRead(d, "meta.sum", func(in opened, _ int64) error {
-		sum, err := io.ReadAll(io.LimitReader(in, 2*hashLength+1))
-		if err == nil && string(sum) != hex.EncodeToString(hash.Sum(nil)) {
-			return fmt.Errorf("%w meta.sum", errHash)
-		}
-		return err
-	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
 const (
-	// copiedWithin is how far apart a copy that keeps no times writes two files beside each other.
-	copiedWithin = time.Second
-
-	maxMeta   = 16 << 20 // bytes of a meta.inf
-	maxRecord = 32 << 20 // bytes of a message's record, by every version
+	maxMetaSize = 16 << 20
+	// copySkew is how far apart the times of adjacent files can be in a copy that does not preserve them.
+	copySkew = time.Second
 )
 
-func streamLeftover(name string) string {
-	switch {
-	case strings.HasSuffix(name, ".tmp"):
-		return "a write that did not finish"
-	case name == "meta.inf.new" || name == "meta.key.new":
-		return "a change that did not finish: keep it for the next start"
-	case strings.HasPrefix(name, "_test_"):
-		return "the test file of a start that did not finish"
-	case name == "__msgs__" || name == "__new_msgs__":
-		return "a purge that did not finish"
-	}
-	return "no version writes this here"
+func (r *reader) readStreams(d directory, account string) {
+	r.listAssets(d, func(name string, info fs.FileInfo) {
+		if r.persists(info, func() bool { return d.missing(name+"/meta.inf") && !d.missing(name) }) {
+			r.store.Leftovers.add(d.join(name), "stream directory without meta.inf, which nats-server ignores")
+		}
+		r.readStable(d, name+"/msgs", func() bool {
+			r.enter(d, name, func(d directory) { r.readStream(d, Stream{Account: account, Name: name}) })
+			return false
+		})
+	})
 }
 
-// cipherOf tells a cipher by the size of its key file.
-func cipherOf(size int64) Cipher {
+func (r *reader) readStream(d directory, s Stream) {
+	files, bytes := r.store.Files, r.store.Bytes
+	var keyTime, metaTime time.Time
+	r.list(d, func(name string, info fs.FileInfo) {
+		switch name {
+		case "meta.inf":
+			metaTime = info.ModTime()
+		case "meta.key":
+			s.Cipher, keyTime = cipherForKeySize(info.Size()), info.ModTime()
+		case "meta.sum", "msgs", "obs", "sources.db":
+		case "batches":
+			r.enter(d, name, r.countFiles)
+		default:
+			r.addLeftover(d, info)
+		}
+	})
+	encrypted := s.Cipher != Plain
+	s.KeyRewritten = encrypted && !metaTime.IsZero() && keyTime.Sub(metaTime) > copySkew
+	r.readMeta(d, "msgs", func(data []byte) (err error) {
+		// meta.inf can be plaintext next to a key while the server converts the stream.
+		if s.Config, err = parseConfig(data); encrypted {
+			err = nil
+		}
+		return cmp.Or(r.verifyMeta(d, s.Name, data), err)
+	})
+	if s.Config != nil {
+		s.Log.BlockSize = s.Config.blockSize(encrypted)
+	}
+	// Consumers are read first, so that none is ahead of the log on a running server.
+	r.enter(d, "obs", func(d directory) { r.readConsumers(d, &s) })
+	r.readLog(d, &s.Log, logOwner{s.Name, encrypted, s.Config, metaTime})
+	s.Files, s.Bytes = r.store.Files-files, r.store.Bytes-bytes
+	r.store.Streams = append(r.store.Streams, s)
+}
+
+// readMeta parses the meta.inf of a stream or consumer whose data is in the entry dependent.
+// nats-server loads neither without meta.inf and meta.sum (EnableJetStream in jetstream.go).
+func (r *reader) readMeta(d directory, dependent string, parse func([]byte) error) {
+	for _, name := range []string{"meta.inf", "meta.sum"} {
+		r.report(d.join(name), r.require(d, name, dependent))
+	}
+	r.parseFile(d, "meta.inf", maxMetaSize, parse)
+}
+
+// verifyMeta checks that meta.sum, if present, matches meta or its staged replacement
+// (recoverStagedMeta in filestore.go, since 2.14.11 and 2.15.4).
+func (r *reader) verifyMeta(d directory, key string, meta []byte) error {
+	sum, err := r.readFile(d, "meta.sum", maxMetaSize)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil || string(sum) == metaChecksum(key, meta) {
+		return err
+	}
+	if staged, err := r.readFile(d, "meta.inf.new", maxMetaSize); err == nil && string(sum) == metaChecksum(key, staged) {
+		return nil
+	}
+	return damage("does not match meta.sum")
+}
+
+func metaChecksum(key string, meta []byte) string {
+	h := newHash(key)
+	h.Write(meta)
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+func cipherForKeySize(size int64) Cipher {
 	switch size {
 	case 72:
 		return ChaCha
@@ -158,75 +102,38 @@ func cipherOf(size int64) Cipher {
 	return Unknown
 }
 
-// parseConfig reads a stream's meta.inf. An encrypted one gives nothing; what it begins
-// with tells nothing, since that is random.
-func parseConfig(data []byte, encrypted bool) (*Config, error) {
-	// The names in the file are StreamConfig's in stream.go, as are those of Config but for one.
-	var in struct {
-		Config
-		NumReplicas int `json:"num_replicas"`
+func parseConfig(data []byte) (*Config, error) {
+	var c Config
+	if json.Unmarshal(data, &c) != nil { // the error could quote the file
+		return nil, damage("invalid JSON, or encrypted and meta.key is missing")
 	}
-	if err := json.Unmarshal(data, &in); err != nil && encrypted {
-		return nil, nil
-	} else if err != nil {
-		return nil, fmt.Errorf("%w: not the JSON of a stream, or encrypted and without meta.key", errDamaged)
-	}
-	in.Replicas, in.Compression = in.NumReplicas, cmp.Or(in.Compression, "none")
-	return &in.Config, nil
+	c.Compression = cmp.Or(c.Compression, "none")
+	return &c, nil
 }
 
-func (w *walk) consumers(d folder, s *Stream) {
-	w.each(d, func(name string, info fs.FileInfo) {
-		if !info.IsDir() {
-			w.leftover(d, name, info, streamLeftover(name))
-			return
-		}
-		if w.keeps(d, name) {
-			w.within(d, name, func(d folder) { s.Consumers = append(s.Consumers, w.consumer(d, s, name)) })
-		}
-	})
-	slices.SortFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
-}
-
-func (w *walk) consumer(d folder, of *Stream, name string) Consumer {
-	c := Consumer{Name: name}
-	var encrypted, made bool
-	w.each(d, func(entry string, info fs.FileInfo) {
-		switch entry {
-		case "meta.inf":
-			made = w.store.ReadAt.Sub(info.ModTime()) > copiedWithin
-		case "o.dat":
-			c.StateBytes = info.Size()
-		case "meta.key":
-			encrypted = true
-		case "meta.sum":
-		default:
-			w.leftover(d, entry, info, streamLeftover(entry))
-		}
-	})
-	// Without replicas it is written when the consumer is made (selectStartingSeqNo in consumer.go, 2.10 to 2.15).
-	if made && (w.alone || of.Config != nil && of.Config.Replicas == 1) {
-		w.needs(d, "o.dat", "meta.inf")
+// blockSize returns the size at which the stream starts a new block
+// (autoTuneFileStorageBlockSize in stream.go, dynBlkSize in filestore.go).
+func (c *Config) blockSize(encrypted bool) int64 {
+	const (
+		tiny, medium, large = 32_000, 4 << 20, 8 << 20
+		maxEncrypted        = 2 << 20
+		defaultMaxPayload   = 1 << 20
+	)
+	total := c.MaxBytes
+	if total <= 0 && c.MaxMsgs > 0 {
+		total = min(c.MaxMsgs, 1<<30) * min(cmp.Or(max(c.MaxMsgSize, 0), defaultMaxPayload), 1<<30)
 	}
-	w.meta(d, "o.dat", func(data []byte) error {
-		switch key := of.Name + "/" + name; {
-		case encrypted:
-			return w.summed(d, key, data)
-		case !json.Valid(data):
-			return fmt.Errorf("%w: not the JSON of a consumer", errDamaged)
-		case errors.Is(w.summed(d, key, data), errHash): // a live server writes one after the other
-			info, err := d.root.Lstat("meta.inf")
-			c.Unsummed = err == nil && w.lasts(info, func() bool { return errors.Is(w.sumsFile(d, key, "meta.inf"), errHash) })
-		}
-		return nil
-	})
-	if !encrypted || c.StateBytes == 0 {
-		w.bytes(d, "o.dat", maxConsumerState, func(data []byte) (err error) {
-			if !encrypted || len(data) == 0 {
-				c.State, err = parseConsumer(data)
-			}
-			return err
-		})
+	switch {
+	case total > 0 && total/4 < tiny:
+		return tiny
+	case total/4 >= large:
+		return large
+	case total > 0, c.MaxMsgsPerSubject > 0:
+		return medium
+	case encrypted:
+		return maxEncrypted
+	case c.Retention == "limits":
+		return large
 	}
-	return c
+	return medium
 }

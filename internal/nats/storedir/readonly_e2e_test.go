@@ -28,28 +28,24 @@ func TestMain(m *testing.M) {
 		os.Exit(volumetest.Run(m.Run))
 	}
 	store, err := Read(context.Background(), filepath.Join(dir, storeName), Options{Deep: true})
-	if err != nil || store.Deep.Records == 0 || store.Unread.Count != 0 {
+	if err != nil || store.Deep.Records == 0 || !store.Complete() {
 		log.Fatalf("%+v, %v", store, err)
 	}
 }
 
-// changing are the system calls that change a file or a directory, whatever they are
-// given.
-const changing = "creat,rename,renameat,renameat2,unlink,unlinkat,rmdir,mkdir,mkdirat,link,linkat,symlink,symlinkat,mknod,mknodat,truncate,ftruncate,fallocate," +
+// mutatingCalls are the system calls that modify a file or directory regardless of their flags.
+const mutatingCalls = "creat,rename,renameat,renameat2,unlink,unlinkat,rmdir,mkdir,mkdirat,link,linkat,symlink,symlinkat,mknod,mknodat,truncate,ftruncate,fallocate," +
 	"chmod,fchmod,fchmodat,chown,fchown,fchownat,utime,utimes,utimensat,futimesat,setxattr,fsetxattr,fsync,fdatasync,sync_file_range"
 
-// TestNothingWritten watches the system calls of a reading: nothing below the store is
-// opened for writing, and no call changes anything.
+// TestNothingWritten traces Read and checks that it only opens files, and only for reading.
 func TestNothingWritten(t *testing.T) {
 	strace, err := exec.LookPath("strace")
 	volumetest.Require(t, "strace", err)
-	dir := t.TempDir()
-	s, js := run(t, dir, server.NoCipher)
-	fill(t, js)
-	s.Shutdown()
-	s.WaitForShutdown()
+	dir, js, stop := startStandalone(t, server.NoCipher)
+	populate(t, js)
+	stop()
 	file := filepath.Join(t.TempDir(), "trace")
-	cmd := exec.CommandContext(t.Context(), strace, "-f", "-qq", "-y", "-e", "trace=open,openat,openat2,write,pwrite64,writev,"+changing, "-o", file, os.Args[0])
+	cmd := exec.CommandContext(t.Context(), strace, "-f", "-qq", "-y", "-e", "trace=open,openat,openat2,write,pwrite64,writev,"+mutatingCalls, "-o", file, os.Args[0])
 	cmd.Env = append(os.Environ(), tracedEnv+"="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -66,11 +62,11 @@ func TestNothingWritten(t *testing.T) {
 			continue
 		}
 		if !strings.HasPrefix(m[1], "open") {
-			t.Errorf("a call that changes: %s", line)
+			t.Errorf("mutating call: %s", line)
 			continue
 		}
 		if opens++; !strings.Contains(line, "O_RDONLY") || strings.Contains(line, "O_CREAT") || strings.Contains(line, "O_TRUNC") {
-			t.Errorf("not for reading alone: %s", line)
+			t.Errorf("not opened read-only: %s", line)
 		}
 	}
 	if opens < 30 {
