@@ -36,7 +36,7 @@ func TestConcurrentChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir, large := storeWithBlocks(t, 1), strings.Repeat("x", 5000)
 			writeFiles(t, dir, map[string]string{consumer + "/meta.inf": "{}", group + "/meta.inf": "{}", group + "/msgs/1.blk": "", "SYS/_js_/_meta_/peers.idx": "\x00\x00\x00\x00\x00\x00\x00\x00"})
-			writeFiles(t, dir, map[string]string{test.trigger: large})
+			must(t, os.WriteFile(filepath.Join(dir, test.trigger), []byte(large), 0o600))
 			changed := false
 			store := read(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
 				if !changed && bytes >= int64(len(large)) {
