@@ -149,7 +149,7 @@ func TestReadMatchesParse(t *testing.T) {
 	}
 }
 
-// BenchmarkRead reports the cost per line, including classification, for three interleaved servers.
+// BenchmarkRead parses and classifies the interleaved lines of three servers.
 func BenchmarkRead(b *testing.B) {
 	messages := []string{
 		"[INF] JetStream cluster new consumer leader for 'APP > ORDERS > worker'",
@@ -168,16 +168,19 @@ func BenchmarkRead(b *testing.B) {
 		b.Run(format.name, func(b *testing.B) {
 			var log bytes.Buffer
 			at := time.Date(2026, 11, 22, 6, 31, 8, 0, time.UTC)
-			for i := range b.N {
+			const batch = 10_000
+			for i := range batch {
 				at = at.Add(10 * time.Millisecond)
 				line := "[7] " + at.Format("2006/01/02 15:04:05.000000 ") + messages[i%len(messages)]
 				fmt.Fprintf(&log, format.layout+"\n", fmt.Sprint("nats-", i%3), at.Format(time.RFC3339Nano), line)
 			}
 			b.ReportAllocs()
-			b.ResetTimer()
-			if err := (Parser{}).Read(&log, func(Event) {}); err != nil {
-				b.Fatal(err)
+			for b.Loop() {
+				if err := (Parser{}).Read(bytes.NewReader(log.Bytes()), func(Event) {}); err != nil {
+					b.Fatal(err)
+				}
 			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*batch), "ns/line")
 		})
 	}
 }
