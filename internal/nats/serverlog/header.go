@@ -50,7 +50,7 @@ func cutLevel(line string) (header string, level Level, text string) {
 		level, end := Trace+Level(slices.Index(labels, line[at:at+5])), at+5
 		if level == Unknown { // some embedders spell it out: "[ERROR]"
 			if width := strings.IndexByte(line[at:min(len(line), at+9)], ']'); width > 0 && ownHead.MatchString(line[:at]) {
-				level, end = levelOf(line[at+1:at+width]), at+width+1
+				level, end = parseLevel(line[at+1:at+width]), at+width+1
 			}
 		}
 		if rest := line[end:]; level != Unknown && (rest == "" || rest[0] == ' ') {

@@ -50,13 +50,13 @@ func cutSyslog(line string) (header, text string, level Level) {
 		if priority, err := strconv.Atoi(m[1]); err == nil {
 			level = severities[priority&7]
 		} else if facility := facilityPattern.FindStringSubmatch(m[0]); facility != nil {
-			level = levelOf(facility[1])
+			level = parseLevel(facility[1])
 		}
 		return m[0], line[len(m[0]):], level
 	}
 	if strings.Contains(start, "pid[") {
 		if m := windowsEvent.FindStringSubmatch(start); m != nil {
-			return "", line[len(m[0]):], levelOf(m[1])
+			return "", line[len(m[0]):], parseLevel(m[1])
 		}
 	}
 	return "", line, Unknown
@@ -71,7 +71,7 @@ func cutConsole(line string) (header string, level Level, text string, ok bool) 
 	if m == nil {
 		return "", Unknown, line, false
 	}
-	header, level, text = zerologClock.ReplaceAllString(m[1], ""), levelOf(cmp.Or(m[2], m[3])), line[len(m[0]):]
+	header, level, text = zerologClock.ReplaceAllString(m[1], ""), parseLevel(cmp.Or(m[2], m[3])), line[len(m[0]):]
 	if seconds, err := strconv.ParseFloat(header, 64); err == nil { // zap
 		header = parseUnixTime(strconv.FormatFloat(seconds, 'f', -1, 64)).Format(time.RFC3339Nano)
 	}
@@ -85,8 +85,8 @@ func cutConsole(line string) (header string, level Level, text string, ok bool) 
 	return header, level, text[strings.LastIndexByte(text, '\t')+1:], true
 }
 
-// levelOf parses a level name of any common logger, or a syslog severity number.
-func levelOf(text string) Level {
+// parseLevel parses a level name of any common logger, or a syslog severity number.
+func parseLevel(text string) Level {
 	switch strings.ToLower(text) {
 	case "trace", "trc":
 		return Trace

@@ -70,6 +70,9 @@ func (p Parser) splitUnlabeled(w wrapped) (s parts) {
 // read converts an unwrapped line to an event. If undecided is true, a later line may still show
 // that nats-server wrote this one.
 func (p Parser) read(w wrapped) (e Event, undecided bool) {
+	if isBinary(w.line) {
+		return Event{Kind: Other, Foreign: true, Text: ellipsis}, false
+	}
 	w.line = stripMarkup(plain(chomp(w.line)))
 	s := parts{labeled: true, own: true}
 	if s.header, s.level, s.text = cutLevel(w.line); s.level == Unknown {

@@ -42,6 +42,7 @@ func TestRead(t *testing.T) {
 		{"MaxLine", filler(MaxLine) + "\n" + a, []string{long, "a"}},
 		{"MaxLine-1", filler(MaxLine-1) + "\n" + a, []string{long, "a"}},
 		{"excess is dropped", filler(MaxLine) + " " + a + "\n" + b, []string{long, "b"}},
+		{"binary data", "\x00\xff " + a + "\n\x00\xff panic: x", []string{"a", ellipsis}},
 		{"containerd parts", cri + "P [7] [INF] a\n" + cri + "P b\n" + cri + "F c\r\n" + cri + "F " + a + "\n" + cri + "P " + b, []string{"abc", "a", "b"}},
 		{"Loki values", `{"values":[["1795329068000000001","` + a + `"],["1795329069000000000","` + b + `"]]}`, []string{"a", "b"}},
 		{"long JSON", `{"labels":"` + strings.Repeat("x", 3*readSize) + `","log":"` + a + `\n"}` + "\n" + b, []string{"a", "b"}},
@@ -127,6 +128,12 @@ func TestReadBoundsMemory(t *testing.T) {
 		if allocated := after.TotalAlloc - before.TotalAlloc; len(events) != 1 || !events[0].Foreign || allocated > 16<<20 {
 			t.Errorf("byte %#x: %d events and %d bytes allocated, want 1 foreign event and under 16 MiB", b, len(events), allocated)
 		}
+	}
+}
+
+func TestUnwrapClipsLongLines(t *testing.T) {
+	if w, _ := (Parser{}).unwrap("panic: " + strings.Repeat("x", MaxLine)); len(w.line) != maxHead+maxInner {
+		t.Errorf("kept %d bytes, want %d", len(w.line), maxHead+maxInner)
 	}
 }
 

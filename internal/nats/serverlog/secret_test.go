@@ -47,7 +47,7 @@ func TestMaskCredentials(t *testing.T) {
 		}
 	}
 	if n := len(secretMarkers()); n > 62 {
-		t.Errorf("%d markers do not fit in oddities", n)
+		t.Errorf("%d markers do not fit in needsCleanup", n)
 	}
 }
 

@@ -79,6 +79,15 @@ func stripCodeSpan(line string) string {
 	return line
 }
 
+// isBinary reports whether line is binary data without a level label. Parsing such data is slow and finds nothing.
+func isBinary(line string) bool {
+	if utf8.ValidString(line) || !strings.ContainsFunc(line, func(r rune) bool { return r < '\a' }) {
+		return false
+	}
+	_, level, _ := cutLevel(line)
+	return level == Unknown
+}
+
 // printable returns text that is safe to print on a terminal and at most limit bytes long.
 func printable(text string, limit int) string {
 	if slices.ContainsFunc([]byte(text), notPlain) {

@@ -45,22 +45,31 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 		}
 		first = lines[0].inherit(first)
 		for _, w := range lines[1:] {
-			w.line = dropPayload(w.line)
+			w.line = clip(dropPayload(w.line))
 			more = append(more, w.inherit(first))
 		}
 	}
 	first.line = dropPayload(first.line)
 	bounds := joinedLineBounds(first.line)
 	if len(bounds) < 2 {
+		first.line = clip(first.line)
 		return first, more
 	}
 	var joined []wrapped
 	for i := 1; i < len(bounds); i++ {
-		next, rest := p.unwrap(first.line[bounds[i-1]:bounds[i]])
+		next, rest := p.unwrap(strings.Clone(first.line[bounds[i-1]:bounds[i]]))
 		joined = append(append(joined, next.inherit(first)), rest...)
 	}
-	first.line = first.line[:bounds[0]]
+	first.line = clip(strings.Clone(first.line[:bounds[0]]))
 	return first, append(joined, more...)
+}
+
+// clip drops the part of a line that is never parsed. It copies the rest, because Read may retain many lines.
+func clip(line string) string {
+	if len(line) > maxHead+maxInner {
+		return strings.Clone(line[:maxHead+maxInner])
+	}
+	return line
 }
 
 const pidAndTime = `(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?`
@@ -151,7 +160,7 @@ func (p Parser) recordLines(fields map[string]any, defaultSource string) (lines 
 		source:    cmp.Or(lookupField(fields, sourceKeys), defaultSource),
 		container: lookupField(fields, programKeys),
 		tag:       lookupField(fields, tagKeys),
-		level:     levelOf(lookupField(fields, levelKeys)),
+		level:     parseLevel(lookupField(fields, levelKeys)),
 	}
 	values, isLoki := fields["values"].([]any)
 	for _, value := range values {
