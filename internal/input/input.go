@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/nats/serverlog"
 	"storebench/internal/sys/userfile"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -22,12 +21,11 @@ import (
 // File describes a file to read.
 type File struct {
 	Name      string `json:"name"`
-	Kind      string `json:"kind"`             // what it should be, such as log
-	Inherited bool   `json:"open,omitempty"`   // the worker is handed it
-	Last      int64  `json:"last,omitempty"`   // of a file that nobody named: only a regular one is read, and of it so many bytes
-	Follow    bool   `json:"follow,omitempty"` // read on at its end
+	Kind      string `json:"kind"`           // describes the file in errors, such as "log"
+	Inherited bool   `json:"open,omitempty"` // the worker inherits Handle
+	Last      int64  `json:"last,omitempty"` // if set, accept only a regular file and read its last Last bytes
 
-	Handle *os.File `json:"-"` // it is open already
+	Handle *os.File `json:"-"` // an open file to read instead of Name
 }
 
 // Event is a status message of the worker that reads a file.
@@ -35,9 +33,8 @@ type Event string
 
 const (
 	eventOpened    Event = "opened"
-	eventAtEnd     Event = "at its end" // of one that is followed
-	eventWaiting   Event = "waits"      // of a pipe, whose writer may take its time
-	EventTruncated Event = "long"       // its beginning is left out
+	eventWaiting   Event = "waits" // keep-alive while reading a pipe
+	EventTruncated Event = "long"  // the file is longer than File.Last
 )
 
 // readFile is the name of the worker handler.
@@ -46,25 +43,25 @@ const readFile = "read-file"
 // Open starts a worker that reads the file, and calls onEvent with its status messages. Reading
 // ends when ctx is done or the worker is idle for wait.
 func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event)) (io.ReadCloser, error) {
-	var handed []*os.File
+	var inherited []*os.File
 	if t.Handle != nil {
-		t.Inherited, handed = true, []*os.File{t.Handle}
+		t.Inherited, inherited = true, []*os.File{t.Handle}
 	}
-	p, err := worker.Start[Event](t.Name, readFile, t, handed...)
+	p, err := worker.Start[Event](t.Name, readFile, t, inherited...)
 	if err != nil {
 		return nil, err
 	}
 	reading, cancel := context.WithCancel(ctx)
 	in, out := io.Pipe()
-	began := make(chan error, 1) // gets nil, or why it could not be opened
+	opened := make(chan error, 1) // receives the result of opening the file
 	go func() {
 		err := p.Await(reading, worker.Timeouts{Idle: wait}, func(m worker.Message[Event]) {
 			switch {
 			case m.Event == eventOpened:
-				began <- nil
+				opened <- nil
 			case len(m.Data) > 0:
 				if _, err := out.Write(m.Data); err != nil {
-					cancel() // nobody reads it any more
+					cancel() // the reader was closed
 				}
 			default:
 				onEvent(m.Event)
@@ -72,13 +69,13 @@ func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event))
 		})
 		err = worker.CommandError(ctx, err)
 		select {
-		case began <- err:
+		case opened <- err:
 		default:
 		}
-		out.CloseWithError(err) // io.EOF for none
+		out.CloseWithError(err) // nil becomes io.EOF
 		p.Stop(0)
 	}()
-	if err := <-began; err != nil {
+	if err := <-opened; err != nil {
 		cancel()
 		return nil, err
 	}
@@ -103,7 +100,7 @@ func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 		if err != nil {
 			return nil, cmderr.Usagef("open the %s: %w", kind, err)
 		}
-		context.AfterFunc(ctx, func() { _ = f.Close() }) // whoever writes to it may never end
+		context.AfterFunc(ctx, func() { _ = f.Close() }) // the writer may never close it
 		return f, nil
 	}
 	return File{Name: name, Kind: kind}.Open(ctx, worker.IdleTimeout, func(Event) {})
@@ -118,9 +115,7 @@ func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	defer f.Close()
 	out.Send(eventOpened)
 	var in io.Reader = f
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && t.Follow {
-		in = serverlog.Follow(ctx, f, func() { out.Send(eventAtEnd) })
-	} else if err == nil && t.Last > 0 {
+	if info, err := f.Stat(); err == nil && t.Last > 0 {
 		if info.Size() > t.Last {
 			out.Send(EventTruncated)
 		}
@@ -132,9 +127,9 @@ func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	return err
 }
 
-// lastLines reads what a file of this size has in its last bytes, from the beginning of a line.
+// lastLines returns the last bytes of a file, starting at a line boundary.
 func lastLines(f *os.File, size, last int64) (io.Reader, error) {
-	in := bufio.NewReader(io.LimitReader(f, last)) // it may grow as fast as it is read
+	in := bufio.NewReader(io.LimitReader(f, last)) // the file may still be growing
 	if size <= last {
 		return in, nil
 	}
@@ -150,9 +145,9 @@ func lastLines(f *os.File, size, last int64) (io.Reader, error) {
 	return nil, err
 }
 
-// OpenDirect opens the file in this process, which should be a worker. For a pipe it calls waits
-// every second, so that a slow writer is not taken for a hang.
-func (t File) OpenDirect(waits func()) (*os.File, error) {
+// OpenDirect opens the file in this process, which should be a worker. For a pipe it calls keepAlive
+// every second, so that a slow writer is not mistaken for a hang.
+func (t File) OpenDirect(keepAlive func()) (*os.File, error) {
 	if t.Inherited {
 		return os.NewFile(worker.InheritedFD, t.Name), nil
 	}
@@ -164,13 +159,13 @@ func (t File) OpenDirect(waits func()) (*os.File, error) {
 		return f, nil
 	}
 	switch info, err := os.Stat(t.Name); {
-	case err != nil: // as to open it
+	case err != nil: // os.Open reports it
 	case info.IsDir():
 		return nil, cmderr.Usagef("%s is a directory; name a %s in it", t.Name, t.Kind)
 	case !info.Mode().IsRegular():
 		go func() {
 			for range time.Tick(time.Second) {
-				waits()
+				keepAlive()
 			}
 		}()
 	}

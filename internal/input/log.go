@@ -25,25 +25,30 @@ type Log struct {
 	IdleTimeout time.Duration
 }
 
-// Read calls add for each event of the log.
+// Read calls add for each event of the log, which may be compressed.
 func (l Log) Read(ctx context.Context, add func(serverlog.Event)) error {
-	in, err := l.Open(ctx, false, func() {})
+	in, err := l.Open(ctx)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	return ParseLog(l.Name, in, add)
+	r, err := Decompress(in)
+	if err == nil {
+		err = serverlog.Parser{Now: time.Now()}.Read(r, add)
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%s is a truncated compressed file: copy it again, or decompress the readable part with gzip -dc or zstd -dc", l.Name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", l.Name, err)
+	}
+	return nil
 }
 
-// Open opens the log. A worker reads regular files, including a redirected stdin. With follow,
-// reading continues at the end of the file, and atEnd is called there.
-func (l Log) Open(ctx context.Context, follow bool, atEnd func()) (io.ReadCloser, error) {
-	t := File{Name: l.Name, Kind: "log", Follow: follow}
-	onEvent := func(e Event) {
-		if e == eventAtEnd {
-			atEnd()
-		}
-	}
+// Open opens the log. A worker reads regular files, including a redirected stdin.
+func (l Log) Open(ctx context.Context) (io.ReadCloser, error) {
+	t := File{Name: l.Name, Kind: "log"}
+	onEvent := func(Event) {}
 	number, open := userfile.Descriptor(l.Name)
 	if l.Name != "-" && !open {
 		return t.Open(ctx, l.IdleTimeout, onEvent)
@@ -53,7 +58,6 @@ func (l Log) Open(ctx context.Context, follow bool, atEnd func()) (io.ReadCloser
 		t.Name, t.Handle = "stdin", f
 		return t.Open(ctx, l.IdleTimeout, onEvent)
 	}
-	atEnd()
 	if l.Name == "-" {
 		return io.NopCloser(l.Stdin), nil
 	}
@@ -65,24 +69,9 @@ func isRegular(f *os.File) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// ParseLog calls add for each event of a nats-server log, which may be compressed.
-func ParseLog(name string, in io.Reader, add func(serverlog.Event)) error {
-	in, err := Decompress(in)
-	if err == nil {
-		err = serverlog.Parser{Now: time.Now()}.Read(in, add)
-	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%s is packed, and its end is missing: copy it again, or unpack what there is (gzip -dc, zstd -dc) and name that", name)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
-}
-
 // Decompress detects gzip and zstd by their magic numbers, and passes other data through.
 func Decompress(in io.Reader) (io.Reader, error) {
-	const maxWindow = 64 << 20 // the memory that a file may ask for
+	const maxWindow = 64 << 20 // bounds the memory that a zstd stream can request
 	buffered := bufio.NewReader(in)
 	magic, err := buffered.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
