@@ -46,7 +46,7 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 		}
 	}
 	if slices.ContainsFunc(all, func(s *server) bool { return len(s.peers) > 0 && len(s.streams) > 0 && !s.spansInterval() }) {
-		a.NotChecked = append(a.NotChecked, fmt.Sprintf("replica consistency (needs snapshots %v apart)", minInterval))
+		a.NotChecked = append(a.NotChecked, fmt.Sprintf("replica consistency (needs timestamps at least %v apart)", minInterval))
 	}
 	if remote != nil {
 		a.NotChecked = append(a.NotChecked, "devices and cgroup limits of "+page.Names(remote))
@@ -83,6 +83,9 @@ func (r rule) evaluate(c *cluster) diagnosis.Finding {
 		}
 		if disruption := r.failingIf.run(s); disruption != nil {
 			f.Severity, found = diagnosis.Failing, append(found, disruption...)
+		}
+		if r.certainIf.run(s) != nil {
+			f.Storage, f.Summary = diagnosis.Yes, strings.Replace(r.summary, " probably", "", 1)
 		}
 		matched, evidence = append(matched, s), append(evidence, append(found, r.supporting.run(s)...))
 	}

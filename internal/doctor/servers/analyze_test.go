@@ -25,9 +25,9 @@ const bundleDir = "../testdata/bundles"
 // bundles maps each recording to its expected outcome.
 var bundles = map[string]string{
 	"healthy":                "clear none",
-	"slow-one":               "failing yes slow slow-device nats-0",
-	"slow-all":               "failing yes slow slow-device nats-0 nats-1 nats-2",
-	"slow-all-2.12.4":        "failing yes slow slow-device nats-0 nats-1 nats-2",
+	"slow-one":               "failing yes slow slow-storage nats-0",
+	"slow-all":               "failing yes slow slow-storage nats-0 nats-1 nats-2",
+	"slow-all-2.12.4":        "failing yes slow slow-storage nats-0 nats-1 nats-2",
 	"hung-one":               "failing yes slow hung-volume nats-0",
 	"hung-one-2.12.4":        "failing yes slow hung-volume nats-0",
 	"throttle":               "failing yes slow io-throttled nats-0",
@@ -152,10 +152,7 @@ func TestTwoClusters(t *testing.T) {
 			}
 			samples = append(samples, s)
 		}
-		if name != "cpu" { // no /varz responded, so the cluster has no name
-			alone = strings.ReplaceAll(alone, "nats-", "west/nats-")
-		}
-		checkOutcome(t, samples, alone)
+		checkOutcome(t, samples, strings.ReplaceAll(alone, "nats-", "west/nats-"))
 	}
 }
 
@@ -235,6 +232,7 @@ func TestRules(t *testing.T) {
 		"WAL error":                {walError, "failing yes io-error write-error nats-0"},
 		"WAL error with low space": {all(walError, store(host.Store{Available: 20 << 30, VolumeSize: 1 << 40})), "failing yes full volume-full nats-0"},
 		"EIO":                      {health("JetStream stream 'SECRET > SECRET' write error: write /SECRET/1.blk: input/output error"), "failing yes io-error write-error nats-0"},
+		"EROFS":                    {health("JetStream meta layer apply error: open /SECRET/1.blk: read-only file system"), "failing yes io-error write-error nats-0"},
 		"ENOSPC":                   {health("JetStream stream 'A > S' write error: write /SECRET/1.blk: no space left on device"), "failing yes full volume-full nats-0"},
 		"EACCES":                   {health("JetStream stream 'A > S' write error: open /SECRET/1.blk: permission denied"), "failing yes permission write-denied nats-0"},
 		"stream not recovered":     {health("JetStream stream 'A > SECRET' could not be recovered"), "failing likely damaged stream-not-recovered nats-0"},
@@ -251,7 +249,7 @@ func TestRules(t *testing.T) {
 			s.Varz.DiskWait, s.Stacks = nil, &monitor.Stacks{Semaphore: monitor.Sites{{Count: 400}}}
 		}), "failing yes slow io-semaphore nats-0"},
 		"one slow response":  {func(s []Sample) { timing(s[0].After, "varz").Took = 1010 * time.Millisecond }, "clear none"},
-		"two slow responses": {both(func(s *monitor.Snapshot) { timing(s, "varz").Took = 1010 * time.Millisecond }), "failing likely slow locks-held nats-0"},
+		"two slow responses": {both(func(s *monitor.Snapshot) { timing(s, "varz").Took = 1010 * time.Millisecond }), "failing likely slow slow-storage nats-0"},
 		"jsz hangs":          {func(s []Sample) { timing(s[0].After, "jsz").Hung, s[0].After.Jsz = true, nil }, "unknown unknown endpoint-timeout nats-0"},
 		"no response": {both(func(s *monitor.Snapshot) {
 			*s = monitor.Snapshot{Server: "http://10.0.0.1:8222", Timings: []monitor.Timing{{Endpoint: "routez", Took: 4 * time.Second, Hung: true, Error: "SECRET"}}}

@@ -85,7 +85,7 @@ var (
 	// quotedNames matches 'ACCOUNT > STREAM > CONSUMER' or "ACCOUNT".
 	quotedNames = regexp.MustCompile(`'.*'|".*"`)
 	// errorDetail matches an underlying error or a path, and captures an errno that determines the diagnosis.
-	errorDetail = regexp.MustCompile(`(error: | /)(?:.*(no space left on device|disk quota exceeded|permission denied|operation not permitted))?.*`)
+	errorDetail = regexp.MustCompile(`(error: | /)(?:.*(no space left on device|disk quota exceeded|permission denied|operation not permitted|input/output error|read-only file system))?.*`)
 )
 
 func (r redactor) healthError(text string) string {

@@ -70,7 +70,7 @@ func (s *server) routeLoss(peer *server) string {
 	}
 	receiving, sending := len(local)-count(local, route.receivedNothing), count(remote, route.sent)
 	return page.If(receiving < sending && (receiving == 0 && slices.ContainsFunc(local, route.sent) || bytesMissing(local, remote)),
-		"Within %s, %s sent data to %s on %s, but it arrived on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), receiving)
+		"Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), s.label, receiving)
 }
 
 // bytesMissing reports whether an idle local route lacks bytes that were sent before the first

@@ -42,6 +42,7 @@ type rule struct {
 	when       checks // any one is a match
 	unless     checks // any one prevents a match
 	failingIf  checks // any one raises the severity to Failing
+	certainIf  checks // any one, on any matching server, turns Likely into Yes
 	supporting checks // further evidence
 }
 
@@ -52,9 +53,8 @@ var disruption = checks{slowResponses, lastingHealthFailure, noMetaLeader, repli
 var mayLag = checks{replicaLag, anyRouteDown, locksHeld, goroutinesInIO}
 
 var (
-	readLog     = diagnosis.Step{Text: "Find the reason in the log of {node}.", Command: "storebench doctor nats.log"}
-	runLocally  = diagnosis.Step{Text: "On {node}, check the device, its limits and the log.", Command: "storebench doctor"}
-	checkDevice = diagnosis.Step{Text: "On {node}, check the device's latency, and the volume's IOPS and throughput limits.", Command: "iostat -x 1"}
+	readLog    = diagnosis.Step{Text: "Find the reason in the log of {node}.", Command: "storebench doctor nats.log"}
+	runLocally = diagnosis.Step{Text: "On {node}, check the device, its limits and the log.", Command: "storebench doctor"}
 )
 
 // rules are evaluated in order. Errors come first. The I/O semaphore precedes the device, because
@@ -63,15 +63,15 @@ var (
 var rules = []rule{
 	{
 		id: "volume-full", summary: "The volume is full on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Full,
-		when: checks{healthError(`write error.*(no space left|quota exceeded)`), noFreeSpace}, supporting: checks{jetStreamDisabled},
+		when: checks{healthError(`no space left on device|disk quota exceeded`), noFreeSpace}, supporting: checks{jetStreamDisabled},
 	},
 	{
 		id: "write-denied", summary: "JetStream may not write to its store on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Permission,
-		when: checks{healthError(`write error.*(permission denied|not permitted)`)},
+		when: checks{healthError(`permission denied|operation not permitted`)},
 	},
 	{
 		id: "write-error", summary: "Writes to the store fail on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.IOError,
-		when: checks{healthError(` write error`), walErrors},
+		when: checks{healthError(` write error|input/output error|read-only file system`), walErrors},
 	},
 	{
 		id: "jetstream-disabled", summary: "JetStream shut down on {node}, probably on a full volume", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Full,
@@ -98,7 +98,7 @@ var rules = []rule{
 		},
 	},
 	{
-		id: "log-blocked", summary: "{node} is blocked writing its log", severity: diagnosis.Failing, storage: diagnosis.Unknown,
+		id: "log-blocked", summary: "Log writes are blocked on {node}", severity: diagnosis.Failing, storage: diagnosis.Unknown,
 		when: checks{blockedOnLog}, unless: checks{hungDevice, saturatedDevice}, supporting: checks{locksHeld},
 		steps: []diagnosis.Step{{Text: "On {node}, check the container's log driver, the journal, or the volume of log_file."}},
 	},
@@ -124,24 +124,21 @@ var rules = []rule{
 		},
 	},
 	{
-		id: "slow-device", summary: "Storage is too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{saturatedDevice}, supporting: checks{goroutinesInIO, locksHeld, replicaLag},
-		steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.AvoidRestart, checkDevice, diagnosis.MoveLeaders},
-	},
-	{
-		id: "slow-file-io", summary: "Storage is too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{goroutinesInIO, slowOperations}, unless: checks{throttledWithIdleDevice}, supporting: checks{locksHeld, busyDevice, replicaLag},
-	},
-	{
-		id: "locks-held", summary: "Storage is probably too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Slow,
-		when: checks{locksHeld}, supporting: checks{busyDevice, replicaLag},
+		id: "slow-storage", summary: "Storage is probably too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Slow,
+		when: checks{saturatedDevice, goroutinesInIO, slowOperations, locksHeld}, unless: checks{throttledWithIdleDevice},
+		certainIf: checks{saturatedDevice, goroutinesInIO, slowOperations}, supporting: checks{busyDevice, replicaLag},
+		steps: []diagnosis.Step{
+			diagnosis.ReduceLoad, diagnosis.AvoidRestart,
+			{Text: "On {node}, compare the load with the IOPS and throughput limits of the volume and the cgroup.", Command: "iostat -x 1"},
+			diagnosis.MoveLeaders,
+		},
 	},
 	{
 		id: "catchup-memory", summary: "A catch-up is probably exhausting memory on {node}", severity: diagnosis.Warning, storage: diagnosis.Likely, kind: diagnosis.CatchupMemory,
 		when: checks{memoryDuringCatchup}, failingIf: disruption, supporting: checks{catchingUp},
 	},
 	{
-		id: "memory-limit", summary: "{node} is short of memory", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.Memory,
+		id: "memory-limit", summary: "Memory is nearly exhausted on {node}", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.Memory,
 		when: checks{nearMemoryLimit}, failingIf: disruption, supporting: checks{cpuSaturated},
 	},
 	{
@@ -153,15 +150,15 @@ var rules = []rule{
 		when: checks{ingestBacklog}, supporting: checks{noIOWait, cpuSaturated}, unless: checks{busyDevice, ioUnobserved},
 	},
 	{
-		id: "cpu-saturated", summary: "{node} is short of CPU", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.CPU,
+		id: "cpu-saturated", summary: "The CPU is saturated on {node}", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.CPU,
 		when: checks{cpuSaturated, cpuStarved}, failingIf: disruption, supporting: checks{idleDevice},
 	},
 	{
-		id: "slow-responses", summary: "{node} responds slowly to all requests", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
+		id: "slow-responses", summary: "All requests are slow on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
 		when: checks{slowResponses}, supporting: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
 	},
 	{
-		id: "unresponsive", summary: "{node} does not respond", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
+		id: "unresponsive", summary: "Monitoring does not respond on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
 		when: checks{unresponsive}, failingIf: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
 	},
 	{
@@ -201,7 +198,7 @@ var rules = []rule{
 		when: checks{eachStream(consumerAhead)}, unless: mayLag,
 	},
 
-	{id: "no-meta-leader", summary: "{node} had no meta leader", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{noMetaLeader}},
+	{id: "no-meta-leader", summary: "There is no meta leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{noMetaLeader}},
 	{id: "no-stream-leader", summary: "Streams have no leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{eachStream(noStreamLeader)}},
 	{id: "pending-entries", summary: "Raft entries are piling up on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{pendingEntries}},
 	{

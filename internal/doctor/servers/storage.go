@@ -96,7 +96,7 @@ func noIOWait(s *server) string {
 		return ""
 	}
 	n := stacks.Disk.Count() + stacks.Semaphore.Count()
-	return page.If(n < manyInIO, "On %s, only %d of %d goroutines were in file I/O or waiting for it.", s.label, n, stacks.Goroutines)
+	return page.If(n < manyInIO, "On %s, %d of %d goroutines were in file I/O or waiting for it.", s.label, n, stacks.Goroutines)
 }
 
 // ioUnobserved holds if neither stacks nor device statistics could have shown a slow disk.
@@ -164,7 +164,10 @@ func deviceLoad(s *server, utilization, seconds float64) string {
 		page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds), page.If(d.ReadSeconds >= seconds, ", a read %s", page.Seconds(d.ReadSeconds)), page.Seconds(cause.DeviceSlow))
 }
 
-func busyDevice(s *server) string { return deviceLoad(s, cause.DeviceBusy, cause.DeviceSlow) }
+// busyDevice holds if the device is slow, but short of saturatedDevice.
+func busyDevice(s *server) string {
+	return page.If(saturatedDevice(s) == "", "%s", deviceLoad(s, cause.DeviceBusy, cause.DeviceSlow))
+}
 
 func saturatedDevice(s *server) string {
 	return deviceLoad(s, cause.DeviceSaturated, cause.DeviceStall)
@@ -188,7 +191,7 @@ func frozen(s *server) string {
 // ioThrottled detects slow I/O on a device that has spare capacity and a cgroup limit.
 func ioThrottled(s *server) string {
 	d := s.device()
-	if s.Process == nil || d.Name == "" || busyDevice(s)+hungDevice(s) != "" || goroutinesInIO(s)+locksHeld(s) == "" {
+	if s.Process == nil || d.Name == "" || busyDevice(s)+saturatedDevice(s)+hungDevice(s) != "" || goroutinesInIO(s)+locksHeld(s) == "" {
 		return ""
 	}
 	limit := s.Process.Limits.IOLimitOn(d.Name)
