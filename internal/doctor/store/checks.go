@@ -21,7 +21,7 @@ const (
 	maxStateLag        = time.Hour // a healthy server writes index.db every 2 to 2.5 minutes
 	maxCardinality     = 1_000_000 // highCardinalityThreshold in filestore.go
 	manyBlocks         = 100
-	smallBlockSize     = 1 << 20
+	smallBlockSize     = 512 << 10
 	maxEncryptedBlocks = 1000
 	maxConsumerState   = 1 << 20
 	// maxGroups is where two 10 ms fsyncs per group, with an I/O semaphore of 4, exceed the
@@ -353,10 +353,10 @@ func highCardinality(_ *Facts, s storedir.Stream) string {
 
 func smallBlocks(_ *Facts, s storedir.Stream) string {
 	l := s.Log
-	if small := l.BlockSize > 0 && l.BlockSize < smallBlockSize || 2*l.SmallBlocks >= l.Blocks; !small || l.Blocks < manyBlocks {
+	if l.Blocks < manyBlocks || l.BlockBytes/l.Blocks >= smallBlockSize {
 		return ""
 	}
-	return fmt.Sprintf("has %s blocks of %s on average (normal: 4 to 8 MiB)", measure.Comma(l.Blocks), page.Size(l.BlockBytes/l.Blocks))
+	return fmt.Sprintf("has %s blocks of %s on average (normal: 2 to 8 MiB)", measure.Comma(l.Blocks), page.Size(l.BlockBytes/l.Blocks))
 }
 
 func largeConsumer(_ *Facts, s storedir.Stream) string {

@@ -113,7 +113,11 @@ func streamRow(s storedir.Stream) []string {
 	if s.Config != nil {
 		replicas, compression = fmt.Sprint(s.Config.Replicas), strings.TrimPrefix(s.Config.Compression, "none")
 	}
-	if t := s.Log.Totals(); t != nil {
+	t := s.Log.Totals()
+	if s.Log.EmptyBlocks > 0 { // the state file still counts their messages
+		t = s.Log.Counted
+	}
+	if t != nil {
 		messages = comma(t.Msgs)
 	}
 	return []string{

@@ -19,7 +19,7 @@ var now = time.Date(2026, 11, 27, 12, 0, 0, 0, time.UTC)
 // healthyFacts describes a store with one replicated stream.
 func healthyFacts() *Facts {
 	s := storedir.Stream{Account: "A", Name: "S", Config: &storedir.Config{Replicas: 3, Retention: "limits", Compression: "none"}}
-	s.Log = storedir.Log{Blocks: 10, BlockBytes: 80 << 20, BlockSize: 8 << 20, FirstBlock: 1, LastBlock: 10, LastWrite: now}
+	s.Log = storedir.Log{Blocks: 10, BlockBytes: 80 << 20, FirstBlock: 1, LastBlock: 10, LastWrite: now}
 	s.Log.State = &storedir.State{Size: 1000, Written: now, Decoded: true, Totals: storedir.Totals{Msgs: 5, First: 1, Last: 5}}
 	return &Facts{
 		Store: &storedir.Store{Dir: "jetstream", ReadAt: now, Bytes: 81 << 20, Files: 13, Streams: []storedir.Stream{s}},
@@ -105,7 +105,7 @@ func TestChecks(t *testing.T) {
 		"state 3 hours old":   {func(_ *Facts, s *stream) { s.Log.State.Stale, s.Log.State.Written = true, now.Add(-3*time.Hour) }, "clear none: state-file-stale"},
 		"many subjects":       {func(_ *Facts, s *stream) { s.Log.State.Subjects = 1_000_001 }, "clear none: state-file-skipped"},
 		"many deletes":        {func(_ *Facts, s *stream) { s.Log.State.Last = 2_000_000 }, "clear none: state-file-skipped"},
-		"small blocks":        {func(_ *Facts, s *stream) { s.Log.Blocks, s.Log.BlockSize = 5000, 32_000 }, "clear none: small-blocks"},
+		"small blocks":        {func(_ *Facts, s *stream) { s.Log.Blocks = 5000 }, "clear none: small-blocks"},
 		"encrypted blocks":    {func(_ *Facts, s *stream) { s.Log.EncryptedBlocks = 2000 }, "clear none: encrypted-blocks"},
 		"800 groups":          {func(f *Facts, _ *stream) { f.Store.Groups = make([]storedir.Group, 800) }, "clear none:"},
 		"801 groups":          {func(f *Facts, _ *stream) { f.Store.Groups = make([]storedir.Group, 801) }, "clear none: many-raft-groups"},

@@ -98,8 +98,8 @@ func (r *reader) listBlocks(d directory, l *Log, owner logOwner) (blocks []block
 	for _, info := range temporary {
 		r.addLeftover(d, info)
 	}
-	if l.Blocks > 0 {
-		l.countBySize(l.LastBlockBytes, -1) // the last block is still being filled
+	if l.Blocks > 0 && l.LastBlockBytes < minRecordSize {
+		l.EmptyBlocks--
 	}
 	return blocks
 }
@@ -113,15 +113,8 @@ func (l *Log) addBlock(index uint64, info fs.FileInfo) {
 	if index >= l.LastBlock {
 		l.LastBlock, l.LastBlockBytes, l.LastWrite = index, info.Size(), info.ModTime()
 	}
-	l.countBySize(info.Size(), 1)
-}
-
-func (l *Log) countBySize(size, delta int64) {
-	if size < minRecordSize {
-		l.EmptyBlocks += delta
-	}
-	if size < l.BlockSize/10 {
-		l.SmallBlocks += delta
+	if info.Size() < minRecordSize {
+		l.EmptyBlocks++
 	}
 }
 

@@ -146,7 +146,6 @@ type Config struct {
 	MaxBytes          int64         `json:"max_bytes"`
 	MaxMsgs           int64         `json:"max_msgs"`
 	MaxMsgsPerSubject int64         `json:"max_msgs_per_subject"`
-	MaxMsgSize        int64         `json:"max_msg_size"`
 	MaxAge            time.Duration `json:"max_age"`
 	Discard           string        `json:"discard"`
 	AllowRollup       bool          `json:"allow_rollup_hdrs,omitempty"`
@@ -157,11 +156,8 @@ type Config struct {
 type Log struct {
 	Blocks     int64 `json:"blocks"`
 	BlockBytes int64 `json:"block_bytes"`
-	// BlockSize is the size in bytes at which a stream starts a new block, or 0 if unknown.
-	BlockSize int64 `json:"block_size"`
-	// SmallBlocks are under a tenth of BlockSize. EmptyBlocks are too short for a record, or
-	// compressed and truncated. Neither includes the last block, which is still being filled.
-	SmallBlocks int64 `json:"small_blocks"`
+	// EmptyBlocks are too short for a record, or compressed and truncated. The last block, which is
+	// still being filled, is not included.
 	EmptyBlocks int64 `json:"empty_blocks,omitempty"`
 	// AmbiguousBlocks are uncompressed, but the length of their first record equals the marker of
 	// a compressed block. Finding them requires Options.Deep.

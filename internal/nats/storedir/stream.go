@@ -52,9 +52,6 @@ func (r *reader) readStream(d directory, s Stream) {
 		}
 		return cmp.Or(r.verifyMeta(d, s.Name, data), err)
 	})
-	if s.Config != nil {
-		s.Log.BlockSize = s.Config.blockSize(encrypted)
-	}
 	// Consumers are read first, so that none is ahead of the log on a running server.
 	r.enter(d, "obs", func(d directory) { r.readConsumers(d, &s) })
 	r.readLog(d, &s.Log, logOwner{s.Name, encrypted, s.Config, metaTime})
@@ -109,31 +106,4 @@ func parseConfig(data []byte) (*Config, error) {
 	}
 	c.Compression = cmp.Or(c.Compression, "none")
 	return &c, nil
-}
-
-// blockSize returns the size at which the stream starts a new block
-// (autoTuneFileStorageBlockSize in stream.go, dynBlkSize in filestore.go).
-func (c *Config) blockSize(encrypted bool) int64 {
-	const (
-		tiny, medium, large = 32_000, 4 << 20, 8 << 20
-		maxEncrypted        = 2 << 20
-		defaultMaxPayload   = 1 << 20
-	)
-	total := c.MaxBytes
-	if total <= 0 && c.MaxMsgs > 0 {
-		total = min(c.MaxMsgs, 1<<30) * min(cmp.Or(max(c.MaxMsgSize, 0), defaultMaxPayload), 1<<30)
-	}
-	switch {
-	case total > 0 && total/4 < tiny:
-		return tiny
-	case total/4 >= large:
-		return large
-	case total > 0, c.MaxMsgsPerSubject > 0:
-		return medium
-	case encrypted:
-		return maxEncrypted
-	case c.Retention == "limits":
-		return large
-	}
-	return medium
 }
