@@ -226,7 +226,7 @@ func TestWarningGroups(t *testing.T) {
 	for i := range 3 {
 		log += logAt(i, fmt.Sprintf(`[ERR] 10.0.0.%d:5100 - cid:%d - authentication error - User "%c"`, i, i, 'a'+i))
 	}
-	log += logAt(9, "[INF] 10.0.0.9:5100 - cid:7 - Slow Consumer Detected: MaxPending of 1024 Exceeded", "[WRN] Plaintext passwords detected, use nkeys or bcrypt")
+	log += logAt(90, "[INF] 10.0.0.9:5100 - cid:7 - Slow Consumer Detected: MaxPending of 1024 Exceeded", "[WRN] Plaintext passwords detected, use nkeys or bcrypt")
 	got := diagnose(t, log).Warnings
 	if len(got) != 3 || got[0].Count != 3 || got[0].Example != `[ERR] 10.0.0.0:5100 - cid:0 - authentication error - User "a"` || got[1].Notice || !got[2].Notice {
 		t.Errorf("got %+v", got)

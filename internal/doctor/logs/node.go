@@ -20,7 +20,7 @@ type segment struct {
 	temporary         bool // the server warned that its store is temporary
 	first, last       time.Time
 	transitions       []transition
-	stopped           time.Time // start of the shutdown
+	started, stopped  time.Time // start of the process and of its shutdown
 	active            bool      // the process started or connected to a peer
 	warned            bool      // it logged a warning that is not routine
 	panicked          bool
@@ -47,7 +47,9 @@ func isTransition(kind serverlog.Kind) bool {
 
 // addTransition reports whether it stored e. It skips repetitions.
 func (s *segment) addTransition(e *serverlog.Event) bool {
-	if e.Kind == serverlog.ShuttingDown && s.stopped.IsZero() {
+	if e.Kind == serverlog.Starting {
+		s.started, s.stopped = e.At, time.Time{}
+	} else if e.Kind == serverlog.ShuttingDown && s.stopped.IsZero() {
 		s.stopped = e.At
 	}
 	t := transition{e.At, e.Kind, e.Subject == "oom-kill" || e.Fault == serverlog.NoMemory, s}

@@ -35,8 +35,8 @@ var (
 
 // cpuStarved reports whether the slow lines have the pattern of a CPU shortage or a paused process.
 func (in *incident) cpuStarved() bool {
-	cpu, disk := in.count(cpuWaits...), in.count(diskWaits...)
-	return (cpu >= minWaits && cpu > 2*disk || in.count(publishWait, metaEncode) > 0 && disk == 0) && !in.blockedByClients()
+	cpu, disk := in.count(cpuWaits...), in.count(usageWait, createWait, raftWait)
+	return (cpu >= minWaits && cpu > 2*disk || in.count(metaEncode) > 0 && disk == 0) && !in.blockedByClients()
 }
 
 // blockedByClients reports whether all slow lines are read loops that waited for a slow client

@@ -52,7 +52,7 @@ var symptomRules = []struct {
 		return page.If(t.count > in.count(raftRetry) || t.span() >= longRebuild, "%s", t.quote())
 	}},
 	{"replica-behind", "Replicas were behind on {node}", []signal{notCurrent, acksAhead}, false, func(in *incident, t *total) string {
-		return page.If(in.stuckReplicas() == nil, "%s", t.quote()) // otherwise slowStorage reports it
+		return page.If(len(in.stuckReplicas()) == 0, "%s", t.quote()) // otherwise slowStorage reports it
 	}},
 	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, func(_ *incident, t *total) string {
 		return fmt.Sprintf("Startup took %s on %s%s.", t.upTo(), t.who(), t.about())
@@ -89,7 +89,7 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 		f := symptom("cpu-pattern", "CPU seems short on {node}")
 		f.Cause = diagnosis.CPU
 		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk took %s, against %d that wait for writes. A CPU limit or a paused process has this pattern.",
-			measure.Plural(t.count, "operation"), t.upTo(), in.count(diskWaits...))))
+			measure.Plural(t.count, "operation"), t.upTo(), in.count(usageWait, createWait, raftWait))))
 	case in.count(routeStalled) > 0 && in.count(allWaits...) == 0:
 		causes, routes = routes, nil
 	}

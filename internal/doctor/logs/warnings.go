@@ -24,7 +24,7 @@ const (
 // routineWarnings occur in healthy clusters, mostly during restarts and elections.
 var routineWarnings = []string{
 	"Plaintext passwords", "Waiting for routing", "Expected first catchup entry", "Detected another leader", "JetStream Encryption is Beta",
-	"meta leader transfer", "Error flushing", "raft: ", "store is closed", "could not subscribe to progress inbox", "Detected orphaned NRG",
+	"Error flushing", "raft: ", "store is closed", "could not subscribe to progress inbox", "Detected orphaned NRG",
 	"Metalayer blocking snapshot", "deprecated", "Maximum payloads over", "Health check OK", "Cache lookup", "on catchup request",
 }
 
@@ -39,7 +39,7 @@ type group struct {
 	segments []*segment
 }
 
-// add counts e if it is a warning, a slow consumer or a closed route.
+// add counts e if it is a warning, a slow consumer or a closed route, and not part of every startup.
 func (g *groups) add(seg *segment, e *serverlog.Event) {
 	var notice bool
 	switch e.Kind {
@@ -57,6 +57,9 @@ func (g *groups) add(seg *segment, e *serverlog.Event) {
 		if e.Level < serverlog.Warning && !e.Storage() {
 			return
 		}
+	}
+	if !seg.started.IsZero() && e.At.Sub(seg.started) < startupGrace && (notice || containsAny(e.Text, routineWarnings...)) {
+		return
 	}
 	if g.byPattern == nil {
 		g.byPattern = map[string]*group{}
@@ -77,7 +80,7 @@ func (g *groups) add(seg *segment, e *serverlog.Event) {
 	entry.First, entry.Last = earliest(entry.First, e.At), latest(entry.Last, e.At)
 	if entry.Notice {
 		stopping := !seg.stopped.IsZero() && e.At.Sub(seg.stopped) > -time.Second
-		entry.Notice = notice || stopping || containsAny(e.Text, routineWarnings...)
+		entry.Notice = notice || stopping || seg.active && containsAny(e.Text, routineWarnings...)
 	}
 	seg.warned = seg.warned || !entry.Notice
 	if len(entry.segments) < maxGroupSegments && !slices.Contains(entry.segments, seg) {

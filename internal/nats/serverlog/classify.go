@@ -44,7 +44,7 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 			e.Level = Unknown // a collector's guess
 		}
 	}
-	if known {
+	if known && r.kind != Other {
 		e.Kind, e.Subject = r.kind, name
 		e.extract(message[len(r.prefix):])
 	}
@@ -70,9 +70,13 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 }
 
 func matchRule(candidates []rule, message string) (rule, bool) {
-	for _, r := range candidates {
+	for i := range candidates {
+		r := &candidates[i]
+		if end := len(r.prefix); end > len(message) || end > 0 && message[end-1] != r.prefix[end-1] {
+			continue // cheaper than comparing the whole prefix
+		}
 		if rest, ok := strings.CutPrefix(message, r.prefix); ok && strings.Contains(rest, r.contains) {
-			return r, true
+			return *r, true
 		}
 	}
 	return rule{}, false

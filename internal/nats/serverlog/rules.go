@@ -10,6 +10,10 @@ type rule struct {
 
 // rules are tried in order.
 var rules = []rule{
+	// The most frequent notices come first, so that they skip the other rules.
+	{Other, "JetStream cluster new stream leader", "", ""},
+	{Other, "JetStream cluster new consumer leader", "", ""},
+
 	{StateWriteSlow, "WriteFullState took", "", ""},
 	{StoreWorkSlow, "UpdateConfig took", "", ""},
 	{StoreWorkSlow, "enforceMsgPerSubjectLimit took", "", ""},
@@ -37,6 +41,7 @@ var rules = []rule{
 	{NotCurrent, "Falling behind in health check", "", ""},
 	{NotCurrent, "JetStream has not established con", "", ""},
 	{NotCurrent, "JetStream is still recovering", "", ""},
+	{NotCurrent, "JetStream meta layer is not running", "", ""},
 	{NotCurrent, "JetStream ", "is not current", ""},
 	{CatchupFailed, "Catchup for stream", "was larger", ""},
 	{CatchupDone, "Catchup for stream", "' complete", ""},
@@ -45,6 +50,7 @@ var rules = []rule{
 	{CatchupFailed, "Catchup for stream", "' was aborted", ""},
 	{CatchupFailed, "Error loading message for catchup", "", ""},
 	{CatchupFailed, "Resetting stream ", "'", ""},
+	{CatchupFailed, "Detected bad stream state", "", ""},
 	{RaftCatchupFailed, "Expected first catchup entry", "", ""},
 	{RaftCatchupFailed, "Error sending snapshot to follower", "", ""},
 	{RaftCatchupFailed, "Request from follower for", "", ""},
@@ -99,7 +105,7 @@ var rules = []rule{
 	{DataDamaged, "Failed restoring partial batch", "", Corrupt},
 	{RestoreFailed, "Error decrypting our ", "", BadKey},
 	{RestoreFailed, "Bad stream encryption key", "", BadKey},
-	{RestoreFailed, "Missing ", " metafile", Corrupt},
+	{RestoreFailed, "Missing ", "etafile", Corrupt},
 	{RestoreFailed, "Missing ", " checksum", Corrupt},
 	{RestoreFailed, "Stream metafile", "", Corrupt},
 	{RestoreFailed, "Consumer metafile", "", Corrupt},
