@@ -4,150 +4,211 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor"
-	"storebench/internal/doctor/checkup"
-	"storebench/internal/doctor/servers"
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/page"
+	"storebench/results/measure"
 )
 
-// doctorFlags are the flags of doctor.
+// minProbe is the shortest --probe that gives a usable sample on a slow disk.
+const minProbe = 3 * time.Second
+
 type doctorFlags struct {
 	doctor.Options
-	bundle string
-	redact bool
-	to     destination // of the bundle
+	since, until string
+	maxRead, rss string
+	json         bool
+	bundle       string
+	bundleTo     destination
+	redact       bool
 }
 
 func newDoctor() *cobra.Command {
-	out := outputs{private: true, activity: "looking at servers, logs and stores, twice"}
-	f := doctorFlags{Options: doctor.Options{Tool: tool(), Waiting: workerIdle}}
+	out := outputs{private: true, activity: "collecting evidence"}
+	f := doctorFlags{Options: doctor.Options{Tool: tool(), WorkerIdle: workerIdle}}
 	cmd := &cobra.Command{
-		Use:   "doctor [WHAT...]",
-		Short: "Look at running nats-servers and say what is wrong, why, and what to do",
-		Long: `Look at running nats-servers, their logs, a store and this machine, and put all of it
-together into one diagnosis: the likely cause first, what speaks for and against it, what was
-not looked at, what to do in the next five minutes, and what to change afterwards.
+		Use:   "doctor [SOURCE...]",
+		Short: "Find out whether storage is the cause of an incident",
+		Long: `Answer one question: is storage the cause, on which node, and what should you do now?
 
-WHAT is what you have at hand; doctor finds out itself what it is: logs, a store, a volume, a
-server's monitoring port such as nats-0:8222, a heap profile, an archive of 'nats audit gather',
-a nats.conf, also in a ConfigMap, or a bundle of --out.
+A SOURCE is a nats-server log (- for stdin), a store directory, a directory on a volume, a
+monitoring address such as nats-0:8222, a heap profile, a nats.conf, an archive of
+'nats audit gather', or a bundle saved with --out. Without a SOURCE, the nats-servers of
+this machine are examined. Nothing is written to the volume, except by --probe.
 
-Each part is optional. Without any, the nats-servers of this machine are looked at. Servers
-elsewhere are asked at their monitoring ports (--monitor), or all of a cluster through the
-system account (--context, or --server and --creds), as the nats CLI does it. Each endpoint is
-asked twice, with a deadline of its own: one that hangs is a sign itself.
+The first word is the severity. In JSON, .storage is yes, likely, unknown or none, and
+.storage_kind is slow, full, io-error, damaged, not-persistent, permission or catchup-memory.
+Other log messages are counted and quoted, not interpreted.
 
-Nothing is changed, and nothing written but by --probe. --out keeps what was looked at for a
-ticket, without messages, their subjects, keys and credentials: a bundle, which is diagnosed again
-without any server.
-
-Exit codes follow the first word: 0 CLEAR or WARNING, 3 FAILING, whether or not storage is to
-blame (with --fail-on warn also WARNING), 4 UNKNOWN; 1 nothing could be looked at, or the tool
-failed, 2 usage, 130 Ctrl-C.`,
+Exit codes: 0 CLEAR or WARNING, 3 FAILING (whatever the cause), 4 UNKNOWN, 1 nothing could be
+examined, 2 usage, 130 interrupted.`,
 		Example: `  storebench doctor
-  storebench doctor nats-0.log nats-1.log /var/lib/nats nats-0:8222
-  storebench doctor --monitor http://nats-0:8222 --monitor http://nats-1:8222 --monitor http://nats-2:8222
-  storebench doctor --context system --log nats-0.log --log nats-1.log
+  storebench doctor nats-0.log nats-1.log nats-2.log
+  kubectl logs -l app.kubernetes.io/name=nats --prefix --tail=-1 | storebench doctor -
+  storebench doctor nats-0:8222 nats-1:8222 nats-2:8222 --json
   storebench doctor --store /var/lib/nats --probe 5s --out bundle.tar.zst
-  storebench doctor bundle.tar.zst -o markdown=incident.md`,
-		SuggestFor: []string{"diagnose", "status", "health", "audit"},
+  storebench doctor heap.pb.gz --rss 77GB`,
+		SuggestFor: []string{"diagnose", "status", "health", "audit", "logs", "inspect", "heap", "info"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			alone, err := f.AddArgs(cmd.Context(), args)
-			if err != nil {
+			ctx := cmd.Context()
+			if err := f.parse(ctx, args, time.Now()); err != nil {
 				return err
 			}
-			if err := f.check(cmd, alone, args); err != nil {
-				return err
-			}
-			if out.isInput(f.to.file, f.bundle, "out") {
+			if out.isInput(f.bundleTo.file, f.bundle, "out") {
 				return usagef("--out %s: it would replace what this command reads: name another file", f.bundle)
 			}
-			if err := out.check(cmd.Context()); err != nil {
+			if f.json {
+				out.specs = append(out.specs, "json")
+			}
+			if err := out.check(ctx); err != nil {
 				return err
 			}
-			if alone == doctor.KindProfile {
-				return showHeap(cmd, &out, &servers.Heap{}, args[0], false, nil)
-			}
-			// What large clusters answer stays in memory: half as much garbage is enough beside it.
+			// The responses of a large cluster stay in memory.
 			defer debug.SetGCPercent(debug.SetGCPercent(50))
-			var seen *checkup.Seen
-			err = cmderr.Interruptible(cmd.Context(), func() (err error) {
-				if alone == doctor.KindBundle {
-					seen, err = doctor.ReadBundle(cmd.Context(), args[0])
-				} else {
-					seen, err = f.Collect(cmd.Context())
-				}
-				return err
-			})
+			evidence, err := f.collect(ctx, cmd.InOrStdin())
 			if err != nil {
 				return err
 			}
-			c := checkup.Check(seen)
-			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(c))
+			report := newDoctorReport(evidence, out.verbose)
+			writeErr := out.write(ctx, cmd.OutOrStdout(), pageRenderer(report))
 			if f.bundle != "" {
-				writeErr = errors.Join(writeErr, f.writeBundle(cmd.Context(), c))
+				writeErr = errors.Join(writeErr, f.saveBundle(ctx, evidence))
 			}
-			return finalError(writeErr, statusExitError(c.Verdict, out.failOn == failWarn))
+			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failWarn))
 		},
 	}
-	out.addTo(cmd, pageFormats)
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.Monitors, "monitor", nil, "a server's monitoring port, such as http://nats-0:8222 (repeatable)")
-	flags.StringVar(&f.Context, "context", "", "a context of the nats CLI that logs in to the system account")
-	flags.StringVar(&f.Server, "server", "", "a server's address for clients, such as nats://nats-0:4222, to log in to the system account")
-	flags.StringVar(&f.Creds, "creds", "", "the credentials file for --server")
-	flags.StringArrayVar(&f.Logs, "log", nil, "a log of a server (repeatable), as storebench logs takes it")
-	flags.StringVar(&f.Store, "store", "", "a store directory on this machine, as storebench inspect takes it")
-	flags.DurationVar(&f.Probe, "probe", 0, "flush small writes beside the --store for so long; it stops when that hurts")
-	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "how long after the first look the second one is")
-	flags.StringVar(&f.bundle, "out", "", "keep what was looked at in this file, such as bundle.tar.zst")
-	flags.BoolVar(&f.redact, "redact", false, "in the file of --out, put numbers in the place of the names of accounts, streams and consumers")
+	flags.StringVar(&f.Store, "store", "", "store `DIR` on this machine; its absence is an error")
+	flags.DurationVar(&f.Probe, "probe", 0, "measure fsync latency on the store's volume for this long, at up to 100 IOPS")
+	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of the store and verify their checksums")
+	flags.StringVar(&f.maxRead, "max-read", "50MB/s", "read `RATE` of --deep; 0 for no limit")
+	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
+	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
+	flags.StringVar(&f.Context, "context", "", "query all servers through the system account of this nats CLI context")
+	flags.StringVar(&f.Server, "server", "", "query all servers through the system account at this client `URL`")
+	flags.StringVar(&f.Creds, "creds", "", "credentials `FILE` for --server")
+	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "time between the two snapshots of each server")
+	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
+	flags.StringVar(&f.bundle, "out", "", "save the evidence in a bundle `FILE` such as bundle.tar.zst, without messages or credentials")
+	flags.BoolVar(&f.redact, "redact", false, "replace the names of accounts, streams and consumers in the bundle")
+	flags.BoolVarP(&out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
+	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")
+	out.addTo(cmd, pageFormats)
 	out.addFailOn(cmd)
 	return cmd
 }
 
-// check finds every mistake before anything is looked at.
-func (f *doctorFlags) check(cmd *cobra.Command, alone doctor.Kind, args []string) error {
-	live := f.Store != "" || f.Server != "" || f.Context != "" || len(f.Logs)+len(f.Monitors) > 0
+// parse classifies the arguments and validates the flags before anything is collected.
+func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (err error) {
+	if f.Since, err = parseTime("--since", f.since, now); err != nil {
+		return err
+	}
+	if f.Until, err = parseTime("--until", f.until, now); err != nil {
+		return err
+	}
+	var maxRead, rss measure.Size
+	if err := maxRead.UnmarshalText([]byte(strings.TrimSuffix(f.maxRead, "/s"))); err != nil {
+		return usagef("--max-read %q: %w", f.maxRead, err)
+	}
+	if f.rss != "" && (rss.UnmarshalText([]byte(f.rss)) != nil || rss <= 0) {
+		return usagef("--rss %q: expected a size such as 77GB or 512MiB", f.rss)
+	}
+	f.MaxRead, f.Resident = int64(maxRead), int64(rss)
+	if err := f.AddArgs(ctx, args); err != nil {
+		return err
+	}
 	switch {
-	case alone != "" && live:
-		return usagef("%s is diagnosed alone: leave out --monitor, --server, --context, --log and --store", args[0])
+	case !f.Until.IsZero() && f.Until.Before(f.Since):
+		return usagef("--until is before --since")
 	case f.Server != "" && f.Context != "":
-		return usagef("--server and --context both say how to log in: give one")
+		return usagef("give either --server or --context")
 	case f.Creds != "" && f.Server == "":
-		return usagef("--creds goes with --server")
-	case f.Probe != 0 && f.Store == "":
-		return usagef("--probe writes beside a store: say which with --store")
-	case f.Probe != 0 && f.Probe < 3*time.Second:
-		return usagef("--probe %v: it takes at least 3s", f.Probe)
+		return usagef("--creds needs --server")
+	case (f.Probe != 0 || f.Deep) && f.Store == "":
+		return usagef("--probe and --deep need a directory: give it with --store")
+	case f.Probe != 0 && f.Probe < minProbe:
+		return usagef("--probe %v: the minimum is %v", f.Probe, minProbe)
 	case f.Interval < 0:
-		return usagef("--interval %v: it takes a time such as 5s", f.Interval)
+		return usagef("--interval %v: expected a duration such as 5s", f.Interval)
 	case f.redact && f.bundle == "":
-		return usagef("--redact is about the file of --out")
+		return usagef("--redact needs --out")
 	case f.bundle == "":
 		return nil
 	}
-	var err error
-	if f.to, err = findDestination(cmd.Context(), f.bundle); err == nil && f.to.file == "" {
-		return usagef("--out %s: name a file, as the diagnosis goes to stdout", f.bundle)
+	if f.bundleTo, err = findDestination(ctx, f.bundle); err == nil && f.bundleTo.file == "" {
+		return usagef("--out %s: give a file, because the report goes to stdout", f.bundle)
 	}
 	return err
 }
 
-// writeBundle keeps what was looked at. It names streams and has lines of logs, so a new file
-// is for its owner alone.
-func (f *doctorFlags) writeBundle(ctx context.Context, c *checkup.Checkup) error {
-	data, err := encodeFile(f.to.file, func(w io.Writer) error { return checkup.WriteBundle(w, c, f.redact) })
+// parseTime parses the value of flag as a time in UTC, or as a duration before now. The empty
+// value is the zero time.
+func parseTime(flag, value string, now time.Time) (time.Time, error) {
+	if value == "" {
+		return time.Time{}, nil
+	}
+	if age, err := time.ParseDuration(value); err == nil && age >= 0 {
+		return now.Add(-age), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, value); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), or an age such as 2h", flag, value)
+}
+
+func (f *doctorFlags) collect(ctx context.Context, stdin io.Reader) (*doctor.Evidence, error) {
+	f.Stdin = stdin
+	if f.Deep {
+		progress := newProgress(os.Stderr, false, "reading the store")
+		defer progress.end()
+		f.Progress = progress.setStatus
+	}
+	var evidence *doctor.Evidence
+	err := cmderr.Interruptible(ctx, func() (err error) {
+		evidence, err = f.Collect(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return evidence, nil
+}
+
+// saveBundle creates the file for its owner only, because it names streams and quotes logs.
+func (f *doctorFlags) saveBundle(ctx context.Context, evidence *doctor.Evidence) error {
+	data, err := encodeFile(f.bundleTo.file, func(w io.Writer) error { return evidence.WriteBundle(w, f.redact) })
 	switch {
 	case err != nil:
 		return err
-	case f.to.open != nil:
-		return f.to.writeOpen(data)
+	case f.bundleTo.open != nil:
+		return f.bundleTo.writeOpen(data)
 	}
-	return save(ctx, f.to.file, data, privateMode)
+	return save(ctx, f.bundleTo.file, data, privateMode)
 }
+
+// doctorReport is the output of doctor. With --verbose, its JSON includes the collected data.
+type doctorReport struct {
+	*diagnosis.Report
+	Details *doctor.Evidence `json:"details,omitempty"`
+}
+
+func newDoctorReport(evidence *doctor.Evidence, verbose bool) doctorReport {
+	r := doctorReport{Report: evidence.Diagnose()}
+	if verbose {
+		r.Details = evidence
+	}
+	return r
+}
+
+// Page implements page.Document.
+func (r doctorReport) Page() page.Page { return r.Report.Page(r.Details != nil) }

@@ -45,13 +45,12 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 	cobra.EnableCommandSorting = false // the most common command is first in its group
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
-	addGroup(root, "Something is wrong:", newDoctor(), newLogs(), newInspect(), newHeap(), newInfo())
-	addGroup(root, "Keep watch:", newMonitor())
+	addGroup(root, "Diagnose and monitor:", newDoctor(), newMonitor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
 	addGroup(root, "For experts:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("For experts:")
 	root.SetCompletionCommandGroupID("For experts:")
-	root.AddCommand(newWorker(), newRaftServer(), newRehearsal())
+	root.AddCommand(newWorker(), newRaftServer())
 	wrapArgErrors(root)
 	normalizeDurations(root)
 	return root
@@ -122,7 +121,6 @@ var handlers = map[string]worker.Handler{
 	readConfig:        worker.FileHandler(config.Read),
 	readServerVersion: worker.Handle(sendVersion),
 
-	rehearseRestart: worker.Handle(sendRehearsal),
 	powercutWrite:   worker.Handle(sendPowercut),
 	powercutVerify:  worker.Handle(sendVerification),
 	readPowercut:    worker.FileHandler(powercut.ReadResult),

@@ -15,12 +15,10 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/doctor/machine"
 	"storebench/internal/input"
-	"storebench/internal/nats/config"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/storedir"
@@ -28,226 +26,183 @@ import (
 	"storebench/internal/worker"
 )
 
-// What doctor is given without a flag, and finds out itself.
-
-// Kind is what an argument is.
-type Kind string
+// argKind is the type of a command-line argument.
+type argKind string
 
 const (
-	kindLog     Kind = "log"
-	kindStore   Kind = "store"
-	kindVolume  Kind = "volume"
-	KindProfile Kind = "heap profile"
-	KindBundle  Kind = "bundle"
-	kindArchive Kind = "archive"
-	kindConfig  Kind = "nats.conf"
-	kindServer  Kind = "server"
+	logArg     argKind = "log"
+	storeArg   argKind = "store"
+	volumeArg  argKind = "volume"
+	heapArg    argKind = "heap profile"
+	bundleArg  argKind = "bundle"
+	archiveArg argKind = "archive" // of nats audit gather
+	configArg  argKind = "configuration"
+	serverArg  argKind = "server"
 )
 
-// Names of worker handlers.
-const (
-	findKind            = "find-kind"
-	readSettingsHandler = "read-settings"
-)
-
-// port finds an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
-var port = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`)
-
-// kindOf says what an argument is. Files may lie on a dead volume, so a worker looks at them.
-func kindOf(ctx context.Context, name string) (Kind, error) {
-	if _, ok := ServerURL(name); ok {
-		if strings.Contains(name, "/debug/pprof") {
-			return KindProfile, nil
+// AddArgs adds each argument to the options according to its type. It returns a usage error
+// for an argument that does not exist, or that cannot be combined with the others.
+func (o *Options) AddArgs(ctx context.Context, args []string) error {
+	kinds, errs := make([]argKind, len(args)), make([]error, len(args))
+	var workers errgroup.Group
+	workers.SetLimit(16) // concurrent, so that the timeouts of a hung volume do not add up
+	for i, arg := range args {
+		workers.Go(func() error {
+			kinds[i], errs[i] = classify(ctx, arg)
+			return nil
+		})
+	}
+	_ = workers.Wait() // errs has the errors in the order of the arguments
+	for i, arg := range args {
+		if errs[i] != nil {
+			return errs[i]
 		}
-		return kindServer, nil
+		switch kinds[i] {
+		case logArg:
+			o.Logs = append(o.Logs, arg)
+		case serverArg:
+			o.Monitors = append(o.Monitors, arg)
+		case heapArg:
+			o.heaps = append(o.heaps, arg)
+		case configArg:
+			o.configs = append(o.configs, arg)
+		case storeArg, volumeArg:
+			if o.Store != "" {
+				return cmderr.Usagef("%s and %s: give one store or volume at a time", o.Store, arg)
+			}
+			o.Store, o.volumeOnly = arg, kinds[i] == volumeArg
+		case archiveArg:
+			if err := o.addArchive(ctx, arg); err != nil {
+				return err
+			}
+		case bundleArg:
+			if len(args) > 1 || o.namesSources() {
+				return cmderr.Usagef("%s is a bundle, which cannot be combined with other sources", arg)
+			}
+			o.bundle = arg
+		}
 	}
-	if strings.HasPrefix(name, "nats://") || strings.HasPrefix(name, "tls://") {
-		return "", cmderr.Usagef("%s is for clients: name the server's monitoring port, such as nats-0:8222, or log in to the system account: --server %[1]s --creds FILE", name)
+	if o.Resident != 0 && len(o.heaps) != 1 {
+		return cmderr.Usagef("--rss needs exactly one heap profile")
 	}
-	if _, open := userfile.Descriptor(name); open || name == "-" {
-		return kindLog, nil
-	}
-	found, err := worker.Call[Kind](ctx, name, findKind, name)
-	if cmderr.IsUsage(err) && port.MatchString(name) {
-		return kindServer, nil
-	}
-	if errors.Is(err, worker.ErrTimeout) { // whoever reads it tells that
-		return kindLog, nil
-	}
-	return found, err
+	return nil
 }
 
-// configMap finds one as kubectl prints it.
-var configMap = regexp.MustCompile(`(?m)^\s*"?kind"?:\s*"?ConfigMap\b`)
+// hostPort matches an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
+var hostPort = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`)
 
-// lookAtKind is the worker's side of kindOf.
-func lookAtKind(name string) (Kind, error) {
+func classify(ctx context.Context, arg string) (argKind, error) {
+	_, inherited := userfile.Descriptor(arg)
+	switch _, isURL := httpURL(arg); {
+	case arg == "":
+		return "", cmderr.Usagef("an argument is empty")
+	case isURL && strings.Contains(arg, "/debug/pprof"):
+		return heapArg, nil
+	case isURL:
+		return serverArg, nil
+	case strings.HasPrefix(arg, "nats://") || strings.HasPrefix(arg, "tls://"):
+		return "", cmderr.Usagef("%s is for clients: give the monitoring address, such as nats-0:8222, or log in to the system account with --server %[1]s --creds FILE", arg)
+	case inherited || arg == "-":
+		return logArg, nil
+	}
+	kind, err := worker.Call[argKind](ctx, arg, classifyHandler, arg)
+	switch hung := errors.Is(err, worker.ErrTimeout); {
+	case cmderr.IsUsage(err) && hostPort.MatchString(arg):
+		return serverArg, nil
+	case hung && filepath.Ext(arg) == "": // guess from the name; collection reports the hang
+		return volumeArg, nil
+	case hung:
+		return logArg, nil
+	}
+	return kind, err
+}
+
+func httpURL(arg string) (*url.URL, bool) {
+	u, err := url.Parse(arg)
+	return u, err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+}
+
+// configMapKind matches a ConfigMap as kubectl prints it.
+var configMapKind = regexp.MustCompile(`(?m)^\s*"?kind"?:\s*"?ConfigMap\b`)
+
+// classifyFile runs in a worker. Anything that it does not recognize is taken for a log.
+func classifyFile(name string) (argKind, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%s: %w; name a log, a store, a volume, a server such as nats-0:8222, a heap profile, a bundle or a nats.conf", name, errors.Unwrap(err))
+		return "", fmt.Errorf("%s: %w; give a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
 	case info.IsDir():
-		if _, err := storedir.Find(name); err == nil {
-			return kindStore, nil
-		}
-		return kindVolume, nil
+		return classifyDir(name)
 	case !info.Mode().IsRegular():
-		return kindLog, nil
+		return logArg, nil
 	}
 	f, err := os.Open(name)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
-	in := bufio.NewReaderSize(f, 4<<10)
-	if head, _ := in.Peek(4); bytes.HasPrefix(head, []byte("PK\x03\x04")) {
-		return kindArchive, nil
+	in := bufio.NewReader(f)
+	if magic, _ := in.Peek(4); string(magic) == "PK\x03\x04" {
+		return archiveArg, nil
 	}
 	plain, err := input.Decompress(in)
 	if err != nil {
-		return kindLog, nil // which says what is wrong with it
+		return logArg, nil // reading it reports the error
 	}
-	head := make([]byte, 64<<10)
-	n, _ := io.ReadFull(plain, head)
-	head = head[:n]
-	const tarMagic = 257
+	head, _ := io.ReadAll(io.LimitReader(plain, 64<<10))
+	const tarMagicOffset = 257
 	switch {
-	case len(head) > tarMagic+5 && string(head[tarMagic:tarMagic+5]) == "ustar":
-		return KindBundle, nil
-	case filepath.Ext(name) == ".conf", configMap.Match(head):
-		return kindConfig, nil
-	case bytes.HasPrefix(head, []byte("\x7fELF")): // that of nats-server has every line that it can log
-		return "", cmderr.Usagef("%s is a program: leave it out", name)
+	case len(head) > tarMagicOffset && bytes.HasPrefix(head[tarMagicOffset:], []byte("ustar")):
+		return bundleArg, nil
+	case filepath.Ext(name) == ".conf", configMapKind.Match(head):
+		return configArg, nil
+	case bytes.HasPrefix(head, []byte("\x7fELF")): // nats-server's binary contains every message that it can log
+		return "", fmt.Errorf("%s is an executable, not a log", name)
 	case bytes.IndexByte(head, 0) >= 0:
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return "", err
 		}
 		if _, err := heap.Read(f); err == nil {
-			return KindProfile, nil
+			return heapArg, nil
 		}
 	}
-	return kindLog, nil
+	return logArg, nil
 }
 
-// AddArgs puts each argument where the flag for its kind would. One that is a document of its own is returned with its
-// kind, and has to be the only one.
-func (f *Options) AddArgs(ctx context.Context, args []string) (alone Kind, err error) {
-	f.given = len(args) > 0
-	for _, name := range args {
-		is, err := kindOf(ctx, name)
-		if err != nil {
-			return "", err
-		}
-		switch is {
-		case kindLog:
-			f.Logs = append(f.Logs, name)
-		case kindServer:
-			f.Monitors = append(f.Monitors, name)
-		case kindStore, kindVolume:
-			if f.Store != "" {
-				return "", cmderr.Usagef("%s and %s: give one store, or one volume, at a time", f.Store, name)
-			}
-			f.Store, f.volume = name, is == kindVolume
-		case kindArchive:
-			if err := f.gathered(ctx, name); err != nil {
-				return "", err
-			}
-		case kindConfig:
-			f.configs = append(f.configs, name)
-		default:
-			if len(args) > 1 {
-				return "", cmderr.Usagef("%s is a %s, which is diagnosed alone", name, is)
-			}
-			alone = is
-		}
+// classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
+func classifyDir(dir string) (argKind, error) {
+	if _, err := storedir.Find(dir); err == nil {
+		return storeArg, nil
 	}
-	return alone, nil
+	entries, _ := os.ReadDir(dir) // examining the volume reports the error
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Type().IsRegular() && strings.Contains(e.Name(), ".log") }) {
+		return "", fmt.Errorf("%s holds logs but no JetStream store: give the files (%s), or examine its volume with --store", dir, filepath.Join(dir, "*.log*"))
+	}
+	return volumeArg, nil
 }
 
-// maxArchive bounds what an archive of a large cluster has, packed.
-const maxArchive = 1 << 30
+// maxArchiveSize limits a compressed archive, in bytes.
+const maxArchiveSize = 1 << 30
 
-// gathered takes the servers of an archive of `nats audit gather`.
-func (f *Options) gathered(ctx context.Context, name string) error {
+// addArchive adds the servers in an archive of nats audit gather.
+func (o *Options) addArchive(ctx context.Context, name string) error {
 	in, err := input.Open(ctx, name, "archive")
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, maxArchive))
+	data, err := io.ReadAll(io.LimitReader(in, maxArchiveSize))
 	if err != nil {
 		return err
 	}
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err == nil {
-		var servers []*monitor.Server
-		servers, err = monitor.Archived(archive)
-		f.archived = append(f.archived, servers...)
-	}
 	if err != nil {
 		return cmderr.Usagef("%s: %w", name, err)
 	}
+	servers, err := monitor.Archived(archive)
+	if err != nil {
+		return cmderr.Usagef("%s: %w", name, err)
+	}
+	o.archived = append(o.archived, servers...)
 	return nil
-}
-
-// configMaps is one ConfigMap, or the list that kubectl prints where none is named.
-type configMaps struct {
-	Data  map[string]string
-	Items []configMaps
-}
-
-// readSettings reads a nats.conf, or the one in a ConfigMap.
-func readSettings(ctx context.Context, name string) (config.Config, error) {
-	if filepath.Ext(name) == ".conf" {
-		return worker.CallOnFile(ctx, name, readSettingsHandler, config.Read)
-	}
-	in, err := input.Open(ctx, name, "ConfigMap")
-	if err != nil {
-		return config.Config{}, err
-	}
-	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, MaxConfigMap+1))
-	if err != nil {
-		return config.Config{}, err
-	}
-	if len(text) > MaxConfigMap {
-		return config.Config{}, cmderr.Usagef("%s is larger than a ConfigMap: name the one with nats.conf alone", name)
-	}
-	var m configMaps
-	if err := yaml.Unmarshal(text, &m); err != nil { // its words quote the text
-		return config.Config{}, cmderr.Usagef("%s: %snot a ConfigMap as kubectl get configmap NAME -o yaml prints it", name, lineOfError.FindString(err.Error()))
-	}
-	found := slices.DeleteFunc(append(m.Items, m), func(m configMaps) bool { return m.Data["nats.conf"] == "" })
-	if len(found) != 1 {
-		return config.Config{}, cmderr.Usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
-	}
-	c, err := config.Source{LookupEnv: os.LookupEnv, Files: found[0].Data, MaxBytes: MaxConfigMap}.Read("nats.conf")
-	if err != nil {
-		err = cmderr.Usagef("%s: %w", name, err)
-	}
-	return c, err
-}
-
-// MaxConfigMap is twice what Kubernetes takes, as kubectl apply keeps a copy in it.
-const MaxConfigMap = 2 << 20
-
-var lineOfError = regexp.MustCompile(`\bline \d+: `)
-
-// settings judges what is configured.
-func (l *collector) settings(ctx context.Context) error {
-	for _, name := range l.configs {
-		c, err := readSettings(ctx, name)
-		if err != nil {
-			return err
-		}
-		l.seen.Settings = append(l.seen.Settings, machine.Settings(name, c)...)
-		l.seen.Configured = append(l.seen.Configured, name)
-	}
-	return nil
-}
-
-// ServerURL is what names a server by its address.
-func ServerURL(name string) (*url.URL, bool) {
-	at, err := url.Parse(name)
-	return at, err == nil && (at.Scheme == "http" || at.Scheme == "https") && at.Host != ""
 }

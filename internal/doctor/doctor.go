@@ -1,61 +1,72 @@
-// Package doctor collects the evidence for a diagnosis from running servers, logs, a store
-// directory and this machine. Its subpackages analyze the evidence.
+// Package doctor collects evidence about an incident from running servers, logs, a store
+// directory, heap profiles and this machine, and passes it to the analyzers in its subpackages.
+//
+// Anything on a volume is read by a worker process with a timeout, because the volume may be hung.
 package doctor
 
 import (
-	"context"
+	"io"
 	"time"
 
 	"storebench/internal/nats/config"
-	"storebench/internal/worker"
-
-	"storebench/internal/cmderr"
-	"storebench/internal/doctor/checkup"
-	"storebench/internal/input"
 	"storebench/internal/nats/monitor"
+	"storebench/internal/worker"
 	"storebench/results"
 )
 
-// Options select what to diagnose.
+// Options select the evidence to collect. Without any, the nats-servers of this machine are examined.
 type Options struct {
-	Store                  string
-	Logs, Monitors         []string
-	configs                []string
-	archived               []*monitor.Server // of an archive
-	volume                 bool              // the store is a volume without one
-	given                  bool              // what to look at stands in arguments: nothing else is looked at
-	Server, Creds, Context string
-	Probe, Interval        time.Duration
-	Tool                   results.Tool    // recorded in the result of the probe
-	Waiting                <-chan struct{} // closed when a worker has been idle for a while
+	Logs         []string // file names, or "-" for Stdin
+	Stdin        io.Reader
+	Since, Until time.Time // limit the log lines; zero means no limit
+
+	Monitors               []string      // monitoring addresses
+	Server, Creds, Context string        // log in to the system account, as the nats CLI does
+	Interval               time.Duration // between the two snapshots of each server
+
+	Store   string        // a store directory, or a directory on a volume
+	Deep    bool          // verify the checksums of all blocks
+	MaxRead int64         // rate limit of Deep in bytes per second; 0 for none
+	Probe   time.Duration // how long to measure fsync latency in Store; 0 for not at all
+
+	Resident int64 // resident memory in bytes of the server that a heap profile is from; 0 if unknown
+
+	Tool results.Tool
+	// WorkerIdle is closed when a worker stops responding. From then on, sources are collected concurrently.
+	WorkerIdle <-chan struct{}
+	// Progress receives status messages while a store is read. It may be nil.
+	Progress func(format string, args ...any)
+
+	// Set by AddArgs.
+	bundle     string
+	heaps      []string
+	configs    []string
+	archived   []*monitor.Server
+	volumeOnly bool // Store is not known to hold a store
 }
 
-// named says whether the user says which servers to look at.
-func (f *Options) named() bool {
-	return f.given || f.Server != "" || f.Context != "" || len(f.Logs)+len(f.Monitors)+len(f.archived)+len(f.configs) > 0
+// namesServers reports whether the options name servers to query.
+func (o *Options) namesServers() bool {
+	return o.Server != "" || o.Context != "" || len(o.Monitors)+len(o.archived) > 0
 }
 
-func ReadBundle(ctx context.Context, name string) (*checkup.Seen, error) {
-	file, err := input.Open(ctx, name, "bundle")
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	in, err := input.Decompress(file)
-	if err != nil {
-		return nil, cmderr.Usagef("%s: %w", name, err)
-	}
-	seen, err := checkup.ReadBundle(in)
-	if err != nil {
-		return nil, cmderr.Usagef("%s is no bundle of storebench doctor --out: %w", name, err)
-	}
-	return seen, nil
+// namesSources reports whether the options name anything to examine.
+func (o *Options) namesSources() bool {
+	return o.namesServers() || o.Store != "" || len(o.Logs)+len(o.heaps)+len(o.configs) > 0
 }
+
+// Names of the worker handlers.
+const (
+	classifyHandler     = "classify-argument"
+	resolvePathsHandler = "resolve-paths"
+	readStoreHandler    = "read-store"
+	readConfigHandler   = "read-doctor-config"
+)
 
 // Handlers are the worker handlers that a program using this package must serve.
 var Handlers = map[string]worker.Handler{
-	inspectStore:        worker.Handle(sendStore),
-	followPaths:         worker.Handle(sendPaths),
-	findKind:            worker.FileHandler(lookAtKind),
-	readSettingsHandler: worker.FileHandler(config.Read),
+	classifyHandler:     worker.FileHandler(classifyFile),
+	resolvePathsHandler: worker.Handle(sendPaths),
+	readStoreHandler:    worker.Handle(sendStore),
+	readConfigHandler:   worker.FileHandler(config.Read),
 }

@@ -28,6 +28,14 @@ var (
 	AuditCluster = Step{"For general cluster health, use the nats CLI.", "nats audit gather"}
 )
 
+// MeasuredSlowSteps are for a volume that was measured to be slow or hung on its own machine.
+var MeasuredSlowSteps = []Step{
+	ReduceLoad,
+	AvoidRestart,
+	MoveLeaders,
+	{"On {node}, compare the device's latency and IOPS with the volume's limits.", "iostat -x 5"},
+}
+
 // kindSteps are the default steps for a storage problem.
 var kindSteps = map[Kind][]Step{
 	Slow: {

@@ -1,0 +1,129 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/doctor/machine"
+	"storebench/internal/doctor/memory"
+	"storebench/internal/doctor/servers"
+	"storebench/internal/doctor/store"
+	"storebench/internal/page"
+)
+
+// Evidence is everything that was collected. A report depends on nothing else, so a bundle
+// gives the same answer anywhere. Logs and configurations are kept only as their analysis,
+// because they may hold secrets.
+type Evidence struct {
+	At      time.Time            `json:"at"`
+	Local   diagnosis.Node       `json:"local,omitzero"` // the server on the store, or else this machine
+	Servers []servers.Sample     `json:"servers,omitempty"`
+	Logs    *diagnosis.Analysis  `json:"logs,omitempty"`
+	Store   *store.Facts         `json:"store,omitempty"`
+	Machine *machine.Facts       `json:"machine,omitempty"`
+	Probe   *ProbeResult         `json:"probe,omitempty"`
+	Heaps   []*memory.Profile    `json:"heaps,omitempty"`
+	Configs []diagnosis.Analysis `json:"configs,omitempty"`
+	Gaps    []Gap                `json:"gaps,omitempty"`
+}
+
+// Gap is something that could not be examined.
+type Gap struct {
+	Source diagnosis.Source `json:"source"`
+	Target string           `json:"target"` // a path, an address or a description
+	Reason string           `json:"reason"`
+	// Required reports that the user asked for the target, so the report cannot be CLEAR.
+	Required bool `json:"required,omitempty"`
+	Hung     bool `json:"hung,omitempty"` // its volume did not respond
+}
+
+func (g Gap) String() string { return g.Target + ": " + g.Reason }
+
+func (e *Evidence) merge(part *Evidence) {
+	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
+	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
+	e.Configs, e.Gaps = append(e.Configs, part.Configs...), append(e.Gaps, part.Gaps...)
+}
+
+// Diagnose analyzes each source and combines the results. Among equal findings, measurements
+// of the present come before logs.
+func (e *Evidence) Diagnose() *diagnosis.Report {
+	var all []diagnosis.Analysis
+	var live []diagnosis.Finding
+	if len(e.Servers) > 0 {
+		all = append(all, servers.Analyze(e.Servers, e.At))
+		live = all[0].Findings
+	}
+	if e.Machine != nil {
+		all = append(all, machine.Analyze(e.Machine))
+	}
+	if e.Probe != nil {
+		all = append(all, e.Probe.analyze())
+	}
+	if e.Store != nil {
+		all = append(all, store.Analyze(e.Store, e.At))
+	}
+	if e.Logs != nil {
+		logs := *e.Logs
+		if len(e.Servers) > 0 {
+			logs.Findings = downgradePast(logs.Findings, live, e.At)
+		}
+		all = append(all, logs)
+	}
+	for _, p := range e.Heaps {
+		all = append(all, memory.Analyze(p))
+	}
+	all = append(all, e.Configs...)
+	for _, g := range e.Gaps {
+		all = append(all, g.analyze())
+	}
+	local := e.Local
+	local.Name = cmp.Or(local.Name, "this machine")
+	return diagnosis.New(local, all...)
+}
+
+// analyze turns a gap into a finding if it keeps the report from being CLEAR. Only a hung store
+// is evidence against storage: a log may be on any volume.
+func (g Gap) analyze() diagnosis.Analysis {
+	f := diagnosis.Finding{Evidence: []string{g.String() + "."}}
+	switch {
+	case g.Hung && g.Source == diagnosis.Store:
+		f.ID, f.Severity, f.Storage, f.Kind = "volume-hung", diagnosis.Failing, diagnosis.Yes, diagnosis.Slow
+		f.Summary, f.Steps = "The volume on {node} does not respond", diagnosis.MeasuredSlowSteps
+	case g.Hung || g.Required:
+		f.ID, f.Severity, f.Storage = "not-examined", diagnosis.Inconclusive, diagnosis.Unknown
+		f.Summary, f.Nodes = "Could not examine {node}", []string{g.Target}
+		f.Steps = []diagnosis.Step{{Text: "Fix the error above and run this command again."}}
+	default:
+		return diagnosis.Analysis{Source: g.Source, NotChecked: []string{g.String()}}
+	}
+	return diagnosis.Analysis{Source: g.Source, Findings: []diagnosis.Finding{f}}
+}
+
+// pastAfter is the age from which a finding in a log is history when running servers were queried too.
+const pastAfter = 10 * time.Minute
+
+// downgradePast keeps old log findings from hiding the present state of the servers, given by
+// live. Lost data stays lost, and an error can keep JetStream down until the next restart.
+func downgradePast(findings, live []diagnosis.Finding, now time.Time) []diagnosis.Finding {
+	troubled := slices.ContainsFunc(live, func(f diagnosis.Finding) bool { return f.Severity >= diagnosis.Inconclusive })
+	findings = slices.Clone(findings)
+	for i := range findings {
+		f := &findings[i]
+		lostData := f.Kind == diagnosis.Damaged || f.Kind == diagnosis.NotPersistent
+		lastingError := f.Kind == diagnosis.Full || f.Kind == diagnosis.IOError || f.Kind == diagnosis.Permission
+		if f.Until.IsZero() || now.Sub(f.Until) < pastAfter || lostData || lastingError && troubled {
+			continue
+		}
+		if f.Severity = min(f.Severity, diagnosis.Warning); troubled || f.Storage == diagnosis.Unknown {
+			f.Severity = diagnosis.Clear
+		}
+		f.Summary, f.Urgent = "Earlier: "+f.Summary, ""
+		f.Evidence = slices.Concat([]string{fmt.Sprintf("The last sign of it was logged at %s.", page.Time(f.Until))}, f.Evidence)
+		f.Steps = []diagnosis.Step{diagnosis.ProbeDisk}
+	}
+	return findings
+}
