@@ -35,7 +35,9 @@ func (c *collector) readLogs(ctx context.Context, e *Evidence) error {
 	analyzer := &logs.Analyzer{Since: c.Since, Until: c.Until}
 	if len(c.Logs) == 0 {
 		analyzer.Since = cmp.Or(c.Since, c.now.Add(-discoveredLogAge))
-		c.readDiscoveredLogs(ctx, e, analyzer)
+		if !c.readDiscoveredLogs(ctx, e, analyzer) {
+			return nil // a quiet server is no reason for UNKNOWN
+		}
 	} else if err := c.readNamedLogs(ctx, e, analyzer); err != nil {
 		return err
 	}
@@ -77,14 +79,15 @@ func (c *collector) readNamedLogs(ctx context.Context, e *Evidence, analyzer *lo
 	return nil
 }
 
-// readDiscoveredLogs gives each log an equal share of the remaining time.
-func (c *collector) readDiscoveredLogs(ctx context.Context, e *Evidence, analyzer *logs.Analyzer) {
+// readDiscoveredLogs gives each log an equal share of the remaining time. It reports whether any has recent lines.
+func (c *collector) readDiscoveredLogs(ctx context.Context, e *Evidence, analyzer *logs.Analyzer) (anyRecent bool) {
 	deadline, idleTimeout := time.Now().Add(discoveredLogsTimeout), worker.IdleTimeout
 	for i, name := range c.logs {
 		share := (time.Until(deadline) / time.Duration(len(c.logs)-i)).Round(time.Millisecond)
 		ctx, cancel := context.WithTimeoutCause(ctx, share, fmt.Errorf("not read within %v; give it as an argument to read all of it", share))
-		err := c.readLogTail(ctx, name, idleTimeout, analyzer)
+		recent, err := c.readLogTail(ctx, name, idleTimeout, analyzer)
 		cancel()
+		anyRecent = anyRecent || recent
 		if err != nil {
 			e.Gaps = append(e.Gaps, c.gap(diagnosis.Logs, name, err, false))
 		}
@@ -92,36 +95,32 @@ func (c *collector) readDiscoveredLogs(ctx context.Context, e *Evidence, analyze
 			idleTimeout = idleTimeoutAfterHang
 		}
 	}
+	return anyRecent
 }
 
-// readLogTail adds the recent lines of a log. It returns an error if there are none, or if some were skipped.
-func (c *collector) readLogTail(ctx context.Context, name string, idleTimeout time.Duration, analyzer *logs.Analyzer) error {
+// readLogTail adds the end of a log and reports whether it has recent lines. The error describes what was not read.
+func (c *collector) readLogTail(ctx context.Context, name string, idleTimeout time.Duration, analyzer *logs.Analyzer) (recent bool, _ error) {
 	var truncated bool
 	onEvent := func(e input.Event) { truncated = truncated || e == input.EventTruncated }
 	in, err := input.File{Name: name, Kind: "log", Last: discoveredLogTail}.Open(ctx, idleTimeout, onEvent)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer in.Close()
 	var first time.Time
-	var recent bool
 	source := analyzer.Source(logLabels([]string{name})[0])
 	err = serverlog.Parser{Now: c.now}.Read(in, func(e serverlog.Event) {
 		first = cmp.Or(first, e.At)
-		// A quiet server must not make the report UNKNOWN for lack of lines, so older ones are not counted.
-		if recent = recent || !e.Foreign && !e.At.Before(analyzer.Since); recent {
-			source.Add(e)
-		}
+		recent = recent || !e.Foreign && (e.At.IsZero() || !e.At.Before(analyzer.Since))
+		source.Add(e)
 	})
 	switch {
-	case err != nil:
-		return err
-	case !recent:
-		return errors.New("it has no recent nats-server log line")
-	case truncated && first.After(analyzer.Since):
-		return fmt.Errorf("only its last %d MiB were read; give it as an argument to read all of it", discoveredLogTail>>20)
+	case err == nil && !recent:
+		err = errors.New("it has no recent nats-server log line")
+	case err == nil && truncated && first.After(analyzer.Since):
+		err = fmt.Errorf("only its last %d MiB were read; give it as an argument to read all of it", discoveredLogTail>>20)
 	}
-	return nil
+	return recent, err
 }
 
 // rotationSuffix matches what rotation and compression add to the name of a log.

@@ -21,6 +21,9 @@ func (p Page) Markdown(w io.Writer) error {
 			part.writeMarkdown(&out)
 		}
 	}
+	for _, paragraph := range p.Footer {
+		fmt.Fprintf(&out, "\n%s\n", escapeMarkdown(paragraph))
+	}
 	_, err := io.WriteString(w, out.String())
 	return err
 }

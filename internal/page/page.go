@@ -22,6 +22,7 @@ type Page struct {
 	Status  string // the name of a results.Status, or empty
 	Lines   Lines  // the first is the headline
 	Parts   []Part
+	Footer  []string    // paragraphs below the parts
 	Script  html.Figure // draws the figures of the parts
 }
 

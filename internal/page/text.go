@@ -84,6 +84,12 @@ func (out *printer) writePage(p Page) {
 			fmt.Fprintf(out, "\n    %s\n", strings.Join(part.codeLines(), "\n    "))
 		}
 	}
+	for i, paragraph := range p.Footer {
+		if i == 0 {
+			out.WriteByte('\n')
+		}
+		out.writeWrapped("", 2, paragraph)
+	}
 }
 
 // printer accumulates the text of a page.

@@ -39,11 +39,16 @@ func (r *Report) Page(verbose bool) page.Page {
 			p.Parts = append(p.Parts, a.Details...)
 		}
 	}
-	var coverage page.Lines
-	coverage.Add("Checked", strings.Join(r.Checked, "; "))
-	coverage.Add("Not checked", strings.Join(r.NotChecked, "; "))
-	p.Parts = append(p.Parts, page.Part{Lines: coverage})
+	p.Footer = append(sentence("Checked", r.Checked), sentence("Not checked", r.NotChecked)...)
 	return p
+}
+
+// sentence returns a labeled list as one sentence, or nothing if the list is empty.
+func sentence(label string, items []string) []string {
+	if len(items) == 0 {
+		return nil
+	}
+	return []string{label + ": " + strings.Join(items, "; ") + "."}
 }
 
 func (r *Report) stepsPart() page.Part {

@@ -198,7 +198,7 @@ func (r *Report) headline(summary string) string {
 	switch {
 	case r.Storage == Unknown:
 		position = " Storage is not ruled out."
-	case r.Storage == None && r.Cause != "":
+	case r.Storage == None && r.Findings[0].explainsSymptoms():
 		position = " Storage is not the cause."
 	case r.Storage == None:
 		position = " No sign of a storage problem."
