@@ -105,4 +105,4 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The nats-server on {{ $labels.path }} of {{ $labels.instance }} logs {{ $labels.kind }}; storebench logs turns its log into a diagnosis"
+          summary: "The nats-server on {{ $labels.path }} of {{ $labels.instance }} logs {{ $labels.kind }}; run storebench doctor on its log"

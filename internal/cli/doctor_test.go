@@ -1,7 +1,12 @@
 package cli
 
 import (
+	"archive/zip"
 	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,212 +14,299 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
-	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"storebench/internal/input"
+	"storebench/internal/doctor/diagnosis"
 )
 
-// askDoctor runs storebench doctor with hardly any time between its looks.
-func askDoctor(t *testing.T, args ...string) (out string, err error) {
+const (
+	recordedBundles = "../doctor/testdata/bundles/"
+	recordedLogs    = "../doctor/testdata/logs/"
+	recordedHeap    = "../nats/heap/testdata/receiver-2.15.3.pb.gz"
+
+	readyLine = "[7] 2026/05/02 03:10:00.100000 [INF] Server is ready\n"
+	slowLine  = "[7] 2026/11/22 06:31:00.123456 [WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)\n"
+)
+
+// runDoctor runs doctor with a minimal interval between snapshots and returns its stdout.
+func runDoctor(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	var text bytes.Buffer
-	cmd := newDoctor()
-	cmd.SetArgs(append([]string{"--interval", "10ms"}, args...))
-	cmd.SetOut(&text)
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	err = cmd.ExecuteContext(t.Context())
-	return text.String(), err
+	return executeRoot(t, append([]string{"doctor", "--interval", "10ms"}, args...)...)
 }
 
-// canary is a secret that stands wherever one may stand, and must come out nowhere.
-const canary = "canary-secret"
-
-// patient is a healthy server with secrets in its configuration, its streams and its
-// messages.
-func patient(t *testing.T) *testServer {
-	t.Helper()
-	s := startServer(t, fmt.Sprintf(`server_name: patient
-accounts {
-  APP { jetstream: enabled, users: [ { user: app, password: %[1]s } ] }
-  SYSTEM { users: [ { user: system, password: %[1]s } ] }
+// doctorCase is a command line with its expected result.
+type doctorCase struct {
+	name   string
+	args   []string
+	code   int
+	answer string // "STORAGE" or "STORAGE/KIND"; empty if there is no report
+	text   string // in the JSON report or the error
 }
-system_account: SYSTEM
-jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
-`, canary, t.TempDir()))
-	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Client))
+
+func (c doctorCase) run(t *testing.T) {
+	t.Helper()
+	out, err := runDoctor(t, append([]string{"--json"}, c.args...)...)
+	var r diagnosis.Report
+	if out != "" {
+		if err := json.Unmarshal([]byte(out), &r); err != nil {
+			t.Fatalf("%s: %v:\n%s", c.name, err, out)
+		}
+		if len(strings.Fields(r.Severity.String()+" "+r.Headline)) > 15 || len(r.Steps) > diagnosis.MaxSteps {
+			t.Errorf("%s: the headline or the steps are too long:\n%s", c.name, out)
+		}
+	}
+	all := strings.ReplaceAll(out, `\u003e`, ">") + errorText(err)
+	answer := strings.TrimSuffix(string(r.Storage)+"/"+string(r.Kind), "/")
+	if exitCode(err) != c.code || answer != c.answer || !strings.Contains(all, c.text) || strings.Contains(all, canary) {
+		t.Errorf("%s: exit code %d and %q, want %d, %q and %q:\n%s", c.name, exitCode(err), answer, c.code, c.answer, c.text, all)
+	}
+}
+
+func compressed(t *testing.T, text string, newWriter func(io.Writer) io.WriteCloser) string {
+	t.Helper()
+	var buf bytes.Buffer
+	w := newWriter(&buf)
+	_, err := io.WriteString(w, text)
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return buf.String()
+}
+
+func TestDoctorFiles(t *testing.T) {
+	t.Parallel()
+	file := func(name, text string) string { return tempFile(t, name, text) }
+	gzipped := compressed(t, slowLine, func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) })
+	zstded := compressed(t, slowLine, func(w io.Writer) io.WriteCloser { z, _ := zstd.NewWriter(w); return z })
+	ready := file("a.log", readyLine)
+	rotated := file("b.log.1", readyLine)
+	current := filepath.Join(filepath.Dir(rotated), "b.log")
+	if err := os.WriteFile(current, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const temporary = "jetstream { store_dir: /tmp/js, max_file: 1G }"
+	for _, c := range []doctorCase{
+		{"a log", []string{ready}, exitPass, "none", `"severity": "clear"`},
+		{"gzip", []string{file("n0.log", gzipped)}, exitFail, "yes/slow", "too slow on n0"},
+		{"zstd", []string{file("n0.log", zstded)}, exitFail, "yes/slow", "too slow on n0"},
+		{"truncated gzip", []string{file("n0.log", gzipped[:20])}, exitTool, "", "n0.log"},
+		{"a log and a truncated one", []string{ready, file("n0.log", gzipped[:20])}, exitInconclusive, "unknown", "n0.log"},
+		{"a log with binary and huge lines", []string{file("n0.log", "\x00\xff\n"+strings.Repeat("y", 2<<20)+"\n"+slowLine)}, exitFail, "yes/slow", ""},
+		{"a log and another file", []string{ready, file("notes.txt", strings.Repeat("x\n", 20))}, exitInconclusive, "unknown", "notes.txt"},
+		{"a log and an empty one", []string{ready, file("c.log", "")}, exitInconclusive, "unknown", "c.log"},
+		{"a log that was just rotated", []string{rotated, current}, exitPass, "none", `"severity": "clear"`},
+		{"no line in the time range", []string{ready, "--since", "2030-01-01"}, exitInconclusive, "unknown", ""},
+		{"empty", []string{file("x", "")}, exitUsage, "", "no nats-server log line"},
+		{"NUL bytes", []string{file("x", strings.Repeat("\x00", 5000))}, exitUsage, "", "no nats-server log line"},
+		{"one huge line", []string{file("x", strings.Repeat("x", 3<<20))}, exitUsage, "", "no nats-server log line"},
+		{"another program's log", []string{file("x", "password="+canary+"\n")}, exitUsage, "", "no nats-server log line"},
+		{"an executable", []string{file("x", "\x7fELF\x00"+slowLine)}, exitUsage, "", "executable"},
+		{"a directory of logs", []string{filepath.Dir(ready)}, exitUsage, "", "*.log"},
+		{"a missing file", []string{"missing.log"}, exitUsage, "", "missing.log"},
+		{"an empty argument", []string{""}, exitUsage, "", "empty"},
+
+		{"a peer's disk hung", []string{recordedLogs + "hang-long-again/nats-1.log.gz"}, exitFail, "unknown", "logs of the other nodes"},
+		{"a bundle", []string{recordedBundles + "slow-one.tar.zst"}, exitFail, "likely/slow", "nats-0"},
+		{"a bundle and a log", []string{recordedBundles + "full.tar.zst", ready}, exitUsage, "", "cannot be combined"},
+		{"a heap profile", []string{recordedHeap, "--rss", "562MB", "-v"}, exitPass, "likely/catchup-memory", `"resident": 562000000`},
+		{"--rss without a profile", []string{ready, "--rss", "1GB"}, exitUsage, "", "heap profile"},
+
+		{"a nats.conf", []string{file("nats.conf", temporary)}, exitPass, "yes/not-persistent", "/tmp/js"},
+		{"a ConfigMap", []string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    "+temporary+"\n")}, exitPass, "yes/not-persistent", ""},
+		{"a list of ConfigMaps", []string{file("cm.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "yes/not-persistent", ""},
+		{"two configurations in one list", []string{file("cm.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, "", "give one"},
+		{"an archive", []string{auditArchive(t)}, exitFail, "yes/damaged", "'A > ORDERS' could not be recovered"},
+
+		{"--creds alone", []string{"--creds", "x"}, exitUsage, "", "--server"},
+		{"--probe alone", []string{"--probe", "5s"}, exitUsage, "", "--store"},
+		{"a bad time", []string{ready, "--since", "yesterday"}, exitUsage, "", "2h"},
+		{"an empty time range", []string{ready, "--since", "1h", "--until", "2h"}, exitUsage, "", "before --since"},
+	} {
+		c.run(t)
+	}
+}
+
+// auditArchive writes an archive of nats audit gather with one unhealthy server.
+func auditArchive(t *testing.T) string {
+	t.Helper()
+	var buf bytes.Buffer
+	archive := zip.NewWriter(&buf)
+	for name, text := range map[string]string{
+		"variables": `{"server":{},"data":{"server_id":"A","server_name":"alpha","version":"2.15.3","now":"2026-05-02T03:00:00Z"}}`,
+		"health":    `{"server":{},"data":{"status":"error","error":"JetStream stream 'A > ORDERS' could not be recovered"}}`,
+	} {
+		w, err := archive.Create("capture/clusters/unclustered/alpha/" + name + "/0001.json")
+		if err == nil {
+			_, err = io.WriteString(w, text)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := archive.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return tempFile(t, "audit.zip", buf.String())
+}
+
+// serve returns the URL of an HTTP server that runs until the test ends.
+func serve(t *testing.T, handler http.HandlerFunc) string {
+	s := httptest.NewServer(handler)
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestDoctorAddresses(t *testing.T) {
+	t.Parallel()
+	s := startServerWithSecrets(t)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(nc.Close)
+	closed := listener.Addr().String()
+	if err := listener.Close(); err != nil {
+		t.Fatal(err)
+	}
+	webPage := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") })
+	unauthorized := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	profiler := serve(t, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, recordedHeap) })
+	withPassword := func(url string) string { return strings.Replace(url, "//", "//me:"+canary+"@", 1) }
+	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, s.Client) }
+	natsContext := tempFile(t, "system.json", fmt.Sprintf(`{"url": "nats://%s", "user": "system", "password": %q}`, s.Client, canary))
+	const clear = `"severity": "clear"`
+	oldLog := func(message string) string {
+		return tempFile(t, "alpha.log", "[7] 2020/06/14 02:00:00.000000 "+message+"\n")
+	}
+	for _, c := range []doctorCase{
+		{"healthy", []string{s.Monitor}, exitPass, "none", "No sign of a storage problem on alpha."},
+		{"an endpoint", []string{s.Monitor + "/varz"}, exitPass, "none", clear},
+		{"the same server twice", []string{s.Monitor, strings.Replace(s.Monitor, "127.0.0.1", "localhost", 1)}, exitPass, "none", clear},
+		{"system account", []string{"--server", login("system")}, exitPass, "none", "alpha"},
+		{"context", []string{"--context", natsContext}, exitPass, "none", "alpha"},
+		{"a closed port", []string{closed}, exitTool, "", closed},
+		{"one of two ports closed", []string{s.Monitor, closed}, exitInconclusive, "unknown", "Could not examine http://" + closed},
+		{"a login is required", []string{unauthorized}, exitTool, "", "USER:PASSWORD@HOST"},
+		{"the client port", []string{s.Client}, exitTool, "", "clients"},
+		{"a client URL", []string{login("system")}, exitUsage, "", "for clients"},
+		{"a web page", []string{webPage, s.Monitor}, exitInconclusive, "unknown", webPage},
+		{"a missing context", []string{"--context", "missing", s.Monitor}, exitInconclusive, "unknown", "the system account"},
+		{"another account", []string{"--server", login("app")}, exitTool, "", "system account"},
+		{"an unknown user", []string{"--server", login("nobody"), s.Monitor}, exitInconclusive, "unknown", "the system account"},
+		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap"}, exitPass, "likely/catchup-memory", ""},
+		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, exitUsage, "", "heap profile"},
+		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, exitPass, "yes/slow", "Earlier: "},
+		{"a slow request long ago", []string{s.Monitor, oldLog(`[WRN] Internal subscription on "$JS.API.INFO" took too long: 9m0s`)}, exitPass, "none", "Earlier: "},
+		{"a stream deleted long ago", []string{s.Monitor, oldLog("[WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup")}, exitFail, "yes/damaged", "SHOP > ORDERS"},
+	} {
+		c.run(t)
+	}
+}
+
+// A server is not CLEAR if a proxy blocks an endpoint, even in only one of the two snapshots.
+func TestDoctorBlockedEndpoint(t *testing.T) {
+	t.Parallel()
+	responses := map[string]string{
+		"/varz": `{"server_id":"A","server_name":"alpha","version":"2.15.3"}`, "/healthz": `{"status":"ok"}`,
+		"/jsz": `{"now":"2026-05-02T03:00:00Z"}`, "/raftz": `{}`, "/routez": `{"server_name":"alpha"}`,
+	}
+	const loginPage = "<html>log in</html>"
+	for _, tt := range []struct {
+		path   string
+		status int
+		body   string // empty to block only the first request
+	}{
+		{}, {"/jsz", http.StatusForbidden, loginPage}, {"/varz", http.StatusForbidden, loginPage},
+		{"/healthz", http.StatusOK, loginPage}, {"/healthz", http.StatusNotFound, loginPage},
+		{"/jsz", http.StatusOK, `{"message":"log in"}`}, {"/jsz", http.StatusOK, "null"}, {"/jsz", http.StatusBadGateway, ""},
+	} {
+		var requests atomic.Int32
+		url := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			switch response, known := responses[r.URL.Path]; {
+			case r.URL.Path == tt.path && (requests.Add(1) == 1 || tt.body != ""):
+				w.WriteHeader(tt.status)
+				fmt.Fprint(w, tt.body)
+			case known:
+				fmt.Fprint(w, response)
+			default:
+				http.NotFound(w, r)
+			}
+		})
+		c := doctorCase{fmt.Sprint(tt), []string{url}, exitInconclusive, "unknown", tt.path}
+		if tt.path == "" {
+			c.code, c.answer = exitPass, "none"
+		}
+		c.run(t)
+	}
+}
+
+// A stream that a real server cannot load is found in its store and through its monitoring port.
+func TestDoctorDamagedStream(t *testing.T) {
+	t.Parallel()
+	store := t.TempDir()
+	config := fmt.Sprintf("server_name: alpha\njetstream { store_dir: %q }", store)
+	s := startServer(t, config)
+	nc, err := nats.Connect(s.Client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
 	js, err := jetstream.New(nc)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{canary + ".>"}, Metadata: map[string]string{"token": canary}}); err != nil {
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ORDERS"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.Publish(t.Context(), canary+".1", []byte(canary)); err != nil {
+	s.stop()
+	if err := os.WriteFile(filepath.Join(store, "jetstream", "$G", "streams", "ORDERS", "meta.sum"), []byte("0000000000000000"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return s
-}
-
-// TestDoctorKeepsSecrets: what is secret in URLs, the environment, a server's
-// configuration, its messages and its log is in no output and in no bundle, and a bundle
-// tells the same as the servers did.
-func TestDoctorKeepsSecrets(t *testing.T) {
-	t.Setenv("NATS_PASSWORD", canary)
-	s := patient(t)
-	log := filepath.Join(t.TempDir(), "nats.log")
-	lines := fmt.Sprintf(`[7] 2026/11/22 06:31:08.123456 [INF] Server is ready
-[7] 2026/11/22 06:32:08.123456 [WRN] Internal subscription on "%[1]s.1" took too long: 3.1s
-[7] 2026/11/22 06:32:09.123456 [ERR] Error trying to connect to route (attempt 1): nats-route://route:%[1]s@nats-1:6222
-[7] 2026/11/22 06:32:10.123456 [WRN] Internal subscription on "$JS.API.DIRECT.GET.KV_b.$KV.b.%[1]s" took too long: 3.1s
-[7] 2026/11/22 06:32:11.123456 [ERR] 10.0.0.9:5 - cid:7 - Publish Violation - Subject "orders.%[1]s"
-[7] 2026/11/22 06:32:12.123456 [ERR] 10.0.0.9:5 - lid:8 - Leafnode Error Permissions Violation for Publish to "orders.%[1]s"
-PASSWORD=%[1]s
-`, canary)
-	if err := os.WriteFile(log, []byte(lines), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	bundle := filepath.Join(t.TempDir(), "bundle.tar.zst")
-	seen := []string{
-		"--monitor", fmt.Sprintf("http://me:%s@%s/?token=%[1]s", canary, s.Monitor),
-		"--server", fmt.Sprintf("nats://system:%s@%s", canary, s.Client), "--log", log, "--out", bundle,
-	}
-	live, liveErr := askDoctor(t, seen...)
-	again, err := askDoctor(t, bundle)
-	if live == "" || live != again || exitCode(liveErr) != exitCode(err) {
-		t.Errorf("the bundle tells\n%s\nand the servers told\n%s", again, live)
-	}
-	if info, err := os.Stat(bundle); err != nil || runtime.GOOS != "windows" && info.Mode() != 0o600 {
-		t.Errorf("others can read the bundle, which names streams: %v, %v", info.Mode(), err)
-	}
-	requireNone(t, bundle, "patient", canary)
-	for _, redacted := range []bool{false, true} {
-		if redacted {
-			if _, err := askDoctor(t, append(seen, "--redact")...); exitCode(err) == exitTool {
-				t.Fatal(err)
-			}
-		}
-		kept := unpacked(t, bundle)
-		if strings.Contains(kept, canary) || strings.Contains(kept, "ORDERS") == redacted || accountName.MatchString(kept) == redacted {
-			t.Errorf("redacted %v: it holds a secret, or a name that it must not, or not one that it must", redacted)
-		}
-	}
-}
-
-// accountName finds the account of the patient. The ids of servers and keys are random letters, and may hold its three.
-var accountName = regexp.MustCompile(`\bAPP\b`)
-
-// requireNone looks for secrets in a bundle, and in what each format tells of it, which is what
-// it told of the servers.
-func requireNone(t *testing.T, bundle, server string, secrets ...string) {
-	t.Helper()
-	told := map[string]string{"bundle": unpacked(t, bundle)}
-	for _, format := range []string{"text", "json", "markdown", "html"} {
-		told[format], _ = askDoctor(t, bundle, "-o", format) // its exit code is of the server
-	}
-	for format, text := range told {
-		if !strings.Contains(text, server) {
-			t.Errorf("%s does not tell of %s:\n%s", format, server, text)
-		}
-		for _, secret := range secrets {
-			if strings.Contains(text, secret) {
-				t.Errorf("%s holds a secret", format)
-			}
-		}
-	}
-}
-
-func unpacked(t *testing.T, file string) string {
-	t.Helper()
-	f, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	in, err := input.Decompress(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	data, err := io.ReadAll(in)
-	if err != nil || len(data) == 0 {
-		t.Fatal(len(data), err)
-	}
-	return string(data)
-}
-
-// TestDoctorBadInput: what cannot be looked at is named, with what lets it be, and the rest
-// is diagnosed all the same.
-func TestDoctorBadInput(t *testing.T) {
-	t.Parallel()
-	s := patient(t)
-	port := "http://" + s.Monitor
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free := closed.Addr().String()
-	if err := closed.Close(); err != nil {
-		t.Fatal(err)
-	}
-	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
-	defer page.Close()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // a version without most endpoints and fields
-		if r.URL.Path != "/varz" && r.URL.Path != "/jsz" && r.URL.Path != "/healthz" { // which 2.10.0 has
-			http.NotFound(w, r)
-			return
-		}
-		fmt.Fprint(w, `{"server_id":"A","server_name":"old","version":"2.10.0","status":"ok",`+answeredAt+`}`)
-	}))
-	defer old.Close()
-	guard := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
-	defer guard.Close()
-	context := filepath.Join(t.TempDir(), "system.json")
-	if err := os.WriteFile(context, fmt.Appendf(nil, `{"url": "nats://%s", "user": "system", "password": %q}`, s.Client, canary), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, s.Client) }
-	for _, test := range []struct {
-		name string
-		args []string
-		code int
-		says string
-	}{
-		{"healthy", []string{"--monitor", port}, exitPass, "healthy"},
-		{"one of two answers", []string{"--monitor", port, "--monitor", free}, exitInconclusive, "UNKNOWN http://" + free + " could not be looked at: nothing listens there"},
-		{"closed", []string{"--monitor", free}, exitTool, "nothing listens there"},
-		{"a login", []string{"--monitor", guard.URL}, exitTool, "http://USER:PASSWORD@HOST"},
-		{"clients' port", []string{"--monitor", s.Client}, exitTool, "4222 is for clients"},
-		{"a page", []string{"--monitor", page.URL, "--monitor", port}, exitInconclusive, "no monitoring port of a nats-server"},
-		{"TLS", []string{"--monitor", strings.Replace(port, "http", "https", 1), "--monitor", port}, exitInconclusive, "write http://"},
-		{"older", []string{"--monitor", old.URL}, exitPass, "?"},
-		{"system account", []string{"--server", login("system")}, exitPass, "patient"},
-		{"context", []string{"--context", context}, exitPass, "patient"},
-		{"no context", []string{"--context", "missing", "--monitor", port}, exitInconclusive, "the servers of the system account: log in: "},
-		{"another account", []string{"--server", login("app")}, exitTool, "not one of the system account"},
-		{"unknown user", []string{"--server", login("nobody"), "--monitor", port}, exitInconclusive, "refused"},
-		{"no store", []string{"--store", t.TempDir(), "--monitor", port}, exitInconclusive, "UNKNOWN the store /"},
-		{"no address", []string{"--monitor", "nats://nats-0:4222"}, exitUsage, "it takes the URL"},
-		{"creds alone", []string{"--creds", "x"}, exitUsage, "--server"},
-		{"probe alone", []string{"--probe", "5s"}, exitUsage, "--store"},
-		{"no log", []string{"--log", "missing.log"}, exitUsage, "open the log"},
-		{"no log", []string{"main.go"}, exitUsage, "none is nats-server's"},
-		{"bundle and server", []string{"../doctor/checkup/testdata/checkups/full.tar.zst", "--monitor", port}, exitUsage, "alone"},
+	address, bundle := startServer(t, config).Monitor, filepath.Join(t.TempDir(), "bundle.tar")
+	for _, c := range []doctorCase{
+		{"store", []string{store}, exitFail, "yes/damaged", "ORDERS"},
+		{"monitoring", []string{address}, exitFail, "yes/damaged", "'$G > ORDERS' could not be recovered"},
+		{"both", []string{address, store, "--out", bundle, "--redact"}, exitFail, "yes/damaged", "ORDERS"},
+		{"redacted bundle", []string{bundle}, exitFail, "yes/damaged", "could not be recovered"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			out, err := askDoctor(t, test.args...)
-			told := out + fmt.Sprint(err)
-			if exitCode(err) != test.code || !strings.Contains(strings.Join(strings.Fields(told), " "), test.says) || strings.Contains(told, canary) {
-				t.Errorf("exit code %d, want %d and %q:\n%s", exitCode(err), test.code, test.says, told)
-			}
-		})
+		c.run(t)
+	}
+	if strings.Contains(decompressed(t, bundle), "ORDERS") {
+		t.Error("the redacted bundle names the stream")
+	}
+}
+
+func TestDoctorInterruptedOnOpenPipe(t *testing.T) {
+	stdin, writer := io.Pipe()
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		_, _ = io.WriteString(writer, readyLine) // returns once doctor is reading
+		cancel()
+	}()
+	defer writer.Close()
+	root := newRoot()
+	root.SetArgs([]string{"doctor", "-"})
+	root.SetIn(stdin)
+	if err := root.ExecuteContext(ctx); exitCode(err) != exitInterrupted {
+		t.Errorf("got %v, want an interruption", err)
+	}
+}
+
+func TestParseTime(t *testing.T) {
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	for value, want := range map[string]string{
+		"2h": "2026-11-22T10:00:00Z", "2026-11-22 06:30": "2026-11-22T06:30:00Z", "2026-11-22T07:30:00+01:00": "2026-11-22T06:30:00Z",
+		"yesterday": "", "-2h": "", "25:00": "",
+	} {
+		got, err := parseTime("--since", value, now)
+		if (err != nil) != (want == "") || err == nil && got.UTC().Format(time.RFC3339) != want {
+			t.Errorf("%s: got %v, %v, want %q", value, got, err, want)
+		}
 	}
 }

@@ -3,57 +3,67 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 
-	"storebench/internal/doctor/checkup"
-	"storebench/internal/doctor/finding"
-	"storebench/internal/doctor/servers"
-	"storebench/internal/nats/monitor"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/sys/host"
 	"storebench/internal/worker"
+	"storebench/results"
 )
 
-// TestEndsBetweenLooks: a server that is gone in the second look is told once, and not as a port that is wrong.
-func TestEndsBetweenLooks(t *testing.T) {
-	l := collector{seen: &checkup.Seen{}}
-	l.refused(servers.Watched{Watched: monitor.Watched{
-		Before: &monitor.Look{Server: "n0", Timings: []monitor.Timing{{Endpoint: "varz"}}},
-		After:  &monitor.Look{Timings: []monitor.Timing{{Endpoint: "varz", Error: "refused"}, {Endpoint: "jsz", Error: "refused"}}},
-	}})
-	if m := l.seen.Missed; len(m) != 1 || !m[0].Named || !strings.Contains(m[0].Why, "it has ended") {
-		t.Errorf("%+v", m)
+// A discovered server that times out or refuses connections is not CLEAR, even with a quiet log.
+func TestUnreachableDiscoveredServer(t *testing.T) {
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	for name, ctx := range map[string]context.Context{"timeout": expired, "refused": t.Context()} {
+		c, e := &collector{Options: &Options{}}, &Evidence{Logs: &diagnosis.Analysis{Source: diagnosis.Logs, Checked: "1 log"}}
+		c.selectProcess(e, host.Server{Monitor: "http://127.0.0.1:1"}, serverPaths{})
+		if err := c.queryServers(ctx, e); err != nil {
+			t.Fatal(err)
+		}
+		if r := e.Diagnose(); r.Severity < diagnosis.Inconclusive || r.Storage != diagnosis.Unknown {
+			t.Errorf("%s: got %v, %s: %s", name, r.Severity, r.Storage, r.Headline)
+		}
 	}
 }
 
-// TestFoundAndSilent: no network is to blame where the only server of this machine gives no answer, so its quiet log does not make it clear.
-func TestFoundAndSilent(t *testing.T) {
-	l := collector{Options: &Options{}, seen: &checkup.Seen{}, processes: []host.Server{{Monitor: "http://127.0.0.1:1"}}}
-	late, stop := context.WithTimeout(t.Context(), 0)
-	defer stop()
-	if err := l.watch(late, l.local()); err != nil || len(l.seen.Servers) != 1 {
-		t.Errorf("%+v, %v", l.seen, err)
+func TestHungSource(t *testing.T) {
+	for source, want := range map[diagnosis.Source]diagnosis.Answer{diagnosis.Store: diagnosis.Yes, diagnosis.Logs: diagnosis.Unknown} {
+		gap := (&collector{}).gap(source, "/mnt/x", fmt.Errorf("/mnt/x: %w", worker.ErrTimeout), false)
+		r := (&Evidence{Gaps: []Gap{gap}}).Diagnose()
+		if r.Severity < diagnosis.Inconclusive || r.Storage != want || r.Evidence[0] != "/mnt/x: "+worker.ErrTimeout.Error()+"." {
+			t.Errorf("%s: got %v, %s: %q", source, r.Severity, r.Storage, r.Evidence)
+		}
 	}
 }
 
-// TestFoundAndRefused: neither is it clear where its port refuses connections.
-func TestFoundAndRefused(t *testing.T) {
-	l := collector{Options: &Options{}, seen: &checkup.Seen{}, processes: []host.Server{{Monitor: "http://127.0.0.1:1"}}}
-	if err := l.watch(t.Context(), l.local()); err != nil {
-		t.Fatal(err)
+func TestProbe(t *testing.T) {
+	incident := func(kind results.IncidentKind) ProbeResult {
+		return ProbeResult{Incidents: []results.Incident{{Kind: kind}}}
 	}
-	if c := checkup.Check(l.seen); c.Findings[0].Name != finding.NotLookedAt.Name {
-		t.Errorf("%v: %+v", c.Verdict, c.Findings)
-	}
-}
-
-// TestMiss: a path is said once.
-func TestMiss(t *testing.T) {
-	for what, want := range map[string]string{"the store /mnt/x": "no answer", "a log": "/mnt/x: no answer"} {
-		l := collector{seen: &checkup.Seen{}}
-		l.miss(what, fmt.Errorf("/mnt/x: %w", worker.ErrTimeout), true)
-		if m := l.seen.Missed[0]; m.Why != want || !m.Hangs {
-			t.Errorf("%+v", m)
+	for _, tt := range []struct {
+		name     string
+		result   ProbeResult
+		severity diagnosis.Severity
+		storage  diagnosis.Answer
+		kind     diagnosis.Kind
+	}{
+		{"healthy", ProbeResult{Count: 500, Median: 0.001, P99: 0.030, Max: 0.2}, diagnosis.Clear, diagnosis.None, ""},
+		{"elevated", ProbeResult{Count: 200, Median: 0.025, P99: 0.04, Max: 0.05}, diagnosis.Warning, diagnosis.Likely, diagnosis.Slow},
+		{"slow", ProbeResult{Count: 16, Median: 0.3, P99: 0.31, Max: 0.31}, diagnosis.Failing, diagnosis.Yes, diagnosis.Slow},
+		{"a stall", ProbeResult{Count: 200, Median: 0.001, P99: 0.002, Max: 3}, diagnosis.Failing, diagnosis.Yes, diagnosis.Slow},
+		{"hung", incident(results.Stalled), diagnosis.Failing, diagnosis.Yes, diagnosis.Slow},
+		{"I/O error", incident(results.VolumeError), diagnosis.Failing, diagnosis.Yes, diagnosis.IOError},
+		{"tool error", incident(results.ToolError), diagnosis.Inconclusive, diagnosis.Unknown, ""},
+		{"no samples", ProbeResult{}, diagnosis.Inconclusive, diagnosis.Unknown, ""},
+	} {
+		for _, f := range tt.result.analyze().Findings {
+			if err := f.Validate(); err != nil {
+				t.Error(err)
+			}
+		}
+		if r := (&Evidence{Probe: &tt.result}).Diagnose(); r.Severity != tt.severity || r.Storage != tt.storage || r.Kind != tt.kind {
+			t.Errorf("%s: got %v, %s, %q", tt.name, r.Severity, r.Storage, r.Kind)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -17,19 +18,19 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/faultfs"
 )
 
-// Kinds of cause that doctor has to tell apart.
+// The causes that doctor has to tell apart.
 const (
-	noCause      = "none"
-	storageCause = "storage"
-	cpuCause     = "cpu"
-	networkCause = "network"
+	noCause      = "healthy"
+	slowCause    = string(diagnosis.Slow)
+	fullCause    = string(diagnosis.Full)
+	ioErrorCause = string(diagnosis.IOError)
+	cpuCause     = string(diagnosis.CPU)
+	networkCause = string(diagnosis.Network)
 )
-
-// storageFindings are the findings of doctor that blame storage.
-var storageFindings = []string{"device", "slow-storage", "throttle", "slots", "out-of-space", "io-error", "read-only", "write-failed"}
 
 // doctorCase is a known fault in a real cluster under load.
 type doctorCase struct {
@@ -37,8 +38,8 @@ type doctorCase struct {
 	cluster clusterSpec
 	inject  fault
 	wait    time.Duration // from inject until doctor runs
-	cause   string
-	servers []int // that doctor must name, and no others; nil accepts any
+	cause   string        // a diagnosis.Kind, a diagnosis.Cause or noCause
+	servers []int         // that doctor must name, and no others; nil accepts any
 }
 
 // fault starts a fault that lasts until cluster.heal.
@@ -59,22 +60,22 @@ var (
 var doctorCases = []doctorCase{
 	{"healthy", light, volumeFault(nil), 20 * time.Second, noCause, nil},
 
-	{"slow-one", light, volumeFault(server0, "flush 300ms", "write 50ms"), 30 * time.Second, storageCause, server0},
-	{"slow-all", light, volumeFault(allServers, "flush 300ms", "write 50ms"), 30 * time.Second, storageCause, allServers},
-	{"flush-one-always", mediumAlways, volumeFault(server0, "flush 300ms"), time.Minute, storageCause, server0},
-	{"flush-all-always", mediumAlways, volumeFault(allServers, "flush 300ms"), time.Minute, storageCause, allServers},
-	{"stalls", mediumAlways, volumeFault(server0, "stall 3s every 10s"), time.Minute, storageCause, server0},
-	{"hang", light, volumeFault(server0, "hang after 0s for 60s"), 30 * time.Second, storageCause, server0},
+	{"slow-one", light, volumeFault(server0, "flush 300ms", "write 50ms"), 30 * time.Second, slowCause, server0},
+	{"slow-all", light, volumeFault(allServers, "flush 300ms", "write 50ms"), 30 * time.Second, slowCause, allServers},
+	{"flush-one-always", mediumAlways, volumeFault(server0, "flush 300ms"), time.Minute, slowCause, server0},
+	{"flush-all-always", mediumAlways, volumeFault(allServers, "flush 300ms"), time.Minute, slowCause, allServers},
+	{"stalls", mediumAlways, volumeFault(server0, "stall 3s every 10s"), time.Minute, slowCause, server0},
+	{"hang", light, volumeFault(server0, "hang after 0s for 60s"), 30 * time.Second, slowCause, server0},
 	// The hang covers a WriteFullState, which runs every 2 min and is logged if it takes 1 min.
-	{"hang-long", light, volumeFault(server0, "hang after 70s for 130s"), 210 * time.Second, storageCause, server0},
-	{"throttle", light, ioLimit(5), 20 * time.Second, storageCause, server0},
+	{"hang-long", light, volumeFault(server0, "hang after 70s for 130s"), 210 * time.Second, slowCause, server0},
+	{"throttle", light, ioLimit(5), 20 * time.Second, slowCause, server0},
 	{"semaphore", clusterSpec{workload: workload{streams: 125, consumers: 375, rate: 100, maxBytes: 1 << 20}, ioSemaphore: 6},
-		restartOn("flush 20ms"), 2 * time.Second, storageCause, nil},
+		restartOn("flush 20ms"), 2 * time.Second, slowCause, nil},
 	{"full", clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 4000}, volumeSize: 64 << 20},
-		volumeFault(nil), 45 * time.Second, storageCause, server0},
-	{"io-error", light, volumeFault(server0, "error EIO on write"), 30 * time.Second, storageCause, server0},
+		volumeFault(nil), 45 * time.Second, fullCause, server0},
+	{"io-error", light, volumeFault(server0, "error EIO on write"), 30 * time.Second, ioErrorCause, server0},
 	{"read-only", clusterSpec{workload: lightLoad, mountOptions: []string{"errors=remount-ro"}},
-		volumeFault(server0, "error EIO on flush"), 30 * time.Second, storageCause, server0},
+		volumeFault(server0, "error EIO on flush"), 30 * time.Second, ioErrorCause, server0},
 
 	{"cpu-quota", clusterSpec{workload: heavyLoad}, cpuLimit(0.15), 20 * time.Second, cpuCause, nil},
 
@@ -133,7 +134,7 @@ func newDoctor(r *runner) *cobra.Command {
 			}
 			return cases, nil
 		})
-	cmd.Flags().StringVar(&recordDir, "record", "", "save the servers' logs below `DIR`")
+	cmd.Flags().StringVar(&recordDir, "record", "", "save the servers' logs and doctor's bundles below `DIR`")
 	return cmd
 }
 
@@ -166,44 +167,42 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 	if err := errors.Join(sleep(ctx, healthyTime), d.inject(ctx, c), sleep(ctx, d.wait)); err != nil {
 		return answer{}, err
 	}
-	finding, servers, err := c.diagnose(ctx, storebench)
+	bundle := filepath.Join(t.dir, "bundle.tar.zst")
+	if recordDir != "" {
+		bundle = filepath.Join(recordDir, t.name+".tar.zst")
+		if err := os.MkdirAll(recordDir, 0o755); err != nil {
+			return answer{}, err
+		}
+	}
+	report, servers, err := c.diagnose(ctx, storebench, bundle)
 	if err == nil && recordDir != "" {
 		// A server logs a slow operation only when it ends.
 		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
 	}
-	cause := finding
-	if slices.Contains(storageFindings, finding) {
-		cause = storageCause
+	cause := cmp.Or(string(report.Kind), string(report.Cause))
+	if cause == "" && report.Severity <= diagnosis.Warning {
+		cause = noCause
 	}
-	return answer{finding + onServers(servers), cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
+	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))
+	return answer{text, cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
 }
 
-// diagnose runs doctor on the monitoring ports and logs, and returns its first finding.
-func (c *cluster) diagnose(ctx context.Context, storebench string) (finding string, servers []int, _ error) {
-	argv := []string{storebench, "doctor", "--interval", "3s", "-o", "json"}
+// diagnose runs doctor on the monitoring ports and logs, and returns its report and the servers that it names.
+func (c *cluster) diagnose(ctx context.Context, storebench, bundle string) (report diagnosis.Report, servers []int, _ error) {
+	argv := []string{storebench, "doctor", "--interval", "3s", "--json", "--out", bundle}
 	for i, n := range c.Nodes() {
-		argv = append(argv, "--monitor", n.MonitorURL(), "--log", c.logs[i])
+		argv = append(argv, n.MonitorURL(), c.logs[i])
 	}
 	out, runErr := output(command(ctx, argv...)) // a finding is a non-zero exit code
-	var report struct {
-		Findings []struct {
-			Name  string
-			Nodes []string
-		}
-	}
 	if err := json.Unmarshal(out, &report); err != nil {
-		return "", nil, errors.Join(runErr, err)
+		return report, nil, errors.Join(runErr, err)
 	}
-	if len(report.Findings) == 0 {
-		return noCause, nil, runErr
-	}
-	first := report.Findings[0]
 	for i, n := range c.Nodes() {
-		if slices.Contains(first.Nodes, n.Name) || slices.Contains(first.Nodes, n.MonitorURL()) {
+		if slices.Contains(report.Nodes, n.Name) || slices.Contains(report.Nodes, n.MonitorURL()) {
 			servers = append(servers, i)
 		}
 	}
-	return first.Name, servers, nil
+	return report, servers, nil
 }
 
 // saveLogs writes the logs to dir with neutral names and paths, so that they can be

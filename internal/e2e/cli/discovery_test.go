@@ -77,7 +77,7 @@ func TestDiscoveredLogs(t *testing.T) {
 	}
 	o := clitest.Run(t, "doctor", "--interval", "1s", "-o", "json")
 	for _, log := range logs {
-		if !strings.Contains(o.Stdout+o.Stderr, log+`"`) { // seen through its process
+		if !strings.Contains(o.Stdout+o.Stderr, log+": ") { // seen through its process
 			t.Errorf("%s is not reported", log)
 		}
 	}
@@ -113,7 +113,7 @@ func TestDiscoveredLargeLog(t *testing.T) {
 	fakeServer(t, "-l", sparse(t, filepath.Join(t.TempDir(), "large.log"), "\n"+line))
 	fakeServer(t, "-l", "/etc/hostname")
 	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
-	if !strings.Contains(o.Stdout, "no space left") || !strings.Contains(o.Stdout, "large.log before its last 64 MB") {
+	if !strings.Contains(o.Stdout, "no space left") || !strings.Contains(o.Stdout, "large.log: only its last 64 MiB") {
 		t.Errorf("%s%s", o.Stderr, o.Stdout)
 	}
 }

@@ -25,31 +25,28 @@ func TestHungVolume(t *testing.T) {
 	var all sync.WaitGroup
 	monitor := "http://" + startServer(t, "alpha")
 	for _, tt := range []struct {
-		args  []string
-		names string // the path that the report must name
+		args []string
+		path string // that the report must name
+		code int
 	}{
-		{[]string{"info", v.Path()}, v.Path()},
-		{[]string{"inspect", store}, store},
-		{[]string{"inspect", store, "-o", "json"}, store},
-		{[]string{"logs", log}, log},
-		{[]string{"logs", "--follow", log}, log},
-		{[]string{"doctor", "--log", log, "--monitor", monitor}, log},
-		{[]string{"doctor", "--store", store, "--monitor", monitor}, store},
+		{[]string{v.Path()}, v.Path(), exitFail},
+		{[]string{store}, store, exitFail},
+		{[]string{store, "--json", "--deep"}, store, exitFail},
+		{[]string{"--store", store, monitor}, store, exitFail},
+		{[]string{"--store", store, "--probe", "3s"}, store, exitFail},
+		{[]string{log}, log, exitInconclusive}, // a log may be on any volume
+		{[]string{log, monitor}, log, exitInconclusive},
 	} {
-		cmd := clitest.Command(t, "storebench", tt.args...)
+		cmd := clitest.Command(t, "storebench", append([]string{"doctor"}, tt.args...)...)
 		all.Go(func() {
-			o := clitest.Finish(t, cmd)
-			if o.Code == exitInconclusive && strings.Contains(o.Stdout, "did not finish") {
-				return // on a busy machine the overall deadline can expire before the hang timeout
-			}
-			if o.Code != exitFail || !strings.Contains(o.Stdout, tt.names) || !strings.Contains(o.Stdout, "volume-silent") {
-				t.Errorf("%q: exit code %d, want %d and a hang of %s:\n%s%s", tt.args, o.Code, exitFail, tt.names, o.Stderr, o.Stdout)
+			if o := clitest.Finish(t, cmd); o.Code != tt.code || !strings.Contains(o.Stdout, tt.path) {
+				t.Errorf("%q: exit code %d, want %d and a hang of %s:\n%s%s", tt.args, o.Code, tt.code, tt.path, o.Stderr, o.Stdout)
 			}
 		})
 	}
 	dir := t.TempDir()
 	for _, args := range [][]string{
-		{"inspect", store}, {"info", v.Path()}, {"logs", log}, {"logs", "--follow", log}, {"doctor", "--store", store},
+		{"doctor", store}, {"doctor", log}, {"doctor", "--store", store},
 		{"report", log}, {"report"}, {"compare", log, log}, {"k8s", "collect", "--dir", store, log},
 		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
 		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
@@ -99,9 +96,9 @@ func coldVolume(t *testing.T, fault string) (v *faultfs.Block, store, log string
 func TestSlowVolume(t *testing.T) {
 	t.Parallel()
 	v, _, log := coldVolume(t, "read 1s")
-	for _, args := range [][]string{{"logs", log}, {"info", v.Path()}} {
+	for _, args := range [][]string{{"doctor", log}, {"doctor", v.Path()}} {
 		o := clitest.Run(t, args...)
-		if strings.Contains(o.Stdout+o.Stderr, "volume-silent") || strings.Contains(o.Stdout+o.Stderr, "no answer") {
+		if strings.Contains(o.Stdout+o.Stderr, "not respond") || strings.Contains(o.Stdout+o.Stderr, "no answer") {
 			t.Errorf("%q reports a hang:\n%s%s", args, o.Stderr, o.Stdout)
 		}
 	}

@@ -115,7 +115,7 @@ func TestOversizedFiles(t *testing.T) {
 	t.Parallel()
 	running := make(chan struct{}, 2) // each case takes a CPU and up to maxMemory
 	run, bundle := []string{"report"}, []string{"doctor"}
-	profile, log := []string{"profiles", "show"}, []string{"logs"}
+	profile, log := []string{"profiles", "show"}, []string{"doctor", "--json"}
 	config := []string{"check", t.TempDir(), "--nats-config"}
 	header := fmt.Sprintf(`{"schema":%d,"tool":{"name":"storebench"},`, results.Schema)
 	const round = `{"distribution":{"count":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"bins_nanoseconds":[0,1],"slice_width_nanoseconds":100000000,"slices":[[0,0,0,1]]}}`
@@ -141,7 +141,7 @@ func TestOversizedFiles(t *testing.T) {
 			running <- struct{}{}
 			defer func() { <-running }()
 			path := fill(t, tt.text, tt.item, fileSize)
-			if tt.args[0] == "doctor" {
+			if slices.Equal(tt.args, bundle) {
 				path = toBundle(t, path)
 			}
 			used := runLimited(t, append(slices.Clone(tt.args), path)...)
@@ -194,7 +194,7 @@ func toBundle(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	out := tar.NewWriter(bundle)
-	err = out.WriteHeader(&tar.Header{Name: "seen.json", Mode: 0o600, Size: info.Size()})
+	err = out.WriteHeader(&tar.Header{Name: "evidence.json", Mode: 0o600, Size: info.Size()})
 	if err == nil {
 		_, err = io.Copy(out, in)
 	}

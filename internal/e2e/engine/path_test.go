@@ -104,7 +104,7 @@ func testCommandsUseNoPaths(t *testing.T) {
 		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
 		"plan":    `"$0" plan "$1" --dimension rate --duration 15s`,
 		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
-		"doctor":  `"$0" doctor --store "$1" --probe 10s`,
+		"doctor":  `"$0" doctor --store "$1" --probe 3s`,
 		"clean":   `"$0" clean "$1"`,
 	} {
 		t.Run(name, func(t *testing.T) {

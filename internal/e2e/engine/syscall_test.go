@@ -144,11 +144,11 @@ func TestLastChecksumSyscalls(t *testing.T) {
 	}
 }
 
-func TestInspectOnlyReads(t *testing.T) {
+func TestDoctorOnlyReads(t *testing.T) {
 	store := t.TempDir()
 	writeStore(t, store)
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
-		"inspect", store, "--deep", "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
+		"doctor", store, "--deep", "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
 	of := regexp.QuoteMeta(store)
 	if opened := count(lines, `openat\(.*`+of+`.*O_RDONLY`); opened < 10 {
 		t.Fatalf("only %d files of the store were opened:\n%s", opened, strings.Join(lines, "\n"))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/doctor/machine"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/host"
@@ -20,33 +22,23 @@ import (
 	"storebench/results/system"
 )
 
-// info is the part of the JSON output of storebench info that these tests read.
-type info struct {
-	Hints   []struct{ Name, What string } `json:"findings"`
-	Volume  system.Volume
-	Machine host.Facts
+// doctorReport is the part of the output of doctor --json -v that these tests read.
+type doctorReport struct {
+	diagnosis.Report
+	Details struct{ Machine machine.Facts }
 }
 
-func parseInfo(t *testing.T, text string) (e info) {
+func parseDoctorReport(t *testing.T, text string) (r doctorReport) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(text), &e); err != nil {
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	return e
+	return r
 }
 
-func (e info) hint(name string) string {
-	for _, h := range e.Hints {
-		if h.Name == name {
-			return h.What
-		}
-	}
-	return ""
-}
-
-// info describes a real nats-server without revealing the secrets in its command line,
+// doctor describes a real nats-server without revealing the secrets in its command line,
 // environment and configuration.
-func TestInfoHidesSecrets(t *testing.T) {
+func TestDoctorHidesProcessSecrets(t *testing.T) {
 	dir := t.TempDir()
 	program, err := os.Executable()
 	must(t, err)
@@ -66,7 +58,7 @@ func TestInfoHidesSecrets(t *testing.T) {
 	})
 
 	document, page := filepath.Join(dir, "facts.json"), filepath.Join(dir, "facts.html")
-	o := clitest.Run(t, "info", dir, "--verbose", "-o", "text", "-o", "json="+document, "-o", "html="+page, "-o", "markdown="+page+".md")
+	o := clitest.Run(t, "doctor", dir, "--interval", "0s", "--verbose", "-o", "text", "-o", "json="+document, "-o", "html="+page, "-o", "markdown="+page+".md")
 	all := o.Stdout + o.Stderr
 	for _, file := range []string{document, page, page + ".md"} {
 		data, err := os.ReadFile(file)
@@ -75,13 +67,10 @@ func TestInfoHidesSecrets(t *testing.T) {
 		}
 		all += string(data)
 		if file == document {
-			e := parseInfo(t, string(data))
+			e := parseDoctorReport(t, string(data))
 			s := e.server(t, server)
 			if s.StoreDir != filepath.Join(dir, "store") || s.Slots != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
 				t.Errorf("%+v", s)
-			}
-			if e.hint("few-slots") == "" || e.hint("max-file-store") == "" {
-				t.Errorf("%+v", e.Hints)
 			}
 			if s := e.server(t, versioned); s.Version != natsfs.TestedVersion {
 				t.Errorf("version %q, want %s", s.Version, natsfs.TestedVersion)
@@ -111,26 +100,36 @@ func startNamed(t *testing.T, program string, args ...string) *exec.Cmd {
 }
 
 // server returns the description of a process.
-func (e info) server(t *testing.T, of *exec.Cmd) host.Server {
+func (e doctorReport) server(t *testing.T, of *exec.Cmd) host.Server {
 	t.Helper()
-	i := slices.IndexFunc(e.Machine.Servers, func(s host.Server) bool { return s.PID == of.Process.Pid })
+	i := slices.IndexFunc(e.Details.Machine.Host.Servers, func(s host.Server) bool { return s.PID == of.Process.Pid })
 	if i < 0 {
-		t.Fatalf("%s is not listed: %+v", of, e.Machine.Servers)
+		t.Fatalf("%s is not listed: %+v", of, e.Details.Machine.Host.Servers)
 	}
-	return e.Machine.Servers[i]
+	return e.Details.Machine.Host.Servers[i]
 }
 
-func TestInfoOnHungVolume(t *testing.T) {
+func TestDoctorOnHungFUSE(t *testing.T) {
 	t.Parallel()
 	v := fuse(t)
-	got := parseInfo(t, clitest.Run(t, "info", v.Path(), "-o", "json").Stdout)
-	if got.Volume.MountPoint != v.Path() || !strings.HasPrefix(got.Volume.FileSystem, "fuse") || got.hint("fuse") == "" {
-		t.Errorf("%+v, %+v", got.Volume, got.Hints)
+	got := parseDoctorReport(t, clitest.Run(t, "doctor", v.Path(), "--json", "-v").Stdout).Details.Machine.Volume
+	if got.MountPoint != v.Path() || !strings.HasPrefix(got.FileSystem, "fuse") {
+		t.Errorf("%+v", got)
 	}
 	hang(t, v)
-	o := clitest.Run(t, "info", v.Path(), "-o", "json")
+	o := clitest.Run(t, "doctor", v.Path(), "--json", "-v")
 	expect(t, o, 3)
-	if got := parseInfo(t, o.Stdout); !got.Volume.Unresponsive || got.Hints[0].Name != "volume-silent" || got.Machine.Memory == nil {
+	if r := parseDoctorReport(t, o.Stdout); !r.Details.Machine.Volume.Unresponsive || r.Storage != diagnosis.Yes || r.Kind != diagnosis.Slow {
+		t.Error(o.Stdout)
+	}
+}
+
+// The probe finds a slow disk below an idle store, which no other source can show.
+func TestDoctorProbe(t *testing.T) {
+	t.Parallel()
+	o := clitest.Run(t, "doctor", fuse(t, "fsync 300ms").Path(), "--probe", "3s", "--json")
+	expect(t, o, 3)
+	if r := parseDoctorReport(t, o.Stdout); r.Storage != diagnosis.Yes || r.Kind != diagnosis.Slow {
 		t.Error(o.Stdout)
 	}
 }
