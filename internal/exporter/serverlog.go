@@ -22,7 +22,7 @@ type logCollector struct {
 
 func newLogCollector(registry prometheus.Registerer, file string, log *logger) *logCollector {
 	e := &logCollector{file: file, log: log, last: time.Now()}
-	e.lines = newCounter("storebench_log_lines_total", "Lines of nats-server's log by what they tell, as storebench logs names it; other is all else.", "kind")
+	e.lines = newCounter("storebench_log_lines_total", "Lines of the nats-server log by type of message.", "kind")
 	for _, kind := range serverlog.Kinds() {
 		e.lines.WithLabelValues(string(kind)) // start at 0, so that the first event is an increase
 	}
