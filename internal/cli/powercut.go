@@ -232,7 +232,7 @@ func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log
 }
 
 func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) error {
-	f, err := file.Open(ctx, false, func() {})
+	f, err := file.Open(ctx)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
 	"storebench/internal/doctor/store"
 	"storebench/internal/input"
@@ -110,7 +109,7 @@ func (e *Evidence) validate() error {
 		return errors.New("a server's snapshot is missing")
 	case e.Store != nil && e.Store.Store == nil:
 		return errors.New("the store is missing")
-	case slices.ContainsFunc(e.Heaps, func(p *memory.Profile) bool { return p == nil || p.Profile == nil }):
+	case slices.Contains(e.Heaps, nil):
 		return errors.New("a heap profile is missing")
 	}
 	return nil

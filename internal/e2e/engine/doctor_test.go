@@ -19,7 +19,6 @@ import (
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
-	"storebench/results/system"
 )
 
 // doctorReport is the part of the output of doctor --json -v that these tests read.
