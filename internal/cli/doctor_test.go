@@ -112,17 +112,18 @@ func TestDoctorFiles(t *testing.T) {
 		{"a missing file", []string{"missing.log"}, exitUsage, "", "missing.log"},
 		{"an empty argument", []string{""}, exitUsage, "", "empty"},
 
-		{"a peer's disk hung", []string{recordedLogs + "hang-long-again/nats-1.log.gz"}, exitFail, "unknown", "logs of the other nodes"},
-		{"a bundle", []string{recordedBundles + "slow-one.tar.zst"}, exitFail, "likely/slow", "nats-0"},
+		{"a peer's disk hung", []string{recordedLogs + "hang-long-again/nats-1.log.gz"}, exitInconclusive, "unknown", "Add the log of nats-0"},
+		{"a bundle", []string{recordedBundles + "slow-one.tar.zst"}, exitFail, "yes/slow", "too slow on nats-0"},
 		{"a bundle and a log", []string{recordedBundles + "full.tar.zst", ready}, exitUsage, "", "cannot be combined"},
-		{"a heap profile", []string{recordedHeap, "--rss", "562MB", "-v"}, exitPass, "likely/catchup-memory", `"resident": 562000000`},
+		{"a small heap", []string{recordedHeap}, exitPass, "none", "on receiver-2.15.3."},
+		{"a heap profile of a large process", []string{recordedHeap, "--rss", "3GB", "-v"}, exitPass, "likely/catchup-memory", `"resident": 3000000000`},
 		{"--rss without a profile", []string{ready, "--rss", "1GB"}, exitUsage, "", "heap profile"},
 
 		{"a nats.conf", []string{file("nats.conf", temporary)}, exitPass, "yes/not-persistent", "/tmp/js"},
 		{"a ConfigMap", []string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    "+temporary+"\n")}, exitPass, "yes/not-persistent", ""},
 		{"a list of ConfigMaps", []string{file("cm.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "yes/not-persistent", ""},
 		{"two configurations in one list", []string{file("cm.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, "", "give one"},
-		{"an archive", []string{auditArchive(t)}, exitFail, "yes/damaged", "'A > ORDERS' could not be recovered"},
+		{"an archive", []string{auditArchive(t)}, exitFail, "likely/damaged", "'A > ORDERS' could not be recovered"},
 
 		{"--creds alone", []string{"--creds", "x"}, exitUsage, "", "--server"},
 		{"--probe alone", []string{"--probe", "5s"}, exitUsage, "", "--store"},
@@ -199,7 +200,7 @@ func TestDoctorAddresses(t *testing.T) {
 		{"a missing context", []string{"--context", "missing", s.Monitor}, exitInconclusive, "unknown", "the system account"},
 		{"another account", []string{"--server", login("app")}, exitTool, "", "system account"},
 		{"an unknown user", []string{"--server", login("nobody"), s.Monitor}, exitInconclusive, "unknown", "the system account"},
-		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap"}, exitPass, "likely/catchup-memory", ""},
+		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap", "--rss", "3GB"}, exitPass, "likely/catchup-memory", ""},
 		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, exitUsage, "", "heap profile"},
 		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, exitPass, "yes/slow", "Earlier: "},
 		{"a slow request long ago", []string{s.Monitor, oldLog(`[WRN] Internal subscription on "$JS.API.INFO" took too long: 9m0s`)}, exitPass, "none", "Earlier: "},
@@ -271,7 +272,7 @@ func TestDoctorDamagedStream(t *testing.T) {
 	address, bundle := startServer(t, config).Monitor, filepath.Join(t.TempDir(), "bundle.tar")
 	for _, c := range []doctorCase{
 		{"store", []string{store}, exitFail, "yes/damaged", "ORDERS"},
-		{"monitoring", []string{address}, exitFail, "yes/damaged", "'$G > ORDERS' could not be recovered"},
+		{"monitoring", []string{address}, exitFail, "likely/damaged", "'$G > ORDERS' could not be recovered"},
 		{"both", []string{address, store, "--out", bundle, "--redact"}, exitFail, "yes/damaged", "ORDERS"},
 		{"redacted bundle", []string{bundle}, exitFail, "yes/damaged", "could not be recovered"},
 	} {

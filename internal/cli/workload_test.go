@@ -95,7 +95,7 @@ func TestWorkloadFrom(t *testing.T) {
 		{"a port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
 		{"the cipher is asked for", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
 		{"the version is asked for", []string{refusing(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
-		{"jsz is refused", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"for jsz: it is refused"}},
+		{"jsz is refused", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
 		{"the system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
 		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
 		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},

@@ -101,7 +101,7 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 	case isURL:
 		return serverArg, nil
 	case strings.HasPrefix(arg, "nats://") || strings.HasPrefix(arg, "tls://"):
-		return "", cmderr.Usagef("%s is for clients: give the monitoring address, such as nats-0:8222, or log in to the system account with --server %[1]s --creds FILE", arg)
+		return "", cmderr.Usagef("a nats:// or tls:// URL is for clients: give the monitoring address, such as nats-0:8222, or log in to the system account with --server URL --creds FILE")
 	case inherited || arg == "-":
 		return logArg, nil
 	}

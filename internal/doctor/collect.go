@@ -3,9 +3,9 @@ package doctor
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -225,9 +225,12 @@ func readHeap(ctx context.Context, name string) (*memory.Profile, error) {
 		return nil, err
 	}
 	defer in.Close()
-	p, err := memory.Read(filepath.Base(name), in)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	p, err := memory.Read(name, in)
+	if err == nil {
+		p.Name = profileSuffix.ReplaceAllString(filepath.Base(name), "")
 	}
-	return p, nil
+	return p, err
 }
+
+// profileSuffix matches the usual extensions of a heap profile.
+var profileSuffix = regexp.MustCompile(`\b(\.(pb|gz|pprof|prof|out))+$`)

@@ -111,7 +111,7 @@ func (p *Profile) finding() (f diagnosis.Finding, ok bool) {
 		indirect = p.bytesOf([]string{"consumer-blocks"})
 	}
 	switch {
-	case catchup > half:
+	case catchup > half && p.Heap.Bytes >= largeHeap:
 		f.Storage, f.Summary = diagnosis.Yes, "Catch-up buffers use most of the heap of {node}"
 	case catchup+indirect > half:
 		f.Storage, f.Summary = diagnosis.Likely, "A catch-up probably uses most of the heap of {node}"

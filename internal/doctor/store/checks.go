@@ -107,8 +107,7 @@ var checks = []check{{
 		"restart cannot open the stream. A copy that did not preserve file times looks the same.",
 	steps: []diagnosis.Step{
 		diagnosis.CopyStore,
-		{Text: "If the server is running, do not restart it yet. Changing the stream's description rewrites meta.inf with the current key.", Command: "nats stream edit STREAM --description TEXT"},
-		{Text: "Check the store again.", Command: "storebench doctor {store}"},
+		{Text: "If the server is running, back up the stream before the next restart.", Command: "nats stream backup STREAM BACKUP_DIR"},
 	},
 }, {
 	id: "files-denied", severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Permission,
