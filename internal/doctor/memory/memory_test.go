@@ -53,7 +53,7 @@ func TestAnalyze(t *testing.T) {
 	}{
 		"small catch-up":       {load(t, "receiver-2.15.3", 1), diagnosis.None, "Catch-up (receiver)"},
 		"large catch-up":       {load(t, "receiver-2.15.3", 100), diagnosis.Yes, "Catch-up (receiver)"},
-		"large resident size":  {resident, diagnosis.Yes, "GiB resident"},
+		"large resident size":  {resident, diagnosis.Likely, "GiB resident"},
 		"sender 2.12.4":        {load(t, "sender-2.12.4", 100), diagnosis.Likely, "Send buffers"},
 		"sender 2.15.3":        {load(t, "sender-2.15.3", 100), diagnosis.Likely, "Consumers: cached blocks"},
 		"service imports":      {load(t, "requests-2.15.3", 100), diagnosis.None, "Service imports"},
