@@ -69,7 +69,7 @@ func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 
 // selectProcess adds the log and the monitoring address of a local server to the sources.
 func (c *collector) selectProcess(e *Evidence, p host.Server, paths serverPaths) {
-	if p.Log != "" {
+	if p.Log != "" && !slices.Contains(c.logs, paths.Log) {
 		c.logs = append(c.logs, paths.Log)
 	}
 	s, err := monitor.Found(p.Monitor)

@@ -15,6 +15,9 @@ import (
 // catch-up and a kill that is attributed to it.
 const loopWindow = time.Hour
 
+// minOrderlyLoop is the number of short runs that make a restart loop even if they end with a shutdown.
+const minOrderlyLoop = 3
+
 // lifecycleFindings returns the findings that follow from comparing a node's starts.
 func lifecycleFindings(nodes []*node, observations []observation) (findings []diagnosis.Finding) {
 	for _, n := range nodes {
@@ -120,13 +123,13 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	var chain, loop []*run
 	var killed *run
 	for _, r := range n.runs {
-		if !r.failed() {
+		if !r.failed() && !r.shortLived() {
 			continue
 		}
 		if len(chain) > 0 && r.end.Sub(chain[len(chain)-1].end) > loopWindow {
 			chain = nil
 		}
-		if chain = append(chain, r); len(chain) > 1 {
+		if chain = append(chain, r); len(chain) >= minOrderlyLoop || len(chain) > 1 && r.failed() && chain[len(chain)-2].failed() {
 			loop = chain
 		}
 		if r.killed() && !r.oom && !r.seen[serverlog.UnitFailed] {
@@ -138,7 +141,7 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	case loop != nil:
 		f = fact("restart-loop", "{node} is in a restart loop", checkExitReason)
 		f.Since, f.Until = loop[0].end, loop[len(loop)-1].end
-		f.Evidence = []string{fmt.Sprintf("%s ended abnormally %s%s.", n.name, times(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", at(f.Until)))}
+		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, times(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", at(f.Until)))}
 		if slices.ContainsFunc(loop, (*run).interruptedRecovery) {
 			f.Storage = diagnosis.Unknown
 			f.Evidence = append(f.Evidence, "It was stopped before it had recovered its streams, as happens when a slow volume exceeds a startup probe.")

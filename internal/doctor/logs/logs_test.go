@@ -87,10 +87,11 @@ func render(t testing.TB, r *diagnosis.Report) string {
 }
 
 func TestVerdicts(t *testing.T) {
+	const dialFailed = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.3:6222: i/o timeout"
 	for _, tt := range []struct{ name, log, want, id string }{
 		{"orderly restart", start(0, recovering) + logAt(1, elected) + stop(900) + logAt(900, unhealthy) + start(910, recovering) + logAt(911, unhealthy) + logAt(912, elected), "clear none", ""},
 		{"peer restart", start(0) + logAt(900, "[INF] 10.0.0.2:6222 - rid:7 - Router connection closed: Client Closed", "[INF] JetStream cluster no metadata leader",
-			"[ERR] Error trying to connect to route (attempt 1): connection refused") + logAt(905, elected), "clear none", ""},
+			"[ERR] Error trying to connect to route (attempt 1): connection refused") + logAt(905, elected, "[INF] 10.0.0.2:6222 - rid:8 - Route connection created"), "clear none", ""},
 		{"other warnings", start(0) + logAt(5, "[ERR] 10.0.0.9:5100 - cid:7 - authentication error"), "warning none", ""},
 		{"slow client blocks a read loop", logAt(0, "[INF] 10.0.0.8:5100 - cid:8 - Slow Consumer Detected: WriteDeadline of 10s exceeded", clientWait), "warning none", ""},
 
@@ -137,6 +138,11 @@ func TestVerdicts(t *testing.T) {
 		{"OOM kill", "[ 8812.110000] Out of memory: Killed process 77 (nats-server) total-vm:9123456kB", "failing none", "out-of-memory"},
 		{"one kill", start(0) + start(600), "warning none", "unclean-restart"},
 		{"restart loop", start(0) + start(60) + start(120), "failing none", "restart-loop"},
+		{"two orderly restarts", start(0) + stop(30) + start(60) + stop(90) + start(120), "clear none", ""},
+		{"a loop of orderly restarts", start(0) + stop(30) + start(60) + stop(90) + start(120) + stop(150) + start(180), "failing none", "restart-loop"},
+		{"a peer that is late", start(0) + logAt(1, dialFailed) + logAt(5, "[INF] 10.0.0.3:6222 - rid:9 - Route connection created"), "clear none", ""},
+		{"a peer that never connects", start(0) + logAt(1, dialFailed), "warning none", ""},
+		{"full Raft queue before 2.7", "[WRN] RAFT [a - S-R3F-b] AppendEntry failed to be placed on internal channel", "unknown unknown", "backlog"},
 		{"kills during recovery", logAt(0, "[INF] Starting nats-server", restored) + logAt(30, "[INF] Starting nats-server", restored) + start(60), "failing unknown", "restart-loop"},
 		{"kills after a long catch-up", start(0) + logAt(1200, "[INF] Catchup for stream 'APP > ORDERS' complete (took 19m0s)") + start(1300) + start(1500), "failing likely catchup-memory", "catchup-kills"},
 

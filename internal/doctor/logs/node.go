@@ -23,6 +23,7 @@ type segment struct {
 	started, stopped  time.Time // start of the process and of its shutdown
 	active            bool      // the process started or connected to a peer
 	warned            bool      // it logged a warning that is not routine
+	dialing           bool      // its latest attempt to connect to a route failed
 	panicked          bool
 	inStack           bool // past the innermost nats-server frame of a panic
 }
@@ -71,8 +72,10 @@ func storeDirIn(text string) string { return storeDirPattern.FindString(text) }
 // describe records what e says about the server itself.
 func (s *segment) describe(e *serverlog.Event) {
 	switch e.Kind {
-	case serverlog.Starting, serverlog.RouteCreated, serverlog.Ready:
+	case serverlog.Starting, serverlog.Ready:
 		s.active = true
+	case serverlog.RouteCreated:
+		s.active, s.dialing = true, false
 	case serverlog.ServerName:
 		if len(e.Subject) != serverIDLength {
 			s.name = truncate(e.Subject)
@@ -122,6 +125,11 @@ func (r *run) killed() bool {
 // failed reports whether the process ended abnormally, or was stopped before it was ready.
 func (r *run) failed() bool {
 	return r.killed() || r.seen[serverlog.Died] || r.seen[serverlog.Panic] || r.replaced && r.segment != nil && !r.seen[serverlog.Ready]
+}
+
+// shortLived reports whether the process was replaced within the time in which a failing probe restarts a pod.
+func (r *run) shortLived() bool {
+	return r.replaced && !r.start.IsZero() && r.end.Sub(r.start) < probeWindow
 }
 
 // buildNodes assigns the segments to nodes, sorted by name. A segment without a server name takes

@@ -37,6 +37,7 @@ type groups struct {
 type group struct {
 	diagnosis.WarningGroup
 	segments []*segment
+	dials    bool // failed attempts to connect to a route
 }
 
 // add counts e if it is a warning, a slow consumer or a closed route, and not part of every startup.
@@ -50,7 +51,7 @@ func (g *groups) add(seg *segment, e *serverlog.Event) {
 		}
 		notice = true
 	case serverlog.RouteDialFailed:
-		notice = seg.active && e.Count < maxRoutineDials
+		notice, seg.dialing = e.Count < maxRoutineDials, seg.stopped.IsZero()
 	case serverlog.TemporaryStore, serverlog.Stack:
 		return
 	default:
@@ -58,7 +59,8 @@ func (g *groups) add(seg *segment, e *serverlog.Event) {
 			return
 		}
 	}
-	if !seg.started.IsZero() && e.At.Sub(seg.started) < startupGrace && (notice || containsAny(e.Text, routineWarnings...)) {
+	starting := !seg.started.IsZero() && e.At.Sub(seg.started) < startupGrace
+	if starting && e.Kind != serverlog.RouteDialFailed && (notice || containsAny(e.Text, routineWarnings...)) {
 		return
 	}
 	if g.byPattern == nil {
@@ -77,6 +79,7 @@ func (g *groups) add(seg *segment, e *serverlog.Event) {
 		g.byPattern[string(g.key)] = entry
 	}
 	entry.Count++
+	entry.dials = e.Kind == serverlog.RouteDialFailed
 	entry.First, entry.Last = earliest(entry.First, e.At), latest(entry.Last, e.At)
 	if entry.Notice {
 		stopping := !seg.stopped.IsZero() && e.At.Sub(seg.stopped) > -time.Second
@@ -125,6 +128,9 @@ func (g *groups) list(nodeOf map[*segment]*node) (list []diagnosis.WarningGroup)
 		w := g.byPattern[pattern].WarningGroup
 		for _, seg := range g.byPattern[pattern].segments {
 			w.Nodes = append(w.Nodes, nodeOf[seg].name)
+			if g.byPattern[pattern].dials && seg.dialing {
+				w.Notice = false // no route was established afterwards
+			}
 		}
 		w.Nodes = slices.Compact(slices.Sorted(slices.Values(w.Nodes)))
 		list = append(list, w)

@@ -28,13 +28,12 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 			}
 		}
 	}
-	var remote []string
-	var answered int
+	var remote, answered []string
 	for _, s := range all {
 		a.Nodes = append(a.Nodes, s.node())
 		if s.Answered() {
-			answered++
-			a.Checked = fmt.Sprintf("%s, 2 snapshots %s apart", measure.Plural(answered, "server"), page.Duration(s.elapsed()))
+			answered = append(answered, s.label)
+			a.Checked = fmt.Sprintf("%s; 2 snapshots %s apart", page.Names(answered), page.Duration(s.elapsed()))
 		}
 		if s.Process == nil {
 			remote = append(remote, s.label)

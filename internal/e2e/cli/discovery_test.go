@@ -71,13 +71,12 @@ func TestDiscoveredLogs(t *testing.T) {
 	if _, err := pipe.WriteString(slowLine); err != nil {
 		t.Fatal(err)
 	}
-	logs := []string{fifo, link, "/dev/zero"}
-	for _, log := range logs {
+	for _, log := range []string{fifo, link, "/dev/zero"} {
 		fakeServer(t, "-l", log)
 	}
 	o := clitest.Run(t, "doctor", "--interval", "1s", "-o", "json")
-	for _, log := range logs {
-		if !strings.Contains(o.Stdout+o.Stderr, log+": ") { // seen through its process
+	for _, log := range []string{fifo, "/dev/zero"} { // the link is resolved
+		if !strings.Contains(o.Stdout+o.Stderr, log+": ") {
 			t.Errorf("%s is not reported", log)
 		}
 	}

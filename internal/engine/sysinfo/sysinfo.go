@@ -43,15 +43,9 @@ const (
 	parallelStores = 4 // each worker takes about 50 MB
 )
 
-// Collect returns the facts of dir's volume and of the machine. If the volume hangs, its facts
-// come from the mount table and are marked Unresponsive. Other failures are in the machine's Unread.
-func Collect(ctx context.Context, dir string) (system.Volume, host.Facts, error) {
-	_, rest := Machine(ctx, dir)
-	return rest()
-}
-
-// Machine is Collect in two phases: it returns the machine's facts without waiting for volumes,
-// and rest waits for them. With an empty dir it inspects only the servers' stores.
+// Machine returns the machine's facts without waiting for volumes. rest waits for the volume of
+// dir and for the servers' stores; dir may be empty. If the volume hangs, its facts come from the
+// mount table and are marked Unresponsive. Other failures are in the machine's Unread.
 func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
 	var on system.Volume
 	var err error

@@ -32,10 +32,6 @@ func serverSemaphore(s *server.Server) unsafe.Pointer
 //go:linkname serverKeyGen github.com/nats-io/nats-server/v2/server.(*Server).jsKeyGen
 func serverKeyGen(s *server.Server, jsKey, info string) func([]byte) ([]byte, error)
 
-//nats:func (s *Server) decryptMeta(sc StoreCipher, ekey, buf []byte, acc, context string) ([]byte, bool, error)
-//go:linkname serverDecryptMeta github.com/nats-io/nats-server/v2/server.(*Server).decryptMeta
-func serverDecryptMeta(s *server.Server, sc server.StoreCipher, ekey, buf []byte, acc, context string) ([]byte, bool, error)
-
 //nats:func newFileStoreWithCreated(fcfg FileStoreConfig, cfg StreamConfig, created time.Time, prf, oldprf keyGen) (*fileStore, error)
 //go:linkname newFileStoreWithCreated github.com/nats-io/nats-server/v2/server.newFileStoreWithCreated
 func newFileStoreWithCreated(fcfg server.FileStoreConfig, cfg server.StreamConfig, created time.Time, prf, oldprf func([]byte) ([]byte, error)) (unsafe.Pointer, error)

@@ -149,9 +149,6 @@ func BatchesFsyncs(version string) bool { return atLeast(version, 15, 0) }
 // TooOld reports whether version is older than 2.10, the oldest whose log format is supported.
 func TooOld(version string) bool { return ValidateVersion(version) == nil && !atLeast(version, 10, 0) }
 
-// LogsFailedSync reports whether version logs a failed fsync of a block.
-func LogsFailedSync(version string) bool { return atLeast(version, 14, 0) }
-
 // HasPreferredLeader reports whether version honors the preferred server in a stepdown request.
 func HasPreferredLeader(version string) bool { return atLeast(version, 11, 0) }
 

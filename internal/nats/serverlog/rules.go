@@ -28,6 +28,9 @@ var rules = []rule{
 	{RaftOverrun, "Leader falling behind", "", ""},
 	{RaftOverrun, "Quorum paused", "", ""},
 	{RaftOverrun, "Learner overrun", "", ""},
+	{Other, "AppendEntry failed to be placed", "corrupt entry", ""},
+	{RaftOverrun, "AppendEntry", " failed to be placed", ""}, // before v2.7, the queues were bounded channels
+	{RaftOverrun, "Failed to place ", " chan", ""},
 	{IngestDropped, "Dropping messages due to excessive stream ingest", "", ""},
 	{APIUnavailable, "JetStream ", "limit reached, dropping", ""},
 	{APIUnavailable, "JetStream API limit exceeded", "", ""},
