@@ -25,6 +25,20 @@ import (
 // canary is a secret that must appear in no output.
 const canary = "canary-secret"
 
+// relativeTempDir returns a store directory that doctor does not recognize as temporary.
+func relativeTempDir(t *testing.T) string {
+	t.Helper()
+	cwd, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := filepath.Rel(cwd, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // startServerWithSecrets starts a healthy server named alpha with the canary in its
 // configuration, a stream and a message.
 func startServerWithSecrets(t *testing.T) *testServer {
@@ -36,7 +50,7 @@ accounts {
 }
 system_account: SYSTEM
 jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
-`, canary, t.TempDir()))
+`, canary, relativeTempDir(t)))
 	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Client))
 	if err != nil {
 		t.Fatal(err)

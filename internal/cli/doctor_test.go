@@ -187,6 +187,7 @@ func TestDoctorAddresses(t *testing.T) {
 	}
 	for _, c := range []doctorCase{
 		{"healthy", []string{s.Monitor}, exitPass, "none", "No sign of a storage problem on alpha."},
+		{"a temporary store", []string{startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir())).Monitor}, exitPass, "yes/not-persistent", "/jetstream NEW_DIR/"},
 		{"an endpoint", []string{s.Monitor + "/varz"}, exitPass, "none", clear},
 		{"the same server twice", []string{s.Monitor, strings.Replace(s.Monitor, "127.0.0.1", "localhost", 1)}, exitPass, "none", clear},
 		{"system account", []string{"--server", login("system")}, exitPass, "none", "alpha"},

@@ -133,6 +133,8 @@ func classifyFile(name string) (argKind, error) {
 		return "", fmt.Errorf("%s: %w; give a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
 	case info.IsDir():
 		return classifyDir(name)
+	case info.Mode()&os.ModeDevice != 0:
+		return "", fmt.Errorf("%s is a device: give a directory on its file system", name)
 	case !info.Mode().IsRegular():
 		return logArg, nil
 	}
@@ -176,7 +178,7 @@ func classifyDir(dir string) (argKind, error) {
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error
 	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Type().IsRegular() && strings.Contains(e.Name(), ".log") }) {
-		return "", fmt.Errorf("%s holds logs but no JetStream store: give the files (%s), or examine its volume with --store", dir, filepath.Join(dir, "*.log*"))
+		return "", fmt.Errorf("%s holds logs but no JetStream store: give the files, as in %s", dir, filepath.Join(dir, "*.log*"))
 	}
 	return volumeArg, nil
 }

@@ -67,6 +67,11 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if !o.namesSources() && len(e.Servers) == 0 && e.Store == nil && e.Logs == nil && len(c.processes) > 0 {
+		for i := range e.Gaps { // the machine's facts alone do not clear a server
+			e.Gaps[i].Required = true
+		}
+	}
 	c.link(e)
 	return e, c.checkNotEmpty(e)
 }
@@ -102,6 +107,9 @@ func (c *collector) run(ctx context.Context, e *Evidence, stages []stage) error 
 // link completes the evidence with facts that span sources.
 func (c *collector) link(e *Evidence) {
 	e.Local = diagnosis.Node{Name: "this machine", StoreDir: strings.TrimPrefix(c.storeDir, c.storeRoot)}
+	if e.Store != nil {
+		e.Local.StoreDir = diagnosis.StoreDirOf(e.Store.Store.Dir)
+	}
 	if name, err := os.Hostname(); err == nil {
 		e.Local.Name = name
 	}

@@ -76,7 +76,7 @@ func (c *collector) selectProcess(e *Evidence, p host.Server, paths serverPaths)
 	if p.Monitor == "" || err != nil {
 		e.Gaps = append(e.Gaps, Gap{
 			Source: diagnosis.Monitoring, Target: fmt.Sprintf("nats-server with PID %d", p.PID),
-			Reason: "no monitoring port is known; set http_port in nats.conf, or give its address",
+			Reason: "no monitoring port is known; run as the server's user or as root, set http_port in nats.conf, or give the address",
 		})
 		return
 	}

@@ -2,8 +2,8 @@ package doctor
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
@@ -11,7 +11,6 @@ import (
 	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
 	"storebench/internal/doctor/store"
-	"storebench/internal/page"
 )
 
 // Evidence is everything that was collected. A report depends on nothing else, so a bundle
@@ -40,7 +39,12 @@ type Gap struct {
 	Hung     bool `json:"hung,omitempty"` // its volume did not respond
 }
 
-func (g Gap) String() string { return g.Target + ": " + g.Reason }
+func (g Gap) String() string {
+	if strings.HasPrefix(g.Reason, g.Target+" ") {
+		return g.Reason
+	}
+	return g.Target + ": " + g.Reason
+}
 
 func (e *Evidence) merge(part *Evidence) {
 	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
@@ -121,9 +125,8 @@ func downgradePast(findings, live []diagnosis.Finding, now time.Time) []diagnosi
 		if f.Severity = min(f.Severity, diagnosis.Warning); troubled || f.Storage == diagnosis.Unknown {
 			f.Severity = diagnosis.Clear
 		}
-		f.Summary, f.Urgent = "Earlier: "+f.Summary, ""
-		f.Evidence = slices.Concat([]string{fmt.Sprintf("The last sign of it was logged at %s.", page.Time(f.Until))}, f.Evidence)
-		f.Steps = []diagnosis.Step{diagnosis.ProbeDisk}
+		f.MarkPast()
+		f.Steps, f.Urgent = []diagnosis.Step{diagnosis.ProbeDisk}, ""
 	}
 	return findings
 }

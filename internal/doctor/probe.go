@@ -63,6 +63,7 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 		return nil, err
 	}
 	profile.Resolve(false)
+	profile.Thresholds = nil // an undecided one would add rounds
 	profile.MaxDuration = profiles.Duration(c.Probe + probeOverhead)
 	for i := range profile.Steps {
 		if s := &profile.Steps[i]; s.Name == step {

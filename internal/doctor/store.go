@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
@@ -62,7 +63,9 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
 		_, _ = volume.DirectRead(v) // hangs on a dead disk even if the store is in the page cache
 	}
 	dir, err := storedir.Find(t.Dir)
-	if err != nil {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; run as the server's user or as root", err)
+	} else if err != nil {
 		return cmderr.AsUsage(err)
 	}
 	server := serverUsing(t.Dir, t.Servers)

@@ -16,6 +16,7 @@ import (
 
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/sys/userfile"
+	"storebench/internal/worker"
 )
 
 // Log is a log file, or "-" for stdin.
@@ -25,14 +26,51 @@ type Log struct {
 	IdleTimeout time.Duration
 }
 
-// Read calls add for each event of the log, which may be compressed.
+// silenceTimeout ends the reading of a pipe whose writer neither writes nor closes it. It exceeds
+// worker.IdleTimeout, which detects a hung volume.
+const silenceTimeout = 20 * time.Second
+
+var errSilent = fmt.Errorf("no input for %v; if it comes from kubectl logs, omit --follow", silenceTimeout)
+
+// Read calls add for each event of the log, which may be compressed. It returns an error if the
+// input stalls.
 func (l Log) Read(ctx context.Context, add func(serverlog.Event)) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(silenceTimeout, func() { cancel(errSilent) })
+	defer silence.Stop()
+	err := l.read(ctx, func() { silence.Reset(silenceTimeout) }, add)
+	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
+		return fmt.Errorf("%s: %w", l.Name, errSilent)
+	}
+	return err
+}
+
+// progressWriter calls progress after each write.
+type progressWriter struct {
+	io.Writer
+	progress func()
+}
+
+func (w progressWriter) Write(p []byte) (int, error) {
+	defer w.progress()
+	return w.Writer.Write(p)
+}
+
+func (l Log) read(ctx context.Context, progress func(), add func(serverlog.Event)) error {
 	in, err := l.Open(ctx)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	r, err := Decompress(in)
+	// A read of stdin cannot be canceled, so it happens in another goroutine.
+	piped, out := io.Pipe()
+	context.AfterFunc(ctx, func() { out.CloseWithError(worker.CommandError(ctx, context.Cause(ctx))) })
+	go func() {
+		_, err := io.Copy(progressWriter{out, progress}, in)
+		out.CloseWithError(err)
+	}()
+	r, err := Decompress(piped)
 	if err == nil {
 		err = serverlog.Parser{Now: time.Now()}.Read(r, add)
 	}

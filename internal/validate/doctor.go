@@ -180,7 +180,8 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
 	}
 	cause := cmp.Or(string(report.Kind), string(report.Cause))
-	if cause == "" && report.Severity <= diagnosis.Warning {
+	// The test cluster's stores are temporary, which doctor rightly warns of.
+	if (cause == "" || report.Kind == diagnosis.NotPersistent) && report.Severity <= diagnosis.Warning {
 		cause = noCause
 	}
 	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))

@@ -62,8 +62,9 @@ var kindSteps = map[Kind][]Step{
 		KernelLog,
 	},
 	NotPersistent: {
-		{"Copy the store of {node} to a persistent volume before the next restart.", "cp -a {store} NEW_DIR"},
-		{"Check that volume, then set store_dir to it.", "storebench check NEW_DIR"},
+		{"Check a directory on a persistent volume.", "storebench check NEW_DIR"},
+		{"Pause publishers and consumers, and copy the store there before {node} stops.", "cp -a {store}/jetstream NEW_DIR/"},
+		{"Set store_dir to NEW_DIR and restart. Keep the old store until the message counts match.", "nats stream report"},
 	},
 	Permission: {
 		{"On {node}, compare the store's owner and mode with the user that runs nats-server.", "storebench doctor {store}"},

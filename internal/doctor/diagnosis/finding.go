@@ -7,6 +7,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +87,7 @@ func (s *Severity) UnmarshalText(text []byte) error {
 // Placeholders in [Finding.Summary], [Finding.Urgent] and the fields of a [Step].
 const (
 	NodeName = "{node}"  // the nodes of the finding
-	StoreDir = "{store}" // the store directory of its first node, or STORE_DIR
+	StoreDir = "{store}" // the store_dir of its first node, or STORE_DIR
 )
 
 // Finding is one conclusion of an analyzer.
@@ -158,6 +159,15 @@ func (f Finding) Validate() error {
 	return fmt.Errorf("finding %s (%q): %s", f.ID, f.Summary, problem)
 }
 
+// MarkPast labels f as history and states when it was last seen. It does not change the severity.
+func (f *Finding) MarkPast() {
+	const label = "Earlier: "
+	if !strings.HasPrefix(f.Summary, label) {
+		f.Summary = label + f.Summary
+		f.Evidence = slices.Concat([]string{"The last sign of it was logged at " + page.Time(f.Until) + "."}, f.Evidence)
+	}
+}
+
 func (f Finding) blamesStorage() bool { return f.Storage == Yes || f.Storage == Likely }
 
 // isSymptom reports whether f is an effect whose cause is open.
@@ -210,7 +220,23 @@ type Analysis struct {
 type Node struct {
 	Name     string `json:"name"`
 	Version  string `json:"version,omitempty"`
-	StoreDir string `json:"store_dir,omitempty"`
+	StoreDir string `json:"store_dir,omitempty"` // as in nats.conf: the parent of the jetstream directory
+}
+
+// StoreDirOf returns the store_dir for the jetstream directory that a server reports.
+func StoreDirOf(jetstreamDir string) string {
+	if parent := strings.TrimSuffix(strings.TrimSuffix(jetstreamDir, "/jetstream"), `\jetstream`); parent != "" {
+		return parent
+	}
+	return jetstreamDir
+}
+
+var temporaryPath = regexp.MustCompile(`^(?:/private)?/(?:tmp|var/tmp|var/folders|dev/shm|(?:var/)?run)/|(?i:\\Temp\\)`)
+
+// IsTemporary reports whether path is below a directory that the operating system empties at boot
+// or periodically.
+func IsTemporary(path string) bool {
+	return temporaryPath.MatchString(path) && !strings.HasPrefix(path, "/run/media/")
 }
 
 // WarningGroup counts log messages of one pattern. They are quoted, not interpreted.

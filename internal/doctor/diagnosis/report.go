@@ -200,6 +200,8 @@ func (r *Report) headline(summary string) string {
 		position = " Storage is not ruled out."
 	case r.Storage == None && r.Findings[0].explainsSymptoms():
 		position = " Storage is not the cause."
+	case r.Storage == None && slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity > Clear && f.blamesStorage() }):
+		position = " No sign that storage caused it."
 	case r.Storage == None:
 		position = " No sign of a storage problem."
 	}

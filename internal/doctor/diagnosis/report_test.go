@@ -52,7 +52,7 @@ func TestAnswer(t *testing.T) {
 		{"a risk", []Finding{advisory, temporaryDir}, Warning, Yes, NotPersistent, "The store of n0 is temporary."},
 		{"a symptom", []Finding{slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
 		{"a risk explains no symptom", []Finding{temporaryDir, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
-		{"a risk explains no crash", []Finding{temporaryDir, crash}, Failing, None, "", "n1 crashed. No sign of a storage problem."},
+		{"a risk explains no crash", []Finding{temporaryDir, crash}, Failing, None, "", "n1 crashed. No sign that storage caused it."},
 		{"a fault explains a symptom", []Finding{lostQuorum, slowDisk}, Failing, Yes, Slow, "Storage is too slow on n0."},
 		{"a milder fault does too", []Finding{lostQuorum, suspectDisk}, Failing, Likely, Slow, "Storage may be too slow on host."},
 		{"a measured cause explains a symptom", []Finding{lostQuorum, measuredCPU}, Failing, None, "", "n0 is CPU-bound. Storage is not the cause."},

@@ -170,17 +170,25 @@ func bucket(buckets map[bucketKey]*tally, key bucketKey) *tally {
 	return buckets[key]
 }
 
+// pastAfter is the time for which a log must continue after a finding to make it history.
+const pastAfter = 6 * time.Hour
+
 // Analyze returns the findings for the lines added so far.
 func (a *Analyzer) Analyze() diagnosis.Analysis {
 	result := diagnosis.Analysis{Source: diagnosis.Logs}
 	nodes, nodeOf := buildNodes(a.segments)
 	var first, last time.Time
 	for _, n := range nodes {
-		result.Nodes = append(result.Nodes, diagnosis.Node{Name: n.name, Version: n.version, StoreDir: n.storeDir})
+		result.Nodes = append(result.Nodes, diagnosis.Node{Name: n.name, Version: n.version, StoreDir: diagnosis.StoreDirOf(n.storeDir)})
 		first, last = earliest(first, n.first), latest(last, n.last)
 	}
 	observations := a.observations(nodes, nodeOf)
 	result.Findings = slices.Concat(incidentFindings(nodes, observations), lifecycleFindings(nodes, observations), a.coverage(nodes))
+	for i, f := range result.Findings {
+		if !f.Until.IsZero() && last.Sub(f.Until) > pastAfter {
+			result.Findings[i].MarkPast()
+		}
+	}
 	if a.selected == 0 {
 		return result
 	}

@@ -84,6 +84,10 @@ var errorRules = []errorRule{
 			}
 			return true
 		}},
+	{[]signal{kernelError}, storageFinding("kernel-io-error", diagnosis.Likely, diagnosis.IOError, "The kernel of {node} reports I/O errors",
+		"The log does not show whether the store is on that device."), nil},
+	{[]signal{blockedInIO}, storageFinding("blocked-in-io", diagnosis.Likely, diagnosis.Slow, "The volume of {node} probably hung",
+		"A thread of nats-server was blocked in the kernel for minutes."), nil},
 	{faults(serverlog.AccountLimit), storageFinding("account-limit", diagnosis.Likely, diagnosis.Full, "An account has reached its JetStream limit on {node}"),
 		withSteps(diagnosis.Step{Text: "Compare the account's usage with its limits, and raise them.", Command: "nats account info"}, findLargestStreams)},
 
@@ -94,6 +98,9 @@ var errorRules = []errorRule{
 		func(in *incident, t *total, f *diagnosis.Finding) bool {
 			if slices.Contains(t.subjects, "oom-kill") {
 				f.Summary, f.Steps = "{node} ran out of memory", []diagnosis.Step{raiseMemory}
+			} else if strings.Contains(t.example, "thread exhaustion") {
+				f.Storage, f.Summary, f.Steps = diagnosis.Unknown, "{node} ran out of threads", nil
+				f.Evidence = []string{"Each blocked system call occupies a thread, so a hung volume can cause this."}
 			} else if containsAny(t.example, "panic: ", "fatal error: ", "nats-io/") {
 				f.Summary, f.Steps = "{node} crashed", nil
 			}

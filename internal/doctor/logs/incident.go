@@ -38,7 +38,7 @@ func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []obse
 	for key, t := range a.buckets {
 		n := nodeOf[key.segment]
 		switch key.signal {
-		case healthFailed, notCurrent:
+		case healthFailed, notCurrent, metaAwaited:
 			if n.isStartupNoise(n.runIndex(t.first, key.segment), t, unhealthy) {
 				continue
 			}

@@ -87,6 +87,7 @@ func render(t testing.TB, r *diagnosis.Report) string {
 }
 
 func TestVerdicts(t *testing.T) {
+	const noRouting = "[WRN] Waiting for routing to be established..."
 	const dialFailed = "[ERR] Error trying to connect to route (attempt 1): dial tcp 10.0.0.3:6222: i/o timeout"
 	for _, tt := range []struct{ name, log, want, id string }{
 		{"orderly restart", start(0, recovering) + logAt(1, elected) + stop(900) + logAt(900, unhealthy) + start(910, recovering) + logAt(911, unhealthy) + logAt(912, elected), "clear none", ""},
@@ -143,6 +144,15 @@ func TestVerdicts(t *testing.T) {
 		{"a peer that is late", start(0) + logAt(1, dialFailed) + logAt(5, "[INF] 10.0.0.3:6222 - rid:9 - Route connection created"), "clear none", ""},
 		{"a peer that never connects", start(0) + logAt(1, dialFailed), "warning none", ""},
 		{"full Raft queue before 2.7", "[WRN] RAFT [a - S-R3F-b] AppendEntry failed to be placed on internal channel", "unknown unknown", "backlog"},
+		{"waiting for routes", start(0, recovering) + logAt(10, noRouting) + logAt(70, noRouting) + logAt(130, noRouting), "failing unknown", "meta-leader-awaited"},
+		{"waiting for routes at startup", start(0, recovering) + logAt(2, noRouting) + logAt(5, elected), "clear none", ""},
+		{"a user named like an error", start(0) + logAt(5, `[ERR] 10.0.0.9:5100 - cid:7 - authentication error - User "no space left on device"`), "warning none", ""},
+		{"a client's error", start(0) + "nats: error: nats: API error: code=503 err_code=10077 description=write /data/jetstream/A/streams/S/msgs/1.blk: no space left on device", "failing yes full", "volume-full"},
+		{"kernel I/O error", start(0) + "[ 8812.110000] blk_update_request: I/O error, dev sdb, sector 1234", "failing likely io-error", "kernel-io-error"},
+		{"kubectl describe", start(0) + "      Reason:       OOMKilled", "failing none", "crash"},
+		{"stack dump in fsync", start(0) + "SIGQUIT: quit\ngoroutine 5 [syscall, 12 minutes]:\nsyscall.Fsync(...)\n", "failing likely slow", "blocked-in-io"},
+		{"stack dump in a brief fsync", start(0) + "SIGQUIT: quit\ngoroutine 5 [syscall]:\nsyscall.Fsync(...)\n", "failing none", "crash"},
+		{"thread exhaustion", start(0) + "fatal error: thread exhaustion", "failing unknown", "crash"},
 		{"kills during recovery", logAt(0, "[INF] Starting nats-server", restored) + logAt(30, "[INF] Starting nats-server", restored) + start(60), "failing unknown", "restart-loop"},
 		{"kills after a long catch-up", start(0) + logAt(1200, "[INF] Catchup for stream 'APP > ORDERS' complete (took 19m0s)") + start(1300) + start(1500), "failing likely catchup-memory", "catchup-kills"},
 

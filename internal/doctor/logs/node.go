@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
 )
 
@@ -25,6 +26,7 @@ type segment struct {
 	warned            bool      // it logged a warning that is not routine
 	dialing           bool      // its latest attempt to connect to a route failed
 	panicked          bool
+	inLongSyscall     bool // in the stack of a goroutine that has been in a system call for minutes
 	inStack           bool // past the innermost nats-server frame of a panic
 }
 
@@ -151,7 +153,7 @@ func buildNodes(segments []*segment) ([]*node, map[*segment]*node) {
 		n := cmp.Or(byName[name], &node{name: name})
 		byName[name], nodeOf[s] = n, n
 		if s.storeDir != "" || s.temporary {
-			n.storeDir, n.temporary = s.storeDir, s.temporary || isTemporary(s.storeDir)
+			n.storeDir, n.temporary = s.storeDir, s.temporary || diagnosis.IsTemporary(s.storeDir)
 		}
 		n.version = cmp.Or(s.version, n.version)
 		n.first, n.last = earliest(n.first, s.first), latest(n.last, s.last)
@@ -225,8 +227,3 @@ func nodeNames(nodes []*node) (names []string) {
 	}
 	return names
 }
-
-var temporaryDir = regexp.MustCompile(`^(?:/private)?/(?:tmp|var/tmp|var/folders|dev/shm|run/shm|run/user)/|(?i:\\Temp\\)`)
-
-// isTemporary reports whether the operating system clears dir at a reboot or periodically.
-func isTemporary(dir string) bool { return temporaryDir.MatchString(dir) }

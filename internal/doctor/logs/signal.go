@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
 )
 
@@ -38,6 +39,7 @@ const (
 	apiBacklog   signal = "API unavailable"
 	noQuorum     signal = "no quorum"
 	leaderless   signal = "no meta leader"
+	metaAwaited  signal = "waiting for a meta leader"
 	healthFailed signal = "health check failed"
 	notCurrent   signal = "not current"
 	catchupFail  signal = "catch-up failed"
@@ -61,6 +63,8 @@ const (
 	crashed       signal = "crash"
 	crashedOnFile signal = "crash in recovery"
 	fatal         signal = "fatal error"
+	kernelError   signal = "kernel I/O error"
+	blockedInIO   signal = "blocked in I/O"
 )
 
 // faultSignal returns the signal of lines with the given fault.
@@ -75,7 +79,8 @@ var kindSignals = map[serverlog.Kind]signal{
 	serverlog.WriteError: writeFailed, serverlog.SnapshotFailed: writeFailed, serverlog.OutOfResources: disabled,
 	serverlog.StateDamaged: indexDamaged, serverlog.StateOutdated: indexOutdated, serverlog.MessagesLost: messagesLost,
 	serverlog.RestoreFailed: notLoaded, serverlog.Orphaned: orphaned, serverlog.Panic: crashed,
-	serverlog.UnitFailed: crashed, serverlog.Died: fatal,
+	serverlog.UnitFailed: crashed, serverlog.Died: fatal, serverlog.MetaLeaderAwaited: metaAwaited,
+	serverlog.KernelIOError: kernelError, serverlog.KernelHungTask: blockedInIO,
 }
 
 // reported reports whether lines with this signal are left to the rules instead of being listed as warnings.
@@ -94,6 +99,8 @@ var (
 	createRequest  = regexp.MustCompile(`^\$JS\.API\.(?:STREAM|CONSUMER)\.(?:CREATE|DURABLE\.CREATE|UPDATE|DELETE)\.`)
 	encodingTimes  = regexp.MustCompile(`marshal: ([\d.]+s), s2: ([\d.]+s)`)
 	assetGroupFile = regexp.MustCompile(`[/\\]_js_[/\\]([SC]-R\d+[FM]-\w+)`)
+	longSyscall    = regexp.MustCompile(`\[syscall, \d+ minutes`)
+	fileSyscall    = regexp.MustCompile(`^syscall\.(?i:fsync|fdatasync|pwrite|pread|renameat|unlinkat|openat)\(`)
 	// decoderFrame matches the functions that parse a store's files.
 	decoderFrame = regexp.MustCompile(`\.(?:readTermVote|recoverFullState|recoverMsg|indexCacheBuf|msgFromBuf|rebuildState)|^decode(?:Consumer|Peer)State`)
 )
@@ -145,6 +152,12 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 	case serverlog.Panic:
 		s.panicked, s.inStack = true, false
 	case serverlog.Stack:
+		if strings.HasPrefix(e.Text, "goroutine ") {
+			s.inLongSyscall = longSyscall.MatchString(e.Text)
+		} else if s.inLongSyscall && fileSyscall.MatchString(e.Text) {
+			s.inLongSyscall = false
+			return blockedInIO
+		}
 		if e.Subject == "" || s.inStack {
 			break
 		}
@@ -159,7 +172,7 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 
 // shutdownNoise are the kinds that are normal while a server shuts down.
 var shutdownNoise = []serverlog.Kind{
-	serverlog.HealthcheckFailed, serverlog.NotCurrent, serverlog.NoQuorum, serverlog.RouteClosed, serverlog.CatchupFailed, serverlog.APIUnavailable,
+	serverlog.HealthcheckFailed, serverlog.NotCurrent, serverlog.MetaLeaderAwaited, serverlog.NoQuorum, serverlog.RouteClosed, serverlog.CatchupFailed, serverlog.APIUnavailable,
 }
 
 func classifyFault(e *serverlog.Event) signal {
@@ -167,7 +180,7 @@ func classifyFault(e *serverlog.Event) signal {
 	case e.Fault == serverlog.Corrupt && e.Kind == serverlog.StateDamaged:
 		return indexDamaged
 	case e.Fault == serverlog.Missing:
-		if m := assetGroupFile.FindStringSubmatch(e.Text); m != nil && !isTemporary(storeDirIn(e.Text)) {
+		if m := assetGroupFile.FindStringSubmatch(e.Text); m != nil && !diagnosis.IsTemporary(storeDirIn(e.Text)) {
 			e.Subject = m[1]
 			return groupMissing
 		}

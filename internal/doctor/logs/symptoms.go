@@ -46,6 +46,7 @@ var symptomRules = []struct {
 		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.who(),
 			cmp.Or(page.If(t.took > electionTime, "for %s", t.upTo()), "at the end of the log"))
 	}},
+	{"meta-leader-awaited", "{node} could not reach a metadata leader", []signal{metaAwaited}, true, quoteLines},
 	{"unhealthy", "Health checks failed on {node}", []signal{healthFailed}, true, quoteLines},
 	{"backlog", "{node} could not keep up", []signal{overrun, apiBacklog}, false, quoteLines},
 	{"catchup-failed", "Replicas failed to catch up on {node}", []signal{catchupFail, replicaReset, raftRetry}, false, func(in *incident, t *total) string {

@@ -23,7 +23,7 @@ const (
 
 // routineWarnings occur in healthy clusters, mostly during restarts and elections.
 var routineWarnings = []string{
-	"Plaintext passwords", "Waiting for routing", "Expected first catchup entry", "Detected another leader", "JetStream Encryption is Beta",
+	"Plaintext passwords", "Expected first catchup entry", "Detected another leader", "JetStream Encryption is Beta",
 	"Error flushing", "raft: ", "store is closed", "could not subscribe to progress inbox", "Detected orphaned NRG",
 	"Metalayer blocking snapshot", "deprecated", "Maximum payloads over", "Health check OK", "Cache lookup", "on catchup request",
 }

@@ -22,7 +22,7 @@ func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
 	var a analyzer
 	if c.StoreDir == "" {
 		a.report(temporaryStore, "%s does not set store_dir. Unless the command line does, streams are stored in /tmp/nats.", file)
-	} else if isTemporary(c.StoreDir) {
+	} else if diagnosis.IsTemporary(c.StoreDir + "/") {
 		a.report(temporaryStore, "%s sets store_dir to %s, which is emptied at boot or periodically.", file, c.StoreDir)
 	}
 	if c.MaxFileStore == 0 {

@@ -71,7 +71,7 @@ func (a *analyzer) checkStoreMount(s host.Server) {
 		if !inspected {
 			a.report(notPersistent, "%s stores in %s, on %s.", name, s.StoreDir, m.FileSystem)
 		}
-	case isTemporary(s.StoreDir) && (m == nil || !strings.HasPrefix(m.Point, "/tmp/")):
+	case diagnosis.IsTemporary(s.StoreDir+"/") && (m == nil || !diagnosis.IsTemporary(m.Point)):
 		a.report(temporaryStore, "%s stores in %s, which is emptied at boot or periodically.", name, s.StoreDir)
 	case m != nil && m.FileSystem == "overlay" && !inspected:
 		a.report(containerLayer, "%s stores in %s, in its container's writable layer.", name, s.StoreDir)
@@ -103,8 +103,6 @@ func (a *analyzer) checkStoreLimits(s host.Server) {
 		a.report(f, "%s stores %s with %s free. Without max_file_store, the limit is %s of the space at startup.", name, page.Size(used), page.Size(s.Store.Available), percent(defaultStoreShare))
 	}
 }
-
-func isTemporary(dir string) bool { return isWithin(dir, "/tmp") || isWithin(dir, "/dev/shm") }
 
 // parseMemLimit returns the bytes of a GOMEMLIMIT value, or 0 if it is off or invalid.
 func parseMemLimit(text string) int64 {

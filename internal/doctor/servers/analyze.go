@@ -61,7 +61,7 @@ func (s *server) node() diagnosis.Node {
 	}
 	if v := s.varz(); v != nil {
 		if n.Version = v.Version; v.JetStream.Config != nil {
-			n.StoreDir = cmp.Or(n.StoreDir, strings.TrimSuffix(v.JetStream.Config.StoreDir, "/jetstream"))
+			n.StoreDir = cmp.Or(n.StoreDir, diagnosis.StoreDirOf(v.JetStream.Config.StoreDir))
 		}
 	}
 	return n

@@ -66,6 +66,8 @@ func groupByCluster(samples []Sample) (all []*server, clusters []*cluster) {
 		s.peers = slices.DeleteFunc(slices.Clone(s.cluster.servers), func(o *server) bool { return o == s })
 		if s.label = s.name; s.cluster.name != "" && slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name && o.cluster != s.cluster }) {
 			s.label = s.cluster.name + "/" + s.name
+		} else if v := s.varz(); v != nil && v.Name == v.ID && s.After.Server != "" { // no server_name
+			s.label = s.After.Server
 		}
 	}
 	for _, c := range clusters {

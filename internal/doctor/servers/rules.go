@@ -183,6 +183,10 @@ var rules = []rule{
 		when: checks{lowFreeSpace}, unless: checks{noFreeSpace},
 	},
 	{
+		id: "temporary-store", summary: "The store of {node} is in a temporary directory", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.NotPersistent,
+		when: checks{temporaryStore},
+	},
+	{
 		id: "stream-not-recovered", summary: "Streams could not be loaded from the store on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
 		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.InspectStore},
 	},

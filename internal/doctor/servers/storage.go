@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
 	"storebench/results"
@@ -271,4 +272,11 @@ func storeMissing(s *server) string {
 		}
 	}
 	return page.If(stored > 0, "%s reports %s in file streams, but %s has no files.", s.label, page.Size(int64(stored)), p.StoreDir)
+}
+
+// temporaryStore accepts a volume that is mounted below a temporary directory.
+func temporaryStore(s *server) string {
+	dir := s.node().StoreDir
+	mounted := s.Process != nil && s.Process.Mount != nil && diagnosis.IsTemporary(s.Process.Mount.Point)
+	return page.If(diagnosis.IsTemporary(dir+"/") && !mounted, "%s stores its data in %s, which a reboot or a periodic cleanup erases.", s.label, dir)
 }

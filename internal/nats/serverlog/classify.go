@@ -22,6 +22,9 @@ var rulesByInitial = func() (index [256][]rule) {
 var (
 	// failureWords matches a message without a level that reports a failure.
 	failureWords = regexp.MustCompile(`(?i)\b(?:errors?|timed? ?out|unable|fail(?:ed|ure)|violation|invalid|refused|rejected|exceeded|segfault|killed|aborted|denied)\b`)
+	quotedText   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+	// apiError matches the code of a JetStream API error, as clients print it.
+	apiError = regexp.MustCompile(`\berr_code=10\d{3}\b|^nats: error: .*\(10\d{3}\)`)
 	// closedError matches the errors of work that was interrupted by a shutdown or deferred by Raft.
 	closedError = regexp.MustCompile(`store is closed|(?:stream|consumer) closed|stream has been stopped|server is not running` +
 		`|raft: (?:node is closed|no snapshot available|snapshot )|: maximum (?:messages|bytes)`)
@@ -49,6 +52,9 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.extract(message[len(r.prefix):])
 	}
 	if e.Level == Unknown || e.Level >= Warning || r.fault != "" {
+		if by == connection && strings.Contains(message, `"`) { // a client chooses its name, user and subjects
+			message = quotedText.ReplaceAllString(message, `""`)
+		}
 		e.Fault = cmp.Or(findFault(message, by, by == store || by == raft || inStore(e.Kind)), r.fault)
 		if r.fault == MemoryLimit {
 			e.Fault = MemoryLimit
@@ -65,7 +71,7 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 	case e.Fault != "" && e.Subject == "":
 		e.Subject = printable(name, maxName)
 	}
-	return known || by == store || by == raft || by == connection && e.Level != Unknown ||
+	return known || e.Fault != "" && apiError.MatchString(message) || by == store || by == raft || by == connection && e.Level != Unknown ||
 		logged && e.Level != Info && (e.Fault != "" || hasServerWords(message)) || e.Level == Unknown && strings.HasPrefix(message, "JetStream ")
 }
 

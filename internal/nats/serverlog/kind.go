@@ -24,17 +24,18 @@ const (
 
 // Symptoms of slow storage, which CPU shortage and network faults can also cause.
 const (
-	StreamLag         Kind = "stream-lag"         // over 10,000 proposed messages are not applied
-	AcksPastEnd       Kind = "acks-past-end"      // acks for messages that the local replica lacks; Count of them
-	AppendsPending    Kind = "appends-pending"    // Count of cached Raft entries, Bytes
-	RaftOverrun       Kind = "raft-overrun"       // a leader stepped down or a follower paused because of its backlog
-	IngestDropped     Kind = "ingest-dropped"     // a stream's inbound queue overflowed
-	APIUnavailable    Kind = "api-unavailable"    // JetStream API requests were dropped, queued or not answered
-	NoQuorum          Kind = "no-quorum"          // repeated while it lasts
-	HealthcheckFailed Kind = "healthcheck-failed" // /healthz returned an error
-	NotCurrent        Kind = "not-current"        // a replica or the meta layer is behind, or has no leader yet
-	CatchupDone       Kind = "catchup-done"       // Took, since v2.11
-	CatchupFailed     Kind = "catchup-failed"     // a stream's catch-up stalled or failed, or the stream was reset
+	StreamLag         Kind = "stream-lag"          // over 10,000 proposed messages are not applied
+	AcksPastEnd       Kind = "acks-past-end"       // acks for messages that the local replica lacks; Count of them
+	AppendsPending    Kind = "appends-pending"     // Count of cached Raft entries, Bytes
+	RaftOverrun       Kind = "raft-overrun"        // a leader stepped down or a follower paused because of its backlog
+	IngestDropped     Kind = "ingest-dropped"      // a stream's inbound queue overflowed
+	APIUnavailable    Kind = "api-unavailable"     // JetStream API requests were dropped, queued or not answered
+	NoQuorum          Kind = "no-quorum"           // repeated while it lasts
+	HealthcheckFailed Kind = "healthcheck-failed"  // /healthz returned an error
+	NotCurrent        Kind = "not-current"         // a replica or the meta layer is behind
+	MetaLeaderAwaited Kind = "meta-leader-awaited" // repeated until the server reaches a meta leader
+	CatchupDone       Kind = "catchup-done"        // Took, since v2.11
+	CatchupFailed     Kind = "catchup-failed"      // a stream's catch-up stalled or failed, or the stream was reset
 	RaftCatchupFailed Kind = "raft-catchup-failed"
 	ReplicaReset      Kind = "replica-reset" // a replica discards its Raft state and fetches it again
 	SlowConsumer      Kind = "slow-consumer" // Subject is the connection, Took the write deadline
@@ -81,9 +82,15 @@ const (
 	UnitRestarted    Kind = "unit-restarted"
 )
 
+// Kernel messages, as in a journal.
+const (
+	KernelIOError  Kind = "kernel-io-error"  // on any device of the machine
+	KernelHungTask Kind = "kernel-hung-task" // a nats-server thread was in uninterruptible sleep for minutes
+)
+
 // Kinds returns all kinds, sorted.
 func Kinds() []Kind {
-	kinds := []Kind{Other, Stack, UnitRestarted}
+	kinds := []Kind{Other, Stack, UnitRestarted, KernelIOError, KernelHungTask}
 	for _, r := range slices.Concat(rules, stderrRules) {
 		kinds = append(kinds, r.kind)
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// managerRules match what systemd (src/core/service.c and unit.c), the OOM killer and Docker Compose
-// log when a nats-server exits. The capture group is the reason or the restart count.
+// managerRules match what systemd (src/core/service.c and unit.c), the kernel, kubectl describe and Docker
+// Compose report about a nats-server or its disks. The capture group is the reason or the restart count.
 var managerRules = []struct {
 	kind    Kind
 	pattern *regexp.Regexp
@@ -17,6 +17,10 @@ var managerRules = []struct {
 	{UnitFailed, regexp.MustCompile(`(?i)^(?:\[ *[\d.]+\] )?(?:Memory cgroup )?(out of memory): Kill(?:ed)? process \d+ \(nats-server\)`)},
 	{UnitFailed, regexp.MustCompile(`^\S*nats\S*\.service: State '\S+' (timed out)\.`)},
 	{UnitFailed, regexp.MustCompile(`^\S*nats\S* exited with (code [1-9]\d*)$`)},
+	{UnitFailed, regexp.MustCompile(`^Reason: +(OOM)Killed`)},
+	{KernelHungTask, regexp.MustCompile(`\btask (nats-server):\d+ blocked for more than`)},
+	{KernelIOError, regexp.MustCompile(`\bI/O error,? (?:on )?dev (\w[\w-]*)`)},
+	{KernelIOError, regexp.MustCompile(`\((\S+)\): Remounting filesystem read-only`)},
 	{UnitRestarted, regexp.MustCompile(`^\S*nats\S*\.service: Scheduled restart job, restart counter is at (\d+)`)},
 }
 
@@ -25,7 +29,7 @@ var systemdResults = map[string]string{"oom": "oom-kill", "out of memory": "oom-
 
 // classifyManager reports whether text matches one of managerRules and, if so, fills in e.
 func (e *Event) classifyManager(text string) bool {
-	if !strings.Contains(text, "nats") {
+	if !containsAny(text, "nats", "OOMKilled", "I/O error", "Remounting") {
 		return false
 	}
 	for _, r := range managerRules {

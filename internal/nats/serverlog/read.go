@@ -10,7 +10,10 @@ import (
 	"strings"
 )
 
-const readSize = 64 << 10
+const (
+	readSize       = 64 << 10
+	maxSkippedLine = 256 << 20 // a crash can leave a run of NUL bytes in a log, but not this many
+)
 
 // Read calls each for every non-blank line of r until EOF or a read error. It delivers a line as soon
 // as it is complete, so it can follow a pipe, but delays a crash or an unrecognized warning until
@@ -43,7 +46,10 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 		return line, err
 	}
 	long := bytes.Clone(line)
-	for errors.Is(err, bufio.ErrBufferFull) {
+	for size := len(line); errors.Is(err, bufio.ErrBufferFull); size += len(line) {
+		if size > maxSkippedLine {
+			return long, fmt.Errorf("no line break in %d MiB: this is not a text file", maxSkippedLine>>20)
+		}
 		line, err = in.ReadSlice('\n')
 		long = append(long, line[:min(len(line), MaxLine-len(long))]...)
 	}
