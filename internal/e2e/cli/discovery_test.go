@@ -101,7 +101,7 @@ func TestDiscoveredConfigurations(t *testing.T) {
 	}
 	fakeServer(t, "-c", config)
 	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
-	if !strings.Contains(o.Stdout, `"honest"`) {
+	if !strings.Contains(o.Stdout, "monitoring (honest") {
 		t.Errorf("it does not find the server:\n%s%s", o.Stderr, o.Stdout)
 	}
 }
