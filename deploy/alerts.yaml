@@ -20,13 +20,13 @@ groups:
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} breaks the limit {{ $labels.limit }}"
       - alert: StorebenchLittleHeadroom
-        expr: storebench_limit_headroom_ratio{level="fail"} < 1.5
+        expr: storebench_limit_margin_ratio{level="fail"} < 1.5
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} keeps {{ $labels.limit }} only {{ $value | printf \"%.2f\" }} times over"
       - alert: StorebenchHeadroomShrinks
-        expr: storebench_limit_headroom_ratio{level="fail"} < 0.5 * max_over_time(storebench_limit_headroom_ratio{level="fail"}[30d])
+        expr: storebench_limit_margin_ratio{level="fail"} < 0.5 * max_over_time(storebench_limit_margin_ratio{level="fail"}[30d])
         labels:
           severity: warning
         annotations:

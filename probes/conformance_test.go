@@ -388,7 +388,7 @@ func TestRun(t *testing.T) {
 		t.Cleanup(func() { // runs after the parallel variants
 			for _, m := range newProbe(t, name).Info().Metrics {
 				// Demand needs a block device; the end-to-end tests cover it.
-				if _, ok := measured.Load(m.Name); !ok && m.Kind != measure.Demand && !slices.Contains(timingDependent[name], m.Name) {
+				if _, ok := measured.Load(m.Name); !ok && !slices.Contains(timingDependent[name], m.Name) {
 					t.Errorf("no variant measures %s", m.Name)
 				}
 			}

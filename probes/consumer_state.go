@@ -15,20 +15,10 @@ import (
 
 // ConsumerState measures consumer state writes while messages are stored.
 type ConsumerState struct {
-	Rate      float64 `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
-	Parts     string  `param:"parts" choices:"both,together" help:"both: states and messages each alone for half of a round, then together; together: only that"`
-	MaxActive int     `param:"busy" min:"0" max:"1000000" help:"how many of the consumers read at most; 0 for all"`
+	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
+	Parts string  `param:"parts" choices:"both,together" help:"both: states and messages each alone for half of a round, then together; together: only that"`
 	consumerParams
 	streamParams
-}
-
-// activeConsumers returns the parameters of the consumers that write their state.
-func (p *ConsumerState) activeConsumers() consumerParams {
-	active := p.consumerParams
-	if p.MaxActive > 0 {
-		active.Consumers = min(p.Consumers, p.MaxActive)
-	}
-	return active
 }
 
 // minStateWarmup is the time that state writes need to build up a queue on a 300 IOPS volume. A
@@ -68,9 +58,9 @@ var _ = register(func() Probe {
 
 // Info implements Probe.
 func (p *ConsumerState) Info() Info {
-	n, active, togetherOnly := p.streamsFootprint(), p.activeConsumers(), p.Parts == "together"
-	n.Bytes, n.Files = n.Bytes+active.consumerBytes(), n.Files+active.consumerFiles()
-	states := float64(active.Consumers) * p.Updates
+	n, togetherOnly := p.streamsFootprint(), p.Parts == "together"
+	n.Bytes, n.Files = n.Bytes+p.consumerBytes(), n.Files+p.consumerFiles()
+	states := float64(p.Consumers) * p.Updates
 	return Info{
 		Name:    "consumer-state",
 		Topic:   "consumers",
@@ -83,15 +73,13 @@ func (p *ConsumerState) Info() Info {
 			{Name: "store_alone", Unit: measure.Seconds, Help: "the same without consumers", Absent: togetherOnly},
 			{Name: "written", Unit: measure.BytesPerSecond, Help: "what all consumers write, with messages being stored"},
 		},
-		Footprint:       n,
-		InvalidReason:   p.invalidReason(),
-		NotApplicable:   states < minStateRate,
-		LoadCapped:      p.MaxActive > 0,
-		ActiveConsumers: active.Consumers,
-		Memory:          active.stateMemory() + p.keysMemory(),
-		SmallSyncs:      int64(active.Consumers)*int64(p.Pending)*bytesPerPending <= sequentialSyncBytes,
-		NeedsCanary:     p.Sync != "always",
-		Overhead:        5*grace + closeTimeout + p.retainedFillTime() + active.stateSetupTime() + 3*minStateWarmup,
+		Footprint:     n,
+		InvalidReason: p.invalidReason(),
+		NotApplicable: states < minStateRate,
+		Memory:        p.stateMemory() + p.keysMemory(),
+		SmallSyncs:    int64(p.Consumers)*int64(p.Pending)*bytesPerPending <= sequentialSyncBytes,
+		NeedsCanary:   p.Sync != "always",
+		Overhead:      5*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + 3*minStateWarmup,
 		// On ext4, each state write reaches the disk.
 		RateLimited: p.rateLimited(p.Rate) && p.Sync == "default" && states*max(1, float64(p.Pending)/100) <= maxLiveRate/100,
 	}
@@ -125,7 +113,7 @@ func (p *ConsumerState) Run(ctx context.Context, env *Env) ([]measure.Measuremen
 	if err != nil {
 		return nil, err
 	}
-	consumers, err := p.activeConsumers().consumerActivity("write", s)
+	consumers, err := p.consumerActivity("write", s)
 	if err != nil {
 		return nil, joinErrors(err, s.close(ctx))
 	}

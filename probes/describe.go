@@ -31,7 +31,6 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"stored", "", "%s each", ""},
 	{"stream-size", "", "a stream of %s", ""},
 	{"consumers", "1 consumer", "%s consumers", "0"},
-	{"busy", "at most 1 of them busy", "at most %s of them busy", "0"},
 	{"pending", "1 message pending each", "%s messages pending each", "100"},
 	{"delivery", "", "%s consumers", "pull"},
 	{"pull-batch", "", "%s messages a pull", "100"},
@@ -40,6 +39,7 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"state", "", "state %s", ""},
 	{"cache", "", "page cache %s", ""},
 	{"concurrency", "1 writer", "%s writers", ""},
+	{"queue-depth", "", "queue depth %s", ""},
 	{"writes-per-second", "1 write/s", "%s writes/s", "0"},
 	{"sync", "", "sync %s", "default"},
 	{"cipher", "", "cipher %s", "none"},
@@ -66,6 +66,9 @@ func LoopOf(p Probe) measure.Loop {
 	closed := measure.Once
 	if writers {
 		closed = measure.ClosedLoop
+	}
+	if _, ok := value("queue-depth"); ok {
+		return measure.ClosedLoop
 	}
 	if mode, ok := value("mode"); ok {
 		if mode == "closed" || mode == "write" {

@@ -54,16 +54,15 @@ func (p *Mixed) Info() Info {
 		alone = append(alone, Metric{Name: part.metric + "_alone", Unit: measure.Seconds, Help: part.help + ", with nothing else going on"})
 	}
 	return Info{
-		Name:            "mixed",
-		Topic:           "everything at once",
-		Summary:         "run everything that a live node does at the same time, and each part alone",
-		Why:             "A node never does only one thing. Each part may be fast by itself and slow together with the others: they share the disk, nats-server's I/O slots and the locks of the stores. This step is the closest to a live node.",
-		Metrics:         append(metrics, alone...),
-		Footprint:       n,
-		InvalidReason:   p.invalidReason(),
-		ActiveConsumers: p.Consumers,
-		Memory:          p.stateMemory() + p.keysMemory(),
-		Overhead:        6*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + prefillTime(int64(p.Stored)),
+		Name:          "mixed",
+		Topic:         "everything at once",
+		Summary:       "run everything that a live node does at the same time, and each part alone",
+		Why:           "A node never does only one thing. Each part may be fast by itself and slow together with the others: they share the disk, nats-server's I/O slots and the locks of the stores. This step is the closest to a live node.",
+		Metrics:       append(metrics, alone...),
+		Footprint:     n,
+		InvalidReason: p.invalidReason(),
+		Memory:        p.stateMemory() + p.keysMemory(),
+		Overhead:      6*grace + closeTimeout + p.retainedFillTime() + p.stateSetupTime() + prefillTime(int64(p.Stored)),
 	}
 }
 

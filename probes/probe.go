@@ -45,19 +45,14 @@ type Info struct {
 	// NotApplicable is set if the workload does so little of what the probe measures that a verdict
 	// is complete without it.
 	NotApplicable bool
-	// ActiveConsumers is the number of consumers that write their state.
-	ActiveConsumers int
-	// LoadCapped is set if the load stops growing with the workload, so a plan cannot use the probe to
-	// find the volume's capacity.
-	LoadCapped bool
+	// ParallelIO is the number of concurrent file operations, if it can be large. Each needs a
+	// thread and descriptors.
+	ParallelIO int
 	// LogMetrics lists the metrics, in seconds, that come from server logs. An external nats-server
 	// logs only values of at least MinLoggedPause.
 	LogMetrics []string
 	// RaftzMetrics lists the metrics that need the servers' /raftz endpoint.
 	RaftzMetrics []string
-	// ProjectedBytes is the size of a store that the round extrapolates to without creating it. It
-	// must not exceed the size of the volume.
-	ProjectedBytes int64
 	// Overhead is the time that a round may need on a responsive volume beyond its warm-up and
 	// duration, for setup and timeouts.
 	Overhead time.Duration

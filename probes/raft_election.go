@@ -148,7 +148,10 @@ func (e *electionRound) killAndRestart(ctx context.Context) error {
 func (e *electionRound) stepDown(ctx context.Context) error {
 	g := e.g
 	err := withRequestTimeout(ctx, func(ctx context.Context) error {
-		return g.eachStream(func(i int) error { return g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], survivor) })
+		return g.eachStream(func(i int) error {
+			_, err := g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], survivor)
+			return err
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("move the leaders away from the volume before they step down for it: %w", err)
@@ -175,7 +178,7 @@ func (g *raftGroup) transferLeader(ctx context.Context, i int) (elapsed time.Dur
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	begin := time.Now()
-	if err = g.cluster.SetStreamLeader(timeoutCtx, g.nc, g.names[i], target); err == nil {
+	if _, err = g.cluster.SetStreamLeader(timeoutCtx, g.nc, g.names[i], target); err == nil {
 		err = g.publishUntilAcked(timeoutCtx, i)
 	}
 	return time.Since(begin), err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,11 +44,18 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 	}
 	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
 	err = withRequestTimeout(ctx, g.createStreams)
+	took := time.Since(start)
 	if err == nil {
 		sampler, start = g.env.StartSampler(g.pids()...), time.Now()
-		err = withRequestTimeout(ctx, g.moveLeaders)
+		err = withRequestTimeout(ctx, func(ctx context.Context) (err error) {
+			took, err = g.moveLeaders(ctx)
+			return err
+		})
 	}
-	m := singleOpMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), err == nil)
+	if err != nil {
+		took = time.Since(start)
+	}
+	m := latencyMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), singleOp(took, err == nil))
 	switch {
 	case err == nil:
 		g.initialTerms, err = g.terms(ctx)
@@ -61,7 +69,7 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
 // does not delay it.
 func (g *raftGroup) createStreams(ctx context.Context) error {
-	if err := g.cluster.SetMetaLeader(ctx, witness); err != nil {
+	if _, err := g.cluster.SetMetaLeader(ctx, witness); err != nil {
 		return err
 	}
 	return g.eachStream(func(i int) error {
@@ -76,15 +84,21 @@ func (g *raftGroup) createStreams(ctx context.Context) error {
 	})
 }
 
-// moveLeaders makes g.leader the leader of all streams and the meta group.
-func (g *raftGroup) moveLeaders(ctx context.Context) error {
+// moveLeaders makes g.leader the leader of all streams and then of the meta group. It returns the
+// time of the slowest stream's transfer plus that of the meta group's.
+func (g *raftGroup) moveLeaders(ctx context.Context) (time.Duration, error) {
+	streams := make([]time.Duration, len(g.names))
 	if !g.params.r1 {
-		err := g.eachStream(func(i int) error { return g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], g.leader) })
-		if err != nil {
+		err := g.eachStream(func(i int) (err error) {
+			streams[i], err = g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], g.leader)
 			return err
+		})
+		if err != nil {
+			return 0, err
 		}
 	}
-	return g.cluster.SetMetaLeader(ctx, g.leader)
+	meta, err := g.cluster.SetMetaLeader(ctx, g.leader)
+	return slices.Max(streams) + meta, err
 }
 
 // eachStream calls fn for all streams concurrently.

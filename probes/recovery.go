@@ -55,9 +55,8 @@ func (p *Recovery) Info() Info {
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
 			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},
 		},
-		Footprint:      p.footprint(),
-		ProjectedBytes: int64(p.StoreSize),
-		Overhead:       p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
+		Footprint: p.footprint(),
+		Overhead:  p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
 		NeedsCanary: p.Streams <= maxCanaryQueueOps && int64(p.Streams)*int64(p.Stored) <= maxCanaryQueueBytes,
 	}

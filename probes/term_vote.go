@@ -62,6 +62,7 @@ func (p *TermVote) Info() Info {
 		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
 		Overhead:  timeout + time.Duration(groups)*groupSetupTime,
 
+		ParallelIO:  int(min(groups, int64(p.Semaphore))),
 		SmallSyncs:  true,
 		NeedsCanary: min(groups, int64(p.Semaphore)) <= maxCanaryQueueOps,
 	}

@@ -75,13 +75,12 @@ func TestSettingsKeepThresholds(t *testing.T) {
 		"block-write.store{mode=open} max < 2s",
 		"canary.write max < 2s",
 		"fsync.fdatasync{pattern=append} max < 2s",
-		"block-write{step=block-write-max} rate > 1000/s",
+		"write-iops value > 220/s",
 	}
 	const (
-		fsyncP99      = "fsync.fdatasync{step=fsync} p99 < 10ms"
-		syncStall     = "block-sync.stall max < 100ms"
-		consumerState = "consumer-state.write{step=consumer-state} p50 < 100ms"
-		consumerFail  = "consumer-state.write{step=consumer-state} p50 < 200ms"
+		fsyncP99  = "fsync.fdatasync{step=fsync} p99 < 10ms"
+		syncStall = "block-sync.stall max < 100ms"
+		writeIOPS = "write-iops value > 439/s"
 	)
 	for _, tc := range []struct {
 		name       string
@@ -91,17 +90,17 @@ func TestSettingsKeepThresholds(t *testing.T) {
 		fail, warn []string
 	}{
 		{"--fail-on warn", []string{"raft", "full"}, "default", true,
-			[]string{"recovery.restart max < 10s"},
+			[]string{"recovery.restart{step=recovery*} max < 10s"},
 			[]string{
-				fsyncP99, syncStall, consumerState, "block-sync.store_outside_sync p99 < 10ms", "fsync.throughput value > 25MB/s",
-				"recovery.restart max < 5s", "full-state.during max < 100ms",
+				fsyncP99, syncStall, writeIOPS, "block-sync.store_outside_sync p99 < 10ms", "fsync.throughput value > 35.3MB/s",
+				"recovery.restart{step=recovery*} max < 5s", "full-state.during max < 100ms",
 			}},
 		{"--sync always", []string{"raft", "full"}, "always", false,
-			[]string{fsyncP99, consumerFail, "block-write.store{mode=open} p99 < 20ms"},
-			[]string{syncStall, consumerState, "block-write{step=block-write-alone} rate > 1000/s"}},
+			[]string{fsyncP99, "block-write{step=block-write-max} rate > 1000/s", "block-write.store{mode=open} p99 < 20ms"},
+			[]string{syncStall, writeIOPS, "block-write{step=block-write-alone} rate > 1000/s"}},
 		{"plan", []string{planName}, "default", false,
-			[]string{consumerFail, "fsync.fdatasync{step=fsync} p50 < 150ms", "fsync.throughput value > 10MB/s"},
-			[]string{fsyncP99, syncStall, consumerState}},
+			[]string{"fsync.fdatasync{step=fsync} p50 < 150ms", "fsync.throughput value > 10.1MB/s"},
+			[]string{fsyncP99, syncStall, writeIOPS}},
 	} {
 		for _, name := range tc.profiles {
 			p := resolved(t, name, tc.sync, tc.failOnWarn)

@@ -15,13 +15,16 @@ const (
 	WhenSyncAlways  Condition = "sync=always"
 	WhenFailOnFail  Condition = "fail-on=fail" // warnings do not fail the run
 	WhenFailOnWarn  Condition = "fail-on=warn"
+	WhenStored      Condition = "stored>0" // the workload specifies the stored bytes
 )
 
 // holds reports whether c applies to a run with the given settings.
-func (c Condition) holds(syncAlways, failOnWarn bool) bool {
+func (c Condition) holds(w Workload, failOnWarn bool) bool {
 	switch c {
 	case WhenSyncDefault, WhenSyncAlways:
-		return syncAlways == (c == WhenSyncAlways)
+		return w.SyncAlways() == (c == WhenSyncAlways)
+	case WhenStored:
+		return w.Stored > 0
 	case WhenFailOnFail, WhenFailOnWarn:
 		return failOnWarn == (c == WhenFailOnWarn)
 	}
@@ -35,20 +38,21 @@ func (c Condition) overlaps(other Condition) bool {
 }
 
 // Resolve removes the steps and thresholds whose condition does not hold, and clears the
-// conditions of the rest. Call it once the workload's sync mode is final; further calls
-// have no effect. It does not modify the slices that p shares with a copy.
+// conditions of the rest. It makes bounds that are relative to the demand absolute. Call it once
+// the workload is final; further calls have no effect. It does not modify the slices that p shares with a copy.
 //
 // Planned and MaxDuration are written for a run with default settings. If the remaining steps
 // take longer, Planned grows by the difference and MaxDuration by twice the difference.
 func (p *Profile) Resolve(failOnWarn bool) {
-	syncAlways, before := p.Workload.Sync == "always", p.MeasuringTime()
-	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(syncAlways, failOnWarn) })
-	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(l Threshold) bool { return !l.When.holds(syncAlways, failOnWarn) })
+	before := p.MeasuringTime()
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(p.Workload, failOnWarn) })
+	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(l Threshold) bool { return !l.When.holds(p.Workload, failOnWarn) })
 	for i := range p.Steps {
 		p.Steps[i].When = ""
 	}
 	for i := range p.Thresholds {
 		p.Thresholds[i].When = ""
+		p.Thresholds[i].resolveBound(p.Workload)
 	}
 	if extra := Duration(p.MeasuringTime() - before); extra > 0 && !p.Soak {
 		p.MaxDuration += 2 * extra
@@ -63,6 +67,6 @@ func (v *validator) condition(field string, c Condition) {
 	if c == "" {
 		return
 	}
-	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenFailOnFail), string(WhenFailOnWarn))(string(c))
+	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenFailOnFail), string(WhenFailOnWarn), string(WhenStored))(string(c))
 	v.require(reason == "", field, "%s", reason)
 }

@@ -11,9 +11,20 @@ planned: 345s
 budget: 8m
 rounds: 5
 steps:
-  - name: block-write
+  - name: fsync # inherited; sets the order
+  # Shows whether concurrent fsyncs share a journal commit.
+  - name: fsync-parallel
+    probe: fsync
+    set: {size: 4KiB, concurrency: 4, pattern: append}
+    duration: 400ms
+    rounds: 3
+  # Maximum store rate (closed loop).
+  - name: block-write-max
     when: sync=default
-    duration: 1.5s
+    probe: block-write
+    set: {mode: closed}
+    duration: 400ms
+    warmup: 100ms
   - name: recovery # inherited; sets the order
   - name: full-state-alone # inherited; sets the order
   # WriteFullState with many blocks, subjects and interior deletes.
@@ -48,9 +59,11 @@ steps:
     set: {state: killed, cache: cold, stored: 10MiB, cipher: "none,chacha", compression: "none,s2"}
     duration: 100ms
     rounds: 3
+  # Consumer state writes while messages are stored.
   - name: consumer-state
-    set: {parts: null, max-bytes: null}
+    probe: consumer-state
     duration: 1s
+    warmup: 400ms
     rounds: 3
   # Consumer state writes with sync_interval: always.
   - name: consumer-state-always
@@ -127,15 +140,7 @@ steps:
     duration: 100ms
     rounds: 2
     informative: true
-  # IOPS and throughput that the workload requires, counted at the device. The round lasts
-  # 30 s to include Linux writeback.
-  - name: disk-use
-    probe: disk-use
-    duration: 30s
-    warmup: 2s
-    rounds: 1
-  - name: raft-propose
-    rounds: 2
+  - name: raft-propose # inherited; sets the order
   # Maximum publish rate of that cluster (closed loop).
   - name: raft-propose-max
     probe: raft-propose
@@ -152,6 +157,7 @@ steps:
     rounds: 2
   - name: raft-stall
     duration: 5s
+    rounds: 2
   # Snapshots of the meta group.
   - name: meta-snapshot
     probe: meta-snapshot
@@ -164,6 +170,11 @@ steps:
     set: {place: leader}
     duration: 1s
     rounds: 2
+  # Sequential durable writes of Raft term and vote.
+  - name: term-vote
+    probe: term-vote
+    set: {mode: write}
+    duration: 300ms
   - name: election-storm # inherited; sets the order
   # The same for a candidate on 2.12.4 or older: one write per group instead of two.
   - name: election-storm-candidate
@@ -171,7 +182,7 @@ steps:
     set: {mode: storm, role: candidate, bound: 4s}
     duration: 600ms
 limits:
-  - limit: recovery.restart max < 10s # inherited; sets the order
+  - limit: recovery.restart{step=recovery*} max < 10s # inherited; sets the order
     level: fail
   - limit: recovery.lost_messages value <= 0
     level: fail
@@ -187,7 +198,7 @@ limits:
       are lost. nats-server itself logs a warning at 2 s (readLoopReport in client.go).
   - limit: raft-stall.leaders_lost value <= 0 # inherited; sets the order
     level: fail
-  - limit: raft-propose{step=raft-propose-max} rate > 1000/s
+  - limit: raft-propose{step=raft-propose-max} rate > 1x
     level: fail
     why: >-
       The cluster cannot sustain the message rate, so queues fill and publishers get

@@ -27,7 +27,6 @@ remove:
     - consumer-state-large
     - recovery-deletes
     - recovery-streams
-    - disk-use
     - term-vote
     - election-storm-candidate
     - election-storm-older
@@ -41,9 +40,7 @@ remove:
     - last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90
     - block-write{step=block-write-alone} rate
   figures:
-    - fsync.fdatasync{step=fsync-parallel} rate
     - fsync.throughput{step=fsync-sequential} value
-    - block-write.store{step=block-write-max} rate
 steps:
   - name: fsync # inherited; sets the order
   # Block write latency at the workload rate (open loop).
@@ -80,7 +77,7 @@ steps:
     set: {io-semaphore: "4,6,16"}
     rounds: 3
 limits:
-  - limit: recovery.restart max < 5s # inherited; sets the order
+  - limit: recovery.restart{step=recovery*} max < 5s # inherited; sets the order
     level: warn
   - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     level: warn

@@ -28,6 +28,13 @@ const (
 	PublishAck         = "publish_ack"
 )
 
+// IDs of the metrics that measure a volume's capacity at saturation.
+const (
+	WriteIOPS       = "write_iops"
+	WriteThroughput = "write_throughput"
+	StoreRate       = "store_rate"
+)
+
 // metrics is in report order. A measurement takes the first entry that selects it.
 var metrics = []Metric{
 	metric(Fsync, "fsync", "fsync.fdatasync{step=fsync}"),
@@ -37,17 +44,19 @@ var metrics = []Metric{
 	metric(WriteFullStateSync, "WriteFullState in sync", "full-state.during{step=full-state}"),
 	metric(PublishAck, "publish ack", "raft-propose.ack{step=raft-propose}"),
 
+	metric(WriteIOPS, "write IOPS", "write-iops.iops"),
+	metric(WriteThroughput, "write throughput", "fsync.throughput"),
 	metric("election", "election, {groups} Raft groups", "term-vote.election"),
 	metric("restart", "server restart", "recovery.restart"),
 	metric("leader_transfer", "leader transfer", "raft-propose.leaders_moved"),
 	metric("leaders_lost", "leaders lost under load", "raft-propose.leaders_lost"),
-	metric("write_throughput", "write throughput", "fsync.throughput"),
+	metric("crash_recovery", "crash recovery of {store-size}, extrapolated", "recovery.restart_of_store"),
 	metric("consumer_state", "consumer state write", "consumer-state.write"),
 	metric("io_stall", "I/O stall", "canary.write"),
 
 	metric("fsync_parallel", "fsync at concurrency {concurrency}", "fsync.fdatasync"),
 	metric("store_rate_unbatched", "store rate, one fsync per message", "block-write.store{step=block-write-alone}"),
-	metric("store_rate", "store rate", "block-write.store{mode=closed}"),
+	metric(StoreRate, "store rate", "block-write.store{mode=closed}"),
 	metric("sync_stall", "write stall during periodic sync", "block-sync.stall"),
 	metric("write_between_syncs", "block write between syncs", "block-sync.store_outside_sync"),
 	metric("write_with_consumers", "block write with {consumers} consumers", "consumer-state.store"),
@@ -106,7 +115,7 @@ func (m Metric) ThresholdID(stat Stat) string {
 
 // singleValues are the IDs of the metrics that are one number and not a distribution.
 var singleValues = []string{
-	"leaders_lost", "write_throughput", "restart_lost_messages", "readloop_pause", "leaders_lost_sync",
+	"leaders_lost", WriteIOPS, WriteThroughput, "crash_recovery", "restart_lost_messages", "readloop_pause", "leaders_lost_sync",
 	"leaders_lost_election", "replica_lag", "catchup_memory", "catchup_missing", "catchup_errors",
 }
 

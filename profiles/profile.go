@@ -36,54 +36,6 @@ type Profile struct {
 	KeyMetrics []KeyMetric `yaml:"figures,omitempty" json:"figures,omitempty"`
 }
 
-// Workload is the load on one nats-server. Headroom is relative to it. The values in the comments
-// are those of the profile raft.
-type Workload struct {
-	Rate        float64      `yaml:"messages-per-second" json:"messages_per_second"`   // over all streams: 1,000
-	MessageSize measure.Size `yaml:"message-size" json:"message_size"`                 // of the payload: 1 KiB
-	Streams     int          `yaml:"streams" json:"streams"`                           // written concurrently: 4
-	Consumers   int          `yaml:"consumers" json:"consumers"`                       // over all streams: 43
-	Replicas    int          `yaml:"replicas,omitempty" json:"replicas,omitempty"`     // per stream and consumer; 0 means 3
-	Groups      int          `yaml:"raft-groups" json:"raft_groups"`                   // on this server; 0 derives it, see RaftGroups
-	Publishers  int          `yaml:"publishers,omitempty" json:"publishers,omitempty"` // concurrent; 0 uses each probe's default
-	Stored      measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"`         // over all streams; 0 if unspecified
-	Sync        string       `yaml:"sync" json:"sync"`                                 // default or always
-	Cipher      string       `yaml:"cipher" json:"cipher"`                             // none, chacha or aes
-	Compression string       `yaml:"compression" json:"compression"`                   // none or s2
-	// Semaphore is max_concurrent_io; 0 is the server's default.
-	Semaphore int `yaml:"io-semaphore" json:"max_concurrent_io"`
-}
-
-// DefaultReplicas is the default number of replicas.
-const DefaultReplicas = 3
-
-// Replicated reports whether streams and consumers have replicas, and thus Raft groups.
-func (w Workload) Replicated() bool { return w.Replicas != 1 }
-
-// RaftGroups returns the number of Raft groups on the server. The default is the meta group plus
-// one per replicated stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go).
-// In a cluster of more than three servers, each has fewer.
-func (w Workload) RaftGroups() int {
-	if !w.Replicated() {
-		return cmp.Or(w.Groups, 1)
-	}
-	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
-}
-
-// WriteThroughput returns the message bytes written per second. A replicated message is written
-// twice: to the Raft log and to the stream.
-func (w Workload) WriteThroughput() float64 {
-	once := w.Rate * float64(w.MessageSize)
-	if w.Replicated() {
-		return 2 * once
-	}
-	return once
-}
-
-// StateWriteRate returns the state writes per second of an active consumer: one per delivery and
-// per ack, but at most one every 100 ms (consumerFileStore.flushLoop in nats-server's filestore.go).
-func (w Workload) StateWriteRate() float64 { return min(10, 2*w.Rate/float64(max(1, w.Streams))) }
-
 // Step is a probe with its parameters, as a profile runs it.
 type Step struct {
 	Name  string `yaml:"name" json:"name"`

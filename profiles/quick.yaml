@@ -2,7 +2,7 @@
 name: quick
 version: 1
 description: >-
-  A first look in under 20 s: the workload of raft with its filestore and election
+  A screening test of 20 s: the workload of raft with its filestore and election
   thresholds, in short rounds. It runs no cluster and no restart, and can miss infrequent
   stalls.
 extends: raft
@@ -13,16 +13,13 @@ remove:
   steps:
     - '*'
   limits:
-    - block-write{step=block-write-max} rate
-    - recovery.*
+    - recovery.restart{*
     - raft-*
     - block-sync.store_outside_sync p99
     - full-state.during max
   figures:
     - raft-propose.ack{step=raft-propose} p99
     - recovery.restart{step=recovery} max
-    - fsync.fdatasync{step=fsync-parallel} rate
-    - block-write.store{step=block-write-max} rate
 steps:
   # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
@@ -39,14 +36,11 @@ steps:
     probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 500ms
-  # Consumer state writes while messages are stored. At most 48 consumers are active,
-  # because most consumers of a large deployment are idle.
-  - name: consumer-state
-    probe: consumer-state
-    set: {parts: together, busy: 48, max-bytes: 4MiB}
+  # Small writes past the page cache, until the volume is saturated.
+  - name: write-iops
+    probe: write-iops
     duration: 500ms
-    warmup: 400ms
-    rounds: 2
+    warmup: 150ms
   # Block write latency at the workload rate (open loop).
   - name: block-write
     probe: block-write
@@ -62,6 +56,13 @@ steps:
     probe: full-state
     set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
     duration: 150ms
+  # Maximum rate of messages that wait for an fsync (closed loop).
+  - name: block-write-max
+    when: sync=always
+    probe: block-write
+    set: {mode: closed, max-bytes: 4MiB}
+    duration: 600ms
+    warmup: 100ms
   # Maximum store rate with one fsync per message, as when a follower is slower than the
   # leader.
   - name: block-write-alone
@@ -75,6 +76,13 @@ steps:
     probe: block-sync
     duration: 700ms
     warmup: 50ms
+  # Recovery after a crash, which reads every block. It is extrapolated to the stored bytes.
+  - name: crash-recovery
+    when: stored>0
+    probe: recovery
+    set: {of: stores, state: killed, cache: cold, streams: 1, stored: 64MiB, cut-after: 30s}
+    duration: 1ms
+    rounds: 1
   # All Raft groups vote at once, as after a restart or a network partition.
   - name: election-storm
     probe: term-vote

@@ -4,7 +4,7 @@ version: 1
 description: >-
   Checks whether the volume sustains 4 replicated streams at 1,000 msg/s with 43
   consumers, including a real three-server cluster. It fails on what breaks nats-server
-  and warns where a healthy volume does better. About 90 s.
+  and warns where a healthy volume does better. About 60 s.
 workload:
   messages-per-second: 1000
   message-size: 1KiB
@@ -15,9 +15,9 @@ workload:
   cipher: none
   compression: none
   io-semaphore: 0 # nats-server's current default, 4096
-planned: 92s
+planned: 65s
 budget: 2m
-rounds: 5
+rounds: 5 # the fewest that a comparison of two runs can test
 steps:
   # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
@@ -27,44 +27,46 @@ steps:
   - name: fsync
     probe: fsync
     set: {size: 2300B, concurrency: 1, pattern: append}
-    duration: 900ms
+    duration: 1.2s
     warmup: 100ms
-  # Shows whether concurrent fsyncs share a journal commit.
-  - name: fsync-parallel
-    probe: fsync
-    set: {size: 4KiB, concurrency: 4, pattern: append}
-    duration: 400ms
-    rounds: 3
+  # Small writes past the page cache, until the volume is saturated.
+  - name: write-iops
+    probe: write-iops
+    duration: 700ms
+    warmup: 200ms
   # Write throughput, which syncs, catch-ups and snapshots share.
   - name: fsync-sequential
     probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 1s
-    rounds: 3
   # Checks that directory fsync reaches the disk. It has no threshold, but can warn.
   - name: dir-sync
     probe: dir-sync
     duration: 200ms
+    rounds: 3
   # Block write latency at the workload rate (open loop).
   - name: block-write
     when: sync=default
     probe: block-write
     set: {mode: open}
-    duration: 1.2s
+    duration: 1.5s
     warmup: 100ms
+    rounds: 3
   # With sync always every write waits for the disk. Long rounds catch stalls that are
   # seconds apart.
   - name: block-write
     when: sync=always
     probe: block-write
     set: {mode: open}
-    duration: 6s
+    duration: 9s
     warmup: 100ms
-  # Maximum store rate (closed loop).
+    rounds: 3
+  # Maximum rate of messages that wait for an fsync (closed loop).
   - name: block-write-max
+    when: sync=always
     probe: block-write
     set: {mode: closed}
-    duration: 400ms
+    duration: 1s
     warmup: 100ms
   # Maximum store rate with one fsync per message, as when a follower is slower than the
   # leader.
@@ -81,6 +83,7 @@ steps:
     probe: block-sync
     duration: 1.6s
     warmup: 100ms
+    rounds: 3
   # With sync always only Raft logs are synced on write; the blocks of replicated streams
   # still wait for the periodic sync.
   - name: block-sync
@@ -93,7 +96,7 @@ steps:
   - name: last-checksum
     probe: last-checksum
     set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
-    duration: 1s
+    duration: 700ms
     rounds: 3
   # WriteFullState of one stream with no other load.
   - name: full-state-alone
@@ -107,51 +110,48 @@ steps:
     set: {mode: sync}
     duration: 700ms
     warmup: 50ms
+    rounds: 3
   # Server restart with encrypted streams and a cold page cache.
   - name: recovery
     probe: recovery
     set: {state: clean, cache: cold, cipher: chacha}
     duration: 100ms
+    rounds: 3
+  # Recovery after a crash, which reads every block. It is extrapolated to the stored bytes.
+  - name: crash-recovery
+    when: stored>0
+    probe: recovery
+    set: {of: stores, state: killed, cache: cold, streams: 1, stored: 64MiB, cut-after: 30s}
+    duration: 1ms
+    rounds: 2
   # Publish latency in a real three-server cluster. The leader stores on this volume, the
   # followers in memory.
   - name: raft-propose
     probe: raft-propose
     set: {mode: open, place: leader}
-    duration: 3s
+    duration: 4s
     warmup: 300ms
-    rounds: 3
+    rounds: 2
   # Publish pauses while the leader syncs, writes state files and takes snapshots.
   - name: raft-stall
     probe: raft-stall
     set: {place: leader}
-    duration: 4s
+    duration: 6s
     warmup: 300ms
-    rounds: 2
-  # Consumer state writes while messages are stored. At most 48 consumers are active,
-  # because most consumers of a large deployment are idle.
-  - name: consumer-state
-    probe: consumer-state
-    set: {parts: together, busy: 48, max-bytes: 4MiB}
-    duration: 700ms
-    warmup: 400ms
-    rounds: 2
-  # Sequential durable writes of Raft term and vote.
-  - name: term-vote
-    probe: term-vote
-    set: {mode: write}
-    duration: 300ms
+    rounds: 1
   # All Raft groups vote at once, as after a restart or a network partition.
   - name: election-storm
     probe: term-vote
     set: {mode: storm, role: voter, bound: 4s}
     duration: 600ms
+    rounds: 3
   # The same with the I/O semaphore of servers before 2.12.14 and 2.14.4. It does not
   # affect the verdict.
   - name: election-storm-older
     probe: term-vote
     set: {mode: storm, role: voter, bound: 4s, io-semaphore: "2.12.12"}
     duration: 600ms
-    rounds: 2
+    rounds: 1
     informative: true
 limits:
   # Exceeding these breaks nats-server.
@@ -197,13 +197,21 @@ limits:
       returns. In a three-node cluster, one 3 s fsync blocked the readloop, subscriptions
       and publishing for 3 s. nats-server itself logs a warning at 2 s (readLoopReport in
       client.go).
-  - limit: block-write{step=block-write-max} rate > 1000/s
+  - limit: block-write{step=block-write-max} rate > 1x
+    when: sync=always
     level: fail
     why: >-
       The volume cannot sustain the message rate, so queues fill and publishers get
       errors. Publishers wait at first; then nats-server drops messages from its ingest
       queue (at 100,000 messages or 128 MB). The threshold is the workload's message rate.
-  - limit: fsync.throughput value > 10MB/s
+  - limit: write-iops value > 0.5x
+    level: fail
+    why: >-
+      Writes queue at the volume's IOPS limit, so publishers wait for seconds and time out.
+      Consumers coalesce their state writes on a saturated volume, so a cluster survives a
+      moderate shortfall. With a demand of 440 IOPS, publishers of a real cluster waited up
+      to 1.1 s at 300 IOPS and 2.1 s at 200 IOPS (one run each).
+  - limit: fsync.throughput value > 1x
     level: fail
     why: >-
       Writeback blocks fsync for seconds, so publishers time out and streams can lose
@@ -212,8 +220,8 @@ limits:
       buffers up to 30 s of writes, and an fsync during writeback waits for all of them.
       In ten-minute runs of a real cluster, publishers waited up to 7.3 s at 10 MB/s, and
       a stream lost quorum at 4 MB/s. A one-minute run is too short to observe this
-      directly.
-  - limit: recovery.restart max < 10s
+      directly, so the demand includes the burst.
+  - limit: recovery.restart{step=recovery*} max < 10s
     level: fail
     why: >-
       Restarts leave streams without a spare replica for so long that a second failure
@@ -258,14 +266,13 @@ limits:
     why: >-
       Streams lose their leader during syncs or snapshots and reject publishes until a new
       one is elected. This I/O recurs every two minutes.
-  - limit: consumer-state.write{step=consumer-state} p50 < 200ms
+  - limit: recovery.restart_of_store{step=crash-recovery} value < 15m
+    when: stored>0
     level: fail
     why: >-
-      Consumer state writes exceed the volume's IOPS, and publishers wait for seconds
-      behind them. An active consumer writes its state up to every 100 ms. On ext4 each is
-      a disk write, and a journal commit waits in that queue several times. In a real
-      cluster with 43 consumers, publishers waited up to 3.3 s at 100 IOPS, and 2.1 s at
-      200 IOPS, where a state write takes just over 200 ms (one run each).
+      After a crash, Kubernetes kills the server before it has recovered, again and again.
+      A server whose state file is outdated reads every block before it is ready. The
+      startup probe of the NATS Helm chart waits for 15 minutes.
   - limit: fsync.fdatasync{step=fsync} p99 < 10ms
     when: sync=always
     level: fail
@@ -295,13 +302,13 @@ limits:
       A blocked readloop delays every client and Raft group on that connection. On a
       healthy server nothing blocks a readloop for more than 100 ms. nats-server itself
       logs a warning at 2 s (readLoopReport in client.go).
-  - limit: fsync.throughput value > 25MB/s
+  - limit: fsync.throughput value > 3.5x
     level: warn
     why: >-
-      Publishers pause for a second or more when the kernel writes back dirty pages. In
-      ten-minute runs of a real cluster, publishers waited up to 0.8 s at 25 MB/s and up
-      to 7.3 s at 10 MB/s.
-  - limit: recovery.restart max < 5s
+      Publishers pause for a second or more when the kernel writes back dirty pages. At this
+      headroom, 30 s of buffered writes take just under 2 s. Publishers of a real cluster
+      waited up to 1.9 s at 3.6× (one run).
+  - limit: recovery.restart{step=recovery*} max < 5s
     level: warn
     why: >-
       Slow restarts extend the time in which streams have no spare replica. The threshold
@@ -345,13 +352,26 @@ limits:
       holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
       healthy server the call takes under 100 ms. With --fail-on warn there is no
       allowance for the sync itself. In one outage it took 66 s for 73 bytes.
-  - limit: consumer-state.write{step=consumer-state} p50 < 100ms
+  - limit: write-iops value > 1x
     level: warn
     why: >-
       Consumer state writes saturate the volume and delay all other I/O, including
-      publishes. An active consumer writes its state up to every 100 ms. In a real cluster
-      with 43 consumers, publishers waited up to 1.1 s at 300 IOPS (one run).
-  - limit: block-write{step=block-write-alone} rate > 1000/s
+      publishes. An active consumer writes its state up to every 100 ms. With a demand of
+      440 IOPS, publishers of a real cluster waited up to 1.1 s at 300 IOPS (one run).
+  - limit: block-write{step=block-write-max} rate > 2x
+    when: sync=always
+    level: warn
+    why: >-
+      Ack latency rises steeply as the load nears the volume's fsync rate. The rate is
+      measured without consumers, whose fsyncs use the same journal.
+  - limit: recovery.restart_of_store{step=crash-recovery} value < 5m
+    when: stored>0
+    level: warn
+    why: >-
+      After a crash, streams have no spare replica for minutes. A server whose state file
+      is outdated reads every block before it is ready. The threshold is a third of the
+      15 minutes that fail.
+  - limit: block-write{step=block-write-alone} rate > 1x
     when: sync=always
     level: warn
     why: >-
@@ -387,10 +407,5 @@ figures:
     title: Max restart time
   - figure: fsync.fdatasync{step=fsync} rate
     title: fsync rate, one writer
-  - figure: fsync.fdatasync{step=fsync-parallel} rate
-    title: fsync rate, {concurrency} writers
   - figure: fsync.throughput{step=fsync-sequential} value
     title: Write throughput
-  - figure: block-write.store{step=block-write-max} rate
-    title: Max store rate, sync {sync}
-    asked: messages-per-second

@@ -18,7 +18,9 @@ remove:
     - canary.write max
     - fsync.fdatasync{step=fsync} p50
     - fsync.throughput value
-    - consumer-state.*
+    - write-iops value
+    - recovery.*
+    - block-write{step=block-write-max} rate
     - fsync.fdatasync{step=fsync} p99
     - block-write.store{mode=open} p99
     - block-write{step=block-write-alone} rate

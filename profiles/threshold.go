@@ -107,7 +107,7 @@ func matchValue(pattern, value string) bool {
 // A bound without a unit is a count, a ratio or a rate.
 func (l Threshold) CheckUnit(metric measure.Unit) error {
 	want := l.Stat.Unit(metric)
-	if l.Unit == want || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
+	if _, _, modeled := (Workload{}).demandOf(l); l.Unit == want || l.Unit == demandUnit && modeled || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
 		return nil
 	}
 	return fmt.Errorf("expected a bound with a unit, such as %s", unitExample(want))

@@ -46,6 +46,9 @@ func parseBound(number, unit string) (float64, measure.Unit, *boundError) {
 	if unit == "" {
 		return scaledBound(number, "", 0, 1)
 	}
+	if unit == string(demandUnit) {
+		return scaledBound(number, demandUnit, 0, 1)
+	}
 	if unit == "%" {
 		return scaledBound(number, "", -2, 1)
 	}
@@ -101,7 +104,7 @@ func unitHint(unit string) string {
 			return "did you mean " + near + "?"
 		}
 	}
-	return "known are ns, us, ms, s, m, h, B to TiB, /s, % and none"
+	return "known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none"
 }
 
 // formatBound is the exact inverse of parseBound.
@@ -115,6 +118,8 @@ func formatBound(v float64, unit measure.Unit) string {
 		return formatBytes(v) + "/s"
 	case measure.PerSecond:
 		return formatShifted(v, 0) + "/s"
+	case demandUnit:
+		return formatShifted(v, 0) + string(demandUnit)
 	default:
 		return formatShifted(v, 0)
 	}

@@ -44,7 +44,8 @@ const thresholdExample = "write a limit such as block-write.store{mode=open} p99
 //
 // stat is min, mean, max, rate, value or a quantile such as p99.9, op one of
 // < <= > >=, and bound a number that is not negative: a duration (ns, us, ms, s,
-// m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, or plain.
+// m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of
+// the workload's demand (2x), or plain.
 // The result has level fail and a canonical Text. It does not check that the probe,
 // metric and labels exist. Every error is a *ThresholdError.
 func ParseThreshold(s string) (Threshold, error) {
@@ -265,7 +266,7 @@ func (p *thresholdParser) bound() *ThresholdError {
 		}
 		return p.errorAt(at, invalid.reason, invalid.hint)
 	}
-	if p.threshold.Stat.Name == StatRate && unit != "" && base != measure.PerSecond {
+	if p.threshold.Stat.Name == StatRate && unit != "" && base != measure.PerSecond && base != demandUnit {
 		return p.errorAt(unitAt, "a rate counts operations", "write operations per second, such as 1000/s")
 	}
 	p.threshold.Bound, p.threshold.Unit = value, base

@@ -116,7 +116,7 @@ unknown unit "MS" (did you mean ms?)
   a p99 < 10MS
             ^`},
 		{"unit of one letter", "a value > 64M", `
-unknown unit "M" (known are ns, us, ms, s, m, h, B to TiB, /s, % and none)
+unknown unit "M" (known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none)
   a value > 64M
               ^`},
 		{"rate per minute", "a rate > 5/min", `
@@ -236,7 +236,7 @@ the pattern does not end (close the [ or write \[)
   a{b=[1} p99 < 1s
       ^`},
 		{"line break", "a\np99 < 1w", `
-unknown unit "w" (known are ns, us, ms, s, m, h, B to TiB, /s, % and none)
+unknown unit "w" (known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none)
   a p99 < 1w
            ^`},
 		{"not UTF-8", "a p\xff99 < 1s", `

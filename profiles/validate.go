@@ -29,9 +29,9 @@ const (
 	maxReplicas  = 5    // StreamMaxReplicas in stream.go
 	minSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
 	maxSemaphore = 8192 // and maxConcurrentIOs
-	// A server refuses a max_payload over its max_pending, which is 64 MiB
-	// unless set (MAX_PENDING_SIZE in const.go).
-	maxMessageSize measure.Size = 64 << 20
+	// MaxMessageSize is the largest max_payload that a server accepts with the default
+	// max_pending (MAX_PENDING_SIZE in const.go).
+	MaxMessageSize measure.Size = 64 << 20
 )
 
 // maxVariants is per step.
@@ -52,7 +52,7 @@ func (p *Profile) Validate() error {
 func (p *Profile) MeasuringTime() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
-		if !s.When.holds(false, false) {
+		if !s.When.holds(Workload{}, false) {
 			continue
 		}
 		turns := float64(s.RoundsOf(p)) * float64(s.variantCount())
@@ -104,13 +104,17 @@ func (v *validator) name(field, name string) bool {
 func (v *validator) workload(w Workload) {
 	const at = "workload."
 	v.require(w.Rate > 0 && !math.IsInf(w.Rate, 0), at+"messages-per-second", "must be over 0")
-	v.require(w.MessageSize > 0 && w.MessageSize <= maxMessageSize, at+"message-size",
-		"must be over 0 and at most %s, the most that nats-server takes by default", maxMessageSize)
+	v.require(w.MessageSize > 0 && w.MessageSize <= MaxMessageSize, at+"message-size",
+		"must be over 0 and at most %s, the most that nats-server takes by default", MaxMessageSize)
 	v.require(w.Streams >= 1, at+"streams", "must be 1 or more")
 	v.require(w.Consumers >= 0, at+"consumers", "must be 0 or more")
 	v.require(w.Replicas >= 0 && w.Replicas <= maxReplicas, at+"replicas", "must be 1 to %d", maxReplicas)
 	v.require(w.Groups >= 0, at+"raft-groups", "must be 1 or more, or left out: then there is one for each stream and consumer, and the meta group")
 	v.require(w.Publishers >= 0, at+"publishers", "must be 0 or more")
+	v.require(w.Fanout >= 0 && !math.IsInf(w.Fanout, 0), at+"fanout", "must be 0 or more")
+	v.require(w.Keys >= 0, at+"keys", "must be 0 or more")
+	v.require(w.SyncInterval >= 0, at+"sync-interval", "must be over 0, such as 2m")
+	v.value(at+"kind", "kind", cmp.Or(w.Kind, KindStream))
 	v.require(w.Stored >= 0, at+"stored", "must be 0 or more")
 	v.value(at+"sync", "sync", w.Sync)
 	v.value(at+"cipher", "cipher", w.Cipher)
@@ -121,6 +125,7 @@ func (v *validator) workload(w Workload) {
 // parameterChecks validate the parameters that mean the same in the workload and in all probes.
 // Each returns why a value is invalid, or "". Probes validate their other parameters.
 var parameterChecks = map[string]func(string) string{
+	"kind":         oneOf(KindStream, KindWorkQueue, KindKV),
 	"sync":         oneOf("default", "always"),
 	"cipher":       oneOf("none", "chacha", "aes"),
 	"compression":  oneOf("none", "s2"),

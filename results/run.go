@@ -20,7 +20,7 @@ const Schema = 2
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 10
+const Rules = 11
 
 // Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
 // them. evaluate.Run derives the verdict from it.
@@ -43,18 +43,14 @@ type Run struct {
 	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
 	// NotApplicable lists the steps that did not run because the workload hardly uses what they
 	// measure.
-	NotApplicable    []string  `json:"needless,omitempty"`
-	Semaphore        Semaphore `json:"slots"`
-	Raft             *Raft     `json:"raft,omitempty"`   // set if a step runs a Raft group
-	Bench            *Bench    `json:"bench,omitempty"`  // set if the run is a benchmark
-	Plan             *Plan     `json:"plan,omitempty"`   // set if the run is a plan
-	RequirementsOnly bool      `json:"needs,omitempty"`  // the run only counts the workload's disk requirements
-	Workload         string    `json:"wanted,omitempty"` // description of a plan's required workload
-	// Extrapolated is the dimension of the workload that was too large to measure, or nil.
-	Extrapolated *Dimension `json:"extrapolated,omitempty"`
-	Incidents    []Incident `json:"incidents,omitempty"`
-	Notes        []string   `json:"notes,omitempty"` // caveats of the whole run
-	Interrupted  bool       `json:"interrupted,omitempty"`
+	NotApplicable []string   `json:"needless,omitempty"`
+	Semaphore     Semaphore  `json:"slots"`
+	Raft          *Raft      `json:"raft,omitempty"`  // set if a step runs a Raft group
+	Bench         *Bench     `json:"bench,omitempty"` // set if the run is a benchmark
+	Plan          *Plan      `json:"plan,omitempty"`  // set if the run is a plan
+	Incidents     []Incident `json:"incidents,omitempty"`
+	Notes         []string   `json:"notes,omitempty"` // caveats of the whole run
+	Interrupted   bool       `json:"interrupted,omitempty"`
 	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
 	// visible.
 	Traffic []Traffic `json:"traffic,omitempty"`
@@ -75,7 +71,6 @@ const (
 	Check        Kind = iota // evaluates a volume
 	Benchmarking             // measures latency over a matrix of parameters
 	Planning                 // finds the load that a volume sustains
-	Counting                 // counts a workload's disk requirements
 )
 
 // Kind returns the purpose of the run.
@@ -85,8 +80,6 @@ func (run *Run) Kind() Kind {
 		return Benchmarking
 	case run.Plan != nil:
 		return Planning
-	case run.RequirementsOnly:
-		return Counting
 	}
 	return Check
 }
@@ -109,6 +102,8 @@ type Host struct {
 	// Limits are those of the run's own cgroups, as they were at its start.
 	Limits *system.Limits `json:"limits,omitempty"`
 	Clock  *system.Clock  `json:"clock,omitempty"`
+	// Writeback holds the kernel's vm.dirty_* settings by name.
+	Writeback map[string]int64 `json:"writeback,omitempty"`
 }
 
 // Semaphore holds the max_concurrent_io values at which the run is evaluated.
@@ -132,26 +127,28 @@ type Raft struct {
 
 // Step is a probe with its effective parameters and its measurements.
 type Step struct {
-	Name            string            `json:"name"`
-	Probe           string            `json:"probe"`
-	Variant         string            `json:"variant,omitempty"` // what distinguishes it from other variants
-	Labels          map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
-	Parameters      map[string]string `json:"parameters"`
-	Topic           string            `json:"topic,omitempty"` // the server feature that it concerns, such as elections
-	Load            string            `json:"asked,omitempty"` // description of the relevant parameters
-	Raft            bool              `json:"raft,omitempty"`  // it runs a Raft group
-	Loop            measure.Loop      `json:"loop,omitempty"`
-	Semaphore       int               `json:"slots,omitempty"`          // max_concurrent_io; 0 if it has no such parameter
-	Writers         int               `json:"writers,omitempty"`        // concurrency; 0 if it has no such parameter
-	GroupCommit     bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
-	ActiveConsumers int               `json:"busy_consumers,omitempty"` // consumers that write their state
-	Informative     bool              `json:"informative,omitempty"`
-	Background      bool              `json:"beside,omitempty"` // it ran concurrently with all other steps
-	Note            string            `json:"note,omitempty"`   // which servers have this semaphore size
-	Rounds          int               `json:"rounds"`           // as planned; an extension may double them
-	Extended        bool              `json:"extended,omitempty"`
-	Duration        time.Duration     `json:"duration_ns"`
-	Warmup          time.Duration     `json:"warmup_ns,omitempty"`
+	Name        string            `json:"name"`
+	Probe       string            `json:"probe"`
+	Variant     string            `json:"variant,omitempty"` // what distinguishes it from other variants
+	Labels      map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
+	Parameters  map[string]string `json:"parameters"`
+	Topic       string            `json:"topic,omitempty"` // the server feature that it concerns, such as elections
+	Load        string            `json:"asked,omitempty"` // description of the relevant parameters
+	Raft        bool              `json:"raft,omitempty"`  // it runs a Raft group
+	Loop        measure.Loop      `json:"loop,omitempty"`
+	Semaphore   int               `json:"slots,omitempty"`          // max_concurrent_io; 0 if it has no such parameter
+	Writers     int               `json:"writers,omitempty"`        // concurrency; 0 if it has no such parameter
+	GroupCommit bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
+	Informative bool              `json:"informative,omitempty"`
+	Background  bool              `json:"beside,omitempty"` // it ran concurrently with all other steps
+	Note        string            `json:"note,omitempty"`   // which servers have this semaphore size
+	Rounds      int               `json:"rounds"`           // as planned; an extension may double them
+	// Scale is the factor from the durations that the step measured to those of the whole workload,
+	// if it ran only a part; otherwise 0.
+	Scale    float64       `json:"scale,omitempty"`
+	Extended bool          `json:"extended,omitempty"`
+	Duration time.Duration `json:"duration_ns"`
+	Warmup   time.Duration `json:"warmup_ns,omitempty"`
 	// PeakMemory is the largest resident memory of a worker of this step.
 	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
 	// Measurements are in the order in which the probe first reported them.

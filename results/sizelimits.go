@@ -14,7 +14,7 @@ func (run *Run) checkSize() error {
 		measurements++
 		rounds += len(m.Rounds)
 	}
-	cells, points := 0, 0
+	cells := 0
 	if run.Bench != nil {
 		for _, op := range run.Bench.Operations {
 			n := 1
@@ -22,11 +22,6 @@ func (run *Run) checkSize() error {
 				n = min(n, maxCells+1) * min(max(2, len(a.Values)), maxCells+1)
 			}
 			cells += n
-		}
-	}
-	if run.Plan != nil {
-		for _, d := range run.Plan.Dimensions {
-			points += len(d.Points)
 		}
 	}
 	findings := measurements * len(run.Profile.Thresholds) * max(1, len(run.Semaphore.Evaluated))
@@ -43,7 +38,6 @@ func (run *Run) checkSize() error {
 		{"incidents", len(run.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
 		{"cells of a benchmark", cells, maxCells},
-		{"points of a plan", points, 2000},
 	} {
 		if limit.n > limit.max {
 			return fmt.Errorf("it has too many %s: %s, where at most %s are read", limit.what, measure.Comma(int64(limit.n)), measure.Comma(int64(limit.max)))

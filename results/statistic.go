@@ -55,9 +55,9 @@ func Finite(x float64) *float64 {
 	return &x
 }
 
-// Headroom returns the factor between an observed value and its threshold; below 1 the
-// threshold is violated. For a lower bound (atLeast) it is known only in that case.
-func Headroom(t *profiles.Threshold, observed *float64, atLeast bool) *float64 {
+// Margin returns the factor between an observed value and its threshold; below 1 the
+// threshold is violated. It returns nil if that is unknown.
+func Margin(t *profiles.Threshold, observed *float64, atLeast bool) *float64 {
 	if observed == nil || *observed <= 0 || t.Bound <= 0 {
 		return nil
 	}

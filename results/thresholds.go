@@ -10,29 +10,34 @@ import (
 )
 
 // BySeverity orders findings with the most important first: by status, then rules about the run
-// (a hang explains every slow operation), then decided before inconclusive, then by headroom.
+// (a hang explains every slow operation), then a shortage of
+// capacity (which explains high latencies), then decided before inconclusive, then by margin.
 func BySeverity(a, b Finding) int {
 	rank := func(f Finding) int {
 		switch {
 		case f.Threshold == nil && (f.Status != Inconclusive || f.Fix != ""):
 			return 0
+		case f.Contended:
+			return 4
 		case f.Status == Warn && f.Undecided:
-			return 2
+			return 3
+		case f.Threshold != nil && f.Threshold.Op.HigherIsBetter() && f.Margin != nil && *f.Margin < 1:
+			return 1
 		}
-		return 1
+		return 2
 	}
-	headroom := func(f Finding) float64 {
-		if f.Headroom == nil {
+	margin := func(f Finding) float64 {
+		if f.Margin == nil {
 			return math.Inf(1)
 		}
-		return *f.Headroom
+		return *f.Margin
 	}
-	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(rank(a), rank(b)), cmp.Compare(headroom(a), headroom(b)))
+	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(rank(a), rank(b)), cmp.Compare(margin(a), margin(b)))
 }
 
 // Problems returns the findings that did not pass, the most important first.
 func (v Verdict) Problems() []Finding {
-	all := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.Status == Pass })
+	all := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.Status == Pass || f.Contended })
 	slices.SortStableFunc(all, BySeverity)
 	return all
 }

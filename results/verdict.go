@@ -56,6 +56,9 @@ type Finding struct {
 	// Undecided reports that there was too little valid data, so that more rounds might decide. An
 	// undecided threshold at level warn has status Warn, its worst possible outcome.
 	Undecided bool `json:"undecided,omitempty"`
+	// Contended marks a warn-level threshold that only CPU contention left undecided. It is no
+	// evidence against the volume, and does not affect the verdict.
+	Contended bool `json:"cpu_contention,omitempty"`
 	// NoData reports that the run ended before the metric was measured.
 	NoData   bool              `json:"no_data,omitempty"`
 	Step     string            `json:"step,omitempty"` // its title
@@ -71,8 +74,8 @@ type Finding struct {
 	// Low and High are the 95% confidence interval of Observed.
 	Low  *float64 `json:"low,omitempty"`
 	High *float64 `json:"high,omitempty"`
-	// Headroom is the factor between Observed and the threshold; below 1 the threshold is violated.
-	Headroom *float64 `json:"headroom,omitempty"`
+	// Margin is the factor between Observed and the threshold; below 1 the threshold is violated.
+	Margin *float64 `json:"margin,omitempty"`
 	// MeasuredSeconds is the measuring time in seconds.
 	MeasuredSeconds float64 `json:"measured_seconds,omitempty"`
 	// FromCanary reports that the canary's samples, which cover the whole run, were used.
@@ -110,9 +113,11 @@ func (f Finding) Warned() bool { return f.Status == Warn && !f.Undecided }
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
 	Status Status `json:"status"`
-	// Headroom is that of the Tightest finding, or nil.
-	Headroom *float64  `json:"headroom,omitempty"`
-	Findings []Finding `json:"findings"`
+	// Headroom is that of the scarcest resource. It is nil if a resource was not measured, unless
+	// another is already short. Resources has all that were measured, the scarcest first.
+	Headroom  *Headroom  `json:"headroom,omitempty"`
+	Resources []Headroom `json:"resources,omitempty"`
+	Findings  []Finding  `json:"findings"`
 	// Informative findings affect neither the status nor the exit code. They are the same
 	// thresholds at the semaphore sizes of other server versions.
 	Informative []Finding `json:"informative,omitempty"`
@@ -120,10 +125,8 @@ type Verdict struct {
 	Skipped []string `json:"skipped,omitempty"`
 	// KeyMetrics are the profile's headline numbers.
 	KeyMetrics []KeyMetric `json:"carries,omitempty"`
-	// Saturation is set if a plan searched for a rate.
-	Saturation *Saturation `json:"saturation,omitempty"`
-	// Requirements is set if the workload's disk requirements were counted.
-	Requirements *Requirements `json:"needs,omitempty"`
+	// Capacity is set for a plan that measured every resource.
+	Capacity *Capacity `json:"capacity,omitempty"`
 	// FirstTouch lists the measurements whose first round was slower. It does not affect the
 	// status.
 	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
@@ -131,34 +134,16 @@ type Verdict struct {
 	ChangePoint *ChangePoint `json:"change_point,omitempty"`
 }
 
-// Tightest returns the finding at level fail with the least headroom, which summarizes the verdict
-// in one number. It returns nil if no number does: nothing was measured, the verdict is
-// inconclusive or incomplete, a rule about the run failed, or the run is a plan.
-func (v Verdict) Tightest() *Finding {
-	if v.Status == Inconclusive || v.Status == Incomplete {
-		return nil
-	}
-	var tightest *Finding
-	for i := range v.Findings {
-		f := &v.Findings[i]
-		switch {
-		case f.Threshold == nil && f.Status == Fail, f.Planned():
-			return nil
-		case f.Threshold == nil, f.Threshold.Level != profiles.LevelFail, f.Headroom == nil, v.Status == Fail && f.Status != Fail:
-		case tightest == nil || *f.Headroom < *tightest.Headroom:
-			tightest = f
-		}
-	}
-	return tightest
-}
-
 // Measured returns the status of the steps that ran, ignoring any that were skipped. Without an
-// evaluated threshold a run cannot pass, except by the rules of a benchmark or a requirements count.
+// evaluated threshold a run cannot pass, except by the rule of a benchmark.
 func (v Verdict) Measured() Status {
 	status, evaluated := Pass, false
 	for _, f := range v.Findings {
+		if f.Contended {
+			continue
+		}
 		status = max(status, f.Status)
-		evaluated = evaluated || f.Threshold != nil || f.Name == RuleAllCells || f.Name == RuleCounted
+		evaluated = evaluated || f.Threshold != nil || f.Name == RuleAllCells
 	}
 	if !evaluated {
 		return max(status, Inconclusive)
@@ -205,7 +190,6 @@ type FirstTouch struct {
 // Names of the findings about the run as a whole that other packages look for.
 const (
 	RuleAllCells    = "every cell was measured"
-	RuleCounted     = "the workload was counted"
 	RuleNoopSync    = "the volume may not persist"
 	RuleBaseline    = "no worse than the baseline"
 	RuleInterrupted = "the run was not interrupted"

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
@@ -24,42 +23,6 @@ func TestStatusText(t *testing.T) {
 	}
 	if err := new(results.Status).UnmarshalText([]byte("fine")); err == nil {
 		t.Error("an unknown status was accepted")
-	}
-}
-
-func TestTightest(t *testing.T) {
-	finding := func(status results.Status, level profiles.Level, headroom float64) results.Finding {
-		f := results.Finding{Status: status, Threshold: &profiles.Threshold{Level: level}}
-		if headroom > 0 {
-			f.Headroom = &headroom
-		}
-		return f
-	}
-	const fail, warn = profiles.LevelFail, profiles.LevelWarn
-	met, tight := finding(results.Pass, fail, 8), finding(results.Pass, fail, 2.9)
-	for _, tc := range []struct {
-		name    string
-		verdict results.Verdict
-		want    float64 // 0 for none
-	}{
-		{"nothing evaluated", results.Verdict{Status: results.Inconclusive}, 0},
-		{"pass", results.Verdict{Status: results.Pass, Findings: []results.Finding{met, tight, finding(results.Pass, warn, 1.1), finding(results.Pass, fail, 0)}}, 2.9},
-		{"a warning is tighter", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, finding(results.Warn, warn, .5)}}, 2.9},
-		{"only warn thresholds", results.Verdict{Status: results.Warn, Findings: []results.Finding{finding(results.Warn, warn, .5)}}, 0},
-		{"undecided", results.Verdict{Status: results.Inconclusive, Findings: []results.Finding{tight, finding(results.Inconclusive, fail, .5)}}, 0},
-		{"fail", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), finding(results.Fail, fail, .25), finding(results.Inconclusive, fail, .1)}}, .25},
-		{"the volume hung", results.Verdict{Status: results.Fail, Findings: []results.Finding{tight, finding(results.Fail, fail, .5), {Status: results.Fail}}}, 0},
-		{"a warning without a threshold", results.Verdict{Status: results.Warn, Findings: []results.Finding{tight, {Status: results.Warn}}}, 2.9},
-		{"a step was skipped", results.Verdict{Status: results.Incomplete, Findings: []results.Finding{tight}}, 0},
-		{"a step was skipped, and it fails", results.Verdict{Status: results.Fail, Skipped: []string{"other"}, Findings: []results.Finding{finding(results.Fail, fail, .5)}}, .5},
-	} {
-		got := 0.0
-		if tightest := tc.verdict.Tightest(); tightest != nil {
-			got = *tightest.Headroom
-		}
-		if got != tc.want {
-			t.Errorf("%s: %g, want %g", tc.name, got, tc.want)
-		}
 	}
 }
 

@@ -28,6 +28,9 @@ var benchRejectedFlags = [][2]string{
 	{"baseline", "bench gives no verdict; use storebench compare"},
 	{"fail-on-regression", "bench gives no verdict; use storebench compare"},
 	{"skip", "name the probes to run with --probe"},
+	{"fanout", "bench has no consumers that read; use storebench check"},
+	{"kind", "use --set block-write.work-queue=N or block-write.keys=N"},
+	{"keys", "use --set block-write.keys=N"},
 	{"stored", "bench does not fill the volume; use storebench check"},
 }
 

@@ -22,7 +22,7 @@ import (
 // checkFlags are the flags of check. bench and plan share most of them; see addSharedFlags.
 type checkFlags struct {
 	profile, natsConfig, serverVersion string
-	workload                           map[string]string // values of the workload flags, by dimension
+	workload                           map[string]string // values of the workload flags, by name
 	from                               workload.Source   // source of the workload
 	only, skip, set, thresholds        []string
 	targets                            []string

@@ -76,7 +76,8 @@ func verdictExitError(run *results.Run, v results.Verdict, failOn string) error 
 		return nil
 	case v.Status == results.Fail, failOn == failWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		return codeError(exitFail)
-	case v.Status == results.Inconclusive, v.Status == results.Incomplete, failOn == failWarn && v.Status == results.Warn:
+	case v.Status == results.Inconclusive, v.Status == results.Incomplete,
+		failOn == failWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
 		return codeError(exitInconclusive)
 	}
 	return nil

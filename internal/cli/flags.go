@@ -10,21 +10,24 @@ import (
 	"storebench/results/render"
 )
 
-// workloadFlag is a flag that sets one dimension of the workload.
+// workloadFlag is a flag that sets a field of the workload.
 type workloadFlag struct {
-	name, dimension, usage string
-	normalize              normalizer
+	name, usage string
+	normalize   normalizer
 }
 
 var workloadFlags = []workloadFlag{
-	{"rate", "rate", "publish rate over all streams in `MSG/S`, such as 5k", messageRate},
-	{"size", "size", "message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)", byteSize},
-	{"streams", "streams", "`N` streams that are written concurrently", count(1, math.MaxInt32)},
-	{"consumers", "consumers", "`N` consumers over all streams", count(0, math.MaxInt32)},
-	{"replicas", "replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
-	{"raft-groups", "groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
-	{"stored", "store", "total `SIZE` of all streams, such as 200GB", byteSize},
-	{"publishers", "publishers", "`N` concurrent publishers", count(1, maxConcurrency)},
+	{"rate", "publish rate over all streams in `MSG/S`, such as 5k", messageRate},
+	{"size", "message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)", messageSize},
+	{"streams", "`N` streams", count(1, math.MaxInt32)},
+	{"consumers", "`N` consumers over all streams", count(0, math.MaxInt32)},
+	{"fanout", "`N` consumers receive each message, on average (default 1)", positiveNumber},
+	{"kind", "`KIND` of the streams: stream, workqueue or kv", oneOf(profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV)},
+	{"keys", "`N` keys over all KV buckets; implies --kind kv", count(1, math.MaxInt32)},
+	{"replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
+	{"raft-groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
+	{"stored", "total `SIZE` of all streams, such as 200GB", byteSize},
+	{"publishers", "`N` concurrent publishers", count(1, maxConcurrency)},
 }
 
 // maxConcurrency is the upper bound of the probes' concurrency parameter.
@@ -52,7 +55,7 @@ func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	f.out.addVerbosityFlags(cmd)
 
 	addHelpAll(cmd)
-	markRare(cmd, "publishers", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
+	markRare(cmd, "publishers", "keys", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
 }
 
 // addWorkloadFlags adds the flags that change the profile's workload.
@@ -61,7 +64,7 @@ func (f *checkFlags) addWorkloadFlags(cmd *cobra.Command) {
 	f.workload = map[string]string{}
 	for _, flag := range workloadFlags {
 		flags.Func(flag.name, flag.usage, func(text string) error {
-			f.workload[flag.dimension] = text
+			f.workload[flag.name] = text
 			return nil
 		})
 		normalizeFlag(cmd, flag.name, flag.normalize)
@@ -76,8 +79,8 @@ func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
 	flags.StringVar(&f.natsConfig, "nats-config", "", "read the server settings, and a missing DIR, from this nats.conf `FILE`")
 	flags.StringVar(&f.serverVersion, "server-version", "", "use the defaults of nats-server `VERSION` (2.10+)")
 	normalizeFlag(cmd, "server-version", serverVersion)
-	flags.StringVar(&f.sync, "sync", "", "sync_interval `MODE`: default (2m) or always")
-	normalizeFlag(cmd, "sync", oneOf("default", "always"))
+	flags.StringVar(&f.sync, "sync", "", "sync_interval `MODE`: default (2m), always, or a duration")
+	normalizeFlag(cmd, "sync", syncMode)
 	flags.StringVar(&f.cipher, "cipher", "", "`CIPHER` for encryption at rest: none, chacha or aes")
 	normalizeFlag(cmd, "cipher", oneOf("none", "chacha", "aes"))
 	flags.StringVar(&f.compression, "compression", "", "stream compression `MODE`: none or s2")

@@ -39,9 +39,8 @@ func TestBadInput(t *testing.T) {
 	for line, want := range map[string]string{
 		"check --rate fast":                       "such as 5000, 5k",
 		"check --size 2km":                        "such as 512, 2KiB",
-		"check --size 10GiB":                      "out of range",
+		"check --size 10GiB":                      "at most 64MiB",
 		"check --streams 0":                       "1 or more",
-		"check --streams 100":                     "expected 1 to 64",
 		"check --consumers -1":                    "0 or more",
 		"check --replicas 7":                      "from 1 to 5",
 		"check --raft-groups 2":                   "at least 4",
@@ -49,7 +48,7 @@ func TestBadInput(t *testing.T) {
 		"check --duration soon":                   "such as 90, 90s",
 		"check --duration 1":                      "at least 3s",
 		"check --cipher rot13":                    "none, chacha or aes",
-		"check --sync never":                      "default or always",
+		"check --sync never":                      "default, always, or a duration",
 		"check --compression zip":                 "none or s2",
 		"check --io-semaphore 2":                  "from 4 to 8192",
 		"check --io-semaphore 4,096":              "list",
@@ -81,7 +80,6 @@ func TestBadInput(t *testing.T) {
 		"bench --vary concurrency":                "NAME=VALUE",
 		"plan --baseline old.json":                "storebench check",
 		"plan --concurrency 1":                    "lower --streams",
-		"plan --dimension rats":                   "rate, size",
 		"plan --probe fsync --requirements":       "remove --probe",
 		"check --threshold dir_sync_fsinc.max<1s": "unknown metric",
 	} {

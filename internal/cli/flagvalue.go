@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles"
 	"storebench/results/measure"
 )
 
@@ -118,6 +119,13 @@ func byteSize(text string) (string, error) {
 	return size.String(), nil
 }
 
+func messageSize(text string) (string, error) {
+	if size, ok := parseSize(text); ok && size > profiles.MaxMessageSize {
+		return "", fmt.Errorf("expected at most %v, the largest max_payload of nats-server", profiles.MaxMessageSize)
+	}
+	return byteSize(text)
+}
+
 // perSecond matches the optional unit of a message rate.
 var perSecond = regexp.MustCompile(` *(msgs?)?/s(ec)?$`)
 
@@ -127,6 +135,26 @@ func messageRate(text string) (string, error) {
 		return "", errors.New("expected msg/s above zero, such as 5000, 5k or 1.5M")
 	}
 	return strconv.FormatFloat(x, 'f', -1, 64), nil
+}
+
+func positiveNumber(text string) (string, error) {
+	x, ok := parseNumber(text)
+	if !ok || x == 0 {
+		return "", errors.New("expected a number above zero, such as 1 or 2.5")
+	}
+	return strconv.FormatFloat(x, 'f', -1, 64), nil
+}
+
+// syncMode accepts a value of sync_interval, or default.
+func syncMode(text string) (string, error) {
+	if interval, err := time.ParseDuration(text); err == nil && interval >= time.Second {
+		return text, nil
+	}
+	mode, err := oneOf("default", "always")(text)
+	if err != nil {
+		return "", errors.New("expected default, always, or a duration of at least 1s, such as 10s")
+	}
+	return mode, nil
 }
 
 func duration(text string) (string, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"storebench/internal/engine"
+	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -20,22 +21,23 @@ import (
 
 // TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanIsNATSConf(t *testing.T) {
-	const election, write = "term-vote.election max < 4s", "block-write.store max < 4s"
-	limits, err := engine.WithThresholds(nil, []string{election, write}, []results.Step{{Probe: "term-vote"}, {Probe: "block-write"}})
+	limits, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", "store_rate.rate>0"},
+		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "block-write", Parameters: map[string]string{"mode": "closed"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
+	value := func(metric string, unit measure.Unit) []measure.Measurement {
+		return []measure.Measurement{{Metric: metric, Unit: unit, Rounds: runtest.Values(1e6, 1e6)}}
+	}
 	run := &results.Run{
-		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Sync: "default"}, Thresholds: limits},
-		Volume: system.Volume{AvailableBytes: 100 << 30}, Semaphore: results.Semaphore{Evaluated: []int{64}},
+		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1, Streams: 1, Sync: "default"}, Thresholds: limits},
+		Volume: system.Volume{SizeBytes: 200 << 30, AvailableBytes: 100 << 30}, Semaphore: results.Semaphore{Evaluated: []int{64}},
 		Steps: []results.Step{
-			{Name: "storm", Probe: "term-vote", Measurements: measured("election", 1)},
-			{Name: "write", Probe: "block-write", Measurements: measured("store", 1)},
+			{Name: "iops", Probe: "write-iops", Measurements: value("iops", measure.PerSecond)},
+			{Name: "sequential", Probe: "fsync", Measurements: value("throughput", measure.BytesPerSecond)},
+			{Name: "write", Probe: "block-write", Parameters: map[string]string{"mode": "closed"}, Measurements: measured("store", 1)},
 		},
-		Plan: &results.Plan{Reserve: 5 << 30, Dimensions: []results.Dimension{
-			{Name: "groups", Setting: "max_concurrent_io", Unit: measure.Count, Required: 2000, Points: []results.Point{{Value: 2000, BaseStep: "storm", Step: "storm"}}},
-			{Name: "rate", Setting: "sync_interval", Unit: measure.PerSecond, Required: 1000, Points: []results.Point{{Value: 1000, BaseStep: "write", Step: "write"}}},
-		}},
+		Plan: &results.Plan{Reserve: 5 << 30},
 	}
 	conf := pasted(t, run)
 	if conf.JetStreamConcurrentIOs != 64 || conf.SyncInterval != 2*time.Minute || conf.SyncAlways || conf.JetStreamMaxStore != 95<<30 {

@@ -1,102 +1,96 @@
 package cli
 
 import (
-	"strings"
-	"time"
+	"io"
+	"runtime"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/natsfs"
+	"storebench/results/render"
 )
 
 // planFlags are the flags of plan.
 type planFlags struct {
 	checkFlags
-	dimensions   []string
 	requirements bool
 }
 
 func newPlan() *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
-		Use:   "plan DIR",
-		Short: "Find the maximum load a volume sustains, or the disk a workload needs",
-		Long: `Find the maximum message rate, message size, stream count and Raft group count
-that the volume of DIR sustains. One dimension grows at a time: it is doubled
-until a threshold fails, then bisected to within 10%. An inconclusive value
-counts as not sustained. Stored bytes are evaluated by the restart time after a
-crash, and extrapolated beyond the free space.
+		Use:   "plan [DIR]",
+		Short: "Report the load that a volume sustains, or the disk that a workload needs",
+		Long: `Write a capacity report for the volume of DIR: the message rate that it sustains,
+the recommended operating point and the bottleneck; latency by message rate; limits
+for consumers, Raft groups and stored bytes; and recovery times. It runs the steps
+of check, and takes about two minutes. -o FILE.html prints on two pages.
 
-With workload flags or --workload-from, plan tests that one workload. Add
---dimension to find how far it can grow.
-
-With --requirements, plan measures the IOPS, fsync/s and throughput that the
-workload needs, sustained and at peak, and lists the cloud volume types that
-provide them. This takes a minute on any healthy, idle disk. With --sync always
-use a fast disk: on a slow one, messages share fsyncs and the count is too low.
+With --requirements and no DIR, print the IOPS, throughput and space that the
+workload needs, and the cloud volume types that provide them. Nothing is measured.
 
 Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
-2 usage, 3 it sustains less, 4 inconclusive or incomplete, 130 interrupted
-(partial results are printed and saved).`,
-		Example: `  storebench plan /mnt/new
-  storebench plan /mnt/new --dimension rate,groups --duration 10m
-  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --raft-groups 4000
-  storebench plan /mnt/new --requirements --rate 5k --streams 20 --consumers 100`,
+2 usage, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.`,
+		Example: `  storebench plan /mnt/new -o capacity.html
+  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GB
+  storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GB`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       f.run,
 	}
-	f.budget = 5 * time.Minute
 	f.addSharedFlags(cmd)
 	rejectFlags(cmd, "plan takes no baseline; use it with storebench check", "baseline", "fail-on-regression")
 	flags := cmd.Flags()
 	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
-	flags.StringSliceVar(&f.dimensions, "dimension", nil, "search only this `LIST` of dimensions: "+strings.Join(engine.Dimensions(), ", ")+" (default: all with a threshold)")
-	flags.BoolVar(&f.requirements, "requirements", false, "report the IOPS and throughput that the workload needs, and matching cloud volume types")
+	flags.BoolVar(&f.requirements, "requirements", false, "print the workload's demand and matching cloud volume types, without a volume")
 	return cmd
 }
 
 func (f *planFlags) run(cmd *cobra.Command, args []string) error {
+	if f.requirements {
+		return f.printRequirements(cmd, args)
+	}
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
-	if err := rejectEmpty(cmd, "dimension"); err != nil {
-		return err
-	}
-	mode, err := f.mode(cmd)
-	if err != nil {
-		return err
+	if len(args) == 0 && f.natsConfig == "" {
+		return usagef("name a directory on the volume, or use --requirements for the disk that the workload needs")
 	}
 	req, err := f.request(cmd, args)
 	if err != nil {
 		return err
 	}
-	req.Mode = mode
+	req.Mode = engine.Capacity{}
 	return runAndReport(cmd, *req, &f.out)
 }
 
-// mode returns the kind of run that the flags select, and applies its defaults to f.
-func (f *planFlags) mode(cmd *cobra.Command) (engine.Mode, error) {
-	oneWorkload := (len(f.workload) > 0 || f.from.Location != "") && len(f.dimensions) == 0
-	if !f.requirements && !oneWorkload {
-		if f.budget == 0 {
-			return nil, usagef("--duration 0s: expected at least 3s")
+func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
+	for _, name := range []string{"probe", "skip", "set", "concurrency", "threshold", "duration"} {
+		if cmd.Flags().Changed(name) {
+			return usagef("--%s: --requirements measures nothing", name)
 		}
-		return engine.Search{Dimensions: f.dimensions}, nil
 	}
-	if !cmd.Flags().Changed("duration") {
-		f.budget = 0 // the profile's
+	if len(args) > 0 {
+		return usagef("--requirements measures nothing: remove %s, or remove --requirements for a report on that volume", args[0])
 	}
-	switch {
-	case !f.requirements:
-		return engine.Check{}, nil
-	case len(f.dimensions) > 0:
-		return nil, usagef("--requirements counts what one workload asks, --dimension finds how far it can grow: give one of the two")
-	case len(f.only)+len(f.skip) > 0:
-		return nil, usagef("--requirements selects its own probes: remove --probe and --skip")
-	case !cmd.Flags().Changed("profile"):
-		f.profile = "full"
+	profile, err := f.loadProfile(cmd)
+	if err != nil {
+		return err
 	}
-	return engine.Requirements{}, nil
+	if err := f.applyWorkload(cmd, &engine.Request{Options: engine.Options{Profile: profile, CPUs: runtime.NumCPU()}}); err != nil {
+		return err
+	}
+	if err := profile.Validate(); err != nil {
+		return asUsage(err)
+	}
+	if f.out.names = pageFormats; f.out.summary {
+		f.out.summary, f.out.specs = false, append(f.out.specs, "json")
+	}
+	if err := f.out.check(cmd.Context()); err != nil {
+		return err
+	}
+	return f.out.write(cmd.Context(), cmd.OutOrStdout(), func(format render.Format, w io.Writer) error {
+		return render.NewRequirements(profile.Workload).Write(w, format.Name)
+	})
 }

@@ -50,7 +50,7 @@ func newShowProfile() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
 		Long: `Print a complete profile, including what it inherits. Workload and server flags
-replace its workload and scale the thresholds that depend on it. Save the output,
+replace its workload. Save the output,
 edit it, and pass the file to --profile. For a few changes, write a file with
 "extends: raft" and only the keys that differ.`,
 		Example: `  storebench profiles show raft > mine.yaml
@@ -80,26 +80,13 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	if _, err := f.discoverWorkload(cmd); err != nil {
-		return nil, err
-	}
-	written := *p
-	config, err := f.readConfig(cmd.Context())
-	if err != nil {
-		return nil, err
-	}
-	req := &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
-	if err := f.applySettings(req, config); err != nil {
+	written, req := *p, &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
+	if err := f.applyWorkload(cmd, req); err != nil {
 		return nil, err
 	}
 	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultConcurrentIO) {
 		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
 			return nil, usagef("--io-semaphore %s: a profile has one number", f.semaphores)
-		}
-	}
-	if len(f.workload) > 0 {
-		if _, err := engine.ApplyWorkload(p, f.workload); err != nil {
-			return nil, err
 		}
 	}
 	if p.Workload == written.Workload {

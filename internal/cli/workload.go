@@ -46,6 +46,22 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.checkWorkloadComplete()
 }
 
+// applyWorkload applies the workload and server flags to the profile of req, for a command that
+// measures nothing.
+func (f *checkFlags) applyWorkload(cmd *cobra.Command, req *engine.Request) error {
+	if _, err := f.discoverWorkload(cmd); err != nil {
+		return err
+	}
+	config, err := f.readConfig(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if err := f.applySettings(req, config); err != nil {
+		return err
+	}
+	return engine.ApplyWorkload(&req.Profile.Workload, f.workload)
+}
+
 // applyDiscovered sets the flags that the user omitted. A nats.conf also takes precedence.
 func (f *checkFlags) applyDiscovered(found workload.Found) {
 	f.workload = workload.Merge(found.Settings(), f.workload)

@@ -30,7 +30,7 @@ func TestChangesProfile(t *testing.T) {
 		}, true},
 		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Thresholds = o.Profile.Thresholds[1:] }, true},
 		{"--rate", func(t *testing.T, o *Options) {
-			if _, err := ApplyWorkload(o.Profile, dimensionValues("rate=2000")); err != nil {
+			if err := ApplyWorkload(&o.Profile.Workload, flagValues("rate=2000")); err != nil {
 				t.Fatal(err)
 			}
 		}, true},

@@ -19,67 +19,24 @@ import (
 type Check struct{}
 
 func (Check) newJob(req *Request) (*job, error) {
-	j, err := profileJob(req, true)
-	if err != nil {
-		return nil, err
-	}
-	j.result.Workload = req.WorkloadText
-	j.policy.ReportWaits = true
-	switch {
-	case req.WorkloadText != "":
-	case req.Profile.Name == "quick":
-		j.policy.Hints.LessSpace = "--skip, --min-free"
-	default:
-		j.policy.Hints.LessSpace = "--profile quick, --skip, --min-free"
-	}
-	return j, nil
-}
-
-// Requirements counts the I/O that the workload causes. It gives no verdict on the volume.
-type Requirements struct{}
-
-// The steps of the profile full that count a workload's I/O, and their variants that add nothing.
-var (
-	countingSteps  = []string{"fsync", "block-sync", "recovery", "election-storm", "disk-use"}
-	redundantSteps = []string{"fsync-parallel", "block-sync-*", "recovery-*"}
-)
-
-// countingRounds suffice because counts vary less between rounds than latencies do.
-const countingRounds = 2
-
-func (Requirements) newJob(req *Request) (*job, error) {
-	profile := *req.Profile
-	profile.Rounds = min(profile.Rounds, countingRounds)
-	req.Profile, req.Only, req.Skip, req.FailFast = &profile, countingSteps, redundantSteps, false
-	j, err := profileJob(req, false)
-	if err != nil {
-		return nil, err
-	}
-	j.result.RequirementsOnly = true
-	j.policy.StoreSize = 0 // the store is for another volume
-	return j, nil
-}
-
-// profileJob plans the profile's own steps. With testStore it also measures restarts, to
-// extrapolate to the workload's store size.
-func profileJob(req *Request, testStore bool) (*job, error) {
 	profile, err := checkedProfile(req.Options)
 	if err != nil {
 		return nil, err
 	}
 	p, err := newPlan(req.Options)
-	if err == nil && profile.Workload.Stored > 0 {
-		err = p.requireTested(&profile, "store")
-	}
 	if err != nil {
 		return nil, err
 	}
+	p.notes = append(p.notes, p.workloadNotes(profile.Workload)...)
 	j := baseJob(req, profile, p)
 	j.result.Semaphore.Evaluated = p.semaphores(req.Options)
-	j.policy.FinalSync = true
+	j.policy.FinalSync, j.policy.ReportWaits = true, true
+	if profile.Name != "quick" {
+		j.policy.Hints.LessSpace = "--profile quick, " + j.policy.Hints.LessSpace
+	}
 	j.policy.Hints.LiveData = "--allow-live runs fewer steps at a limited rate, and stops when they slow the volume down"
 	j.policy.Hints.NoMemoryDir = ", or leave these steps out with --skip " + strings.Join(p.peerSteps(), ",")
-	base := profileDriver{req: req, profile: profile, testStore: testStore}
+	base := profileDriver{req: req, profile: profile}
 	if profile.Soak {
 		j.driver, j.policy = &soakDriver{base}, soakPolicy(j.policy)
 	} else {
@@ -90,9 +47,8 @@ func profileJob(req *Request, testStore bool) (*job, error) {
 
 // profileDriver is what the check and soak drivers have in common.
 type profileDriver struct {
-	req       *Request
-	profile   profiles.Profile // from checkedProfile
-	testStore bool
+	req     *Request
+	profile profiles.Profile // from checkedProfile
 }
 
 // Finish adds nothing: the steps and the profile are the whole result.

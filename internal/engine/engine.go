@@ -1,5 +1,5 @@
 // Package engine turns a Request into a run. It expands the profile into steps, and has one
-// driver for each kind of run: check, soak, bench and search. The drivers only choose rounds;
+// driver for each kind of run: check, soak, bench and capacity plan. The drivers only choose rounds;
 // package runner executes them.
 package engine
 
@@ -17,7 +17,7 @@ import (
 	"storebench/results/system"
 )
 
-// Mode is a kind of run: Check, Requirements, *Bench or Search.
+// Mode is a kind of run: Check, Capacity or *Bench.
 type Mode interface {
 	// newJob validates and plans a run. It may change req, but not what req points to.
 	newJob(req *Request) (*job, error)
@@ -78,7 +78,6 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 		steps: p.steps,
 		policy: runner.Policy{
 			StallTimeout: task.StallTimeout,
-			StoreSize:    int64(profile.Workload.Stored),
 			Hints:        runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkload},
 		},
 		result: &results.Run{

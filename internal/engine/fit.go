@@ -11,11 +11,8 @@ import (
 func (d *profileDriver) Prepare(r *runner.Runner) { d.fit(r, r.Space()) }
 
 // fit shrinks the steps that adapt to the available space, memory and time, and notes how.
-func (d *profileDriver) fit(r *runner.Runner, space runner.Space) {
+func (*profileDriver) fit(r *runner.Runner, space runner.Space) {
 	limits := probes.Limits{Volume: space.Usable, Memory: runner.FreeMemory(), Time: timePerClusterRound(r), ServersInMemory: space.ServersInMemory}
-	if d.testStore {
-		d.addStoreSteps(r, space.Usable-space.Needed)
-	}
 	for _, s := range r.Steps {
 		if change := probes.Fit(s.Instance, limits); change != "" {
 			r.Note("%s: %s", s.Title(), change)
@@ -36,4 +33,15 @@ func timePerClusterRound(r *runner.Runner) time.Duration {
 		}
 	}
 	return left / time.Duration(max(1, rounds))
+}
+
+// syncParameters updates the description of s after its probe has changed.
+func syncParameters(s *runner.Step) {
+	for _, parameter := range probes.Parameters(s.Instance) {
+		s.Parameters[parameter.Name] = parameter.Value
+		if _, labeled := s.Labels[parameter.Name]; labeled {
+			s.Labels[parameter.Name] = parameter.Value
+		}
+	}
+	s.Load = probes.DescribeLoad(s.Instance)
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -12,7 +11,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
-	"storebench/internal/nats/natsfs"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
@@ -20,9 +18,6 @@ import (
 
 // semaphoreParameter is the size of the I/O semaphore. Its values may also be server versions.
 const semaphoreParameter = "io-semaphore"
-
-// stateRateParameter is the rate of consumer state writes.
-const stateRateParameter = "updates-per-second"
 
 // checkOverrides rejects an override for a probe that the profile does not use, or for a
 // parameter that none of its probes has.
@@ -94,6 +89,7 @@ func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
 		if slices.ContainsFunc(variants, func(other *runner.Step) bool { return maps.Equal(other.Parameters, variant.Parameters) }) {
 			continue // two spellings of one value
 		}
+		variant.Scale = stepScale(o.Profile.Workload, variant)
 		variants = append(variants, variant)
 	}
 	nameVariants(variants, slices.Sorted(maps.Keys(set)))
@@ -128,8 +124,8 @@ func nameVariants(variants []*runner.Step, names []string) {
 // the server. Those in named become labels; the workload's do not, since all steps share them.
 func (s stepSpec) parameters(o Options) (set map[string]string, named map[string]bool, err error) {
 	set, named = map[string]string{}, map[string]bool{}
-	for name, value := range workloadParameters(o.Profile.Workload, o.ServerVersion) {
-		if s.has(name) && (name != publishersParameter || publishes(s.probe)) {
+	for name, value := range workloadParameters(o.Profile.Workload, s.probe) {
+		if s.has(name) {
 			set[name] = value
 		}
 	}
@@ -159,37 +155,6 @@ func (s stepSpec) parameters(o Options) (set map[string]string, named map[string
 		}
 	}
 	return set, named, nil
-}
-
-// groupCommitPublishers is the default for a workload whose messages share fsyncs, as in
-// raft-propose. With fewer, there is little to batch.
-const groupCommitPublishers = 64
-
-// workloadParameters returns the probe parameters for a workload on a version of nats-server.
-func workloadParameters(w profiles.Workload, version string) map[string]string {
-	set := map[string]string{
-		"rate":         strconv.FormatFloat(w.Rate, 'f', -1, 64),
-		"message-size": w.MessageSize.String(),
-		"streams":      strconv.Itoa(w.Streams),
-		"consumers":    strconv.Itoa(w.Consumers),
-		"replicas":     strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
-		"flushes":      "own",
-		"groups":       strconv.Itoa(w.RaftGroups()),
-		"sync":         w.Sync,
-		"cipher":       w.Cipher,
-		"compression":  w.Compression,
-	}
-	set[stateRateParameter] = strconv.FormatFloat(max(0.01, w.StateWriteRate()), 'g', 3, 64)
-	if w.Semaphore > 0 {
-		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
-	}
-	if w.Sync == "always" && w.Replicated() && (version == "" || natsfs.BatchesFsyncs(version)) {
-		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
-	}
-	if w.Publishers > 0 {
-		set[publishersParameter] = strconv.Itoa(w.Publishers)
-	}
-	return set
 }
 
 // resolveSemaphores replaces the nats-server versions in a list of semaphore sizes with their defaults.
@@ -233,7 +198,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
-		Writers: writers, GroupCommit: parameters["flushes"] == "shared", ActiveConsumers: info.ActiveConsumers,
+		Writers: writers, GroupCommit: parameters["flushes"] == "shared",
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil

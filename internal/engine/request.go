@@ -36,7 +36,6 @@ type Request struct {
 	Host            results.Host
 	Notes           []string // caveats known before the run
 	SemaphoreSource string   // where Semaphores came from, such as "--io-semaphore"
-	WorkloadText    string   // what ApplyWorkload returned
 }
 
 // Options are the part of a Request that determines the steps.

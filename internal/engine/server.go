@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+	"time"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles"
 )
 
 // Server is an installed nats-server. The zero value is the built-in one.
@@ -38,8 +40,9 @@ type ServerSettings struct {
 	Config     *config.Config
 	ConfigFile string
 	// These take precedence over Config.
-	Version, Semaphores       string // Semaphores is a comma-separated list
-	Cipher, Compression, Sync string
+	Version, Semaphores string // Semaphores is a comma-separated list
+	Cipher, Compression string
+	Sync                string // default, always or a duration
 }
 
 // ApplyServer sets the request's workload, overrides and I/O semaphore sizes from s.
@@ -50,6 +53,12 @@ func (req *Request) ApplyServer(s ServerSettings) error {
 		if c.SyncAlways {
 			w.Sync = "always"
 		}
+		w.SyncInterval = profiles.Duration(c.SyncInterval)
+	}
+	if interval, err := time.ParseDuration(s.Sync); err == nil {
+		w.SyncInterval, s.Sync = profiles.Duration(interval), "default"
+	} else if s.Sync != "" {
+		w.SyncInterval = 0
 	}
 	override := func(parameter, value string, field *string) {
 		if value != "" {
@@ -61,6 +70,12 @@ func (req *Request) ApplyServer(s ServerSettings) error {
 	override("compression", s.Compression, &w.Compression)
 	override("sync", s.Sync, &w.Sync)
 	req.ServerVersion = cmp.Or(s.Version, req.Server.Version)
+	if req.ServerVersion != "" {
+		w.FsyncPerMessage = w.SyncAlways() && !natsfs.BatchesFsyncs(req.ServerVersion)
+	}
+	if w.SyncPeriod() == profiles.DefaultSyncInterval {
+		w.SyncInterval = 0
+	}
 	return req.chooseSemaphores(s)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Criteria are the user's changes to what a profile requires.
 type Criteria struct {
-	Workload    map[string]string // values by dimension; see ApplyWorkload
+	Workload    map[string]string // values by flag name; see ApplyWorkload
 	Thresholds  []string          // values of --threshold
 	MemoryLimit string            // a size, for the peak memory of a catch-up
 	FailOnWarn  bool
@@ -25,15 +25,16 @@ type Criteria struct {
 // workload, and adds the user's. Call it after ApplyServer, and after setting req.Set.
 func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	profile := req.Profile
+	if err := ApplyWorkload(&profile.Workload, c.Workload); err != nil {
+		return err
+	}
 	profile.Resolve(c.FailOnWarn)
 	if req.Original != nil { // a condition alone is not a change
 		req.Original.Resolve(c.FailOnWarn)
 	}
 	supported, notes := supportedThresholds(profile.Thresholds, req.Server)
 	req.Notes = append(req.Notes, notes...)
-	if profile.Thresholds, err = checkThresholds(supported); err == nil && len(c.Workload) > 0 {
-		req.WorkloadText, err = ApplyWorkload(profile, c.Workload)
-	}
+	profile.Thresholds, err = checkThresholds(supported)
 	if err != nil || len(c.Thresholds) == 0 && c.MemoryLimit == "" {
 		return err
 	}
@@ -41,7 +42,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	if err != nil {
 		return err
 	}
-	added := c.Thresholds // these do not scale with the workload
+	added := c.Thresholds
 	if c.MemoryLimit != "" {
 		if !slices.ContainsFunc(steps, func(s results.Step) bool { return s.Probe == "catchup" }) {
 			return cmderr.Usagef("--memory-limit: expected a --profile with the catchup probe, such as incident-catchup")
@@ -49,6 +50,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 		added = append(slices.Clone(added), "catchup.peak value < "+c.MemoryLimit)
 	}
 	profile.Thresholds, err = WithThresholds(profile.Thresholds, added, steps)
+	profile.Resolve(c.FailOnWarn) // for bounds that are relative to the demand
 	return err
 }
 

@@ -98,7 +98,7 @@ func TestBuiltinProfilesAreValid(t *testing.T) {
 		if err := Validate(p); err != nil {
 			t.Errorf("%s: %v", p.Name, err)
 		}
-		p.Workload.Streams, p.Workload.MessageSize = maxStreams, 8<<20
+		p.Workload.Streams, p.Workload.MessageSize = 35_000, 8<<20
 		if err := Validate(p); err != nil {
 			t.Errorf("%s with a large workload: %v", p.Name, err)
 		}

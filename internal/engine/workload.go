@@ -4,123 +4,190 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/engine/runner"
+	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results/measure"
 )
 
-// flag returns the command-line flag that sets d.
-func (d dimension) flag() string {
-	return "--" + cmp.Or(map[string]string{"store": "stored", "groups": "raft-groups"}[d.name], d.name)
+// workloadFlag is a command-line flag that sets a field of the workload.
+type workloadFlag struct {
+	name  string
+	field any // a pointer
 }
 
-// WorkloadFlags returns the command-line flags that set values, which are keyed by dimension.
+func workloadFlags(w *profiles.Workload) []workloadFlag {
+	return []workloadFlag{
+		{"rate", &w.Rate}, {"size", &w.MessageSize}, {"streams", &w.Streams}, {"consumers", &w.Consumers}, {"fanout", &w.Fanout},
+		{"kind", &w.Kind}, {"keys", &w.Keys}, {"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
+	}
+}
+
+// WorkloadFlags returns the command-line flags that set values, which are keyed by flag name.
 func WorkloadFlags(values map[string]string) string {
 	var words []string
-	for _, d := range dimensions {
-		if value, ok := values[d.name]; ok {
-			words = append(words, d.flag(), value)
+	for _, f := range workloadFlags(&profiles.Workload{}) {
+		if value, ok := values[f.name]; ok {
+			words = append(words, "--"+f.name, value)
 		}
 	}
 	return strings.Join(words, " ")
 }
 
-// ApplyWorkload sets dimensions of the profile's workload, such as rate to 5000 and size to 2KiB, and
-// returns a description of them. It scales the rate and throughput thresholds with the workload.
-func ApplyWorkload(p *profiles.Profile, values map[string]string) (text string, err error) {
-	before := p.Workload
-	given, all := map[string]bool{}, []string(nil)
-	for _, d := range dimensions {
-		value, ok := values[d.name]
+// ApplyWorkload sets fields of w by flag name, such as rate to 5000 and size to 2KiB. It returns
+// a usage error for values that contradict each other.
+func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
+	for _, f := range workloadFlags(w) {
+		value, ok := values[f.name]
 		if !ok {
 			continue
 		}
-		x, err := d.parse(value)
+		if size, isSize := f.field.(*measure.Size); isSize {
+			err = size.UnmarshalText([]byte(value))
+		} else {
+			_, err = fmt.Sscan(value, f.field)
+		}
 		if err != nil {
-			return "", cmderr.Usagef("%s: %w", d.flag(), err)
-		}
-		d.set(&p.Workload, x)
-		given[d.name], all = true, append(all, d.name+" "+measure.FormatParameter(value))
-	}
-	switch w := p.Workload; {
-	case w.Streams > maxStreams && w.Replicated():
-		return "", cmderr.Usagef("--streams %d: expected 1 to %d; for the Raft load of more, use --streams %[2]d --raft-groups %d", w.Streams, maxStreams, w.RaftGroups())
-	case w.Streams > maxStreams:
-		return "", cmderr.Usagef("--streams %d: expected 1 to %d", w.Streams, maxStreams)
-	case given["groups"] && w.Replicated() && w.Groups < w.Streams:
-		return "", cmderr.Usagef("--raft-groups %d: expected at least %d, one per replicated stream", w.Groups, w.Streams)
-	case given["publishers"] && w.Publishers < w.Streams:
-		return "", cmderr.Usagef("--publishers %d: expected at least %d, one per stream", w.Publishers, w.Streams)
-	case given["store"] && w.Stored < w.MessageSize:
-		return "", cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
-	}
-	if given["store"] {
-		p.Planned, p.MaxDuration = p.Planned+profiles.Duration(storeTime), p.MaxDuration+profiles.Duration(2*storeTime)
-	}
-	scaleThresholds(p.Thresholds, measure.PerSecond, p.Workload.Rate/before.Rate)
-	scaleThresholds(p.Thresholds, measure.BytesPerSecond, p.Workload.WriteThroughput()/before.WriteThroughput())
-	if err := requireAllTested(p, given); err != nil {
-		return "", fmt.Errorf("%s: %w", WorkloadFlags(values), err)
-	}
-	return strings.Join(all, ", "), nil
-}
-
-// parse parses a value of d: a size in bytes, or a number.
-func (d dimension) parse(text string) (float64, error) {
-	if d.unit == measure.Bytes {
-		var size measure.Size
-		err := size.UnmarshalText([]byte(text))
-		return float64(size), err
-	}
-	return strconv.ParseFloat(text, 64)
-}
-
-// maxStreams is the maximum of the probe parameter "streams".
-const maxStreams = 64
-
-// scaleThresholds multiplies the lower bounds in the given unit, and rounds them to three digits.
-func scaleThresholds(thresholds []profiles.Threshold, unit measure.Unit, times float64) {
-	for i := range thresholds {
-		l := &thresholds[i]
-		if l.Unit == unit && strings.HasPrefix(string(l.Op), ">") {
-			l.Bound, _ = strconv.ParseFloat(strconv.FormatFloat(l.Bound*times, 'g', 3, 64), 64) // cannot fail
-			l.Text = l.String()
+			return cmderr.Usagef("--%s: %w", f.name, err)
 		}
 	}
-}
-
-// requireAllTested calls requireTested for each given dimension.
-func requireAllTested(p *profiles.Profile, given map[string]bool) error {
-	plan, err := newPlan(Options{Profile: p, CPUs: 1})
-	if err != nil {
-		return err
+	if w.Keys > 0 {
+		w.Kind = cmp.Or(w.Kind, profiles.KindKV)
 	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if err := plan.requireTested(p, name); err != nil {
-			return err
-		}
+	switch {
+	case values["raft-groups"] != "" && w.Replicated() && w.Groups < w.Streams:
+		return cmderr.Usagef("--raft-groups %d: expected at least %d, one per replicated stream", w.Groups, w.Streams)
+	case values["stored"] != "" && w.Stored < w.MessageSize:
+		return cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
+	case values["fanout"] != "" && w.Fanout > float64(w.Consumers):
+		return cmderr.Usagef("--fanout %v: expected at most the number of consumers, %d", w.Fanout, w.Consumers)
+	case w.Fanout > 1 && w.Kind == profiles.KindWorkQueue:
+		return cmderr.Usagef("--fanout %v: a work queue delivers each message to one consumer", w.Fanout)
+	case w.Keys > 0 && w.Kind != profiles.KindKV:
+		return cmderr.Usagef("--keys needs --kind %s", profiles.KindKV)
 	}
 	return nil
 }
 
-// requireTested returns an error if no step depends on the named dimension. Streams, consumers
-// and replicas always count, because they determine the number of Raft groups.
-func (p *plan) requireTested(profile *profiles.Profile, name string) error {
-	d, err := lookupDimension(name, namesOf(dimensions))
-	if err != nil || slices.Contains([]string{"streams", "consumers", "replicas"}, name) {
-		return err
+// The largest load that a workload gives a probe, so that a round fits into seconds and a few
+// CPUs. The demand covers the whole workload, and --set overrides these limits.
+const (
+	maxProbeRate, maxClusterRate       = 50_000, 5_000 // msg/s
+	maxProbeStreams, maxClusterStreams = 16, 8
+	maxSyncedStreams                   = 64 // with sync always, where more streams share more journal commits
+	maxProbeConsumers                  = 200
+	maxStormGroups                     = 8_000
+	maxRetainedBytes                   = 32 << 20 // in all work queues or KV buckets
+	workQueueDepth                     = 1_000    // messages per stream
+)
+
+// probeWorkload returns the part of w that a probe runs. If the probe's duration is proportional
+// to that part, scale is the factor to the whole; otherwise it is 1.
+func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workload, scale float64) {
+	part, part.Groups = w, min(w.RaftGroups(), maxStormGroups)
+	switch probe.(type) {
+	case *probes.TermVote:
+		return part, float64(w.RaftGroups()) / float64(part.Groups)
+	case *probes.Recovery: // keeps the ratio of streams to consumers
+		shrink := max(1, float64(w.Streams)/maxProbeStreams, float64(w.Consumers)/maxProbeConsumers)
+		part.Streams, part.Consumers = int(math.Ceil(float64(w.Streams)/shrink)), int(float64(w.Consumers)/shrink)
+		return part, float64(w.Streams+w.Consumers) / float64(part.Streams+part.Consumers)
 	}
-	if len(affectedSteps(p.steps, d.result(profile.Workload), profile.Thresholds)) == 0 {
-		return untestedError(profile, d)
+	rate, streams := float64(maxProbeRate), maxProbeStreams
+	if probe.Info().Raft {
+		rate, streams = maxClusterRate, maxClusterStreams
+	} else if w.SyncAlways() {
+		streams = maxSyncedStreams
 	}
-	return nil
+	part.Rate, part.Streams, part.Consumers = min(w.Rate, rate), min(w.Streams, streams), min(w.Consumers, maxProbeConsumers)
+	return part, 1
 }
 
-// untestedError returns the error for a dimension that no fail threshold depends on.
-func untestedError(p *profiles.Profile, d dimension) error {
-	return cmderr.Usagef("no fail threshold of profile %s depends on %s: leave it out, or name another --profile, such as raft", p.Name, d.name)
+// publishersParameter is the number of concurrent writers. In a probe with streams they are publishers.
+const publishersParameter = "concurrency"
+
+// groupCommitPublishers is the default for a workload whose messages share fsyncs, as in
+// raft-propose. With fewer, there is little to batch.
+const groupCommitPublishers = 64
+
+// workloadParameters returns the parameters that a workload gives a probe. Some may not be the probe's.
+func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]string {
+	w, _ := probeWorkload(whole, probe)
+	set := map[string]string{
+		"rate":               strconv.FormatFloat(max(0.1, w.Rate), 'f', -1, 64),
+		"message-size":       w.MessageSize.String(),
+		"streams":            strconv.Itoa(w.Streams),
+		"consumers":          strconv.Itoa(w.Consumers),
+		"updates-per-second": strconv.FormatFloat(min(profiles.MaxStateWriteRate, max(0.01, whole.Demand().StateWrites/float64(max(1, w.Consumers)))), 'g', 3, 64),
+		"replicas":           strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
+		"flushes":            "own",
+		"groups":             strconv.Itoa(w.Groups),
+		"store-size":         w.Stored.String(),
+		"sync":               w.Sync,
+		"cipher":             w.Cipher,
+		"compression":        w.Compression,
+	}
+	if w.Semaphore > 0 {
+		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
+	}
+	if w.GroupCommit() {
+		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
+	}
+	if _, hasStreams := probes.Value(probe, "streams"); hasStreams && w.Publishers > 0 {
+		set[publishersParameter] = strconv.Itoa(w.Publishers)
+	}
+	retained := max(1, maxRetainedBytes/int(w.MessageSize+1<<10)/w.Streams) // messages per stream
+	switch w.Kind {
+	case profiles.KindWorkQueue:
+		set["work-queue"] = strconv.Itoa(min(workQueueDepth, retained))
+	case profiles.KindKV:
+		set["keys"] = strconv.Itoa(min(max(1, cmp.Or(w.Keys, profiles.DefaultKeys)/whole.Streams), retained))
+	}
+	return set
+}
+
+// stepScale returns the factor from the duration that s measures to that of the whole workload,
+// or 0 if s runs the whole workload or the user chose its size.
+func stepScale(w profiles.Workload, s *runner.Step) float64 {
+	_, scale := probeWorkload(w, s.Instance)
+	if scale <= 1 || s.Labels["groups"]+s.Labels["streams"]+s.Labels["consumers"] != "" || s.Parameters["mode"] == "write" || s.Parameters["of"] == "stores" {
+		return 0
+	}
+	return scale
+}
+
+// workloadNotes names the parts of the workload that the model or the steps do not cover.
+func (p *plan) workloadNotes(w profiles.Workload) []string {
+	notes, largest := w.Assumptions(), map[string]float64{}
+	for _, s := range p.steps {
+		for name, value := range s.Parameters {
+			if x, err := strconv.ParseFloat(value, 64); err == nil {
+				largest[name] = max(largest[name], x)
+			}
+		}
+	}
+	var capped []string
+	whole := map[string]float64{"rate": w.Rate, "streams": float64(w.Streams), "consumers": float64(w.Consumers), "groups": float64(w.RaftGroups())}
+	for _, name := range slices.Sorted(maps.Keys(whole)) {
+		if most := largest[name]; most > 0 && most < whole[name] {
+			capped = append(capped, measure.Number(most)+" "+cmp.Or(map[string]string{"rate": "msg/s", "groups": "Raft groups"}[name], name))
+		}
+	}
+	if runner.UsesCluster(p.steps) && w.Rate > maxClusterRate {
+		capped = append(capped, measure.Comma(maxClusterRate)+" msg/s in the cluster")
+	}
+	if capped != nil {
+		notes = append(notes, "probes ran with at most "+strings.Join(capped, ", ")+"; the headroom is for the whole workload")
+	}
+	crashes := func(s *runner.Step) bool { return s.Parameters["state"] == "killed" }
+	if w.Stored > 0 && !slices.ContainsFunc(p.steps, crashes) {
+		notes = append(notes, "no step of this run measures crash recovery, so the stored bytes count only toward the space")
+	}
+	return notes
 }

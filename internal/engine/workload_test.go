@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/engine/runner"
 	"storebench/profiles"
 )
 
@@ -19,8 +20,8 @@ func loaded(t *testing.T, name string) *profiles.Profile {
 	return p
 }
 
-// dimensionValues parses NAME=VALUE,... into the argument of ApplyWorkload.
-func dimensionValues(text string) map[string]string {
+// flagValues parses NAME=VALUE,... into the argument of ApplyWorkload.
+func flagValues(text string) map[string]string {
 	values := map[string]string{}
 	for part := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(part, "=")
@@ -29,74 +30,93 @@ func dimensionValues(text string) map[string]string {
 	return values
 }
 
-// Only the thresholds that derive from the workload scale with it.
-func TestApplyWorkload(t *testing.T) {
-	p := loaded(t, "raft")
-	words, err := ApplyWorkload(p, dimensionValues("rate=5000,size=2KiB,streams=20,groups=4000,consumers=100"))
-	if err != nil || words != "rate 5,000, size 2 KiB, streams 20, consumers 100, groups 4,000" {
-		t.Fatalf("%q, %v", words, err)
+// plannedCheck returns the job of a check with a profile, workload flags and server settings.
+func plannedCheck(t *testing.T, profile, workload string, server ServerSettings) *job {
+	t.Helper()
+	p, err := profiles.Load(profile)
+	must(t, err)
+	req := &Request{Options: Options{Profile: p, CPUs: 2}}
+	must(t, req.ApplyServer(server))
+	must(t, req.ApplyCriteria(Criteria{Workload: flagValues(workload)}))
+	j, err := Check{}.newJob(req)
+	must(t, err)
+	return j
+}
+
+func (j *job) step(t *testing.T, name string) *runner.Step {
+	t.Helper()
+	i := slices.IndexFunc(j.steps, func(s *runner.Step) bool { return s.Name == name })
+	if i < 0 {
+		t.Fatalf("no step %s", name)
 	}
-	if w := p.Workload; w.Rate != 5000 || w.MessageSize != 2048 || w.Streams != 20 || w.Groups != 4000 || w.Consumers != 100 || w.Sync != "default" {
-		t.Errorf("workload %+v", w)
-	}
+	return j.steps[i]
+}
+
+func TestThresholdsFollowDemand(t *testing.T) {
 	var texts []string
-	for _, l := range p.Thresholds {
+	for _, l := range plannedCheck(t, "raft", "rate=5000,consumers=150", ServerSettings{}).result.Profile.Thresholds {
 		texts = append(texts, l.Text)
 	}
-	for _, want := range []string{"block-write{step=block-write-max} rate > 5000/s", "fsync.throughput value > 100MB/s", "term-vote.election max < 4s"} {
-		if !strings.Contains(strings.Join(texts, "\n"), want) {
-			t.Errorf("no limit %q in\n%s", want, strings.Join(texts, "\n"))
+	for _, want := range []string{"write-iops.iops value > 772/s", "fsync.throughput value > 50.4MB/s", "term-vote.election max < 4s"} {
+		if !slices.Contains(texts, want) {
+			t.Errorf("no threshold %q in\n%s", want, strings.Join(texts, "\n"))
 		}
 	}
 }
 
-// More streams or consumers add Raft groups. One replica leaves only the meta group, and halves the bytes.
-func TestWorkloadGroups(t *testing.T) {
-	for want, groups := range map[string]int{"streams=20": 64, "consumers=100": 105, "replicas=1": 1, "replicas=5": 48} {
-		p := loaded(t, "quick")
-		if _, err := ApplyWorkload(p, dimensionValues(want)); err != nil || p.Workload.RaftGroups() != groups {
-			t.Errorf("%s: %d Raft groups, %v, want %d", want, p.Workload.RaftGroups(), err, groups)
+// The sizes are those of nats-server issues 3533, 3116 and 8612.
+func TestLargeWorkloads(t *testing.T) {
+	for _, profile := range profiles.Names() {
+		for _, workload := range []string{"streams=33931,consumers=35443,stored=24GiB", "streams=3,consumers=4150,rate=200", "streams=2,rate=77000,stored=61GiB,kind=workqueue"} {
+			plannedCheck(t, profile, workload, ServerSettings{})
 		}
 	}
-	p := loaded(t, "raft")
-	if _, err := ApplyWorkload(p, dimensionValues("replicas=1")); err != nil || !slices.ContainsFunc(p.Thresholds, func(l profiles.Threshold) bool { return l.Text == "fsync.throughput value > 5MB/s" }) {
-		t.Errorf("%v, no limit of 5 MB/s", err)
+	j := plannedCheck(t, "raft", "streams=33931,consumers=35443,replicas=1,stored=24GiB", ServerSettings{})
+	if s := j.step(t, "recovery"); s.Parameters["streams"] != "16" || s.Scale < 2000 || s.Scale > 2200 {
+		t.Errorf("the restart has %s streams and a scale of %g", s.Parameters["streams"], s.Scale)
+	}
+	if s := j.step(t, "crash-recovery"); s.Parameters["store-size"] != "24GiB" || s.Scale != 0 {
+		t.Errorf("the crash recovery is for %s, with a scale of %g", s.Parameters["store-size"], s.Scale)
+	}
+	if notes := strings.Join(j.result.Notes, "\n"); !strings.Contains(notes, "16 streams") {
+		t.Errorf("the notes do not name the cap: %s", notes)
+	}
+	if notes := strings.Join(plannedCheck(t, "soak", "stored=1GB", ServerSettings{}).result.Notes, "\n"); !strings.Contains(notes, "crash recovery") {
+		t.Errorf("the notes do not name the untested stored bytes: %s", notes)
 	}
 }
 
-// Messages of replicated streams share fsyncs since nats-server 2.15.0.
-func TestFlushes(t *testing.T) {
-	always := profiles.Workload{Sync: "always", Replicas: 3}
-	single, byDefault := always, always
-	single.Replicas, byDefault.Sync = 1, "default"
-	for _, test := range []struct {
-		name     string
-		workload profiles.Workload
-		version  string
-		want     string
+func TestWorkloadParameters(t *testing.T) {
+	always := ServerSettings{Sync: "always"}
+	for _, tt := range []struct {
+		workload        string
+		server          ServerSettings
+		parameter, want string
 	}{
-		{"replicated", always, "", "shared 64"},
-		{"2.15.0", always, "2.15.0", "shared 64"},
-		{"before", always, "2.14.10", "own "},
-		{"one replica", single, "", "own "},
-		{"not synced", byDefault, "", "own "},
+		{"kind=workqueue", ServerSettings{}, "work-queue", "1000"},
+		{"keys=8000", ServerSettings{}, "keys", "2000"},
+		{"rate=1000000", ServerSettings{}, "rate", "50000"},
+		{"", ServerSettings{Sync: "10s"}, "sync", "default"},
+		// Messages of replicated streams share fsyncs since nats-server 2.15.0.
+		{"", always, "flushes", "shared"},
+		{"", always, "concurrency", "64"},
+		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "flushes", "own"},
+		{"replicas=1", always, "flushes", "own"},
 	} {
-		set := workloadParameters(test.workload, test.version)
-		if got := set["flushes"] + " " + set[publishersParameter]; got != test.want {
-			t.Errorf("%s: %q, want %q", test.name, got, test.want)
+		if got := plannedCheck(t, "quick", tt.workload, tt.server).step(t, "block-write").Parameters[tt.parameter]; got != tt.want {
+			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
 		}
 	}
 }
 
 func TestApplyWorkloadErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"streams=2000":          `--streams 2000: expected 1 to 64; for the Raft load of more, use --streams 64 --raft-groups 2044`,
-		"streams=70,replicas=1": `--streams 70: expected 1 to 64`,
-		"streams=20,groups=4":   `--raft-groups 4: expected at least 20`,
-		"publishers=2":          `--publishers 2: expected at least 4`,
-		"store=2GB":             `--stored 2GB: no fail threshold of profile quick depends on store`,
+		"streams=20,raft-groups=4": "--raft-groups 4: expected at least 20",
+		"fanout=44":                "at most the number of consumers, 43",
+		"fanout=2,kind=workqueue":  "one consumer",
+		"keys=5,kind=stream":       "--keys needs --kind kv",
 	} {
-		if _, err := ApplyWorkload(loaded(t, "quick"), dimensionValues(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if err := ApplyWorkload(&loaded(t, "quick").Workload, flagValues(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}

@@ -129,19 +129,22 @@ func (d *Disk) Sync(t, dirty float64) (locked, end float64) {
 // State returns when a state file written during a sync is complete.
 func (d *Disk) State(t, dirty float64) float64 { return d.commitChain(d.Write(t, dirty), stateCommits) }
 
-// Rename returns when a consumer has written its state. That writes the previous state to the
-// device, without a commit. The writes are serialized and subject to the IOPS limit.
-func (d *Disk) Rename(t float64) float64 {
+// SmallWrites returns when n writes of one block are complete, such as those of state files. They
+// need no commit, and are subject to the IOPS limit.
+func (d *Disk) SmallWrites(t, n float64) float64 {
 	t = d.Submit(t)
-	begins, took := max(t, d.stateDone), stateBytes/d.Volume.Bandwidth
+	begins, took := max(t, d.stateDone), n*max(stateBytes/d.Volume.Bandwidth, 1/maxIOPS)
 	if d.Volume.IOPS > 0 {
-		took = max(took, 1/d.Volume.IOPS)
+		took = max(took, n/d.Volume.IOPS)
 	}
 	d.stateDone = begins + d.Volume.stalled(begins, took)
 	d.addRequest(t, d.stateDone)
-	d.Total.Seconds, d.Total.Writes = d.Total.Seconds+d.stateDone-begins, d.Total.Writes+1
+	d.Total.Seconds, d.Total.Writes = d.Total.Seconds+d.stateDone-begins, d.Total.Writes+n
 	return d.ready(d.stateDone, 2)
 }
+
+// maxIOPS is the rate of small writes of a volume without an IOPS limit.
+const maxIOPS = 20e3
 
 // stateBytes is the size of a consumer's state: one block.
 const stateBytes = 4096

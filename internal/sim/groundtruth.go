@@ -113,23 +113,6 @@ func (v *Volume) Stores(duration, rate float64, streams int, shared bool) Truth 
 	return truth
 }
 
-// States returns the truth of consumers that each write their state at an interval, or as soon as
-// the previous write completes.
-func (v *Volume) States(duration float64, consumers int, interval float64) Truth {
-	var truth Truth
-	d, due := Disk{Volume: v}, make([]float64, consumers)
-	for i := range due {
-		due[i] = interval * float64(i) / float64(consumers)
-	}
-	for at := 0; due[at] < duration; at = slices.Index(due, slices.Min(due)) {
-		end := d.Rename(due[at])
-		truth.Latencies = append(truth.Latencies, end-due[at])
-		due[at] = max(end, due[at]+interval)
-	}
-	slices.Sort(truth.Latencies)
-	return truth
-}
-
 // ClosedLoop returns the truth of writers that run op without pause.
 func (v *Volume) ClosedLoop(duration float64, writers int, op func(d *Disk, t float64) float64) Truth {
 	d, free, done := Disk{Volume: v}, make([]float64, writers), 0.0

@@ -5,37 +5,74 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/natscluster"
+	"storebench/probes"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
-// clusterCase compares the verdict of check with a real cluster on the same kind of volume.
-type clusterCase struct {
-	name       string
+// cell is a volume and a workload whose message rate is open.
+type cell struct {
+	bound      results.Resource // what the faults make scarce
 	faults     []string
-	consumers  int
+	workload   workload
 	syncAlways bool
-	sustains   bool // expected of the cluster; check must FAIL exactly if it does not
+	// nominal is the capacity that the faults suggest, in the resource's unit. It selects the rate of the check.
+	nominal float64
 }
 
-var clusterCases = []clusterCase{
-	// The control shows whether the machine has the CPU for the other cases.
-	{name: "unthrottled control", consumers: 43, sustains: true},
-	{name: "gp3", faults: gp3, consumers: 43, sustains: true},
-	{name: "500 IOPS", faults: []string{"iops 500"}, consumers: 43, sustains: true},
-	{name: "12 MB/s", faults: []string{"bandwidth 12MB/s"}, consumers: 43, sustains: true},
-	{name: "flush 40 ms", faults: []string{"flush 40ms"}, consumers: 43, sustains: true},
-	{name: "150 IOPS", faults: []string{"iops 150"}, consumers: 43},
-	{name: "flush 5 ms, sync always", faults: []string{"flush 5ms"}, consumers: 43, syncAlways: true},
-	{name: "500 IOPS, 150 consumers", faults: []string{"iops 500"}, consumers: 150},
-	{name: "500 IOPS, 300 consumers", faults: []string{"iops 500"}, consumers: 300},
+// drawCells returns cells that are bound by IOPS, throughput and fsync in turn. The volumes are
+// slow and the workloads light, so that two CPUs suffice.
+func drawCells(seed uint64, n int) (cells []cell) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	between := func(low, high int) int { return low + random.IntN(high-low+1) }
+	for i := range n {
+		w := workload{streams: between(2, 4), size: 256 << between(0, 3)}
+		switch i % 3 {
+		case 0: // enough consumers for their state writes to follow the rate
+			iops := 10 * between(10, 20)
+			w.consumers = iops * between(35, 50) / 100
+			cells = append(cells, cell{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, float64(iops)})
+		case 1:
+			megabytes := between(4, 10)
+			w.consumers, w.size = w.streams, 4<<10<<between(0, 2)
+			cells = append(cells, cell{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, 1e6 * float64(megabytes)})
+		default: // few publishers, since group commit lets many exceed the CPUs
+			micros := 500 * between(3, 6)
+			w.consumers, w.publishers = w.streams, w.streams*between(1, 2)
+			cells = append(cells, cell{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, float64(w.publishers) * 1e5 / float64(micros)})
+		}
+	}
+	return cells
 }
+
+func (c cell) String() string {
+	w := c.workload
+	text := fmt.Sprintf("%s; %d streams, %d consumers, %v", strings.Join(c.faults, ", "), w.streams, w.consumers, measure.Size(w.size))
+	if c.syncAlways {
+		text += fmt.Sprintf(", sync always, %d publishers", w.publishers)
+	}
+	return text
+}
+
+// The loads of a cell: a fraction of the rate at which check warns, and a multiple of that at which it fails.
+const lowLoad, highLoad = 0.7, 1.5
 
 // A cluster sustains a workload if no publish fails, no stream changes its leader, and it
 // meets these thresholds. Recovery is timed from a SIGKILL of the server that leads the
@@ -49,53 +86,90 @@ const (
 
 func newCluster(r *runner) *cobra.Command {
 	var duration time.Duration
-	cmd := r.command("cluster", "Compare the verdict of check with three real servers on such volumes (root; 5 min per case)",
+	var seed uint64
+	var count int
+	cmd := r.command("cluster", "Compare the headroom of check with three real servers on such volumes (root; 5 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			for _, c := range clusterCases {
-				expected := "FAIL; cluster does not sustain"
-				if c.sustains {
-					expected = "PASS or WARN; cluster sustains"
-				}
-				cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (answer, error) {
+			cells := drawCells(seed, count)
+			for i, c := range cells {
+				cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "sustains the low load, not the high one", func(ctx context.Context, t trial) (answer, error) {
 					return c.run(ctx, r, t, duration)
 				}})
 			}
-			return cases, nil
+			return append(cases, testCase{"control: no faults", "sustains both", func(ctx context.Context, t trial) (answer, error) {
+				return runControl(ctx, r, t, duration)
+			}}), nil
 		})
 	cmd.Flags().DurationVar(&duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "draw the cells with seed `N`; the model was calibrated with seed 0")
+	cmd.Flags().IntVar(&count, "cells", 12, "draw `N` cells")
 	return cmd
 }
 
-func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
-	w := workload{streams: 4, consumers: c.consumers, rate: 1000}
-	args := []string{
-		"--streams", strconv.Itoa(w.streams), "--consumers", strconv.Itoa(w.consumers),
-		"--rate", strconv.Itoa(w.rate), "--size", strconv.Itoa(messageSize),
-	}
+// run checks a volume at about the low load, and then runs a cluster at each load.
+func (c cell) run(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
+	w := c.workload
+	args := []string{"--streams", strconv.Itoa(w.streams), "--consumers", strconv.Itoa(w.consumers), "--size", strconv.Itoa(w.size), "--fail-fast=false"}
+	model := profiles.Workload{MessageSize: measure.Size(w.size), Streams: w.streams, Consumers: w.consumers}
 	if c.syncAlways {
-		args = append(args, "--sync", "always")
+		args, model.Sync = append(args, "--sync", "always", "--publishers", strconv.Itoa(w.publishers)), "always"
 	}
-	run, err := r.check(ctx, t, faulty(c.faults...), args...)
+	nominalLine := map[results.Resource]float64{results.WriteIOPS: 1, results.Throughput: 3.5, results.SyncedMessages: 2}[c.bound]
+	nominal, _ := capacity.MaxRate(model, []results.Headroom{{Resource: c.bound, Measured: c.nominal}}, func(results.Headroom) float64 { return nominalLine })
+	run, err := r.check(ctx, t, faulty(c.faults...), append(args, "--rate", fmt.Sprintf("%.0f", max(1, lowLoad*nominal)))...)
 	if err != nil {
 		return answer{}, err
 	}
-	b, err := r.observeCluster(ctx, t, clusterSpec{workload: w, syncAlways: c.syncAlways}, c.faults, duration)
-	if err != nil {
-		return answer{}, err
+	v := evaluate.Run(run)
+	if v.Headroom == nil {
+		return answer{}, fmt.Errorf("check measured no headroom: %s", describe(v.Status, v.Findings))
 	}
-	verdict, want := evaluate.Run(run), fail
-	if c.sustains {
-		want = qualifies
-	}
+	warnRate, _ := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.WarnBelow })
+	failRate, bottleneck := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.FailBelow })
+	low, high := clusterSpec{workload: w, syncAlways: c.syncAlways}, clusterSpec{workload: w, syncAlways: c.syncAlways}
+	low.workload.rate, high.workload.rate = max(1, int(lowLoad*warnRate)), int(highLoad*failRate)
+	seen, err := r.observeClusters(ctx, t, c.faults, duration, low, high)
 	return answer{
-		observed: fmt.Sprintf("%s; cluster %s", describe(verdict.Status, verdict.Findings), b),
-		correct:  slices.Contains(want, verdict.Status) && b.sustains() == c.sustains,
-	}, nil
+		observed: fmt.Sprintf("check at %v msg/s: %s, bound by %s. At %d msg/s: %s. At %d msg/s: %s.", run.Profile.Workload.Rate,
+			describe(v.Status, v.Findings), bottleneck, low.workload.rate, seen[0], high.workload.rate, seen[1]),
+		correct: seen[0].sustains() && !seen[1].sustains(),
+	}, err
+}
+
+// runControl shows whether the machine has the CPU for loads above those of any cell.
+func runControl(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
+	seen, err := r.observeClusters(ctx, t, nil, duration,
+		clusterSpec{workload: workload{streams: 4, consumers: 100, rate: 300, size: 2 << 10}},
+		clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 400, size: 4 << 10}})
+	return answer{fmt.Sprintf("100 consumers, 300 msg/s: %s. 400 msg/s of 4 KiB: %s.", seen[0], seen[1]), seen[0].sustains() && seen[1].sustains()}, err
+}
+
+// observeClusters runs the clusters, each on its own volumes. They run concurrently, except with
+// sync always: constant fsyncs on the simulated volumes of one cluster take most of a CPU.
+func (r *runner) observeClusters(ctx context.Context, t trial, faults []string, duration time.Duration, specs ...clusterSpec) ([]behavior, error) {
+	seen := make([]behavior, len(specs))
+	if _, err := r.natsServerPath(ctx); err != nil {
+		return seen, err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	if specs[0].syncAlways {
+		group.SetLimit(1)
+	}
+	for i, spec := range specs {
+		group.Go(func() (err error) {
+			own := trial{t.name, filepath.Join(t.dir, strconv.Itoa(i))}
+			if err = os.Mkdir(own.dir, 0o755); err == nil {
+				seen[i], err = r.observeCluster(ctx, own, spec, faults, duration)
+			}
+			return err
+		})
+	}
+	return seen, group.Wait()
 }
 
 // behavior is what a cluster did under load.
 type behavior struct {
-	loadStats     // before the kill
+	loadStats     // before the kill, which follows the first failed publish at once
 	leaderChanged bool
 	// The recovery times are 0 if it had not recovered within maxConsumerRecovery.
 	streamRecovery, consumerRecovery time.Duration
@@ -118,8 +192,8 @@ func (b behavior) String() string {
 		}
 		return d.Round(100 * time.Millisecond).String()
 	}
-	text += fmt.Sprintf(": %d acked, %d failed, %d delivered, max ack latency %v, streams recovered in %s, consumers in %s",
-		b.acked, b.failed, b.delivered, b.maxLatency.Round(time.Millisecond), recovery(b.streamRecovery), recovery(b.consumerRecovery))
+	text += fmt.Sprintf(" (%d of %d publishes failed, max ack %v, %.0f%% delivered, recovery %s and %s)", b.failed, b.acked+b.failed,
+		b.maxLatency.Round(10*time.Millisecond), min(100, 100*float64(b.delivered)/float64(max(1, b.acked))), recovery(b.streamRecovery), recovery(b.consumerRecovery))
 	if b.leaderChanged {
 		text += ", a leader changed"
 	}
@@ -151,10 +225,18 @@ func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, 
 		return b, err
 	}
 	defer closeInto(&err, l)
-	if err := sleep(ctx, duration); err != nil {
-		return b, err
+	writeback, stop := context.WithCancel(ctx)
+	var flushers sync.WaitGroup
+	defer flushers.Wait()
+	defer stop()
+	for _, i := range allServers {
+		flushers.Go(func() { emulateWriteback(writeback, c.store(i)) })
 	}
-	b.loadStats = l.snapshot()
+	for end := time.Now().Add(duration); b.failed == 0 && time.Now().Before(end); b.loadStats = l.snapshot() {
+		if err := sleep(ctx, time.Second); err != nil {
+			return b, err
+		}
+	}
 	after, leaderless := c.streamLeaders(ctx, ackTimeout)
 	b.leaderChanged = leaderless != nil || !slices.Equal(before, after)
 
@@ -177,6 +259,18 @@ func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, 
 		}
 	}
 	return b, nil
+}
+
+// emulateWriteback writes a volume's dirty pages every 30 s, as Linux does by default, if this
+// machine is configured to keep them longer.
+func emulateWriteback(ctx context.Context, dir string) {
+	const usual = 30 * time.Second
+	if expiry := sysinfo.Host().Writeback["dirty_expire_centisecs"]; time.Duration(expiry)*10*time.Millisecond <= usual {
+		return
+	}
+	for sleep(ctx, usual) == nil {
+		_ = probes.Syncfs(dir) // a failure shows in the servers' writes too
+	}
 }
 
 // streamLeaders returns the index of each stream's leader.

@@ -3,8 +3,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"storebench/internal/nats/natscluster"
 )
@@ -19,17 +23,16 @@ import (
 // workload is the load on a cluster. Streams have three replicas. Each consumer reads its
 // own subject, so each message is delivered once.
 type workload struct {
-	streams   int
-	consumers int // of all streams together; at least one per stream
-	rate      int // msg/s of all streams together
-	churners  int // clients that keep creating and deleting a consumer
-	maxBytes  int64
+	streams    int
+	consumers  int // of all streams together; at least one per stream
+	rate       int // msg/s of all streams together
+	churners   int // clients that keep creating and deleting a consumer
+	size       int // of a message; 0 is 1 KiB
+	publishers int // messages in flight; 0 is unlimited
+	maxBytes   int64
 }
 
-const (
-	messageSize = 1 << 10
-	ackTimeout  = 5 * time.Second
-)
+const ackTimeout = 5 * time.Second
 
 func (w workload) stream(i int) string { return fmt.Sprintf("ORDERS-%d", i%w.streams) }
 
@@ -140,7 +143,9 @@ func (l *load) Close() error {
 
 // publish is an open loop: it sends each message when it is due, however many are pending.
 func (l *load) publish(ctx context.Context, clients []jetstream.JetStream, w workload) {
-	payload := make([]byte, messageSize)
+	payload := make([]byte, cmp.Or(w.size, 1<<10))
+	_, _ = rand.Read(payload) // incompressible; it never fails
+	inFlight := semaphore.NewWeighted(int64(cmp.Or(w.publishers, math.MaxInt32)))
 	start, interval := time.Now(), time.Second/time.Duration(w.rate)
 	for n := 0; ; n++ {
 		due := start.Add(time.Duration(n) * interval)
@@ -152,7 +157,11 @@ func (l *load) publish(ctx context.Context, clients []jetstream.JetStream, w wor
 		l.clients.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 			defer cancel()
-			_, err := clients[stream].Publish(ctx, w.subject(consumer), payload)
+			err := inFlight.Acquire(ctx, 1)
+			if err == nil {
+				_, err = clients[stream].Publish(ctx, w.subject(consumer), payload)
+				inFlight.Release(1)
+			}
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if err != nil {

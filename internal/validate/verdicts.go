@@ -76,9 +76,9 @@ var verdictCases = []verdictCase{
 		args: quick, want: fail, metric: "io_stall", cause: cause.Device},
 	{name: "stall of 300 ms every 10 s, sync always", volume: faulty("stall 300ms every 10s"), args: syncAlways, want: fail},
 
-	// The default workload needs 430 write IOPS for its consumer state.
+	// The default workload needs 440 write IOPS, mostly for its consumer state.
 	{name: "500 IOPS", volume: faulty("iops 500"), args: standard, want: pass},
-	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "consumer_state", cause: cause.Device},
+	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "write_iops", cause: cause.Device},
 	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: manyGroups, want: neverPass},
 	{name: "cgroup limit of 50 IOPS, sync always", volume: volumeSpec{throttle: faultfs.Throttle{ReadIOPS: 50, WriteIOPS: 50}},
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Throttle},

@@ -28,7 +28,7 @@
       bytes: {per-operation: 256KiB, most: 250MiB, burst: {base: 250MiB}, credit: {base: 1350000MiB}}
 
 - name: gp3
-  title: AWS EBS gp3 as it comes
+  title: AWS EBS gp3, baseline
   from: 1GiB
   operation: 256KiB
   sources: &gp3
@@ -38,7 +38,7 @@
     - {to: 64TiB, operations: {base: 3000}, bytes: {base: 125MiB}}
 
 - name: gp3-provisioned
-  title: AWS EBS gp3, the most that can be provisioned
+  title: AWS EBS gp3, provisioned
   provisioned: true
   from: 1GiB
   operation: 256KiB
@@ -49,7 +49,7 @@
       bytes: {per-operation: 256KiB, most: 2000MiB}
 
 - name: io2
-  title: AWS EBS io2 Block Express, the most that can be provisioned
+  title: AWS EBS io2 Block Express, provisioned
   provisioned: true
   from: 4GiB
   operation: 256KiB
@@ -181,14 +181,14 @@
     - {name: P80, to: 32767GiB, operations: {base: 20000}, bytes: {base: 900MB}}
 
 - name: premium-ssd-v2
-  title: Azure Premium SSD v2 as it comes
+  title: Azure Premium SSD v2, baseline
   from: 1GiB
   sources: *azure
   steps:
     - {to: 64TiB, operations: {base: 3000}, bytes: {base: 125MB}}
 
 - name: premium-ssd-v2-provisioned
-  title: Azure Premium SSD v2, the most that can be provisioned
+  title: Azure Premium SSD v2, provisioned
   provisioned: true
   from: 1GiB
   sources: *azure
@@ -198,7 +198,7 @@
       bytes: {per-operation: 0.25MB, most: 2000MB}
 
 - name: ultra-disk
-  title: Azure Ultra Disk, the most that can be provisioned
+  title: Azure Ultra Disk, provisioned
   provisioned: true
   from: 4GiB
   sources: *azure

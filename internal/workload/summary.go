@@ -34,13 +34,6 @@ func chooseBusiest(servers []Server, at time.Time) Found {
 // Setting is the value of one workload flag.
 type Setting struct{ Name, Value string }
 
-// The upper limits of the probe parameters streams, consumers and groups.
-const (
-	maxStreams   = 64
-	maxConsumers = 10_000
-	maxGroups    = 32_000
-)
-
 // Settings returns the workload values that are known.
 func (f Found) Settings() (all []Setting) {
 	rate, size := f.load()
@@ -50,14 +43,14 @@ func (f Found) Settings() (all []Setting) {
 	if size > 0 {
 		all = append(all, Setting{"size", measure.Size(round3(max(1, size))).String()})
 	}
-	w := profiles.Workload{Streams: min(len(f.Streams), maxStreams), Consumers: min(f.consumers(), maxConsumers), Replicas: f.replicas(f.At)}
+	w := profiles.Workload{Streams: len(f.Streams), Consumers: f.consumers(), Replicas: f.replicas(f.At)}
 	all = append(all, Setting{"streams", strconv.Itoa(w.Streams)}, Setting{"consumers", strconv.Itoa(w.Consumers)}, Setting{"replicas", strconv.Itoa(w.Replicas)})
-	groups := min(max(1, f.Groups), maxGroups)
+	groups := max(1, f.Groups)
 	if w.Replicated() {
 		groups = max(groups, w.Streams)
 	}
 	if f.Groups > 0 && groups != w.RaftGroups() {
-		all = append(all, Setting{"groups", strconv.Itoa(groups)})
+		all = append(all, Setting{"raft-groups", strconv.Itoa(groups)})
 	}
 	return all
 }
@@ -96,9 +89,6 @@ func (f Found) Compression() string {
 // Lines describes the workload and what could not be discovered.
 func (f Found) Lines() []string {
 	lines := append([]string{f.describeAssets(), f.describeRates()}, f.Notes...)
-	if len(f.Streams) > maxStreams || f.consumers() > maxConsumers || f.Groups > maxGroups {
-		lines = append(lines, fmt.Sprintf("a check has at most %d streams that it writes to, %s consumers and %s Raft groups", maxStreams, measure.Comma(maxConsumers), measure.Comma(maxGroups)))
-	}
 	if f.IOSemaphore == 0 && f.Version != "" {
 		lines = append(lines, "I/O slots: the default of "+f.Version+"; a server does not tell its max_concurrent_io")
 	}
@@ -162,7 +152,7 @@ func Merge(found []Setting, overrides map[string]string) map[string]string {
 		merged[want.Name] = want.Value
 	}
 	if overrides["streams"]+overrides["consumers"]+overrides["replicas"] != "" {
-		delete(merged, "groups")
+		delete(merged, "raft-groups")
 	}
 	maps.Copy(merged, overrides)
 	return merged

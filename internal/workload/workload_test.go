@@ -36,10 +36,10 @@ func TestWants(t *testing.T) {
 		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
 		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
 		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
-		{"most is written to streams with replicas", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,groups=23"},
-		{"most is written to streams without", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,groups=23"},
-		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,groups=9"},
-		{"more streams than a check writes to", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=64,consumers=1000,replicas=3,groups=1501"},
+		{"most is written to streams with replicas", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,raft-groups=23"},
+		{"most is written to streams without", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,raft-groups=23"},
+		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,raft-groups=9"},
+		{"many streams", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=500,consumers=1000,replicas=3"},
 		{"nothing is published", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
 	} {
 		found := Found{Server: test.server, At: now}

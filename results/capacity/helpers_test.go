@@ -9,10 +9,9 @@ import (
 const ms = time.Millisecond
 
 var (
-	runOf      = runtest.New
-	ops        = runtest.Ops
-	latencies  = runtest.Latencies
-	values     = runtest.Values
-	plannedRun = runtest.Plan
-	benchOf    = runtest.Bench
+	runOf     = runtest.New
+	ops       = runtest.Ops
+	latencies = runtest.Latencies
+	values    = runtest.Values
+	benchOf   = runtest.Bench
 )

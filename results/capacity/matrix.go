@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -168,7 +169,7 @@ func BenchFindings(run *results.Run) []results.Finding {
 	f := results.Finding{Name: results.RuleAllCells, Unit: measure.Count, Observed: &with, Status: results.Pass, Reasons: []string{"met"}}
 	if with == 0 || with < cells {
 		f.Status = results.Inconclusive
-		setReason(&f, "%.0f of %.0f cells have no data", cells-with, cells)
+		f.Reasons = []string{fmt.Sprintf("%.0f of %.0f cells have no data", cells-with, cells)}
 	}
 	return []results.Finding{f}
 }

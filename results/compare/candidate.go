@@ -2,7 +2,6 @@ package compare
 
 import (
 	"cmp"
-	"math"
 	"runtime"
 	"slices"
 
@@ -19,12 +18,11 @@ type Candidate struct {
 	// Verdict is that of the rounds of all Runs together, and at best Incomplete if one of them
 	// skipped steps or was interrupted. It is nil without runs, or if one is not a check.
 	Verdict *results.Status `json:"verdict"`
-	// Headroom is the factor by which the tightest threshold is passed (below 1: missed), or nil
-	// if no single number describes the verdict. For a candidate that sustains the workload it
-	// is that of the median run, because a maximum over all rounds would penalize more runs.
-	Headroom *float64 `json:"headroom"`
-	// Tightest is the finding that Headroom comes from.
-	Tightest *results.Finding `json:"-"`
+	// Headroom is that of the scarcest resource, or nil if it was not measured.
+	Headroom *results.Headroom `json:"headroom"`
+	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
+	// headroom within tieRatio of it. It is set on the first, too.
+	Tied bool `json:"tied,omitempty"`
 	// Problem is the most severe finding that did not pass.
 	Problem *results.Finding `json:"problem,omitempty"`
 	// Metrics has the latencies of a check's latency table by metric ID, over all Runs.
@@ -41,17 +39,20 @@ func byRank(a, b *Candidate) int {
 	verdict := func(c *Candidate) results.Status { return *cmp.Or(c.Verdict, new(results.Fail+1)) }
 	return cmp.Or(
 		cmp.Compare(verdict(a), verdict(b)),
-		cmp.Compare(headroomOf(b.Tightest), headroomOf(a.Tightest)),
+		cmp.Compare(b.ratio(), a.ratio()),
 	)
 }
 
-// headroomOf returns the headroom of f for sorting; an unknown one is the lowest.
-func headroomOf(f *results.Finding) float64 {
-	if f == nil || f.Headroom == nil {
-		return math.Inf(-1)
+// ratio returns the headroom for sorting; an unknown one is the lowest.
+func (c *Candidate) ratio() float64 {
+	if c.Headroom == nil {
+		return 0
 	}
-	return *f.Headroom
+	return c.Headroom.Ratio
 }
+
+// tieRatio is how much the headroom of one volume varies between runs.
+const tieRatio = 1.1
 
 // Sustains reports whether the candidate is known to sustain its workload.
 func (c *Candidate) Sustains() bool { return c.Verdict != nil && *c.Verdict <= results.Warn }
@@ -68,6 +69,12 @@ func (c *Comparison) recommend() {
 		c.Status = new(results.Fail)
 	case c.Candidates[0].Sustains() && !c.MixedWorkloads:
 		c.Status, c.Recommended = c.Candidates[0].Verdict, c.Candidates[0].Name
+		best := c.Candidates[0]
+		for _, other := range c.Candidates[1:] {
+			if other.Sustains() && *other.Verdict == *best.Verdict && tieRatio*other.ratio() >= best.ratio() {
+				best.Tied, other.Tied = true, true
+			}
+		}
 	}
 }
 
@@ -92,12 +99,11 @@ func (c *Candidate) evaluate() {
 	if len(runs) == 0 {
 		return
 	}
-	if slices.ContainsFunc(runs, func(run *results.Run) bool { return run.Kind() != results.Check }) {
-		c.Reason = "only runs of storebench check have a verdict"
+	if slices.ContainsFunc(runs, func(run *results.Run) bool { return run.Kind() == results.Benchmarking }) {
+		c.Reason = "a benchmark has no verdict"
 		return
 	}
 	var all results.Document
-	var tightest []*results.Finding // of each run that has one
 	best := results.Pass
 	for i, run := range runs {
 		all = evaluate.Document(run)
@@ -105,22 +111,12 @@ func (c *Candidate) evaluate() {
 		if run.Interrupted || all.Verdict.Status == results.Incomplete || len(all.Verdict.Skipped) > 0 {
 			best = results.Incomplete
 		}
-		if f := all.Verdict.Tightest(); f != nil {
-			tightest = append(tightest, f)
-		}
 	}
 	if len(runs) > 1 {
 		all.Run, all.Verdict = evaluate.Merged(runs)
 	}
 	all.Verdict.Status = max(all.Verdict.Status, best)
-	c.Verdict, c.Tightest = new(all.Verdict.Status), all.Verdict.Tightest()
-	if c.Sustains() && len(tightest) > 0 {
-		slices.SortFunc(tightest, func(a, b *results.Finding) int { return cmp.Compare(headroomOf(a), headroomOf(b)) })
-		c.Tightest = tightest[(len(tightest)-1)/2]
-	}
-	if c.Tightest != nil {
-		c.Headroom = c.Tightest.Headroom
-	}
+	c.Verdict, c.Headroom = new(all.Verdict.Status), all.Verdict.Headroom
 	if problems := all.Verdict.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]
 	}

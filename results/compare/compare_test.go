@@ -59,6 +59,23 @@ func labeled(pairs ...string) func(*results.Run) {
 	}
 }
 
+var workload = profiles.Workload{Rate: 1000, MessageSize: 1024, Streams: 4, Consumers: 43, Replicas: 3}
+
+// delivers adds measured capacities, of which the write IOPS are scarce.
+func delivers(t *testing.T, iops float64) func(*results.Run) {
+	return func(run *results.Run) {
+		run.Profile.Workload = workload
+		add := func(probe, metric string, unit measure.Unit, x float64) {
+			m := measure.Measurement{Metric: metric, Unit: unit, Rounds: runtest.Values(x, x, x)}
+			run.Steps = append(run.Steps, results.Step{Name: metric, Probe: probe, Measurements: []measure.Measurement{m}})
+			run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, probe+"."+metric+"{step="+metric+"} value > 0.1x", profiles.LevelFail))
+		}
+		add("write-iops", "iops", measure.PerSecond, iops)
+		add("fsync", "throughput", measure.BytesPerSecond, 1e12)
+		run.Profile.Resolve(false)
+	}
+}
+
 func interrupted(run *results.Run) { run.Interrupted = true }
 
 func otherWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
@@ -77,13 +94,13 @@ func extraStep(run *results.Run) {
 
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
-		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), edits...))}
+		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, delivers(t, 1e6/ms))...))}
 	}
 	warns := func(run *results.Run) {
 		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
 	}
 	with := func(g, more Group) Group { return Group{Name: g.Name, Runs: slices.Concat(g.Runs, more.Runs)} }
-	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil))}
+	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil, func(run *results.Run) { run.Profile.Workload = workload }))}
 	for _, test := range []struct {
 		name        string
 		groups      []Group // from best to worst
@@ -120,14 +137,31 @@ func TestRanking(t *testing.T) {
 	}
 }
 
-func TestCandidateOfSeveralRuns(t *testing.T) {
-	median := newRun(t, "b", latencies(5, 20))
-	c, err := New([]Group{{Runs: sources(newRun(t, "a", latencies(5, 90)), median, newRun(t, "c", latencies(5, 10)))}}, Options{})
+func TestRankingReportsTies(t *testing.T) {
+	var groups []Group
+	for name, iops := range map[string]float64{"first": 3000, "close": 2900, "behind": 2000} {
+		groups = append(groups, Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 1), delivers(t, iops)))})
+	}
+	c, err := New(groups, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := *c.Candidates[0].Headroom, *evaluate.Run(median).Headroom; got != want {
-		t.Errorf("headroom %v, want %v as in the report of the median run", got, want)
+	for i, want := range []bool{true, true, false} {
+		if got := c.Candidates[i]; got.Tied != want {
+			t.Errorf("%s at rank %d: tied %v, want %v", got.Name, i+1, got.Tied, want)
+		}
+	}
+}
+
+func TestCandidateOfSeveralRuns(t *testing.T) {
+	run := func(id string, iops float64) *results.Run { return newRun(t, id, latencies(5, 20), delivers(t, iops)) }
+	average := run("b", 3000)
+	c, err := New([]Group{{Runs: sources(run("a", 2000), average, run("c", 4000))}}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := *c.Candidates[0].Headroom, *evaluate.Run(average).Headroom; got != want {
+		t.Errorf("headroom %v, want %v as in the report of the average run", got, want)
 	}
 	if got := c.Candidates[0].Metrics[profiles.Fsync].Count; got != 15000 {
 		t.Errorf("%d fsyncs, want those of all runs", got)

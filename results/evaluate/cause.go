@@ -30,7 +30,11 @@ func findCause(o outcome) cause.Cause {
 	} else if !o.perRound() { // an average loss of CPU time says nothing about one operation
 		c.Excess = c.Seconds / o.limit.Bound
 	}
-	return cause.Find(c)
+	found := cause.Find(c)
+	if found.OfHost() && o.beyondCPU() {
+		return cause.Cause{Name: cause.Unknown, Evidence: []string{"the shortfall is too large for CPU contention"}}
+	}
+	return found
 }
 
 // causeCase returns the input of cause.Find for some rounds of a step.

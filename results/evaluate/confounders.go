@@ -239,7 +239,7 @@ func shortTimeout(o outcome) outcome {
 // hostShortage makes a failure inconclusive if its most likely cause is the host's lack of
 // CPU or memory. Unlike discountCPUWait it needs only averages over whole rounds.
 func hostShortage(o outcome) outcome {
-	if o.status != results.Fail {
+	if o.status != results.Fail || o.beyondCPU() {
 		return o
 	}
 	if found := findCause(o); found.OfHost() {

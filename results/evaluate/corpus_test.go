@@ -23,7 +23,7 @@ func TestCorpus(t *testing.T) {
 		rule        string         // disabling it must change a finding
 	}{
 		{"healthy", pass, pass, "", ""},
-		{"cpu-contention", pass, warn, cause.CPU, ""},
+		{"cpu-contention", pass, pass, "", ""},
 		{"cpu-contention-throttled", fail, inconclusive, cause.CPU, "host shortage"},
 		{"fsync-15ms", warn, warn, cause.Device, ""},
 		{"fsync-300ms", fail, fail, cause.Device, ""},

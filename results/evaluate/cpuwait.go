@@ -25,7 +25,7 @@ type diskEvidence struct {
 func discountCPUWait(o outcome) outcome {
 	stat, rounds := o.limit.Stat, o.m.Rounds
 	single := stat.Name == profiles.StatValue // one sample per round
-	if o.status == results.Pass || o.value == nil || o.perRound() && (single || o.m.Kind == measure.Batch) {
+	if o.status == results.Pass || o.value == nil || o.beyondCPU() || o.perRound() && (single || o.m.Kind == measure.Batch) {
 		return o // the last two have no time slices to match with CPU waits
 	}
 	failed, timed := o.status == results.Fail, cpuWaitsTimed(rounds)
@@ -64,6 +64,13 @@ func discountCPUWait(o outcome) outcome {
 		return o.blameHost(cause.Cause{Name: cause.CPU, Evidence: []string{describeCPUWait(clean, excluded)}})
 	}
 	return o
+}
+
+// beyondCPU reports whether a rate failed by more than CPU contention can explain: it would be
+// less than half of the threshold even in the time that the process had a CPU.
+func (o outcome) beyondCPU() bool {
+	available := 1 - measure.MeanCPULost(o.m.Rounds)
+	return o.status == results.Fail && o.limit.Op.HigherIsBetter() && o.value != nil && 2**o.value < available*o.limit.Bound
 }
 
 // cpuWaitsTimed reports whether every round recorded when the process waited for a CPU.

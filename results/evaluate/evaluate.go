@@ -20,9 +20,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Run returns the verdict of a run. For a benchmark it also reports whether every cell was
-// measured, for a plan whether the volume sustains the workload in each dimension, and for
-// a requirements run whether the device could be observed.
+// Run returns the verdict of a run. For a benchmark it also reports whether every cell was measured.
 func Run(run *results.Run) results.Verdict { return newEvaluator(measure.Final).run(run) }
 
 // Document returns a run with its verdict and, for a benchmark, its matrices.
@@ -71,41 +69,6 @@ func looksFailed(f results.Finding) bool {
 	return f.Threshold.Level == profiles.LevelFail && f.Observed != nil && !f.Threshold.Passes(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
 }
 
-// Step returns the worst finding among the incidents and fail-level thresholds of one step.
-// A plan uses it to decide whether the volume sustains the step's load.
-func Step(run *results.Run, title string, confidence measure.Confidence) results.Finding {
-	step, alone := run.Step(title), *run
-	alone.Steps, alone.Skipped, alone.Interrupted, alone.Plan = []results.Step{step}, nil, false, nil
-	alone.Incidents = slices.DeleteFunc(slices.Clone(run.Incidents), func(in results.Incident) bool {
-		return in.Step != title || in.Kind == results.Aborted // the thresholds cover a round that timed out
-	})
-	e, all := newEvaluator(confidence), incidents(&alone)
-	for i := range run.Profile.Thresholds {
-		if limit := &run.Profile.Thresholds[i]; limit.Level == profiles.LevelFail && step.MayMeasure(limit) {
-			all = append(all, e.threshold(&alone, limit).findings...)
-		}
-	}
-	if len(all) == 0 {
-		return results.Finding{Status: results.Inconclusive, NoData: true, Reasons: []string{"no threshold was evaluated"}}
-	}
-	var worst results.Finding
-	for i, f := range all {
-		if slices.Contains(f.Confounders, results.GrowingBacklog) && measure.MeanCPULost(alone.Rounds()) < measure.CPUContentionHigh {
-			f.Status = results.Fail // no latency is over its threshold yet, but the load is not sustained
-		}
-		tighter := f.Headroom != nil && (worst.Headroom == nil || *f.Headroom < *worst.Headroom)
-		if i == 0 || f.Status > worst.Status || f.Status == worst.Status && tighter {
-			worst = f
-		}
-	}
-	return worst
-}
-
-// Search returns the capacity search along one dimension of a plan.
-func Search(run *results.Run, d results.Dimension) capacity.Search {
-	return capacity.Search{Dimension: d, Run: run, Evaluate: Step}
-}
-
 // evaluator holds the two rule tables and the confidence level.
 type evaluator struct {
 	confounders []confounder
@@ -136,32 +99,29 @@ func (e evaluator) verdict(run *results.Run, findings []results.Finding) results
 	t := e.thresholds(run)
 	v := results.Verdict{
 		Findings: slices.Concat(findings, t.findings), Informative: t.informative, Skipped: t.skipped,
-		Requirements: capacity.RequirementsOf(run), FirstTouch: firstTouches(run),
+		FirstTouch: firstTouches(run),
 	}
-	if run.Plan != nil {
-		v.Saturation = capacity.SaturationOf(run, Step)
+	var complete bool
+	v.Resources, complete = capacity.Headrooms(run, v.Findings)
+	if len(v.Resources) > 0 && (complete || v.Resources[0].Ratio < 1) {
+		v.Headroom = &v.Resources[0]
+	}
+	if run.Plan != nil && complete {
+		v.Capacity = capacity.Limits(run, v.Resources)
 	}
 	v.KeyMetrics = keyMetrics(run, v.Findings)
 	v.Findings = withDistinctTitles(v.Findings)
 	v.Status = v.Measured()
-	if !run.RequirementsOnly && len(run.SkippedSteps()) > 0 {
+	if len(run.SkippedSteps()) > 0 {
 		v.Status = max(v.Status, results.Incomplete)
-	}
-	if tightest := v.Tightest(); tightest != nil {
-		v.Headroom = tightest.Headroom
 	}
 	return v
 }
 
-// modeFindings returns the findings of a benchmark, plan or requirements run.
+// modeFindings returns the findings of a benchmark.
 func modeFindings(run *results.Run) []results.Finding {
-	switch run.Kind() {
-	case results.Benchmarking:
+	if run.Kind() == results.Benchmarking {
 		return capacity.BenchFindings(run)
-	case results.Planning:
-		return capacity.Findings(run, Step)
-	case results.Counting:
-		return capacity.RequirementsFindings(run)
 	}
 	return nil
 }
@@ -175,9 +135,6 @@ type thresholdResults struct {
 
 // thresholds evaluates all thresholds of the run's profile.
 func (e evaluator) thresholds(run *results.Run) (all thresholdResults) {
-	if run.Plan != nil || run.RequirementsOnly { // a plan raises the load until its thresholds fail
-		return all
-	}
 	run = withMaxDelay(run)
 	for i := range run.Profile.Thresholds {
 		t := e.threshold(run, &run.Profile.Thresholds[i])
@@ -196,11 +153,11 @@ func (e evaluator) threshold(run *results.Run, limit *profiles.Threshold) (t thr
 			if !limit.Matches(step.Subject(m)) {
 				continue
 			}
-			o := decide(check{evaluator: e, run: run, step: step, m: m, limit: limit})
-			if step.Informative {
-				t.informative = append(t.informative, explain(o))
-			} else {
-				t.findings, t.extend = append(t.findings, explain(o)), append(t.extend, o.stepsToExtend()...)
+			o := decide(check{evaluator: e, run: run, step: step, m: m, limit: scaledThreshold(limit, step)})
+			if f := extrapolate(explain(o), limit, step); step.Informative {
+				t.informative = append(t.informative, f)
+			} else if t.findings = append(t.findings, f); !f.Contended {
+				t.extend = append(t.extend, o.stepsToExtend()...)
 			}
 		}
 		if step.MayMeasure(limit) {

@@ -178,8 +178,8 @@ func TestLostOperations(t *testing.T) {
 			if f.Status != tt.want || f.AtLeast != tt.atLeast || !strings.Contains(f.Reason(), tt.reason) {
 				t.Errorf("%s, at least %v: %s\nwant %s, %v: %s", f.Status, f.AtLeast, f.Reason(), tt.want, tt.atLeast, tt.reason)
 			}
-			if f.AtLeast && f.Headroom != nil && *f.Headroom >= 1 {
-				t.Errorf("headroom of a cut value is %g", *f.Headroom)
+			if f.AtLeast && f.Margin != nil && *f.Margin >= 1 {
+				t.Errorf("headroom of a cut value is %g", *f.Margin)
 			}
 		})
 	}
@@ -222,8 +222,8 @@ func TestFindingValues(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			f := Run(runOf(t, tt.rounds, tt.limit)).Findings[0]
-			if !near(f.Observed, tt.observed) || !near(f.Low, tt.low) || !near(f.High, tt.high) || !near(f.Headroom, tt.headroom) {
-				t.Errorf("%s: observed %s, interval %s to %s, headroom %s", f.Status, show(f.Observed), show(f.Low), show(f.High), show(f.Headroom))
+			if !near(f.Observed, tt.observed) || !near(f.Low, tt.low) || !near(f.High, tt.high) || !near(f.Margin, tt.headroom) {
+				t.Errorf("%s: observed %s, interval %s to %s, headroom %s", f.Status, show(f.Observed), show(f.Low), show(f.High), show(f.Margin))
 			}
 			if f.Load != "writes of 4 KiB" || f.Impact != "it breaks" {
 				t.Errorf("asked %q, meaning %q", f.Load, f.Impact)
@@ -333,8 +333,8 @@ func TestShortTimeout(t *testing.T) {
 				t.Errorf("%s (%s), want %s", f.Status, f.Reason(), test.want)
 			}
 			const advice = "--set disk.bound=10s"
-			if open := f.Status == results.Inconclusive; strings.Contains(f.Reason(), advice) != (open && test.until != "") || open && (f.Undecided || f.Headroom != nil) {
-				t.Errorf("it says %q, undecided %v, headroom %s", f.Reason(), f.Undecided, show(f.Headroom))
+			if open := f.Status == results.Inconclusive; strings.Contains(f.Reason(), advice) != (open && test.until != "") || open && (f.Undecided || f.Margin != nil) {
+				t.Errorf("it says %q, undecided %v, headroom %s", f.Reason(), f.Undecided, show(f.Margin))
 			}
 		})
 	}

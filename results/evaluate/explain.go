@@ -30,7 +30,7 @@ func explain(o outcome) results.Finding {
 
 	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
 	f.AtLeast, f.Excluded, f.EffectiveSamples, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
-	f.Headroom = results.Headroom(o.limit, o.value, o.atLeast)
+	f.Margin = results.Margin(o.limit, o.value, o.atLeast)
 
 	f.Status, f.Undecided = o.reported()
 	f.Confounders = o.changedBy
@@ -43,8 +43,23 @@ func explain(o outcome) results.Finding {
 			o, f.Fix = o.withNote("a CPU quota throttled this step, which needs at least %.1f CPUs", needed), quotaFix(o.run)
 		}
 	}
-	f.Cause, f.Reasons = o.cause, o.reasons()
+	f.Cause, f.Reasons, f.Contended = o.cause, o.reasons(), o.onlyContended()
 	return f
+}
+
+// onlyContended reports whether a warn-level threshold is undecided because of CPU contention,
+// without any evidence against the volume.
+func (o outcome) onlyContended() bool {
+	if o.limit.Level != profiles.LevelWarn || o.status != results.Inconclusive || o.value == nil || o.compared == results.Pass {
+		return false
+	}
+	// The servers and clients of a Raft step always compete for CPUs, and their waits are not recorded.
+	contended := o.step.Raft || measure.MeanCPULost(o.m.Rounds) >= measure.CPUContentionLow
+	if o.compared == results.Fail || o.violates() && !o.step.Raft {
+		contended = o.cause != nil && o.cause.Name == cause.CPU
+	}
+	againstVolume := o.violates() && (o.ownEvidence().text != "" || cause.DeviceEvidence(o.violatingRounds()) != nil)
+	return contended && !o.atLeast && !againstVolume
 }
 
 // newFinding returns the parts of a finding that do not depend on a measurement.

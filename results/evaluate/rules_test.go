@@ -45,10 +45,7 @@ func TestRules(t *testing.T) {
 		"incidents":    {healthy(func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} }), fail, pass},
 		"no-op fsync":  {synced(t, 2*time.Microsecond, 8*time.Microsecond), warn, pass},
 		"change point": {paced(t, 5, slowBetween(15, never)), warn, pass},
-		"extrapolation": {edit(plannedRun(t, map[float64]int{1000: 1, 2000: 2, 4000: 4}, nil), func(run *results.Run) {
-			run.Extrapolated, run.Plan = &run.Plan.Dimensions[0], nil
-			run.Extrapolated.Required = 20000
-		}), fail, pass},
+		"space":        {healthy(func(run *results.Run) { run.Profile.Workload.Stored, run.Volume.SizeBytes = 1<<30, 1<<30 }), fail, pass},
 	}
 	for _, name := range ruleNames() {
 		s, ok := scenarios[name]
@@ -106,14 +103,14 @@ func TestGrowingBacklog(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		latency func(due time.Duration) time.Duration
-		want    results.Status // of the step, as a plan sees it
+		want    results.Status
 	}{
-		{"10% overload", func(due time.Duration) time.Duration { return 70*ms + due/10 }, results.Fail},
+		{"10% overload", func(due time.Duration) time.Duration { return 70*ms + due/10 }, results.Inconclusive},
 		{"slow but steady", func(time.Duration) time.Duration { return 300 * ms }, results.Pass},
 		{"slow at first", func(due time.Duration) time.Duration { return max(ms, 200*ms-due/2) }, results.Pass},
 		{"slow at the end", func(due time.Duration) time.Duration { return max(ms, due-1200*ms) }, results.Pass},
 	} {
-		if f := Step(openLoop(t, tt.latency), "disk", measure.Final); f.Status != tt.want {
+		if f := Run(openLoop(t, tt.latency)).Findings[0]; f.Status != tt.want {
 			t.Errorf("%s: %v (%s), want %v", tt.name, f.Status, f.Reason(), tt.want)
 		}
 	}

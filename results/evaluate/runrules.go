@@ -7,6 +7,7 @@ import (
 
 	"storebench/results"
 	"storebench/results/cause"
+	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -19,7 +20,7 @@ var runRules = []runRule{
 	{name: "incidents", find: incidents, benchmarks: true},
 	{name: "no-op fsync", find: noopSync},
 	{name: "change point", find: changePoint, finalOnly: true},
-	{name: "extrapolation", find: extrapolated},
+	{name: "space", find: space},
 }
 
 // runRule is a named rule that returns zero or more findings.
@@ -57,6 +58,20 @@ func persistence(run *results.Run) (all []results.Finding) {
 		})
 	}
 	return all
+}
+
+// space fails a volume that is too small for the stored bytes.
+func space(run *results.Run) []results.Finding {
+	need, size := measure.Size(run.Profile.Workload.Demand().Space), measure.Size(run.Volume.SizeBytes)
+	if size == 0 || need <= size {
+		return nil
+	}
+	return []results.Finding{{
+		Name: "the store fits", Title: "The volume is too small", Status: results.Fail,
+		Reasons: []string{fmt.Sprintf("it has %s, and the workload needs %s", size.Human(), need.Human())},
+		Impact:  "JetStream rejects messages at max_file_store, which is 75% of the volume by default",
+		Fix:     "use a volume of at least " + need.Human(),
+	}}
 }
 
 const baselineFix = "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline"
@@ -121,9 +136,8 @@ func incidents(run *results.Run) (all []results.Finding) {
 	for _, in := range seen {
 		switch {
 		case in.Kind == results.OutOfTime: // the thresholds have either enough data or too little
-		case in.Kind == results.Aborted && run.Kind() != results.Check: // the partial round is the result
+		case in.Kind == results.Aborted && (run.Bench != nil || run.Plan != nil && run.Step(in.Step).Informative): // the partial round is the result
 		case in.Kind == results.Interrupted && run.Profile.Soak: // Ctrl-C is a normal end of a soak
-		case run.Plan != nil && in.Step != "" && in.Kind != results.Interrupted && in.Kind != results.Full: // it ends a search
 		default:
 			all = append(all, incidentFinding(run, in))
 		}

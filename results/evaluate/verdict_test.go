@@ -77,10 +77,23 @@ func TestRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops(100, ms)))
 		}, results.Warn, false, nil, "not enough data"},
 		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, "no data"},
-		{"a warning whose cause is the CPU", func(_ *testing.T, run *results.Run) {
+		{"a warning whose cause is the CPU", func(t *testing.T, run *results.Run) {
+			warn(run)
+			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "disk.write max < 2s", profiles.LevelFail))
+			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
+		}, results.Pass, false, nil, "cannot say whether the volume or the CPU"},
+		{"a rate that is short by what the CPU explains", func(t *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = limit(t, "disk.write rate > 3000/s", profiles.LevelFail)
+			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
+		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
+		{"a rate that is short by more than the CPU explains", func(t *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = limit(t, "disk.write rate > 10000/s", profiles.LevelFail)
+			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
+		}, results.Fail, false, nil, "below the threshold"},
+		{"no threshold but one that the CPU left undecided", func(_ *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, results.Warn, false, nil, "cannot say whether the volume or the CPU"},
+		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
 		{"a failure whose cause is the CPU", func(_ *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
 		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},

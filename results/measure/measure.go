@@ -48,8 +48,6 @@ const (
 	Memory Kind = "memory"
 	// Canary is the canary, which writes sequentially throughout the run.
 	Canary Kind = "watch"
-	// Demand is the device I/O per second that a workload requires. DemandLabel says which kind.
-	Demand Kind = "demand"
 	// Unshared is the step's rate if each message needs its own fsync.
 	Unshared Kind = "unshared"
 	// Marker is an operation that slows others down, and is marked on their timeline.
@@ -58,16 +56,6 @@ const (
 
 // PartLabel is the label that names a part.
 const PartLabel = "part"
-
-// DemandLabel is the label of a Demand metric, and the others are its values.
-const (
-	DemandLabel  = "of"
-	Reads        = "reads"
-	Writes       = "writes"
-	Flushes      = "flushes"
-	WrittenBytes = "written bytes"
-	Files        = "files" // a total, not a rate
-)
 
 // Loop is the load model of a step.
 type Loop string

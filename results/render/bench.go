@@ -216,7 +216,7 @@ func semaphoreSentences(matrices []results.Matrix) (sentences []string) {
 		sentences = append(sentences, text+".")
 	}
 	return append(sentences, page.If(len(idle) > 0, "%s never waited for the I/O semaphore.", page.Names(idle)),
-		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (%s).", recommended, semaphoreVersions))
+		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
 }
 
 // benchNotes lists errors, missing cells and caveats, each once.

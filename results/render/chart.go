@@ -331,8 +331,7 @@ func maxOptional(values []*float64) *float64 {
 
 // loadMarks holds the reference lines of a latency-by-load chart. Zero omits a line.
 type loadMarks struct {
-	Unit      measure.Unit `json:"unit"` // of the load
-	Threshold float64      `json:"limit,omitempty"`
-	Sustained float64      `json:"carried,omitempty"`
-	Knee      float64      `json:"knee,omitempty"`
+	Unit        measure.Unit `json:"unit"` // of the load
+	Sustained   float64      `json:"sustained,omitempty"`
+	Recommended float64      `json:"recommended,omitempty"`
 }

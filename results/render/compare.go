@@ -118,7 +118,7 @@ func candidateTable(c Comparison) page.Part {
 			verdict = missing
 		}
 		if candidate.Headroom != nil {
-			bar = *candidate.Headroom
+			bar = candidate.Headroom.Ratio
 		}
 		p.Rows = append(p.Rows, []string{candidate.Name, verdict, headroomText(candidate)})
 		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
@@ -139,19 +139,18 @@ func candidateTable(c Comparison) page.Part {
 	return p
 }
 
-// headroomText formats a candidate's headroom as a factor that is below 1 for a failure.
+// headroomText formats a candidate's headroom.
 func headroomText(c *compare.Candidate) string {
-	switch {
-	case c.Headroom == nil:
+	if c.Headroom == nil {
 		return missing
-	case *c.Headroom < .01:
-		return "<0.01×"
 	}
-	return page.If(c.Tightest.AtLeast, "≤") + factorText(*c.Headroom)
+	return factorText(c.Headroom.Ratio)
 }
 
 func factorText(x float64) string {
 	switch {
+	case x < .01:
+		return "<0.01×"
 	case x < 9.995:
 		return fmt.Sprintf("%.2f×", x)
 	case x < 99.95:
@@ -261,14 +260,18 @@ func conclusion(c Comparison) string {
 
 func rankingConclusion(c Comparison) string {
 	best, qualified := c.Candidates[0], 0
+	var tied []string
 	for _, candidate := range c.Candidates {
+		if candidate.Tied {
+			tied = append(tied, candidate.Name)
+		}
 		if candidate.Sustains() {
 			qualified++
 		}
 	}
 	details := page.If(best.Problem != nil, ", with warnings")
-	if best.Tightest != nil {
-		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), cmp.Or(best.Tightest.ID, best.Tightest.Name))
+	if best.Headroom != nil {
+		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), resourceNames[best.Headroom.Resource])
 	}
 	switch {
 	case *c.Status == results.Fail:
@@ -279,6 +282,8 @@ func rankingConclusion(c Comparison) string {
 		return "No candidate is known to sustain the workload"
 	case len(c.Candidates) == 1:
 		return best.Name + " sustains the workload" + details
+	case tied != nil:
+		return fmt.Sprintf("%d of %d candidates sustain the workload, and %s tie for first place%s", qualified, len(c.Candidates), page.Names(tied), details)
 	case qualified == 1:
 		return fmt.Sprintf("Of %d candidates, only %s is known to sustain the workload%s", len(c.Candidates), best.Name, details)
 	}

@@ -98,16 +98,18 @@ func TestConclusion(t *testing.T) {
 	changed := func(times int) compare.Group { return group("new", scaledRun(t, times)) }
 	other := passRun(t)
 	other.Profile.Workload.Rate++
+	measured := passRun(t)
+	addCapacity(t, measured, 500, 125e6)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (2.00× headroom on fsync.rate).": newComparison(t, compare.Options{}, group("a", passRun(t))),
-		"Of 2 candidates, only a is known to sustain":             newComparison(t, compare.Options{}, none, group("a", passRun(t))),
-		"No candidate sustains":                                   newComparison(t, compare.Options{}, group("a", failRun(t))),
-		"No candidate is known to sustain":                        newComparison(t, compare.Options{}, none),
-		"No recommendation":                                       newComparison(t, compare.Options{}, base, group("a", other)),
-		"4 metrics: 0 worse, 3 better":                            newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
-		"regression of more than 20% from base in 4 metrics":      newComparison(t, gate, base, changed(2)),
-		"3 possible regressions":                                  newComparison(t, gate, base, changed(3)),
-		"lacks measurements":                                      newComparison(t, gate, base, changed(2), none),
+		"a sustains the workload (1.14× headroom":            newComparison(t, compare.Options{}, group("a", measured)),
+		"Of 2 candidates, only a is known to sustain":        newComparison(t, compare.Options{}, none, group("a", passRun(t))),
+		"No candidate sustains":                              newComparison(t, compare.Options{}, group("a", failRun(t))),
+		"No candidate is known to sustain":                   newComparison(t, compare.Options{}, none),
+		"No recommendation":                                  newComparison(t, compare.Options{}, base, group("a", other)),
+		"4 metrics: 0 worse, 3 better":                       newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
+		"regression of more than 20% from base in 4 metrics": newComparison(t, gate, base, changed(2)),
+		"3 possible regressions":                             newComparison(t, gate, base, changed(3)),
+		"lacks measurements":                                 newComparison(t, gate, base, changed(2), none),
 	} {
 		if got := conclusion(c); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -3,6 +3,8 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,11 +20,9 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
 	lines.Add("volume", v.Path+": "+describeVolume(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", describePersistence(v.Persistence))
-	if run.Kind() == results.Planning {
-		lines.Add("varied", planDimensions(run)+": one at a time, until a threshold fails")
-	}
 	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
 	lines.Add("host", describeHost(run))
+	lines.Add("writeback", describeWriteback(run.Host.Writeback))
 	lines.Add("semaphore", page.If(len(run.Semaphore.Evaluated) > 0, "max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
 	if run.Raft != nil {
 		var targets []string
@@ -88,6 +88,22 @@ func describePersistence(p system.Persistence) string {
 	return state + ": " + p.Evidence
 }
 
+func describeWriteback(settings map[string]int64) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		all = append(all, page.If(settings[name] > 0, "vm.%s=%d", name, settings[name]))
+	}
+	return page.List(all...)
+}
+
+// syncInterval returns the value of sync_interval in nats.conf.
+func syncInterval(w profiles.Workload) string {
+	if w.SyncAlways() {
+		return w.Sync
+	}
+	return profiles.Duration(w.SyncPeriod()).String()
+}
+
 func describeHost(run *results.Run) string {
 	h := run.Host
 	return page.List(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
@@ -97,7 +113,7 @@ func describeHost(run *results.Run) string {
 // headerLines returns the volume, workload and server settings that a report begins with.
 func headerLines(run *results.Run) page.Lines {
 	w := run.Profile.Workload
-	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), strings.Replace(w.Sync, "default", "2m", 1)) +
+	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w)) +
 		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
 		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
 	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
@@ -122,8 +138,11 @@ func serverVersion(run *results.Run) string {
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 func describeWorkload(w profiles.Workload) string {
-	return fmt.Sprintf("%s msg/s, %s, %s (R%d), %s, %s", measure.FormatValue(w.Rate, measure.Count), exactSize(w.MessageSize), measure.Plural(w.Streams, "stream"),
-		cmp.Or(w.Replicas, profiles.DefaultReplicas), measure.Plural(w.Consumers, "consumer"), measure.Plural(w.Groups, "Raft group")) +
-		page.If(w.Publishers > 0, ", %s", measure.Plural(w.Publishers, "publisher")) +
-		page.If(w.Stored > 0, ", %s stored", formatBytes(int64(w.Stored)))
+	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Kind], "stream")
+	return page.List(formatCount(w.Rate)+" msg/s", exactSize(w.MessageSize),
+		fmt.Sprintf("%s (R%d)", measure.Plural(w.Streams, kind), cmp.Or(w.Replicas, profiles.DefaultReplicas)),
+		measure.Plural(w.Consumers, "consumer")+page.If(w.Consumers > 0, " (fan-out %g)", w.EffectiveFanout()),
+		page.If(w.Groups != (profiles.Workload{Streams: w.Streams, Consumers: w.Consumers, Replicas: w.Replicas}).RaftGroups(), "%s", measure.Plural(w.Groups, "Raft group")),
+		page.If(w.Keys > 0, "%s", measure.Plural(w.Keys, "key")), page.If(w.Publishers > 0, "%s", measure.Plural(w.Publishers, "publisher")),
+		page.If(w.Stored > 0, "%s stored", formatBytes(int64(w.Stored))))
 }

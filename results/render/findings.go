@@ -15,7 +15,7 @@ func findingTitle(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
 // findingLines returns everything that is known about a finding.
 func findingLines(f results.Finding) (lines page.Lines) {
-	lines.Add("Threshold", page.If(f.Threshold != nil && !f.Planned(), "%s", f.Name))
+	lines.Add("Threshold", page.If(f.Threshold != nil, "%s", f.Name))
 	lines.Add("Step", findingStep(f))
 	if f.Observed != nil {
 		lines.Add("Result", formatObserved(f)+page.If(formatInterval(f) != "", " (95%% CI %s)", formatInterval(f))+page.If(f.MeasuredSeconds > 0, ", measured for %.3g s", f.MeasuredSeconds))
@@ -50,31 +50,6 @@ func formatThreshold(f results.Finding) string {
 		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Bound, unit)
 	}
 	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Bound/1e6, measure.Count))
-}
-
-// formatHeadroom formats the factor by which a threshold passed or failed; empty if it is inconclusive.
-func formatHeadroom(f results.Finding) string {
-	const minFactor, maxFactor = 1.005, 1e6
-	if f.Headroom == nil || f.Threshold != nil && (f.Status == results.Inconclusive || f.Undecided) {
-		return ""
-	}
-	passed := *f.Headroom >= 1 && (f.Status == results.Pass || !f.AtLeast)
-	factor, prefix, suffix := *f.Headroom, page.If(f.AtLeast, "≤ "), ""
-	if !passed {
-		factor, prefix, suffix = 1/max(*f.Headroom, math.SmallestNonzeroFloat32), page.If(f.AtLeast, "≥ "), " over"
-		if f.Threshold != nil && f.Threshold.Op.HigherIsBetter() {
-			suffix = " short"
-		}
-	}
-	switch {
-	case !passed && factor < minFactor:
-		return ""
-	case factor > maxFactor:
-		return "over " + measure.Number(maxFactor) + "×"
-	case factor < 99.5:
-		return prefix + measure.Significant(factor) + "×" + suffix
-	}
-	return prefix + measure.Number(factor) + "×" + suffix
 }
 
 // formatInterval formats the confidence interval of a finding, either end of which may be unknown.

@@ -31,7 +31,7 @@ var fixtures = []struct {
 	{"servers", results.Pass, clusterRun},
 	{"bench", results.Pass, matrixRun},
 	{"bench-open", results.Inconclusive, interruptedBenchRun},
-	{"plan", results.Fail, planRun},
+	{"plan", results.Pass, planRun},
 	{"soak", results.Warn, soakRun},
 	{"empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }},
 	{"odd", results.Inconclusive, oddRun},

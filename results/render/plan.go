@@ -1,117 +1,121 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"slices"
-	"strings"
+	"time"
 
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// capacityFindings returns the finding of each dimension of a plan, most severe first.
-func capacityFindings(v results.Verdict) []results.Finding {
-	findings := slices.DeleteFunc(slices.Clone(v.Findings), func(f results.Finding) bool { return !f.Planned() })
-	slices.SortStableFunc(findings, results.BySeverity)
-	return findings
+// planPage lays out a capacity report. The parts that are not folded print on two pages.
+func planPage(r Report, d *chartSet) page.Page {
+	run, v := r.Run, r.Verdict
+	p := page.Page{Command: run.Volume.Path, Status: v.Status.String()}
+	p.Lines.Add("Capacity report", capacitySentence(v))
+	p.Lines.Add("Date", run.Started.UTC().Format(time.DateOnly))
+	p.Lines = append(p.Lines, headerLines(run)...)
+	p.Lines.Add("Verdict", verdictWord(v)+": "+verdictSentence(r))
+	p.Lines = append(p.Lines, explanation(r)...)
+	if r.Detail == Brief {
+		return p
+	}
+	p.Parts = []page.Part{headroomPart(v), loadPart(r, d), limitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
+		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.Items("Notes", runNotes(run)...)}
+	p.Parts = append(p.Parts, markFolded(slices.Concat([]page.Part{demandPart(run.Profile.Workload.Demand())}, detailParts(r, d)))...)
+	return p
 }
 
-// planParts returns how far each dimension of the workload can grow, and settings for nats.conf.
-func planParts(r Report, d *chartSet) []page.Part {
-	p := page.Part{Title: "Capacity, one dimension at a time", Columns: []string{"dimension", "#required", "#sustained", "#maximum", "#headroom"}}
-	causes := page.Part{Title: "What fails first"}
-	for _, f := range capacityFindings(r.Verdict) {
-		p.Rows = append(p.Rows, []string{findingTitle(f), strings.TrimPrefix(formatThreshold(f), ">= "), formatObserved(f), formatInterval(f), formatHeadroom(f)})
-		p.RowStatus = append(p.RowStatus, f.Status.String())
-		causes.Lines.Add(findingTitle(f), f.Reason()+page.If(f.Cause != nil, " (%s)", describeCause(f, math.MaxInt)))
-	}
-	causes.Lines.Add("Saturation", describeSaturation(r.Verdict.Saturation, r.Run.Profile.Workload))
-	causes.Lines.Add("Unbatched", describeUnbatched(r.Verdict.Saturation))
-	if d != nil {
-		var charts []chart
-		for _, curve := range capacity.Curves(r.Run, evaluate.Step) {
-			charts = append(charts, curveChart(curve))
-		}
-		p.Figure = d.add(charts...)
-	}
-	return []page.Part{p, causes, {Title: "For nats.conf, based on these measurements", Code: natsConf(recommendedSettings(r.Document)...)}}
-}
-
-// describeSaturation returns the maximum message rate with the replicas and sync mode that it applies
-// to.
-func describeSaturation(s *results.Saturation, w profiles.Workload) string {
-	if s == nil {
-		return ""
-	}
-	text := fmt.Sprintf("%s msg/s with %s and sync %s", measure.FormatValue(s.Rate, measure.Count), measure.Plural(cmp.Or(w.Replicas, profiles.DefaultReplicas), "replica"), w.Sync)
-	if s.P99 == 0 {
-		return text + ", as far as the volume goes: servers may run out of CPU before"
-	}
-	return fmt.Sprintf("%s, from %s without pause; p99 is then %s", text, measure.Plural(s.Publishers, "publisher"), measure.FormatValue(s.P99, measure.Seconds))
-}
-
-// describeUnbatched returns the rate when messages no longer share fsyncs. The latency follows from
-// Little's law.
-func describeUnbatched(s *results.Saturation) string {
-	if s == nil || s.Unshared == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s msg/s and a latency of %s once followers fall behind: on slower volumes, or at an IOPS limit",
-		measure.FormatValue(s.Unshared, measure.Count), measure.FormatValue(float64(s.Publishers)/s.Unshared, measure.Seconds))
-}
-
-// planDimensions lists the dimensions that a plan varied.
-func planDimensions(run *results.Run) string {
-	var names []string
-	for _, d := range run.Plan.Dimensions {
-		names = append(names, d.Name)
-	}
-	return strings.Join(slices.Compact(names), ", ")
-}
-
-// planSentence states whether the volume sustains the workload in the dimensions that were searched.
-func planSentence(r Report) string {
-	tested := " (tested: " + planDimensions(r.Run) + ")."
-	switch r.Verdict.Status {
-	case results.Pass:
-		return "This volume can sustain the workload" + tested
-	case results.Warn:
-		return "This volume can sustain the workload, with warnings" + tested
-	case results.Fail:
-		return "This volume cannot sustain the workload."
-	}
-	return "This run cannot tell whether the volume sustains the workload" + tested
-}
-
-// curveChart plots p99 latency against one dimension of a plan, and the threshold's statistic if
-// that is a different one.
-func curveChart(curve capacity.Curve) chart {
-	d, stat := curve.Dimension, curve.Limit.Stat.String()
-	c := chart{
-		Kind: "load", Unit: measure.Seconds, caption: d.FullTitle() + ", and how long " + curve.Step + " took", xLabel: d.Name,
-		formatX: func(x float64) string { return measure.FormatValue(x, d.Unit) },
-		Series:  slices.Compact([]string{curve.Metric + " p99", curve.Metric + " " + stat}),
-		Load:    &loadMarks{Unit: d.Unit, Threshold: curve.Limit.Bound, Sustained: curve.Sustained, Knee: curve.Knee},
-		marks:   []legendMark{{"limit", fmt.Sprintf("limit: %s %s %s", stat, curve.Limit.Op, measure.FormatValue(curve.Limit.Bound, measure.Seconds))}},
-	}
-	c.Data = make([][]*float64, 1+len(c.Series))
-	for _, p := range curve.Points {
-		row := []*float64{roundForJSON(p.Value), logAxisValue(p.P99), logAxisValue(p.Judged)}
-		for i := range c.Data {
-			c.Data[i] = append(c.Data[i], row[i])
+// capacitySentence states the sustainable load, the operating point and the bottleneck. A failed
+// threshold that does not depend on the load overrides them.
+func capacitySentence(v results.Verdict) string {
+	c := v.Capacity
+	for _, f := range v.Problems() {
+		if f.Status == results.Fail && !slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.StoreRate}, f.Metric) &&
+			(v.Headroom == nil || v.Headroom.Status != results.Fail || f.Threshold == nil) {
+			return "No load is recommended for this volume, because it fails a check: " + withPeriod(uncapitalize(describeFinding(f)))
 		}
 	}
-	if curve.Sustained > 0 {
-		c.marks = append(c.marks, legendMark{"carried", "carried: " + formatValue(curve.Sustained, d.Unit)})
+	if c == nil {
+		return "The capacity of this volume could not be measured."
 	}
-	if curve.Knee > 0 {
-		c.marks = append(c.marks, legendMark{"sync", "knee: " + formatValue(curve.Knee, d.Unit) + ", above which the latency grows faster than the load"})
+	return fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; for a safe reserve, operate it at up to %s msg/s.",
+		formatCount(c.Rate), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate))
+}
+
+// limitsPart lists how far each dimension of the workload can grow while the others stay.
+func limitsPart(r Report) page.Part {
+	c, w := r.Verdict.Capacity, r.Run.Profile.Workload
+	if c == nil {
+		return page.Part{}
 	}
-	return c
+	p := page.Part{Title: "Limits, one at a time", Columns: []string{"dimension", "#workload", "#limit", "set by"}, KeepTogether: true}
+	p.Rows = [][]string{
+		{"msg/s", formatCount(w.Rate), formatCount(c.Rate), resourceNames[c.Bottleneck]},
+		{"active consumers", formatCount(float64(w.Consumers)), formatCount(c.Consumers), "write IOPS, at 10 writes/s each"},
+	}
+	if c.RaftGroups > 0 {
+		p.Rows = append(p.Rows, []string{"Raft groups", formatCount(float64(w.RaftGroups())), formatCount(c.RaftGroups), "elections within 4 s"})
+	}
+	storedBy := "crash recovery within 15 min"
+	if c.StoredBySpace {
+		storedBy = "75% of the volume"
+	}
+	p.Rows = append(p.Rows, []string{"stored bytes", page.If(w.Stored > 0, "%s", formatBytes(int64(w.Stored))), formatBytes(int64(c.Stored)), storedBy})
+	p.Rest = page.If(c.CrashRecovery > 0, "Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery)) +
+		page.If(c.Catchup > 0, "A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis))) +
+		"All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
+	return p
+}
+
+// loadSeries are the latencies of a plan's load step, by metric.
+var loadSeries = []struct {
+	metric, title string
+	quantile      float64
+}{{"store", "block write p99", 0.99}, {"write", "consumer state write p99", 0.99}, {"stall", "max stall in a periodic sync", 1}}
+
+// loadPart shows latency against the message rate: as a chart if the format has them, or else as a table.
+func loadPart(r Report, d *chartSet) page.Part {
+	c := chart{Kind: "load", Unit: measure.Seconds, caption: "Latency by message rate", xLabel: "msg/s", formatX: formatCount, Data: make([][]*float64, 1)}
+	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return s.Name != results.LoadStep })
+	byRate := results.GroupBy(steps, func(s results.Step) string { return s.Parameters["rate"] })
+	for _, group := range byRate {
+		rate, _ := results.Quantity(group[0].Parameters["rate"])
+		c.Data[0] = append(c.Data[0], &rate)
+	}
+	for _, series := range loadSeries {
+		column := make([]*float64, len(byRate))
+		for i, group := range byRate {
+			for _, s := range group {
+				if rounds := s.RoundsOf(series.metric); rounds != nil && column[i] == nil {
+					latency, _ := measure.MergedRounds(rounds).QuantileOfAll(series.quantile)
+					column[i] = logAxisValue(latency)
+				}
+			}
+		}
+		if maxOptional(column) != nil {
+			c.Series, c.Data = append(c.Series, series.title), append(c.Data, column)
+		}
+	}
+	limits := r.Verdict.Capacity
+	if c.Series == nil || limits == nil {
+		return page.Part{}
+	}
+	p := page.Part{Title: c.caption}
+	if d == nil {
+		t := c.table()
+		for _, name := range t.Header {
+			p.Columns = append(p.Columns, "#"+name)
+		}
+		p.Rows = t.Rows
+		return p
+	}
+	c.Load = &loadMarks{Unit: measure.PerSecond, Sustained: limits.Rate, Recommended: limits.RecommendedRate}
+	c.marks = []legendMark{{"sync", "recommended: " + formatCount(limits.RecommendedRate) + " msg/s"}, {"carried", "sustainable: " + formatCount(limits.Rate) + " msg/s"}}
+	p.Figure = d.add(c)
+	return p
 }

@@ -61,7 +61,7 @@ func (e *exposition) addRun(r Report) {
 	}
 	e.addStatus("storebench_verdict", "The verdict on the volume: 1 for the status that it has.", r.Verdict.Status)
 	if r.Verdict.Headroom != nil {
-		e.addGauge("storebench_verdict_headroom_ratio", "How far the tightest limit at level fail is from its bound, as a factor; below 1 it is not met.", *r.Verdict.Headroom)
+		e.addGauge("storebench_verdict_headroom_ratio", "Measured capacity over the workload's demand, for the scarcest resource.", r.Verdict.Headroom.Ratio, "resource", string(r.Verdict.Headroom.Resource))
 	}
 }
 
@@ -82,8 +82,8 @@ func (e *exposition) addFinding(f results.Finding) {
 	if f.Observed != nil {
 		e.addGauge("storebench_limit_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
 	}
-	if f.Headroom != nil {
-		e.addGauge("storebench_limit_headroom_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Headroom, labels...)
+	if f.Margin != nil {
+		e.addGauge("storebench_limit_margin_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Margin, labels...)
 	}
 }
 

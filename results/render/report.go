@@ -15,24 +15,21 @@ import (
 // reportPage lays out a report with the verdict first, for HTML and Markdown, and for the text of
 // a plan. d collects the charts; it is nil for a format that has none.
 func reportPage(r Report, d *chartSet) page.Page {
-	if r.Run.Kind() == results.Benchmarking {
-		return benchPage(r, d)
-	}
-	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String(), Lines: page.Lines{{Name: verdictWord(r.Verdict), Value: verdictSentence(r)}}}
-	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r.Run))
 	switch r.Run.Kind() {
+	case results.Benchmarking:
+		return benchPage(r, d)
 	case results.Planning:
-		p.Parts = planParts(r, d)
-	case results.Counting:
-		p.Lines[0].Name = "REQUIRED"
-		p.Parts = requirementsParts(r.Verdict.Requirements)
-	default:
-		p.Lines[0].Value += " " + thresholdCounts(r)
-		latency, thresholds := latencyPart(r), resultsPart(r)
-		latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.add(operationCharts(r)...)
-		thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
-		p.Parts = append([]page.Part{latency, thresholds}, baselineParts(r)...)
+		return planPage(r, d)
 	}
+	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
+	p.Lines.Add(verdictWord(r.Verdict), verdictSentence(r)+" "+thresholdCounts(r))
+	p.Lines.Add("Headroom", headroomSentence(r.Verdict.Headroom))
+	p.Lines.Add("Undecided", contendedSentence(r.Verdict))
+	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r.Run))
+	latency, thresholds := latencyPart(r), resultsPart(r)
+	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.add(operationCharts(r)...)
+	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
+	p.Parts = append([]page.Part{latency, headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, detailParts(r, d)...)
 	}
@@ -47,7 +44,7 @@ func statusSign(f results.Finding) string {
 // latencyPart returns the latency table: one row per operation, in milliseconds.
 func latencyPart(r Report) page.Part {
 	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, KeepTogether: true}
-	var excluded, variants bool
+	var excluded, variants, acks bool
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
@@ -59,11 +56,11 @@ func latencyPart(r Report) page.Part {
 			threshold += page.If(f.Excluded, "*")
 			excluded = excluded || f.Excluded
 		}
-		variants = variants || op.Variants > 1
+		variants, acks = variants || op.Variants > 1, acks || op.ID == profiles.PublishAck
 		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = strings.TrimSpace(page.If(excluded, "* Without samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
+	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack is without consumers. ") + page.If(excluded, "* Without samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
 	return p
 }
 
@@ -116,8 +113,8 @@ func detailParts(r Report, d *chartSet) (parts []page.Part) {
 	parts = append(parts, page.Items("Notes", notes(r)...))
 	open := parts
 	parts = problemParts(r.Verdict)
-	if run.Kind() == results.Check {
-		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)}, requirementsParts(r.Verdict.Requirements))
+	if run.Kind() != results.Benchmarking {
+		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)})
 	}
 	parts = append(parts,
 		page.Items("Other servers and workloads", informativeLines(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
@@ -167,9 +164,6 @@ func thresholdParts(v results.Verdict) []page.Part {
 // keyMetricsPart returns the profile's additional metrics.
 func keyMetricsPart(r Report) page.Part {
 	p := page.Part{Title: "Further results", Columns: []string{"metric", "#measured", "#required"}}
-	if w := r.Run.Profile.Workload; w.Consumers > 0 {
-		p.Rest = fmt.Sprintf("Required: %s write IOPS sustained (consumer state, on ext4).", measure.FormatValue(float64(w.Consumers)*w.StateWriteRate(), measure.Count))
-	}
 	for _, c := range r.Verdict.KeyMetrics {
 		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
 	}

@@ -148,9 +148,9 @@ func TestPercentileCells(t *testing.T) {
 func TestExplanation(t *testing.T) {
 	threshold := &profiles.Threshold{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
 	device := &cause.Cause{Name: cause.Device}
-	slow := results.Finding{Title: "slow", Threshold: threshold, Status: results.Fail, Cause: device, Headroom: new(.5)}
-	warned := results.Finding{Title: "warned", Threshold: threshold, Status: results.Warn, Cause: device, Headroom: new(.9)}
-	noisy := results.Finding{Title: "noisy", Threshold: threshold, Status: results.Warn, Undecided: true, Headroom: new(.1)}
+	slow := results.Finding{Title: "slow", Threshold: threshold, Status: results.Fail, Cause: device, Margin: new(.5)}
+	warned := results.Finding{Title: "warned", Threshold: threshold, Status: results.Warn, Cause: device, Margin: new(.9)}
+	noisy := results.Finding{Title: "noisy", Threshold: threshold, Status: results.Warn, Undecided: true, Margin: new(.1)}
 	unmeasured := results.Finding{Title: "unmeasured", Threshold: threshold, Status: results.Inconclusive, NoData: true}
 	incident := func(kind results.IncidentKind) results.Finding {
 		return evaluate.Run(&results.Run{Incidents: []results.Incident{{Kind: kind}}}).Findings[0]
@@ -189,42 +189,5 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		if junit := renderRun(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
 			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
 		}
-	}
-}
-
-func TestFormatHeadroom(t *testing.T) {
-	less, more := &profiles.Threshold{Op: profiles.Less}, &profiles.Threshold{Op: profiles.Greater}
-	for _, tt := range []struct {
-		threshold *profiles.Threshold
-		headroom  float64
-		atLeast   bool
-		want      string
-	}{
-		{less, 1, false, "1.00×"},
-		{less, 1234, false, "1,234×"},
-		{less, .25, false, "4.00× over"},
-		{more, .25, false, "4.00× short"},
-		{less, .25, true, "≥ 4.00× over"},
-		{less, .9999, true, ""},
-		{less, 1e-12, false, "over 1,000,000×"},
-	} {
-		if got := formatHeadroom(results.Finding{Status: results.Fail, Threshold: tt.threshold, Headroom: &tt.headroom, AtLeast: tt.atLeast}); got != tt.want {
-			t.Errorf("headroom %g: %q, want %q", tt.headroom, got, tt.want)
-		}
-	}
-}
-
-// TestRequirementsInCheck checks that a verbose report has the disk requirements, and shows a timeout
-// as a lower bound.
-func TestRequirementsInCheck(t *testing.T) {
-	run := readRun(t, "../testdata/corpus/fsync-300ms.json.zst")
-	r := NewReport(run)
-	r.Detail = Full
-	if text, want := renderToText(t, r), "Required: 430 write IOPS sustained"; !strings.Contains(text, want) {
-		t.Errorf("the report lacks %q:\n%s", want, text)
-	}
-	storm := requirementsParts(evaluate.Run(run).Requirements)[0].Rows[0]
-	if took := storm[len(storm)-1]; took != "over 4.00 s" {
-		t.Errorf("%s took %s", storm[0], took)
 	}
 }

@@ -2,98 +2,89 @@ package render
 
 import (
 	"fmt"
+	"io"
 
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
-// requirementsSentence states the sustained and peak I/O that the workload requires.
-func requirementsSentence(r Report) string {
-	req, atMost := r.Verdict.Requirements, ""
-	if req == nil || req.Sustained == nil {
-		return "This run cannot tell what the workload requires of a disk."
-	}
-	for _, m := range r.Run.Measurements() {
-		if m.Kind == measure.Demand && len(m.Warnings) > 0 { // the counts include other processes' I/O
-			atMost = "at most "
-		}
-	}
-	iops, peak := req.Sustained.Reads+req.Sustained.Writes, ""
-	for _, b := range req.Bursts {
-		if b.Reads+b.Writes > iops {
-			iops, peak = b.Reads+b.Writes, ", and "+describeIORate(b.IORate)+" at peak: "+b.Title
-		}
-	}
-	return fmt.Sprintf("This workload requires %s%s sustained%s.", atMost, describeIORate(*req.Sustained), peak)
+// Requirements is what a workload needs from a volume. It involves no measurement.
+type Requirements struct {
+	Workload    profiles.Workload     `json:"workload"`
+	Demand      profiles.Demand       `json:"demand"`
+	VolumeTypes []capacity.VolumeType `json:"volume_types"`
+	Notes       []string              `json:"notes"`
 }
 
-// describeIORate returns a text such as "446 write IOPS and 4.1 MiB/s".
-func describeIORate(w results.IORate) string {
-	reads := page.If(w.Reads >= 1, "%s read IOPS, ", measure.FormatValue(w.Reads, measure.Count))
-	return fmt.Sprintf("%s%s write IOPS and %s", reads, measure.FormatValue(w.Writes, measure.Count), measure.FormatValue(w.Bytes, measure.BytesPerSecond))
+// NewRequirements returns the requirements of w.
+func NewRequirements(w profiles.Workload) Requirements {
+	w.Groups = w.RaftGroups()
+	return Requirements{w, w.Demand(), capacity.VolumeTypes(w.Demand()), append([]string{}, w.Assumptions()...)}
 }
 
-// requirementsParts returns the disk requirements next to this volume's results, and the cloud volume
-// types that meet them.
-func requirementsParts(req *results.Requirements) []page.Part {
-	if req == nil {
-		return nil
+// Write writes the requirements as text, json, html or markdown.
+func (r Requirements) Write(w io.Writer, format string) error {
+	return page.Write(w, format, requirementsPage(r))
+}
+
+type requirementsPage Requirements
+
+// Page implements page.Document.
+func (r requirementsPage) Page() page.Page {
+	d := r.Demand
+	p := page.Page{Command: "plan"}
+	p.Lines.Add("REQUIRED", fmt.Sprintf("This workload needs %s and %s on each server.",
+		formatAmount(results.WriteIOPS, d.WriteIOPS), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput))))
+	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
+	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.Items("Notes", r.Notes...)}
+	return p
+}
+
+// demandPart lists a workload's demand in the terms of a data sheet.
+func demandPart(d profiles.Demand) page.Part {
+	p := page.Part{Title: "Demand per server (model for ext4)", Columns: []string{"resource", "#required", "for"}, KeepTogether: true}
+	add := func(name string, x float64, unit measure.Unit, reason string) {
+		if x > 0 {
+			p.Rows = append(p.Rows, []string{name, formatValue(x, unit), reason})
+		}
 	}
-	disk := page.Part{Title: "Disk requirements", Columns: []string{"when", "#reads", "#writes", "#device flushes", "#bytes", "#this volume"}}
-	if req.Sustained != nil {
-		disk.Rows = append(disk.Rows, ioRateRow("sustained", *req.Sustained, ""))
-	}
-	for _, burst := range req.Bursts {
-		if burst.Threshold == 0 {
-			disk.Rows = append(disk.Rows, ioRateRow(burst.Title, burst.IORate, measure.FormatFixed(burst.Measured, measure.BytesPerSecond)))
+	add("write IOPS", d.WriteIOPS, measure.Count, page.If(d.StateWrites > 0, "%s are consumer state", formatCount(d.StateWrites)))
+	add("election IOPS", d.ElectionIOPS, measure.Count, "all Raft groups vote within 4 s")
+	add("throughput, mean", d.MeanThroughput, measure.BytesPerSecond, "all writes")
+	add("throughput, peak", d.Throughput, measure.BytesPerSecond, "writeback of message data")
+	add("fsync/s", d.Fsyncs, measure.Count, page.If(d.SyncedMessages > 0, "every ack waits for one"))
+	add("space", d.Space, measure.Bytes, "JetStream uses 75% of a volume")
+	add("crash recovery reads", d.RecoveryReads, measure.Bytes, "every block")
+	p.Rest = page.If(d.Space == 0, "Add --stored for the space and the crash recovery time.")
+	return p
+}
+
+// volumeTypesPart lists the cloud volume types that suffice, and names those that do not.
+func volumeTypesPart(types []capacity.VolumeType) page.Part {
+	p := page.Part{Title: "Cloud volume types that suffice", Columns: []string{"volume type", "#from", "#crash recovery"}, KeepTogether: true}
+	var insufficient []string
+	var recovers bool
+	for _, v := range types {
+		if v.MinSize == 0 {
+			insufficient = append(insufficient, v.Title)
 			continue
 		}
-		disk.Rows = append(disk.Rows, ioRateRow(burst.Title+", within "+measure.FormatValue(burst.Threshold, measure.Seconds), burst.IORate, page.If(burst.AtLeast, "over ")+measure.FormatFixed(burst.Seconds, measure.Seconds)))
+		recovers = recovers || v.CrashRecovery > 0
+		p.Rows = append(p.Rows, []string{v.Title, measure.Comma(v.MinSize>>30) + " GiB", "≥ " + page.Seconds(v.CrashRecovery)})
 	}
-	for _, f := range req.Fsyncs {
-		name := fmt.Sprintf("fsync %s, within %s", f.Stat, measure.FormatValue(f.Bound, measure.Seconds))
-		if f.Level == profiles.LevelWarn {
-			name += " (else a warning)"
+	if !recovers {
+		p.Columns = p.Columns[:2]
+		for i := range p.Rows {
+			p.Rows[i] = p.Rows[i][:2]
 		}
-		disk.Rows = append(disk.Rows, ioRateRow(name, results.IORate{}, measure.FormatFixed(f.Observed, measure.Seconds)))
 	}
-	disk.Rest = describeSpace(req)
-	if req.Sustained == nil {
-		disk.Rest = "Sustained requirements were not measured in this run: use storebench plan --requirements."
-		return []page.Part{disk}
+	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", page.Names(insufficient)) +
+		"These are published limits, which say nothing about fsync latency: run storebench check on the volume."
+	if p.Rows == nil {
+		return page.Items(p.Title, "None, by their published limits.")
 	}
-	cloud := page.Part{
-		Title: "Cloud volume types, by their published limits", Columns: []string{"volume", "#enough from", "else"},
-		Rest: "Few vendors publish fsync latency, so a volume that suffices here may still be too slow: run storebench check on it.",
-	}
-	for _, v := range req.Volumes {
-		from := "no size"
-		switch {
-		case v.AnySize:
-			from = "any size"
-		case v.MinSize > 0:
-			from = measure.Comma(v.MinSize>>30) + " GiB" // not rounded: 4,096 GiB may be too small where 4,097 are enough
-		}
-		cloud.Rows = append(cloud.Rows, []string{v.Title, from, v.Shortfall})
-	}
-	return []page.Part{disk, cloud}
-}
-
-// describeSpace returns the required bytes and files.
-func describeSpace(req *results.Requirements) string {
-	switch {
-	case req.Files == 0:
-		return ""
-	case req.Bytes > 0:
-		return fmt.Sprintf("Space: %s, in %s files and directories.", measure.Size(req.Bytes).Human(), measure.Number(req.Files))
-	}
-	return fmt.Sprintf("Space: %s files and directories, and what it stores (--stored 200GB says how much that is).", measure.Number(req.Files))
-}
-
-// ioRateRow returns a table row with empty cells for zero rates.
-func ioRateRow(name string, w results.IORate, volume string) []string {
-	cell := func(x float64, unit measure.Unit) string { return page.If(x > 0, "%s", measure.FormatValue(x, unit)) }
-	return []string{name, cell(w.Reads, measure.PerSecond), cell(w.Writes, measure.PerSecond), cell(w.Flushes, measure.PerSecond), cell(w.Bytes, measure.BytesPerSecond), volume}
+	return p
 }

@@ -2,11 +2,11 @@ package render
 
 import (
 	"io"
-	"strings"
 	"time"
 
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/compare"
 	"storebench/results/measure"
 )
@@ -28,6 +28,13 @@ type summaryJSON struct {
 	Volume   volumeJSON        `json:"volume"`
 	Workload profiles.Workload `json:"workload"`
 	Server   serverJSON        `json:"server"`
+	// Headroom is that of the scarcest of Resources. Only a plan has Capacity and VolumeTypes.
+	Headroom    *results.Headroom     `json:"headroom"`
+	Resources   []results.Headroom    `json:"resources"`
+	Demand      profiles.Demand       `json:"demand"`
+	Capacity    *results.Capacity     `json:"capacity,omitempty"`
+	VolumeTypes []capacity.VolumeType `json:"volume_types,omitempty"`
+	Notes       []string              `json:"notes"`
 	// Metrics has the rows of the latency table by metric ID.
 	Metrics      map[string]results.Percentiles `json:"metrics"`
 	Thresholds   []thresholdJSON                `json:"thresholds"`
@@ -71,7 +78,12 @@ func renderSummary(w io.Writer, r Report) error {
 		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Semaphore.Evaluated},
 		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, string(v.Persistence.State)},
 		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
-		Baseline: r.Baseline,
+		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: run.Profile.Workload.Demand(),
+		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
+	}
+	s.Workload.Fanout = s.Workload.EffectiveFanout()
+	if run.Plan != nil {
+		s.VolumeTypes = capacity.VolumeTypes(s.Demand)
 	}
 	for _, line := range explanation(r) {
 		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value
@@ -81,10 +93,6 @@ func renderSummary(w io.Writer, r Report) error {
 	}
 	for _, t := range r.Verdict.Thresholds() {
 		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
-	}
-	for _, f := range capacityFindings(r.Verdict) {
-		id := "max_" + strings.ReplaceAll(run.Plan.Dimension(f).Name, "-", "_")
-		s.Thresholds = append(s.Thresholds, thresholdJSON{id, f.Status, f.Observed, f.Unit, f.Threshold.Op, nil, &f.Threshold.Bound, ""})
 	}
 	return writeJSON(w, s)
 }

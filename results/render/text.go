@@ -76,7 +76,8 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	word := verdictWord(r.Verdict)
 	verdict := wrap(word+"  ", verdictSentence(r), 2)
 	verdict[0] = strings.Replace(verdict[0], word, paint(r.Verdict.Status.String(), word), 1)
-	verdict = append(verdict, wrap(strings.Repeat(" ", len(word)+2), thresholdCounts(r), 2)...)
+	indent := strings.Repeat(" ", len(word)+2)
+	verdict = slices.Concat(verdict, wrap(indent, withPeriod(headroomSentence(r.Verdict.Headroom)), 2), wrap(indent, thresholdCounts(r), 2), wrap(indent, contendedSentence(r.Verdict), 2))
 	for _, line := range explanation(r) {
 		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3}[line.Name]))...)
 	}
@@ -91,7 +92,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	latency := latencyPart(r)
 	top = slices.Concat(top, []string{""}, tableLines(latency, paint))
 	if latency.Rest != "" {
-		top = append(top, wrap("  ", latency.Rest, 1)...)
+		top = append(top, wrap("  ", latency.Rest, 2)...)
 	}
 	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r.Run), 1))
 	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table's head

@@ -10,7 +10,6 @@ import (
 	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/cause"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -21,12 +20,8 @@ func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.Str
 func verdictSentence(r Report) string {
 	v := r.Verdict
 	switch {
-	case r.Run.RequirementsOnly:
-		return requirementsSentence(r)
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but skipped steps leave the volume unqualified."
-	case r.Run.Plan != nil:
-		return planSentence(r)
 	case v.Status == results.Fail && onlyMemory(v):
 		return "A server uses more memory than the threshold allows."
 	case v.SlowerThanBaseline():
@@ -40,7 +35,16 @@ func verdictSentence(r Report) string {
 	case v.Status == results.Warn:
 		return "This volume can sustain the workload, with warnings."
 	}
-	return "This volume can sustain the workload."
+	return "This volume can sustain the workload." + page.If(r.Run.Profile.Name == "quick", " (Screening test only.)")
+}
+
+// contendedSentence names the warning thresholds that only CPU contention left undecided.
+func contendedSentence(v results.Verdict) string {
+	var titles []string
+	for _, f := range v.Findings {
+		titles = append(titles, page.If(f.Contended, "%s", f.ID))
+	}
+	return page.If(len(unique(titles)) > 0, "Undecided because of CPU contention: %s.", strings.Join(unique(titles), ", "))
 }
 
 // onlyMemory reports whether server memory is all that failed, which is not the volume's fault.
@@ -148,13 +152,6 @@ func notTested(run *results.Run) string {
 		items = append(items, "a cluster")
 	} else {
 		items = append(items, "network")
-	}
-	active := 0
-	for _, s := range run.Steps {
-		active = max(active, s.ActiveConsumers)
-	}
-	if active > 0 && active < run.Profile.Workload.Consumers {
-		items = append(items, "over "+measure.Plural(active, "active consumer"))
 	}
 	return strings.Join(items, ", ") + "."
 }

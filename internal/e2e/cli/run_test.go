@@ -21,6 +21,7 @@ import (
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/volumetest"
+	"storebench/results"
 )
 
 // TestQuickStart runs the README's first command on a loop device, with a shorter duration.
@@ -58,53 +59,30 @@ func TestPlanGrowingQueue(t *testing.T) {
 	clitest.RequireEmpty(t, dir)
 }
 
-const oneWriterProfile = `name: one-writer
-description: one stream with sync_interval always
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, replicas: 1, raft-groups: 1, sync: always, cipher: none, compression: none, io-semaphore: 0}
-budget: 10s
-rounds: 2
+const capacityProfile = `name: capacity
+description: only the steps that measure capacity
+workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 150, sync: default, cipher: none, compression: none}
+budget: 15s
+rounds: 3
 steps:
-  - {name: write, probe: block-write, set: {mode: open, concurrency: "1"}, duration: 300ms}
+  - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms}
+  - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
 limits:
-  - {limit: block-write.store max < 60ms, title: Storing a message, level: fail, why: publishers wait}
+  - {limit: write-iops value > 0.5x, level: fail, why: publishers time out}
+  - {limit: fsync.throughput value > 0.01x, level: fail, why: publishers time out}
 `
 
-// TestPlanOnSlowVolume: with a 10 ms fsync per message, the capacity is at most about 100 msg/s.
-func TestPlanOnSlowVolume(t *testing.T) {
+// TestPlanOnThrottledVolume: 150 consumers need 1,500 IOPS. A busy machine can only lower the capacity.
+func TestPlanOnThrottledVolume(t *testing.T) {
 	t.Parallel()
-	dir := volumetest.File(t, faultfs.FileConfig{Faults: volumetest.Faults(t, "flush 10ms")}).Path()
+	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 1 << 30, Faults: volumetest.Faults(t, "iops 200")}).Path()
 	doc := filepath.Join(t.TempDir(), "plan.json")
-	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "one-writer.yaml", oneWriterProfile),
-		"--dimension", "rate", "--duration", "10s", "-o", "text", "-o", "json="+doc)
-	findings := clitest.ReadResult(t, doc).Verdict.Findings
-	if f := findings[len(findings)-1]; !f.Planned() || f.Observed != nil && *f.Observed > 130 {
-		t.Errorf("%+v\n%s%s", f, o.Stdout, o.Stderr)
+	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "-o", "text", "-o", "json="+doc)
+	clitest.RequireCode(t, o, exitFail)
+	v := clitest.ReadResult(t, doc).Verdict
+	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 || v.Capacity == nil || v.Capacity.Rate > 115 {
+		t.Errorf("%+v, %+v\n%s%s", h, v.Capacity, o.Stdout, o.Stderr)
 	}
-	clitest.RequireEmpty(t, dir)
-}
-
-const restartProfile = `name: restarts
-description: restarts of a server
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 2, consumers: 0, raft-groups: 2, sync: default, cipher: none, compression: none}
-budget: 10s
-rounds: 2
-steps:
-  - {name: recovery, probe: recovery, set: {state: clean, cache: cold}, duration: 10ms}
-limits:
-  - {limit: recovery.restart max < 10s, title: Restart, level: fail, why: the quorum counts as lost}
-`
-
-// TestPlanLargeStore: a store that would fill the volume is extrapolated from smaller ones.
-func TestPlanLargeStore(t *testing.T) {
-	t.Parallel()
-	const size = 512 << 20
-	dir := volumetest.Block(t, faultfs.BlockConfig{Size: size}).Path()
-	profile, doc := tempFile(t, "restarts.yaml", restartProfile), filepath.Join(t.TempDir(), "plan.json")
-	o := clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "400MiB", "-o", "text", "-o", "json="+doc)
-	if e := clitest.ReadResult(t, doc).Extrapolated; e == nil || len(e.Points) != 3 || e.Points[2].Value > size/4 {
-		t.Errorf("%+v\n%s%s", e, o.Stdout, o.Stderr)
-	}
-	clitest.RequireCode(t, clitest.Run(t, "plan", dir, "--profile", profile, "--stored", "1GiB"), exitUsage)
 	clitest.RequireEmpty(t, dir)
 }
 

@@ -121,7 +121,7 @@ func TestCleanFindsWhatKilledCommandsLeave(t *testing.T) {
 		{"check --precondition", func(t *testing.T, g target) []string { return longCheck(t, g, "--precondition") }, hasScratchFiles},
 		{"bench", func(_ *testing.T, g target) []string { return []string{"bench", g.dir, "--probe", "fsync"} }, hasScratchFiles},
 		{"plan", func(t *testing.T, g target) []string {
-			return []string{"plan", g.dir, "--memory-dir", g.memory, "--profile", writeProfile(t, proposeStep("2s"), ackThreshold), "--dimension", "rate"}
+			return []string{"plan", g.dir, "--memory-dir", g.memory, "--profile", writeProfile(t, proposeStep("2s"), ackThreshold)}
 		}, hasScratchFiles},
 		{"monitor", func(_ *testing.T, g target) []string { return []string{"monitor", g.dir, "--listen", "127.0.0.1:0"} }, hasScratchFiles},
 		{"doctor --probe", func(_ *testing.T, g target) []string {

@@ -102,7 +102,7 @@ func testProbesUseNoPaths(t *testing.T) {
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
 		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
-		"plan":    `"$0" plan "$1" --dimension rate --duration 15s`,
+		"plan":    `"$0" plan "$1" --profile quick --duration 15s`,
 		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
 		"doctor":  `"$0" doctor --store "$1" --probe 3s`,
 		"clean":   `"$0" clean "$1"`,

@@ -124,21 +124,15 @@ func requireColdCache(t *testing.T, r measure.Round) {
 	}
 }
 
-// Each message reaches the device at least once. The default sync mode is used because its
-// demand is scaled to the messages that were stored, so a slow machine does not matter.
-func TestDiskUse(t *testing.T) {
-	const rate, size = 20, 16 << 10
+// Every write passes the page cache and reaches the device on its own.
+func TestWriteIOPSReachesDevice(t *testing.T) {
 	volume := newVolume(t)
-	env := newEnv(t, volume.Path(), 2*time.Second)
+	env := newEnv(t, volume.Path(), time.Second)
 	env.Devices = []string{filepath.Base(volume.Device())}
-	demand := map[string]float64{}
-	for _, m := range run(t, newProbe(t, "disk-use", "rate=20", "message-size=16KiB", "consumers=0", "replicas=1"), env) {
-		if m.Metric == "demand" {
-			demand[m.Labels[measure.DemandLabel]] = *m.Rounds[0].Value
-		}
-	}
-	if written := demand[measure.WrittenBytes] / rate / size; written < 0.8 || demand[measure.Writes] == 0 {
-		t.Errorf("each message was written %.2f times, want about 1 or more; demand %v", written, demand)
+	measured := run(t, newProbe(t, "write-iops"), env)
+	r := measured[1].Rounds[0]
+	if done := r.Distribution.Count(); done == 0 || int64(r.Context.Device.Writes) < done || measured[0].Warnings != nil {
+		t.Errorf("%d writes, of which the device saw %d; warnings: %q", done, r.Context.Device.Writes, measured[0].Warnings)
 	}
 }
 

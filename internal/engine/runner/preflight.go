@@ -131,15 +131,8 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 
 // checkSpace sets each target's reserve, and checks that the steps fit besides it.
 func (r *Runner) checkSpace() error {
-	f := r.primary().Facts
-	if r.StoreSize > f.SizeBytes {
-		return cmderr.Usagef("a store of %s does not fit on %s, which has %s in all: ask for a smaller one", size(r.StoreSize), f.Path, size(f.SizeBytes))
-	}
 	for _, s := range r.Steps {
-		if projected := s.Info().ProjectedBytes; projected > f.SizeBytes {
-			return cmderr.Usagef("step %s: a store of %s does not fit on %s, which has %s in all: ask for a smaller one", s.Title(), size(projected), f.Path, size(f.SizeBytes))
-		}
-		if err := s.checkMemory(FreeMemory()); err != nil {
+		if err := cmp.Or(s.checkMemory(FreeMemory()), s.checkResourceLimits()); err != nil {
 			return err
 		}
 	}

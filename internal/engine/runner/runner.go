@@ -79,8 +79,6 @@ type Policy struct {
 	// FinalSync syncs the volume after the last round, to detect failed background writes.
 	FinalSync bool
 
-	// StoreSize is a size in bytes that the volume must have in total.
-	StoreSize int64
 	// ReuseSpace requires free space for the largest step instead of for all steps together.
 	ReuseSpace bool
 

@@ -1,7 +1,10 @@
 package sysinfo
 
 import (
+	"os"
 	"runtime"
+	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -12,7 +15,7 @@ import (
 // Host describes this machine without its name.
 func Host() results.Host {
 	facts := host.Counters()
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: host.Clock()}
+	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: host.Clock(), Writeback: writebackSettings()}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])
@@ -21,4 +24,16 @@ func Host() results.Host {
 		h.Memory = facts.Memory.Total
 	}
 	return h
+}
+
+// writebackSettings returns the sysctls that determine when dirty pages reach the disk.
+func writebackSettings() map[string]int64 {
+	settings := map[string]int64{}
+	for _, name := range []string{"dirty_expire_centisecs", "dirty_writeback_centisecs", "dirty_background_ratio", "dirty_background_bytes", "dirty_ratio", "dirty_bytes"} {
+		text, _ := os.ReadFile("/proc/sys/vm/" + name) // a missing one is left out
+		if value, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			settings[name] = value
+		}
+	}
+	return settings
 }

@@ -30,6 +30,8 @@ type Config struct {
 	// its data in the directory jetstream below it.
 	StoreDir   string
 	SyncAlways bool
+	// SyncInterval is sync_interval, or 0 if it is always or not set.
+	SyncInterval time.Duration
 	// MaxConcurrentIO is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
 	MaxConcurrentIO int
 	// MaxFileStore is max_file_store in bytes, or 0 if it is not set. The default is 75% of the
@@ -339,10 +341,12 @@ func (r *reader) readSync(s setting) error {
 		if err != nil || d < 0 {
 			return s.typeError(expected)
 		}
+		r.cfg.SyncInterval = d
 	case int64:
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
 			return s.typeError(expected)
 		}
+		r.cfg.SyncInterval = time.Duration(v) * time.Second
 		r.note("%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key)
 	default:
 		return s.typeError(expected)

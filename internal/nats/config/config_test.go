@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/conf"
@@ -55,7 +56,7 @@ func TestReadConfig(t *testing.T) {
 			cipher: aes
 			key: "k"
 			max_file_store: 10GB
-		}`, Config{JetStream: true, StoreDir: "/data/nats", MaxConcurrentIO: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
+		}`, Config{JetStream: true, StoreDir: "/data/nats", SyncInterval: 30 * time.Second, MaxConcurrentIO: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
 		{"other case and names", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
 			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, MaxConcurrentIO: 4, Cipher: natsfs.CipherNone}},
 		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
@@ -167,7 +168,7 @@ func TestReadConfigNotes(t *testing.T) {
 		{"an include beside the block", map[string]string{"nats.conf": on + "include ./" + secret}, plain, "nats.conf:2:9: the file included here cannot be read"},
 		{"an include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
 		{"an absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "even when its name is absolute"},
-		{"an unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, plain, "nats.conf:1:28: sync_interval is not in quotes"},
+		{"an unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, Config{JetStream: true, StoreDir: "/d", SyncInterval: 2e6 * time.Second, Cipher: natsfs.CipherNone}, "nats.conf:1:28: sync_interval is not in quotes"},
 		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "sync_always is no key of nats-server, which refuses the file"},
 		{"sync_always beside the block", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "sync_always is no key"},
 		{"another key that is refused", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "does not know the key here, and refuses the jetstream block"},

@@ -155,10 +155,10 @@ func TestLeaderTransfer(t *testing.T) {
 	nc := connect(t, c, 1)
 	js := createStream(t, nc)
 	for i := range 2 { // at least one of the two is a real transfer
-		if err := c.SetMetaLeader(testContext(t), i); err != nil {
+		if _, err := c.SetMetaLeader(testContext(t), i); err != nil {
 			t.Errorf("meta group: %v", err)
 		}
-		if err := c.SetStreamLeader(testContext(t), nc, "S", i); err != nil {
+		if _, err := c.SetStreamLeader(testContext(t), nc, "S", i); err != nil {
 			t.Errorf("stream: %v", err)
 		}
 		requireLeader(t, c, js, i)
@@ -319,7 +319,7 @@ func TestDo(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{}))
 	nc := connect(t, c, 0)
 	createStream(t, nc)
-	if err := c.SetMetaLeader(testContext(t), 0); err != nil {
+	if _, err := c.SetMetaLeader(testContext(t), 0); err != nil {
 		t.Fatal(err)
 	}
 	state := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: Account, Stream: "S"}

@@ -104,7 +104,7 @@ func requireEnded(t *testing.T, c *Cluster, err error, words ...string) {
 // WaitFormed names a stopped server as missing, unless the caller canceled.
 func TestStoppedServer(t *testing.T) {
 	c := formCluster(t, testOptions(t, Options{}))
-	if err := c.SetMetaLeader(testContext(t), 1); err != nil {
+	if _, err := c.SetMetaLeader(testContext(t), 1); err != nil {
 		t.Fatal(err)
 	}
 	stopped := c.Node(0).PID()

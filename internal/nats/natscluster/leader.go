@@ -11,12 +11,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// SetMetaLeader makes a server the leader of the meta group.
-func (c *Cluster) SetMetaLeader(ctx context.Context, node int) error {
+// SetMetaLeader makes a server the leader of the meta group. It returns the time from the first
+// stepdown request, or 0 if the server was already the leader.
+func (c *Cluster) SetMetaLeader(ctx context.Context, node int) (time.Duration, error) {
 	other := c.otherNode(node)
 	nc, err := c.Connect(other, true)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer nc.Close()
 	return c.transferLeader(ctx, nc, "$JS.API.META.LEADER.STEPDOWN", node, func() (clusterInfo, error) {
@@ -33,8 +34,8 @@ func (c *Cluster) SetMetaLeader(ctx context.Context, node int) error {
 	})
 }
 
-// SetStreamLeader makes a server the leader of a stream. nc is a client of Account.
-func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) error {
+// SetStreamLeader is SetMetaLeader for a stream. nc is a client of Account.
+func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) (time.Duration, error) {
 	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
 		return streamClusterInfo(ctx, nc, stream)
 	})
@@ -76,26 +77,28 @@ const (
 
 // transferLeader repeats a stepdown request until node is the leader. One request may not suffice:
 // a leader skips a preferred server that it has not heard from recently, and servers before 2.11
-// ignore the preference.
-func (c *Cluster) transferLeader(ctx context.Context, nc *nats.Conn, subject string, node int, poll func() (clusterInfo, error)) error {
+// ignore the preference. The time excludes the initial wait for node to become current, which
+// depends on heartbeats and transferTimeout.
+func (c *Cluster) transferLeader(ctx context.Context, nc *nats.Conn, subject string, node int, poll func() (clusterInfo, error)) (time.Duration, error) {
 	name := c.nodes[node].Name
 	preferred := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name)
-	leads := func(m clusterInfo) bool { return m.Leader == name }
+	ready := func(m clusterInfo) bool { return m.Leader == name || m.Leader != "" && m.isCurrent(name) }
+	now, err := pollUntil(ctx, poll, ready)
+	if err == nil && now.Leader == name {
+		return 0, nil
+	}
+	start := time.Now()
 	for {
-		now, err := pollUntil(ctx, poll, func(m clusterInfo) bool { return leads(m) || m.Leader != "" && m.isCurrent(name) })
-		if err == nil && leads(now) {
-			return nil
-		}
-		if err == nil && now.Leader != "" {
+		before := now.Leader
+		if err == nil && before != "" {
 			err = stepDown(ctx, nc, subject, preferred)
 		}
-		before := now.Leader
-		now, waitErr := pollUntil(ctx, poll, func(m clusterInfo) bool { return m.Leader != "" && m.Leader != before })
-		if waitErr == nil && leads(now) {
-			return nil
-		}
 		if ctx.Err() != nil {
-			return errors.Join(fmt.Errorf("%s does not become leader: %w", name, context.Cause(ctx)), err)
+			return time.Since(start), errors.Join(fmt.Errorf("%s does not become leader: %w", name, context.Cause(ctx)), err)
+		}
+		_, _ = pollUntil(ctx, poll, func(m clusterInfo) bool { return m.Leader != "" && m.Leader != before }) // the next poll has the result
+		if now, err = pollUntil(ctx, poll, ready); err == nil && now.Leader == name {
+			return time.Since(start), nil
 		}
 	}
 }

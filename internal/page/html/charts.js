@@ -87,7 +87,7 @@
     }),
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
     load: (chart) => axis({
-      splits: (u) => !chart.load.limit && chart.data[0].length <= 6 ? chart.data[0] : loads(chart.load.unit, u.scales.x.min, u.scales.x.max),
+      splits: (u) => chart.data[0].length <= 6 ? chart.data[0] : loads(chart.load.unit, u.scales.x.min, u.scales.x.max),
       filter: (u, all) => all,
       values: (u, all) => all.map(chart.load.unit === "bytes" ? bytes : (n) => n.toLocaleString("en")),
     }),
@@ -114,8 +114,8 @@
       ctx.lineTo(x, bbox.top + bbox.height);
       ctx.stroke();
     }
-    if (chart.load?.limit) {
-      const { limit, carried, knee } = chart.load;
+    if (chart.load) {
+      const { sustained, recommended } = chart.load;
       const line = (name, width, dash, from, to) => {
         ctx.strokeStyle = colour(name);
         ctx.lineWidth = width;
@@ -125,11 +125,9 @@
         ctx.lineTo(...to);
         ctx.stroke();
       };
-      const across = u.valToPos(limit, "y", true);
-      line("fail", 1, [], [bbox.left, across], [bbox.left + bbox.width, across]);
-      for (const [at, ...look] of [[carried, "pass", 2, []], [knee, "sync", 1, [3, 3]]]) {
+      for (const [at, ...look] of [[sustained, "pass", 2, []], [recommended, "sync", 1, [3, 3]]]) {
         const x = u.valToPos(at || 0, "x", true);
-        if (at) line(...look, [x, bbox.top], [x, bbox.top + bbox.height]);
+        if (at >= u.scales.x.min && at <= u.scales.x.max) line(...look, [x, bbox.top], [x, bbox.top + bbox.height]);
       }
     }
     ctx.restore();
@@ -156,7 +154,7 @@
     cursor: { show: false },
     scales: {
       x: { time: false, distr: chart.kind === "time" ? 1 : 3 },
-      y: { distr: 3, ...(chart.load?.limit && { range: (u, least, most) => uPlot.rangeLog(Math.min(least, chart.load.limit), Math.max(most, chart.load.limit), 10, false) }) },
+      y: { distr: 3 },
     },
     axes: [axes[chart.kind](chart), axis({ filter: lines, values: (u, all) => all.map(seconds), size: 64 })],
     series: [{}].concat(chart.series.map((label, i) => ({

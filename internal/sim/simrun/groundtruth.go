@@ -18,7 +18,6 @@ const fineInterval, coarseInterval = 4.9973e-3, 0.09973
 //     commit in progress and the next;
 //   - a store with sync always: the latency from its due time at the workload's rate, with a
 //     follower's fsync if it is replicated; by default it does not wait for the volume;
-//   - consumer state: the latency of a write while all consumers write;
 //   - a state file, a storm, a restart: the duration of one that starts at any moment;
 //   - a periodic sync: the longest time for which it locks one stream;
 //   - rates: the steady state, after any cache has filled.
@@ -54,8 +53,9 @@ var truths = map[string]func(v *sim.Volume, s *step, duration float64) sim.Truth
 		}
 		return sim.Truth{Latencies: []float64{openLoopStore}}
 	},
-	"consumer-state.write": func(v *sim.Volume, s *step, duration float64) sim.Truth {
-		return v.States(duration, int(s.param("consumers")), 1/s.param("updates-per-second"))
+	"write-iops.iops": func(v *sim.Volume, s *step, duration float64) sim.Truth {
+		batch := s.param("queue-depth")
+		return sim.Truth{Rate: batch * v.ClosedLoop(duration, 1, func(d *sim.Disk, t float64) float64 { return d.SmallWrites(t, batch) }).Rate}
 	},
 	"block-sync.store_outside_sync": func(*sim.Volume, *step, float64) sim.Truth {
 		return sim.Truth{Latencies: []float64{openLoopStore}}

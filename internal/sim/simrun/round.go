@@ -49,20 +49,20 @@ func (x *simulation) sleepUntil(t float64) { time.Sleep(time.Duration(math.Ceil(
 
 // models simulate a round of each probe. A new probe or metric needs an entry here and in truths.
 var models = map[string]func(*simulation, *step) round{
-	"canary":         (*simulation).canaryAlone,
-	"fsync":          (*simulation).fsync,
-	"dir-sync":       (*simulation).dirSync,
-	"block-write":    (*simulation).blockWrite,
-	"block-sync":     (*simulation).blockSync,
-	"full-state":     (*simulation).fullState,
-	"last-checksum":  (*simulation).lastChecksum,
-	"consumer-state": (*simulation).consumerState,
-	"recovery":       (*simulation).recovery,
-	"term-vote":      (*simulation).termVote,
+	"canary":        (*simulation).canaryAlone,
+	"fsync":         (*simulation).fsync,
+	"dir-sync":      (*simulation).dirSync,
+	"block-write":   (*simulation).blockWrite,
+	"block-sync":    (*simulation).blockSync,
+	"full-state":    (*simulation).fullState,
+	"last-checksum": (*simulation).lastChecksum,
+	"write-iops":    (*simulation).writeIOPS,
+	"recovery":      (*simulation).recovery,
+	"term-vote":     (*simulation).termVote,
 }
 
 // setup is the time in seconds that a probe takes before it measures.
-var setup = map[string]float64{"block-write": 0.05, "consumer-state": 0.1, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
+var setup = map[string]float64{"block-write": 0.05, "write-iops": 0.05, "block-sync": 0.15, "full-state": 0.3, "last-checksum": 0.05, "recovery": 0.3, "term-vote": 0.3}
 
 // processStart is the time to start and stop the worker of a round.
 const processStart = 150 * time.Millisecond
@@ -342,7 +342,7 @@ func (x *simulation) lastChecksum(s *step) round {
 
 // stateAlone is when a state file is written with no other load. Like a consumer's state, it
 // takes one write and no commit.
-func stateAlone(d *sim.Disk, t float64) float64 { return d.Rename(t) + closedLoopStore }
+func stateAlone(d *sim.Disk, t float64) float64 { return d.SmallWrites(t, 1) + closedLoopStore }
 
 func (x *simulation) fullState(s *step) round {
 	if s.Parameters["mode"] == "alone" {
@@ -364,12 +364,14 @@ func (x *simulation) fullState(s *step) round {
 	return round{start: began, elapsed: x.now() - began, metrics: []measure.Measurement{latencies("during", calls.Distribution())}}
 }
 
-func (x *simulation) consumerState(s *step) round {
-	began, consumers := x.now(), s.param("consumers")
-	out := x.runLoad(s, int(consumers), load.Open{Rate: consumers * s.param("updates-per-second")}, func(int) {
-		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.Rename(x.now()) }))
+// writeIOPS counts small writes. To save CPU time, one operation stands for a batch of them.
+func (x *simulation) writeIOPS(s *step) round {
+	began, batch, canary := x.now(), s.param("queue-depth"), x.canary
+	out := x.runLoad(s, 1, nil, func(int) {
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.SmallWrites(x.now(), batch) }))
+		canary.NoteProgress()
 	})
-	return x.toRound(s, began, out, latencies("write", out.Service))
+	return x.toRound(s, began, out, value("iops", measure.PerSecond, batch*float64(out.Done)/out.Elapsed.Seconds()))
 }
 
 func (x *simulation) recovery(s *step) round {

@@ -70,12 +70,11 @@ func (s Scenario) request() (engine.Request, error) {
 		profile.Resolve(false)
 		return req, nil
 	}
-	// With sync always a periodic sync has nothing to do, and state writes need commits.
-	req.Skip = append(req.Skip, "block-sync", "consumer-state", "full-state")
-	profile.Workload.Sync = "always"
+	// With sync always a periodic sync has nothing to do.
+	req.Skip = append(req.Skip, "block-sync", "full-state")
+	profile.Workload.Sync, profile.Workload.Rate = "always", 200
 	profile.Resolve(false)
-	_, err = engine.ApplyWorkload(profile, map[string]string{"rate": "200"})
-	return req, err
+	return req, nil
 }
 
 // Run performs the check in a synctest bubble. Runs of one scenario differ slightly, because

@@ -49,9 +49,10 @@ func TestHealthyVolume(t *testing.T) {
 	}
 }
 
-// secondRound returns when the second round of a step began, in seconds of the run.
+// secondRound returns when the second or only round of a step began, in seconds of the run.
 func secondRound(run *results.Run, step results.Step) float64 {
-	return step.Measurements[0].Rounds[1].Start.Sub(run.Started).Seconds()
+	rounds := step.Measurements[0].Rounds
+	return rounds[min(1, len(rounds)-1)].Start.Sub(run.Started).Seconds()
 }
 
 // Faults that once produced wrong verdicts. Periodic ones start both early and late in the run.

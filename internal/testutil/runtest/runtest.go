@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,30 +121,6 @@ func Full(t testing.TB) *results.Run {
 	return run
 }
 
-// Plan returns a search of one dimension with steps a and b. They map each value to its max
-// latency in milliseconds, or to 0 if it was not measured.
-func Plan(t *testing.T, a, b map[float64]int) *results.Run {
-	t.Helper()
-	l := Threshold(t, "writes.write max < 10ms", profiles.LevelFail)
-	l.Title, l.Why = "Longest write", ""
-	run := &results.Run{Profile: profiles.Profile{Thresholds: []profiles.Threshold{l}}}
-	d := results.Dimension{Name: "rate", Title: "Messages a second", Parameter: "rate", Unit: measure.PerSecond, Required: 1000}
-	for name, points := range map[string]map[float64]int{"a": a, "b": b} {
-		for value, latency := range points {
-			step := results.Step{Name: name, Probe: "writes", Variant: d.FormatParameter(value), Rounds: 1}
-			if latency > 0 {
-				recorder := measure.NewRecorder(1, time.Second)
-				recorder.Shard(0).Record(time.Second, time.Duration(latency)*time.Millisecond)
-				step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{{Elapsed: 1, Distribution: recorder.Distribution()}}}}
-			}
-			run.Steps = append(run.Steps, step)
-			d.Points = append(d.Points, results.Point{Value: value, BaseStep: name, Step: step.Title()})
-		}
-	}
-	run.Plan = &results.Plan{Dimensions: []results.Dimension{d}}
-	return run
-}
-
 // Bench returns a benchmark of the probe "disk". rates returns the throughput of each round of
 // a cell; 0 is a round in which no operation completed.
 func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *results.Run {
@@ -164,7 +141,7 @@ func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *res
 		cells = next
 	}
 	for _, at := range cells {
-		step := results.Step{Name: "disk", Probe: "disk", Variant: results.FormatParameters(at), Labels: at, Parameters: at, Loop: measure.ClosedLoop}
+		step := results.Step{Name: "disk", Probe: "disk", Variant: strings.Join(results.LabelPairs(at), " "), Labels: at, Parameters: at, Loop: measure.ClosedLoop}
 		var rounds []measure.Round
 		for _, rate := range rates(at) {
 			r := Latencies(Ops(20, ms))

@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// A limit of the process is a usage error before anything is measured, and no verdict on the volume.
+func TestResourceLimits(t *testing.T) {
+	for name, test := range map[string]struct {
+		resource int
+		limit    uint64
+	}{
+		"ulimit -n": {syscall.RLIMIT_NOFILE, 64},
+		"ulimit -f": {syscall.RLIMIT_FSIZE, 16 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("XDG_STATE_HOME", t.TempDir())
+			var old syscall.Rlimit
+			if err := syscall.Getrlimit(test.resource, &old); err != nil {
+				t.Fatal(err)
+			}
+			if err := syscall.Setrlimit(test.resource, &syscall.Rlimit{Cur: test.limit, Max: old.Max}); err != nil {
+				t.Fatal(err)
+			}
+			_, err := executeRoot(t, "check", "--profile", "quick", dir)
+			if err := syscall.Setrlimit(test.resource, &old); err != nil {
+				t.Fatal(err)
+			}
+			if exitCode(err) != exitUsage || !strings.Contains(errorText(err), name) {
+				t.Errorf("exit code %d, %q; want 2 and advice to raise %s", exitCode(err), errorText(err), name)
+			}
+			if entries, _ := os.ReadDir(dir); len(entries) > 0 {
+				t.Errorf("left %v", entries)
+			}
+		})
+	}
+}

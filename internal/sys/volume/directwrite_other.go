@@ -1,0 +1,11 @@
+//go:build !linux
+
+package volume
+
+import (
+	"errors"
+	"os"
+)
+
+// OpenDirect returns errors.ErrUnsupported, because direct I/O is only used on Linux.
+func OpenDirect(string) (*os.File, error) { return nil, errors.ErrUnsupported }

@@ -1,0 +1,96 @@
+package probes
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"storebench/internal/load"
+	"storebench/internal/sys/volume"
+	"storebench/results/measure"
+)
+
+// WriteIOPS saturates the volume with small writes that bypass the page cache, like fio with
+// --rw=randwrite --bs=4k --direct=1.
+type WriteIOPS struct {
+	QueueDepth int `param:"queue-depth" min:"1" max:"256" help:"writes in flight"`
+}
+
+var _ = register(func() Probe { return &WriteIOPS{QueueDepth: 32} })
+
+// The file is small, so that a slow volume fills it quickly. Only every other block is written,
+// so that the kernel cannot merge two writes.
+const (
+	directBlock    = 4096
+	directFileSize = 4 << 20
+	directSlots    = directFileSize / (2 * directBlock)
+)
+
+// Info implements Probe.
+func (p *WriteIOPS) Info() Info {
+	return Info{
+		Name:    "write-iops",
+		Topic:   "device",
+		Summary: "saturate the volume with 4 KiB writes that bypass the page cache",
+		Why:     "Each active consumer writes its state up to ten times per second. When these writes exceed the volume's IOPS, every fsync queues behind them.",
+		Metrics: []Metric{
+			{Name: "iops", Unit: measure.PerSecond, Help: "completed writes per second"},
+			{Name: "write", Unit: measure.Seconds, Help: "one write, including its time in the queue"},
+		},
+		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
+		Overhead:   2*grace + prefillTime(directFileSize),
+		SmallSyncs: true,
+		// A stall barely lowers the median round. Completed writes keep the canary out of the queue.
+		NeedsCanary: true,
+		ParallelIO:  p.QueueDepth,
+	}
+}
+
+// Run implements Probe.
+func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
+	data, name := make([]byte, directFileSize), filepath.Join(env.Dir, "blocks")
+	for i := range data {
+		data[i] = byte(env.Rand.Uint32()) // incompressible
+	}
+	// Overwrites allocate nothing, so the file system's journal stays out of the measurement.
+	if err := os.WriteFile(name, data, 0o600); err != nil {
+		return nil, err
+	}
+	file, err := volume.OpenDirect(name)
+	direct := !errors.Is(err, errors.ErrUnsupported)
+	if !direct {
+		file, err = os.OpenFile(name, os.O_WRONLY, 0)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := volume.SyncData(file); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
+	out, runErr := load.Run(ctx, load.Config{Workers: p.QueueDepth, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
+		func(worker int, n int64) error {
+			defer env.Canary.NoteProgress()
+			const stride = 37 // coprime with directSlots
+			offset := (int64(worker)*directSlots/int64(p.QueueDepth) + n*stride) % directSlots * 2 * directBlock
+			if _, err := file.WriteAt(data[offset:offset+directBlock], offset); err != nil || direct {
+				return err
+			}
+			return volume.SyncData(file)
+		})
+	stats, outErr := sampler.Stop(), outcomeError(out)
+	if !errors.Is(outErr, ErrAborted) {
+		outErr = errors.Join(outErr, file.Close())
+	}
+	if out.Response == nil {
+		return nil, joinErrors(runErr, outErr)
+	}
+	iops := valueMetric("iops", measure.PerSecond, start, out.Elapsed, stats, out.Response.Rate(out.Elapsed.Seconds()))
+	if !direct {
+		iops.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, and the volume may deliver more IOPS"}
+	}
+	return []measure.Measurement{iops, latencyMetric("write", start, out.Elapsed, stats, out.Response)}, joinErrors(runErr, outErr)
+}

@@ -1,0 +1,132 @@
+package profiles
+
+import (
+	"strconv"
+
+	"storebench/results/measure"
+)
+
+// Demand is what a workload requires of the volume of one server, on ext4. Rates are per second
+// and sizes in bytes. docs/capacity.md compares it with the I/O of real servers.
+type Demand struct {
+	WriteIOPS float64 `json:"write_iops"`
+	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
+	StateWrites float64 `json:"consumer_state_writes"`
+	// MeanThroughput is the mean rate of all writes. Throughput is the rate at which the volume
+	// must accept message data, which the kernel writes back in bursts.
+	MeanThroughput float64 `json:"mean_throughput"`
+	Throughput     float64 `json:"throughput"`
+	Fsyncs         float64 `json:"fsyncs"`
+	// SyncedMessages is the rate of messages whose ack waits for an fsync.
+	SyncedMessages float64 `json:"synced_messages"`
+	// ElectionIOPS is the write IOPS with which all Raft groups vote within one election timeout.
+	ElectionIOPS float64 `json:"election_iops"`
+	// Space is the volume size, and RecoveryReads what a server reads after a crash. Both are 0
+	// if the workload does not specify the stored bytes.
+	Space         float64 `json:"space"`
+	RecoveryReads float64 `json:"recovery_reads"`
+}
+
+// Costs of nats-server 2.15 on ext4.
+const (
+	// With 1,000 msg/s of 1 KiB, a leader writes 2.25 MB/s (raft-propose.written).
+	recordOverhead = 64  // bytes per message in a stream: header, subject and checksum
+	entryOverhead  = 138 // bytes per entry in a Raft log
+	// MaxStateWriteRate is per consumer (consumerFileStore.flushLoop in filestore.go). Below it, each
+	// delivery and each ack is one write.
+	MaxStateWriteRate = 10.0
+	blockSize         = 4096      // of the file system: the cost of a small write
+	requestSize       = 256 << 10 // the largest write that cloud volumes count as one operation
+	// A stream with new messages has a sync, a state file and a snapshot per sync interval.
+	maintenanceWrites, maintenanceFsyncs = 20, 4
+	// The kernel writes back data when it is dirtyAge seconds old (vm.dirty_expire_centisecs), and an
+	// fsync waits for that burst. At 4.5 times the mean rate it takes burstTime, and publishers of a
+	// real cluster began to time out.
+	dirtyAge, burstTime = 30.0, 6.7
+	// A journal commit takes commitWrites writes. Concurrent fsyncs share one, and so do the messages
+	// of one Raft log with group commit; the model allows 5 ms per commit and 10 ms per batch.
+	commitWrites, maxCommitRate, maxBatchRate = 2, 200, 100
+	// A group's term and vote take electionWrites, within minElectionTimeout of raft.go.
+	electionWrites, electionTimeout = 2.2, 4.0
+	// A stream needs up to streamSlack for its Raft log and for blocks that are being written or
+	// compacted, and each stream and consumer needs assetSize for its small files.
+	streamSlack, assetSize = 24 << 20, 64 << 10
+	// StoreShare is the part of a volume that JetStream uses by default (diskAvailable in nats-server).
+	StoreShare = 0.75
+)
+
+// StateWriteRate returns the state writes per second of one consumer.
+func (w Workload) StateWriteRate() float64 {
+	return min(MaxStateWriteRate, 2*w.Rate*w.EffectiveFanout()/float64(max(1, w.Consumers)))
+}
+
+// Demand returns the I/O and space that w requires. No rate decreases as w.Rate grows.
+func (w Workload) Demand() Demand {
+	streams, period := float64(w.Streams), w.SyncPeriod().Seconds()
+	d := Demand{StateWrites: float64(w.Consumers) * w.StateWriteRate()}
+
+	streamBytes, logBytes := w.Rate*(float64(w.MessageSize)+recordOverhead), 0.0
+	if w.Kind == KindWorkQueue || w.Kind == KindKV {
+		streamBytes *= 2 // a block is rewritten once half of it is removed
+	}
+	if w.Replicated() {
+		logBytes = w.Rate * (float64(w.MessageSize) + entryOverhead)
+		d.ElectionIOPS = float64(w.RaftGroups()) * electionWrites / electionTimeout
+	}
+	maintenance := min(streams/period, w.Rate) // streams per second
+	smallWrites, buffered := d.StateWrites+maintenance*maintenanceWrites, streamBytes+logBytes
+	d.Fsyncs = maintenance * maintenanceFsyncs
+
+	if w.SyncAlways() {
+		appends := w.Rate // each is a write and an fsync
+		switch {
+		case w.GroupCommit():
+			appends, buffered = min(w.Rate, streams*maxBatchRate)+d.StateWrites, streamBytes
+		case w.Replicated():
+			appends, buffered = 2*w.Rate+d.StateWrites, 0
+		default:
+			buffered = 0
+		}
+		d.SyncedMessages = w.Rate
+		d.Fsyncs += appends + 2*d.StateWrites // a state's file and its directory
+		smallWrites += appends + d.StateWrites + commitWrites*min(d.Fsyncs, maxCommitRate)
+	}
+	d.WriteIOPS = smallWrites + (streamBytes+logBytes)/requestSize
+	d.MeanThroughput = streamBytes + logBytes + smallWrites*blockSize
+	d.Throughput = max(streamBytes+logBytes, buffered*min(dirtyAge, period)/burstTime)
+
+	if stored := float64(w.Stored); stored > 0 {
+		d.RecoveryReads = stored
+		d.Space = (stored + min(streams*streamSlack, stored+streamSlack) + (streams+float64(w.Consumers))*assetSize) / StoreShare
+	}
+	return d
+}
+
+// demandUnit is the unit of a bound that is a multiple of the workload's demand, as in
+// "write-iops value > 0.5x". Profile.Resolve replaces it with an absolute bound.
+const demandUnit measure.Unit = "x"
+
+// demandOf returns what w requires of the quantity that t measures, and whether the model has it.
+func (w Workload) demandOf(t Threshold) (float64, measure.Unit, bool) {
+	switch {
+	case t.Stat.Name == StatRate:
+		return w.Rate, measure.PerSecond, true
+	case t.Probe == "write-iops" && t.Stat.Name == StatValue:
+		return w.Demand().WriteIOPS, measure.PerSecond, true
+	case t.Probe == "fsync" && t.Metric == "throughput":
+		return w.Demand().Throughput, measure.BytesPerSecond, true
+	}
+	return 0, "", false
+}
+
+// resolveBound makes a bound that is relative to the demand absolute, rounded to three digits.
+func (t *Threshold) resolveBound(w Workload) {
+	if demand, unit, ok := w.demandOf(*t); ok && t.Unit == demandUnit {
+		t.Unit = unit
+		t.Bound, _ = strconv.ParseFloat(strconv.FormatFloat(t.Bound*demand, 'g', 3, 64), 64) // cannot fail
+		if unit == measure.BytesPerSecond {
+			t.Bound = max(1, float64(int64(t.Bound)))
+		}
+		t.Text = t.String()
+	}
+}

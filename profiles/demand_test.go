@@ -1,0 +1,87 @@
+package profiles
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// The ranges come from the device counters of real servers; see docs/accuracy.md.
+func TestDemand(t *testing.T) {
+	base := builtinProfile(t, Default).Workload
+	with := func(change func(*Workload)) Demand {
+		w := base
+		change(&w)
+		return w.Demand()
+	}
+	filtered := func(w *Workload) { w.Streams, w.Consumers, w.Rate, w.MessageSize = 3, 4150, 200, 650 }
+	plain := base.Demand()
+	for _, tt := range []struct {
+		name           string
+		got, low, high float64
+	}{
+		{"default IOPS", plain.WriteIOPS, 425, 455},
+		{"default mean throughput", plain.MeanThroughput, 3.8e6, 4.4e6},
+		{"default peak throughput", plain.Throughput, 9.5e6, 10.5e6},
+		{"150 consumers", with(func(w *Workload) { w.Consumers = 150 }).WriteIOPS, 1500, 1520},
+		{"filtered consumers", with(filtered).WriteIOPS, 400, 500},
+		{"unfiltered consumers", with(func(w *Workload) { filtered(w); w.Fanout = 1383 }).WriteIOPS, 41_500, 41_600},
+		{"no consumers", with(func(w *Workload) { w.Consumers = 0 }).WriteIOPS, 1, 20},
+		{"sync always", with(func(w *Workload) { w.Sync = "always" }).WriteIOPS, 1400, 2200},
+		{"one replica", with(func(w *Workload) { w.Replicas = 1 }).Throughput / plain.Throughput, 0.45, 0.55},
+		{"work queue", with(func(w *Workload) { w.Kind = KindWorkQueue }).Throughput / plain.Throughput, 1.4, 1.6},
+		{"a short sync interval has no burst", with(func(w *Workload) { w.SyncInterval = Duration(time.Second) }).Throughput, 2.2e6, 2.3e6},
+		{"space for 61 GiB", with(func(w *Workload) { w.Stored = 61 << 30 }).Space, 80 << 30, 85 << 30},
+		{"space for many small streams", with(func(w *Workload) { w.Streams, w.Stored = 33_931, 24<<30 }).Space, 32 << 30, 70 << 30},
+	} {
+		if tt.got < tt.low || tt.got > tt.high {
+			t.Errorf("%s: %.4g, want %.4g to %.4g", tt.name, tt.got, tt.low, tt.high)
+		}
+	}
+}
+
+// A plan finds the sustainable rate by bisection, which needs this.
+func TestDemandGrowsWithRate(t *testing.T) {
+	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Kind: KindKV}} {
+		w.MessageSize, w.Streams, w.Consumers = 1024, 500, 900
+		var before Demand
+		for w.Rate = 0.01; w.Rate < 1e7; w.Rate *= 1.5 {
+			d := w.Demand()
+			if d.WriteIOPS <= before.WriteIOPS || d.Throughput <= before.Throughput {
+				t.Fatalf("%+v: %+v after %+v", w, d, before)
+			}
+			before = d
+		}
+	}
+}
+
+func TestAssumptions(t *testing.T) {
+	w := builtinProfile(t, Default).Workload
+	if notes := w.Assumptions(); notes != nil {
+		t.Errorf("the default workload has notes: %q", notes)
+	}
+	w.Consumers, w.Rate, w.Compression, w.Replicas = 4000, 200, "s2", 5
+	notes := strings.Join(w.Assumptions(), "\n")
+	for _, want := range []string{"fan-out 1 is assumed", "--fanout 1000", "compression is not modeled", "5 replicas"} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("%q is not in:\n%s", want, notes)
+		}
+	}
+}
+
+func TestRelativeBounds(t *testing.T) {
+	for text, want := range map[string]string{
+		"write-iops value > 0.5x":     "write-iops value > 220/s",
+		"fsync.throughput value > 2x": "fsync.throughput value > 20.1MB/s",
+		"block-write rate > 2x":       "block-write rate > 2000/s",
+	} {
+		threshold, err := ParseThreshold(text)
+		p := Profile{Workload: builtinProfile(t, Default).Workload, Thresholds: []Threshold{threshold}}
+		if p.Resolve(false); err != nil || p.Thresholds[0].Text != want {
+			t.Errorf("%s: got %q, %v, want %q", text, p.Thresholds[0].Text, err, want)
+		}
+	}
+	if latency, _ := ParseThreshold("fsync p99 < 2x"); latency.CheckUnit("seconds") == nil {
+		t.Error("a latency has no demand, but a relative bound was accepted")
+	}
+}

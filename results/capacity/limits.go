@@ -1,0 +1,130 @@
+package capacity
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"storebench/internal/volumetype"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+const (
+	// operatingPoint is the recommended share of the sustainable rate. The rest absorbs bursts
+	// and a replica's catch-up.
+	operatingPoint = 0.7
+	// exampleStored is the size that times are given for if the workload has none.
+	exampleStored = 100 << 30
+	// MaxCrashRecovery is in seconds: how long the startup probe of the NATS Helm chart waits.
+	MaxCrashRecovery = 900.0
+	electionTimeout  = 4.0 // seconds; minElectionTimeout in nats-server's raft.go
+)
+
+// Limits returns how far the run's workload can grow. headrooms must be complete.
+func Limits(run *results.Run, headrooms []results.Headroom) *results.Capacity {
+	w, c := run.Profile.Workload, &results.Capacity{}
+	sustainable, bottleneck := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1, h.FailBelow) })
+	unwarned, _ := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1/operatingPoint, h.WarnBelow) })
+	c.Rate, c.RecommendedRate, c.Bottleneck = roundDown(sustainable), roundDown(min(unwarned, operatingPoint*sustainable)), bottleneck
+	c.RaftGroups, c.StoredBasis = roundDown(electableGroups(run)), cmp.Or(float64(w.Stored), exampleStored)
+
+	for _, h := range headrooms {
+		switch h.Resource {
+		case results.WriteIOPS:
+			c.Consumers = roundDown(activeConsumers(w, h.Measured))
+		case results.Throughput:
+			if spare := h.Measured - w.Demand().MeanThroughput; spare > 0 {
+				c.Catchup = c.StoredBasis / spare
+			}
+		}
+	}
+	c.Stored, c.StoredBySpace = profiles.StoreShare*float64(run.Volume.SizeBytes), true
+	if speed := recoverySpeed(run); speed > 0 {
+		c.CrashRecovery = c.StoredBasis / speed
+		if inTime := speed * MaxCrashRecovery; inTime < c.Stored {
+			c.Stored, c.StoredBySpace = inTime, false
+		}
+	}
+	return c
+}
+
+// roundDown rounds x down to two significant digits, or to a whole number below 10.
+func roundDown(x float64) float64 {
+	unit := max(1, math.Pow(10, math.Floor(math.Log10(x))-1))
+	return math.Floor(x/unit) * unit
+}
+
+// activeConsumers returns how many consumers can write their state at the maximum rate.
+func activeConsumers(w profiles.Workload, iops float64) float64 {
+	with := func(consumers int) float64 {
+		w.Consumers, w.Fanout = consumers, float64(consumers)
+		w.Rate = max(w.Rate, profiles.MaxStateWriteRate)
+		return w.Demand().WriteIOPS
+	}
+	const many = 10_000 // so that the journal's writes are constant
+	each := (with(2*many) - with(many)) / many
+	return max(0, (iops-(with(many)-many*each))/each)
+}
+
+// electableGroups extrapolates the largest election storm to the election timeout. It leaves out
+// the steps for other servers' I/O semaphores.
+func electableGroups(run *results.Run) (groups float64) {
+	largest := 0.0
+	for step, m := range run.Measurements() {
+		size, _ := results.Quantity(step.Parameters["groups"])
+		if m.Kind != measure.Batch || step.Note != "" || size <= largest {
+			continue
+		}
+		var estimates []float64
+		for _, r := range m.Rounds {
+			estimates = append(estimates, size*cmp.Or(r.Progress, 1)*electionTimeout/r.Elapsed)
+		}
+		largest, groups = size, measure.Median(estimates)
+	}
+	return groups
+}
+
+// recoverySpeed returns the bytes per second that a server recovers after a crash, or 0. If the
+// run extrapolated to its workload, the speed is consistent with that.
+func recoverySpeed(run *results.Run) float64 {
+	value := profiles.Stat{Name: profiles.StatValue}
+	step := run.Step("crash-recovery")
+	if times := results.FiniteStats(value, step.RoundsOf("restart_of_store")); len(times) > 0 {
+		return float64(run.Profile.Workload.Stored) / slices.Max(times)
+	}
+	if speeds := results.FiniteStats(value, step.RoundsOf("throughput")); len(speeds) > 0 {
+		return slices.Min(speeds)
+	}
+	return 0
+}
+
+// VolumeType is a vendor's volume type, evaluated by its published limits.
+type VolumeType struct {
+	Title string `json:"title"`
+	// MinSize is the smallest sufficient size in bytes, or 0 if Shortfall says why there is none.
+	MinSize   int64  `json:"min_size,omitempty"`
+	Shortfall string `json:"shortfall,omitempty"`
+	// Provisioned reports that the limits are the highest that can be bought, not the baseline.
+	Provisioned bool `json:"provisioned,omitempty"`
+	// CrashRecovery is the seconds to read the stored bytes at MinSize; 0 if there are none.
+	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
+}
+
+// VolumeTypes returns all known volume types, each with the smallest size that meets d.
+func VolumeTypes(d profiles.Demand) (all []VolumeType) {
+	need := volumetype.Need{
+		Sustained:   volumetype.Load{Writes: d.WriteIOPS, Bytes: max(d.MeanThroughput, d.RecoveryReads/MaxCrashRecovery)},
+		WorstMinute: volumetype.Load{Writes: max(d.WriteIOPS, d.ElectionIOPS), Bytes: max(d.MeanThroughput, d.Throughput)},
+	}
+	for _, t := range volumetype.All() {
+		v := VolumeType{Title: t.Title, Provisioned: t.Provisioned}
+		v.MinSize, v.Shortfall = t.Smallest(need, int64(d.Space))
+		if limits, err := t.At(v.MinSize); err == nil && limits.Bytes.Sustained > 0 {
+			v.CrashRecovery = d.RecoveryReads / limits.Bytes.Sustained
+		}
+		all = append(all, v)
+	}
+	return all
+}

@@ -1,0 +1,61 @@
+package results
+
+import (
+	"storebench/results/measure"
+)
+
+// Resource is something that a workload consumes and a volume provides.
+type Resource string
+
+// The resources.
+const (
+	WriteIOPS  Resource = "write_iops"
+	Throughput Resource = "write_throughput"
+	// SyncedMessages is the rate at which messages can be stored if each waits for an fsync.
+	SyncedMessages Resource = "fsync"
+	Space          Resource = "space"
+)
+
+// Headroom is a volume's measured capacity for one resource over the workload's demand.
+type Headroom struct {
+	Ratio    float64      `json:"ratio"` // Measured / Required
+	Resource Resource     `json:"resource"`
+	Required float64      `json:"required"`
+	Measured float64      `json:"measured"`
+	Unit     measure.Unit `json:"unit"`
+	// FailBelow and WarnBelow are the thresholds as ratios; 0 if the profile has none.
+	FailBelow float64 `json:"fail_below,omitempty"`
+	WarnBelow float64 `json:"warn_below,omitempty"`
+	Status    Status  `json:"status"` // of those thresholds
+}
+
+// Plan marks a run as a capacity plan.
+type Plan struct {
+	// Reserve is the free space to leave on the volume, in bytes.
+	Reserve int64 `json:"reserve_bytes,omitempty"`
+}
+
+// LoadStep is the name of the step that a plan runs at several message rates.
+const LoadStep = "load"
+
+// Capacity is how far a workload can grow on a volume, one dimension at a time. A limit is 0 if
+// the run lacks the measurement for it.
+type Capacity struct {
+	// Rate is the msg/s at which the demand for Bottleneck equals the volume's capacity.
+	// RecommendedRate is lower, and clears the warning thresholds.
+	Rate            float64  `json:"sustainable_rate"`
+	RecommendedRate float64  `json:"recommended_rate"`
+	Bottleneck      Resource `json:"bottleneck"`
+	// Consumers is the number of consumers that can write their state at the maximum rate.
+	Consumers float64 `json:"max_active_consumers"`
+	// RaftGroups is the number of groups that can vote within an election timeout, extrapolated.
+	RaftGroups float64 `json:"max_raft_groups"`
+	// Stored is in bytes. StoredBySpace reports that the volume's size limits it, not crash recovery.
+	Stored        float64 `json:"max_stored"`
+	StoredBySpace bool    `json:"max_stored_by_space"`
+	// The times are in seconds, and extrapolated to StoredBasis bytes: those of the workload, or
+	// else 100 GiB. Catchup is a lower bound, since it counts only the volume's spare throughput.
+	StoredBasis   float64 `json:"stored"`
+	CrashRecovery float64 `json:"crash_recovery_seconds"`
+	Catchup       float64 `json:"catchup_seconds"`
+}

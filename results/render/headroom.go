@@ -1,0 +1,61 @@
+package render
+
+import (
+	"fmt"
+
+	"storebench/internal/page"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// resourceNames are the names of the resources in a sentence.
+var resourceNames = map[results.Resource]string{
+	results.WriteIOPS: "write IOPS", results.Throughput: "write throughput", results.SyncedMessages: "fsync rate", results.Space: "space",
+}
+
+// formatAmount formats an amount of a resource with its unit.
+func formatAmount(r results.Resource, x float64) string {
+	switch r {
+	case results.WriteIOPS:
+		return formatCount(x) + " write IOPS"
+	case results.Throughput:
+		return formatValue(x, measure.BytesPerSecond)
+	case results.SyncedMessages:
+		return formatCount(x) + " synced msg/s"
+	}
+	return formatBytes(int64(x))
+}
+
+func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }
+
+// headroomSentence returns a text such as "1.2× headroom: needs 430 write IOPS, volume delivers 500".
+func headroomSentence(h *results.Headroom) string {
+	if h == nil {
+		return ""
+	}
+	supply := "delivers " + formatCount(h.Measured)
+	switch h.Resource {
+	case results.Throughput:
+		supply = "delivers " + formatAmount(h.Resource, h.Measured)
+	case results.Space:
+		supply = "has " + formatAmount(h.Resource, h.Measured)
+	}
+	return fmt.Sprintf("%s headroom: needs %s, volume %s", factorText(h.Ratio), formatAmount(h.Resource, h.Required), supply)
+}
+
+// headroomPart compares demand and capacity for each resource.
+func headroomPart(v results.Verdict) page.Part {
+	p := page.Part{Title: "Demand and capacity", Columns: []string{"resource", "#required", "#measured", "#headroom", "#warn below", "#fail below"}, KeepTogether: true}
+	line := func(ratio float64) string { return page.If(ratio > 0, "%g×", ratio) }
+	for _, h := range v.Resources {
+		amount := func(x float64) string {
+			if h.Unit == measure.PerSecond {
+				return formatCount(x) + page.If(h.Resource == results.SyncedMessages, " msg/s")
+			}
+			return formatAmount(h.Resource, x)
+		}
+		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), amount(h.Measured), factorText(h.Ratio), line(h.WarnBelow), line(h.FailBelow)})
+		p.RowStatus = append(p.RowStatus, h.Status.String())
+	}
+	return p
+}
