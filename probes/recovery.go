@@ -34,10 +34,12 @@ type Recovery struct {
 // hearing from a majority.
 const lostQuorum = 10 * time.Second
 
+// FullBlock is the number of bytes that nearly fill the 4 MiB block of a stream with limits.
+const FullBlock = 3900 << 10
+
 var _ = register(func() Probe {
-	// 3,900 KiB nearly fills the 4 MiB block of a stream with limits.
 	return &Recovery{
-		Of: "server", State: "clean", Cache: "cold", Stored: 3900 << 10, BlockSize: 4 << 20, Consumers: 43,
+		Of: "server", State: "clean", Cache: "cold", Stored: FullBlock, BlockSize: 4 << 20, Consumers: 43,
 		Timeout: lostQuorum, Replicas: natscluster.Size, Streams: 4, storeParams: defaultStores(),
 	}
 })

@@ -75,7 +75,6 @@ func TestSettingsKeepThresholds(t *testing.T) {
 		"block-write.store{mode=open} max < 2s",
 		"canary.write max < 2s",
 		"fsync.fdatasync{pattern=append} max < 2s",
-		"write-iops value > 220/s",
 	}
 	const (
 		fsyncP99  = "fsync.fdatasync{step=fsync} p99 < 10ms"
@@ -90,14 +89,14 @@ func TestSettingsKeepThresholds(t *testing.T) {
 		fail, warn []string
 	}{
 		{"--fail-on warn", []string{"raft", "full"}, "default", true,
-			[]string{"recovery.restart{step=recovery*} max < 10s"},
+			[]string{"recovery.restart{step=recovery*} max < 10s", "write-iops value > 220/s"},
 			[]string{
 				fsyncP99, syncStall, writeIOPS, "block-sync.store_outside_sync p99 < 10ms", "fsync.throughput value > 35.3MB/s",
 				"recovery.restart{step=recovery*} max < 5s", "full-state.during max < 100ms",
 			}},
 		{"--sync always", []string{"raft", "full"}, "always", false,
 			[]string{fsyncP99, "block-write{step=block-write-max} rate > 1000/s", "block-write.store{mode=open} p99 < 20ms"},
-			[]string{syncStall, writeIOPS, "block-write{step=block-write-alone} rate > 1000/s"}},
+			[]string{syncStall, "block-write{step=block-write-alone} rate > 1000/s"}},
 		{"plan", []string{planName}, "default", false,
 			[]string{"fsync.fdatasync{step=fsync} p50 < 150ms", "fsync.throughput value > 10.1MB/s"},
 			[]string{fsyncP99, syncStall, writeIOPS}},

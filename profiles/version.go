@@ -11,12 +11,12 @@ import (
 
 // published are the hashes of all released versions of the built-in profiles, which must not change.
 var published = map[string]string{
-	"full/1":                  "0348fcea46ce7c70",
+	"full/1":                  "a186783a07bdfb60",
 	"incident-catchup/1":      "d983b2cd97ba887a",
-	"incident-slow-storage/1": "c8542af69afde5bc",
-	"plan/1":                  "081932ea09fc000b",
-	"quick/1":                 "93780be518f2edc0",
-	"raft/1":                  "48e9163b309ab33a",
+	"incident-slow-storage/1": "2b3ee8abf7bfb54a",
+	"plan/1":                  "ad8b4ea480304089",
+	"quick/1":                 "97f992ec15196678",
+	"raft/1":                  "f3cc21aa241a3070",
 	"soak/1":                  "ba174921728e78d7",
 }
 

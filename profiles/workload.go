@@ -94,8 +94,9 @@ func (w Workload) Assumptions() (notes []string) {
 	if w.SyncInterval > 0 {
 		notes = append(notes, "the sync interval affects the demand, but not the probes, which trigger their own syncs")
 	}
-	if w.Kind == KindKV && w.Keys == 0 {
-		notes = append(notes, fmt.Sprintf("%s keys are assumed (--keys)", measure.Comma(DefaultKeys)))
+	if w.Kind == KindKV {
+		notes = append(notes, fmt.Sprintf("the %s keys (--keys) do not affect the demand, and probes keep at most 32 MiB of them; --stored gives the size of the buckets",
+			measure.Comma(int64(cmp.Or(w.Keys, DefaultKeys)))))
 	}
 	return notes
 }

@@ -41,8 +41,8 @@ const LoadStep = "load"
 // Capacity is how far a workload can grow on a volume, one dimension at a time. A limit is 0 if
 // the run lacks the measurement for it.
 type Capacity struct {
-	// Rate is the msg/s at which the demand for Bottleneck equals the volume's capacity.
-	// RecommendedRate is lower, and clears the warning thresholds.
+	// Rate is the msg/s above which check warns of a shortage of Bottleneck.
+	// RecommendedRate leaves a reserve of 30%.
 	Rate            float64  `json:"sustainable_rate"`
 	RecommendedRate float64  `json:"recommended_rate"`
 	Bottleneck      Resource `json:"bottleneck"`

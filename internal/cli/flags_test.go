@@ -80,7 +80,7 @@ func TestBadInput(t *testing.T) {
 		"bench --vary concurrency":                "NAME=VALUE",
 		"plan --baseline old.json":                "storebench check",
 		"plan --concurrency 1":                    "lower --streams",
-		"plan --probe fsync --requirements":       "remove --probe",
+		"plan --probe fsync --requirements":       "measures nothing",
 		"check --threshold dir_sync_fsinc.max<1s": "unknown metric",
 	} {
 		t.Run(line, func(t *testing.T) {

@@ -80,7 +80,8 @@ func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
 const (
 	maxProbeRate, maxClusterRate       = 50_000, 5_000 // msg/s
 	maxProbeStreams, maxClusterStreams = 16, 8
-	maxSyncedStreams                   = 64 // with sync always, where more streams share more journal commits
+	maxSyncedStreams                   = 64  // with sync always, where more streams share more journal commits
+	maxRestartStreams                  = 128 // without encryption; enough that the fixed cost of a start hardly counts
 	maxProbeConsumers                  = 200
 	maxStormGroups                     = 8_000
 	maxRetainedBytes                   = 32 << 20 // in all work queues or KV buckets
@@ -95,7 +96,11 @@ func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workl
 	case *probes.TermVote:
 		return part, float64(w.RaftGroups()) / float64(part.Groups)
 	case *probes.Recovery: // keeps the ratio of streams to consumers
-		shrink := max(1, float64(w.Streams)/maxProbeStreams, float64(w.Consumers)/maxProbeConsumers)
+		streams := float64(maxRestartStreams)
+		if encrypted(w) {
+			streams = maxProbeStreams
+		}
+		shrink := max(1, float64(w.Streams)/streams, float64(w.Consumers)/maxProbeConsumers)
 		part.Streams, part.Consumers = int(math.Ceil(float64(w.Streams)/shrink)), int(float64(w.Consumers)/shrink)
 		return part, float64(w.Streams+w.Consumers) / float64(part.Streams+part.Consumers)
 	}
@@ -107,6 +112,19 @@ func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workl
 	}
 	part.Rate, part.Streams, part.Consumers = min(w.Rate, rate), min(w.Streams, streams), min(w.Consumers, maxProbeConsumers)
 	return part, 1
+}
+
+func encrypted(w profiles.Workload) bool { return w.Cipher != "" && w.Cipher != "none" }
+
+// restartStreamSize returns the bytes per stream for a restart, which reads the last block of each
+// encrypted stream. Profiles encrypt these streams to test reads, so without encryption in the
+// workload, the total is capped at that of maxProbeStreams full blocks.
+func restartStreamSize(w profiles.Workload) measure.Size {
+	total := measure.Size(maxProbeStreams * probes.FullBlock)
+	if encrypted(w) {
+		total = cmp.Or(w.Stored, math.MaxInt64)
+	}
+	return min(probes.FullBlock, max(4<<10, total/measure.Size(w.Streams)))
 }
 
 // publishersParameter is the number of concurrent writers. In a probe with streams they are publishers.
@@ -132,6 +150,9 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		"sync":               w.Sync,
 		"cipher":             w.Cipher,
 		"compression":        w.Compression,
+	}
+	if _, restarts := probe.(*probes.Recovery); restarts {
+		set["stored"] = restartStreamSize(whole).String()
 	}
 	if w.Semaphore > 0 {
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
@@ -182,8 +203,14 @@ func (p *plan) workloadNotes(w profiles.Workload) []string {
 	if runner.UsesCluster(p.steps) && w.Rate > maxClusterRate {
 		capped = append(capped, measure.Comma(maxClusterRate)+" msg/s in the cluster")
 	}
+	if runner.UsesCluster(p.steps) && w.Streams > maxClusterStreams {
+		capped = append(capped, measure.Comma(maxClusterStreams)+" streams in the cluster")
+	}
 	if capped != nil {
 		notes = append(notes, "probes ran with at most "+strings.Join(capped, ", ")+"; the headroom is for the whole workload")
+	}
+	if encrypted(w) && w.Stored == 0 && w.Streams > maxProbeStreams {
+		notes = append(notes, "the restart time assumes a full 4 MiB block in every encrypted stream; use --stored if they are smaller")
 	}
 	crashes := func(s *runner.Step) bool { return s.Parameters["state"] == "killed" }
 	if w.Stored > 0 && !slices.ContainsFunc(p.steps, crashes) {

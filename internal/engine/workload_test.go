@@ -7,6 +7,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 func loaded(t *testing.T, name string) *profiles.Profile {
@@ -52,6 +53,23 @@ func (j *job) step(t *testing.T, name string) *runner.Step {
 	return j.steps[i]
 }
 
+// Only a workload with encryption makes a restart read a block of every stream.
+func TestRestartStreamSize(t *testing.T) {
+	for _, test := range []struct {
+		workload profiles.Workload
+		want     measure.Size
+	}{
+		{profiles.Workload{Streams: 4, Cipher: "none"}, 3900 << 10},
+		{profiles.Workload{Streams: 1600, Cipher: "none"}, 39 << 10},
+		{profiles.Workload{Streams: 1600, Cipher: "aes"}, 3900 << 10},
+		{profiles.Workload{Streams: 1024, Cipher: "aes", Stored: 1 << 30}, 1 << 20},
+	} {
+		if got := restartStreamSize(test.workload); got != test.want {
+			t.Errorf("%+v: %v, want %v", test.workload, got, test.want)
+		}
+	}
+}
+
 func TestThresholdsFollowDemand(t *testing.T) {
 	var texts []string
 	for _, l := range plannedCheck(t, "raft", "rate=5000,consumers=150", ServerSettings{}).result.Profile.Thresholds {
@@ -72,13 +90,13 @@ func TestLargeWorkloads(t *testing.T) {
 		}
 	}
 	j := plannedCheck(t, "raft", "streams=33931,consumers=35443,replicas=1,stored=24GiB", ServerSettings{})
-	if s := j.step(t, "recovery"); s.Parameters["streams"] != "16" || s.Scale < 2000 || s.Scale > 2200 {
+	if s := j.step(t, "recovery"); s.Parameters["streams"] != "128" || s.Scale < 260 || s.Scale > 270 {
 		t.Errorf("the restart has %s streams and a scale of %g", s.Parameters["streams"], s.Scale)
 	}
 	if s := j.step(t, "crash-recovery"); s.Parameters["store-size"] != "24GiB" || s.Scale != 0 {
 		t.Errorf("the crash recovery is for %s, with a scale of %g", s.Parameters["store-size"], s.Scale)
 	}
-	if notes := strings.Join(j.result.Notes, "\n"); !strings.Contains(notes, "16 streams") {
+	if notes := strings.Join(j.result.Notes, "\n"); !strings.Contains(notes, "128 streams") {
 		t.Errorf("the notes do not name the cap: %s", notes)
 	}
 	if notes := strings.Join(plannedCheck(t, "soak", "stored=1GB", ServerSettings{}).result.Notes, "\n"); !strings.Contains(notes, "crash recovery") {

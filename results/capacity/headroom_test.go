@@ -22,7 +22,7 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 	}
 	change(&p.Workload)
 	run := &results.Run{Profile: profiles.Profile{Workload: p.Workload}, Plan: &results.Plan{}}
-	run.Volume.SizeBytes = 1 << 40
+	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
 	add := func(probe, metric string, unit measure.Unit, x float64, fail, warn string) {
 		if x == 0 {
 			return
@@ -39,7 +39,7 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 			runtest.Threshold(t, probe+"."+metric+fail, profiles.LevelFail), runtest.Threshold(t, probe+"."+metric+warn, profiles.LevelWarn))
 	}
 	add("write-iops", "iops", measure.PerSecond, iops, " value > 0.5x", " value > 1x")
-	add("fsync", "throughput", measure.BytesPerSecond, throughput, " value > 1x", " value > 2.5x")
+	add("fsync", "throughput", measure.BytesPerSecond, throughput, " value > 1x", " value > 3.5x")
 	add("block-write", "store", measure.Seconds, synced, " rate > 1x", " rate > 2x")
 	run.Profile.Resolve(false)
 	return run
@@ -69,6 +69,7 @@ func TestHeadroom(t *testing.T) {
 		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, results.Throughput, 1.19},
 		{"32 fsync/s for 100 msg/s", capacityRun(t, synced(100), 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.32},
 		{"32 fsync/s for 50 msg/s", capacityRun(t, synced(50), 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.64},
+		{"too full", capacityRun(t, func(w *profiles.Workload) { w.Stored = 1 << 39 }, 3000, 125e6, 0), results.Warn, results.Space, 1.5},
 		{"too small", capacityRun(t, func(w *profiles.Workload) { w.Stored = 1 << 40 }, 3000, 125e6, 0), results.Fail, results.Space, 0.75},
 	} {
 		v := evaluate.Run(tt.run)
@@ -94,10 +95,10 @@ func TestLimits(t *testing.T) {
 		iops, throughput float64
 		want             results.Capacity
 	}{
-		// At 10.08 kB/s per message, and with 43 consumers that cannot use more than 430 IOPS.
-		{"gp3", 3000, 125e6, results.Capacity{Rate: 12_000, RecommendedRate: 4900, Bottleneck: results.Throughput, Consumers: 290}},
+		// At 3.5 times 10.08 kB/s per message, and with 43 consumers that cannot use more than 430 IOPS.
+		{"gp3", 3000, 125e6, results.Capacity{Rate: 3500, RecommendedRate: 2400, Bottleneck: results.Throughput, Consumers: 290}},
 		// Two state writes per message.
-		{"150 IOPS", 150, 125e6, results.Capacity{Rate: 74, RecommendedRate: 51, Bottleneck: results.WriteIOPS, Consumers: 14}},
+		{"150 IOPS", 150, 125e6, results.Capacity{Rate: 74, RecommendedRate: 52, Bottleneck: results.WriteIOPS, Consumers: 14}},
 	} {
 		c := evaluate.Run(capacityRun(t, unchanged, tt.iops, tt.throughput, 0)).Capacity
 		if got := (results.Capacity{Rate: c.Rate, RecommendedRate: c.RecommendedRate, Bottleneck: c.Bottleneck, Consumers: c.Consumers}); got != tt.want {

@@ -9,9 +9,6 @@ import (
 const ms = time.Millisecond
 
 var (
-	runOf     = runtest.New
-	ops       = runtest.Ops
-	latencies = runtest.Latencies
-	values    = runtest.Values
-	benchOf   = runtest.Bench
+	values  = runtest.Values
+	benchOf = runtest.Bench
 )

@@ -12,22 +12,20 @@ import (
 )
 
 const (
-	// operatingPoint is the recommended share of the sustainable rate. The rest absorbs bursts
-	// and a replica's catch-up.
+	// operatingPoint is the recommended share of the sustainable rate, and the load at which
+	// docs/accuracy.md tests real clusters. The rest absorbs bursts and a replica's catch-up.
 	operatingPoint = 0.7
 	// exampleStored is the size that times are given for if the workload has none.
 	exampleStored = 100 << 30
 	// MaxCrashRecovery is in seconds: how long the startup probe of the NATS Helm chart waits.
 	MaxCrashRecovery = 900.0
-	electionTimeout  = 4.0 // seconds; minElectionTimeout in nats-server's raft.go
 )
 
-// Limits returns how far the run's workload can grow. headrooms must be complete.
+// Limits returns how far the run's workload can grow before check warns. headrooms must be complete.
 func Limits(run *results.Run, headrooms []results.Headroom) *results.Capacity {
 	w, c := run.Profile.Workload, &results.Capacity{}
-	sustainable, bottleneck := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1, h.FailBelow) })
-	unwarned, _ := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1/operatingPoint, h.WarnBelow) })
-	c.Rate, c.RecommendedRate, c.Bottleneck = roundDown(sustainable), roundDown(min(unwarned, operatingPoint*sustainable)), bottleneck
+	sustainable, bottleneck := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1, h.FailBelow, h.WarnBelow) })
+	c.Rate, c.RecommendedRate, c.Bottleneck = roundDown(sustainable), roundDown(operatingPoint*sustainable), bottleneck
 	c.RaftGroups, c.StoredBasis = roundDown(electableGroups(run)), cmp.Or(float64(w.Stored), exampleStored)
 
 	for _, h := range headrooms {
@@ -68,20 +66,16 @@ func activeConsumers(w profiles.Workload, iops float64) float64 {
 	return max(0, (iops-(with(many)-many*each))/each)
 }
 
-// electableGroups extrapolates the largest election storm to the election timeout. It leaves out
-// the steps for other servers' I/O semaphores.
+// electableGroups returns the estimate of the largest election storm. It leaves out the steps
+// for other servers' I/O semaphores.
 func electableGroups(run *results.Run) (groups float64) {
 	largest := 0.0
-	for step, m := range run.Measurements() {
+	for _, step := range run.Steps {
 		size, _ := results.Quantity(step.Parameters["groups"])
-		if m.Kind != measure.Batch || step.Note != "" || size <= largest {
-			continue
+		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.RoundsOf("groups_elected"))
+		if len(estimates) > 0 && step.Note == "" && size > largest {
+			largest, groups = size, measure.Median(estimates)
 		}
-		var estimates []float64
-		for _, r := range m.Rounds {
-			estimates = append(estimates, size*cmp.Or(r.Progress, 1)*electionTimeout/r.Elapsed)
-		}
-		largest, groups = size, measure.Median(estimates)
 	}
 	return groups
 }
@@ -112,10 +106,11 @@ type VolumeType struct {
 	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
 }
 
-// VolumeTypes returns all known volume types, each with the smallest size that meets d.
+// VolumeTypes returns all known volume types, each with the smallest size at which the sustained
+// demand is within the recommended share of its limits.
 func VolumeTypes(d profiles.Demand) (all []VolumeType) {
 	need := volumetype.Need{
-		Sustained:   volumetype.Load{Writes: d.WriteIOPS, Bytes: max(d.MeanThroughput, d.RecoveryReads/MaxCrashRecovery)},
+		Sustained:   volumetype.Load{Writes: d.WriteIOPS / operatingPoint, Bytes: max(d.MeanThroughput/operatingPoint, d.RecoveryReads/MaxCrashRecovery)},
 		WorstMinute: volumetype.Load{Writes: max(d.WriteIOPS, d.ElectionIOPS), Bytes: max(d.MeanThroughput, d.Throughput)},
 	}
 	for _, t := range volumetype.All() {

@@ -60,18 +60,22 @@ func persistence(run *results.Run) (all []results.Finding) {
 	return all
 }
 
-// space fails a volume that is too small for the stored bytes.
+// space fails a volume that is too small for the stored bytes. Too little free space only warns,
+// because the volume may already hold the store.
 func space(run *results.Run) []results.Finding {
-	need, size := measure.Size(run.Profile.Workload.Demand().Space), measure.Size(run.Volume.SizeBytes)
-	if size == 0 || need <= size {
+	need, size, free := measure.Size(run.Profile.Workload.Demand().Space), measure.Size(run.Volume.SizeBytes), measure.Size(run.Volume.AvailableBytes)
+	f := results.Finding{Name: "the store fits", Impact: "JetStream rejects messages at max_file_store, which is 75% of the free space by default"}
+	switch {
+	case size > 0 && need > size:
+		f.Status, f.Title, f.Fix = results.Fail, "The volume is too small", "use a volume of at least "+need.Human()
+		f.Reasons = []string{fmt.Sprintf("it has %s, and the workload needs %s", size.Human(), need.Human())}
+	case size > 0 && need > free:
+		f.Status, f.Title, f.Fix = results.Warn, "The volume has too little free space", "free up space, unless the volume already holds this store"
+		f.Reasons = []string{fmt.Sprintf("%s are free, and the workload needs %s", free.Human(), need.Human())}
+	default:
 		return nil
 	}
-	return []results.Finding{{
-		Name: "the store fits", Title: "The volume is too small", Status: results.Fail,
-		Reasons: []string{fmt.Sprintf("it has %s, and the workload needs %s", size.Human(), need.Human())},
-		Impact:  "JetStream rejects messages at max_file_store, which is 75% of the volume by default",
-		Fix:     "use a volume of at least " + need.Human(),
-	}}
+	return []results.Finding{f}
 }
 
 const baselineFix = "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline"

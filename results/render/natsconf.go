@@ -26,7 +26,7 @@ func natsConf(settings ...setting) string {
 // recommendedSettings returns the settings that a plan's limits hold for.
 func recommendedSettings(d results.Document) (settings []setting) {
 	c, w := d.Verdict.Capacity, d.Profile.Workload
-	if c == nil {
+	if c == nil || disqualifier(d.Verdict) != nil {
 		return nil
 	}
 	sync := setting{fmt.Sprintf("sync_interval: %q", syncInterval(w)), "A power loss can lose this much of the data on one server."}
@@ -37,8 +37,9 @@ func recommendedSettings(d results.Document) (settings []setting) {
 	if sizes := d.Semaphore.Evaluated; len(sizes) == 1 {
 		settings = append(settings, setting{fmt.Sprintf("max_concurrent_io: %d", sizes[0]), "As measured. Needs nats-server 2.12.14, 2.14.4 or later."})
 	}
-	if limit := min(int64(c.Stored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > 0 {
-		settings = append(settings, setting{fmt.Sprintf("max_file_store: %dMiB", limit), "The limit for stored bytes, or the free space if that is less."})
+	// A limit below the stored bytes would make the server reject messages.
+	if limit := min(int64(c.Stored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > int64(w.Stored)>>20 {
+		settings = append(settings, setting{fmt.Sprintf("max_file_store: %dMiB", limit), "For a new store: the stored bytes limit, or the free space if less."})
 	}
 	return settings
 }

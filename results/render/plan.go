@@ -16,7 +16,7 @@ import (
 func planPage(r Report, d *chartSet) page.Page {
 	run, v := r.Run, r.Verdict
 	p := page.Page{Command: run.Volume.Path, Status: v.Status.String()}
-	p.Lines.Add("Capacity report", capacitySentence(v))
+	p.Lines.Add("Capacity report", capacitySentence(r))
 	p.Lines.Add("Date", run.Started.UTC().Format(time.DateOnly))
 	p.Lines = append(p.Lines, headerLines(run)...)
 	p.Lines.Add("Verdict", verdictWord(v)+": "+verdictSentence(r))
@@ -30,21 +30,32 @@ func planPage(r Report, d *chartSet) page.Page {
 	return p
 }
 
-// capacitySentence states the sustainable load, the operating point and the bottleneck. A failed
-// threshold that does not depend on the load overrides them.
-func capacitySentence(v results.Verdict) string {
-	c := v.Capacity
+// disqualifier returns a failure that a lower message rate would not cure, or nil.
+func disqualifier(v results.Verdict) *results.Finding {
+	overloaded := v.Headroom != nil && v.Headroom.Status == results.Fail
 	for _, f := range v.Problems() {
-		if f.Status == results.Fail && !slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.StoreRate}, f.Metric) &&
-			(v.Headroom == nil || v.Headroom.Status != results.Fail || f.Threshold == nil) {
-			return "No load is recommended for this volume, because it fails a check: " + withPeriod(uncapitalize(describeFinding(f)))
+		switch {
+		case f.Status != results.Fail, slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.StoreRate}, f.Metric):
+		case !overloaded, f.Threshold == nil, slices.Contains([]string{"fsync", "term-vote", "recovery"}, f.Threshold.Probe):
+			return &f
 		}
+	}
+	return nil
+}
+
+// capacitySentence states the sustainable load, the operating point and the bottleneck.
+func capacitySentence(r Report) string {
+	v, c := r.Verdict, r.Verdict.Capacity
+	if f := disqualifier(v); f != nil {
+		return "No load is recommended for this volume, because it fails a check: " + withPeriod(uncapitalize(describeFinding(*f)))
 	}
 	if c == nil {
 		return "The capacity of this volume could not be measured."
 	}
-	return fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; for a safe reserve, operate it at up to %s msg/s.",
-		formatCount(c.Rate), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate))
+	consumers := r.Run.Profile.Workload.Consumers
+	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; operate it at up to %s msg/s.", formatCount(c.Rate),
+		page.If(c.Bottleneck == results.WriteIOPS && consumers > 1, " with %s consumers", formatCount(float64(consumers))), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
+		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed, because not every threshold was decided.")
 }
 
 // limitsPart lists how far each dimension of the workload can grow while the others stay.
@@ -68,7 +79,7 @@ func limitsPart(r Report) page.Part {
 	p.Rows = append(p.Rows, []string{"stored bytes", page.If(w.Stored > 0, "%s", formatBytes(int64(w.Stored))), formatBytes(int64(c.Stored)), storedBy})
 	p.Rest = page.If(c.CrashRecovery > 0, "Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery)) +
 		page.If(c.Catchup > 0, "A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis))) +
-		"All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
+		"Above the msg/s limit, check warns. All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
 	return p
 }
 

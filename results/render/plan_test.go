@@ -55,6 +55,21 @@ func TestPlanOfFailedVolume(t *testing.T) {
 	}
 }
 
+// A shortage of IOPS does not hide a failure that a lower rate would not cure.
+func TestPlanOfOverloadedVolume(t *testing.T) {
+	run := planRun(t)
+	run.Profile.Workload.Consumers, run.Profile.Thresholds, run.Steps = 300, nil, nil
+	addCapacity(t, run, 500, 125e6)
+	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "sustains up to") {
+		t.Error(got)
+	}
+	addStep(run, stormStep("election-storm", "4096"), latency("election", 5*time.Second, 6*time.Second, 2000))
+	run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "Elections time out."))
+	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "No load is recommended") || strings.Contains(got, "max_file_store:") {
+		t.Error(got)
+	}
+}
+
 func TestCheckShowsHeadroom(t *testing.T) {
 	run := planRun(t)
 	run.Plan = nil

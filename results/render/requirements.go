@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"storebench/internal/page"
 	"storebench/profiles"
@@ -22,7 +23,11 @@ type Requirements struct {
 // NewRequirements returns the requirements of w.
 func NewRequirements(w profiles.Workload) Requirements {
 	w.Groups = w.RaftGroups()
-	return Requirements{w, w.Demand(), capacity.VolumeTypes(w.Demand()), append([]string{}, w.Assumptions()...)}
+	notes := append([]string{}, w.Assumptions()...)
+	if w.Publishers > 0 || w.Semaphore > 0 || w.Cipher != "" && w.Cipher != "none" {
+		notes = append(notes, "publishers, encryption and the I/O semaphore do not affect the demand; storebench check measures their effect")
+	}
+	return Requirements{w, w.Demand(), capacity.VolumeTypes(w.Demand()), notes}
 }
 
 // Write writes the requirements as text, json, html or markdown.
@@ -36,8 +41,9 @@ type requirementsPage Requirements
 func (r requirementsPage) Page() page.Page {
 	d := r.Demand
 	p := page.Page{Command: "plan"}
-	p.Lines.Add("REQUIRED", fmt.Sprintf("This workload needs %s and %s on each server.",
-		formatAmount(results.WriteIOPS, d.WriteIOPS), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput))))
+	p.Lines.Add("REQUIRED", fmt.Sprintf("This workload needs %s and %s on each server%s.",
+		formatAmount(results.WriteIOPS, d.WriteIOPS), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)),
+		page.If(d.RecoveryReads > 0, ", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))))
 	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
 	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.Items("Notes", r.Notes...)}
 	return p
@@ -54,10 +60,11 @@ func demandPart(d profiles.Demand) page.Part {
 	add("write IOPS", d.WriteIOPS, measure.Count, page.If(d.StateWrites > 0, "%s are consumer state", formatCount(d.StateWrites)))
 	add("election IOPS", d.ElectionIOPS, measure.Count, "all Raft groups vote within 4 s")
 	add("throughput, mean", d.MeanThroughput, measure.BytesPerSecond, "all writes")
-	add("throughput, peak", d.Throughput, measure.BytesPerSecond, "writeback of message data")
+	add("throughput, writeback", d.Throughput, measure.BytesPerSecond, "bursts of message data")
 	add("fsync/s", d.Fsyncs, measure.Count, page.If(d.SyncedMessages > 0, "every ack waits for one"))
 	add("space", d.Space, measure.Bytes, "JetStream uses 75% of a volume")
 	add("crash recovery reads", d.RecoveryReads, measure.Bytes, "every block")
+	add("read throughput", d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond, "crash recovery within 15 min")
 	p.Rest = page.If(d.Space == 0, "Add --stored for the space and the crash recovery time.")
 	return p
 }
@@ -81,8 +88,8 @@ func volumeTypesPart(types []capacity.VolumeType) page.Part {
 			p.Rows[i] = p.Rows[i][:2]
 		}
 	}
-	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", page.Names(insufficient)) +
-		"These are published limits, which say nothing about fsync latency: run storebench check on the volume."
+	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", strings.Join(insufficient, "; ")) +
+		"Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits say nothing about fsync latency: run storebench check on the volume."
 	if p.Rows == nil {
 		return page.Items(p.Title, "None, by their published limits.")
 	}

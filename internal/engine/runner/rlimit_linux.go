@@ -1,7 +1,11 @@
 package runner
 
 import (
+	"math"
 	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -34,5 +38,25 @@ func (s *Step) checkResourceLimits() error {
 				s.Title(), l.need, l.what, limit.Cur, l.flag, l.need/l.unit)
 		}
 	}
+	if most := maxTasks(); most < baseThreads+parallel {
+		return cmderr.Usagef("step %s needs %d threads, and the cgroup's pids.max is %d: raise it (podPidsLimit, --pids-limit or TasksMax)",
+			s.Title(), baseThreads+parallel, most)
+	}
 	return nil
+}
+
+// maxTasks returns the lowest pids.max of this process's cgroup (v2) and its parents.
+func maxTasks() uint64 {
+	most := uint64(math.MaxUint64)
+	groups, _ := os.ReadFile("/proc/self/cgroup") // without it, only the root is read
+	_, group, _ := strings.Cut(string(groups), "0::")
+	for dir := filepath.Join("/", strings.TrimSpace(group)); ; dir = filepath.Dir(dir) {
+		text, _ := os.ReadFile(filepath.Join("/sys/fs/cgroup", dir, "pids.max")) // absent or "max" without a limit
+		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			most = min(most, n)
+		}
+		if dir == "/" {
+			return most
+		}
+	}
 }

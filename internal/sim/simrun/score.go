@@ -82,6 +82,7 @@ func classify(v results.Verdict, truth results.Status) Outcome {
 	got, openWarning := results.Pass, false
 	for _, f := range v.Findings {
 		switch {
+		case f.Contended: // it does not affect the verdict
 		case f.Status != results.Warn || f.Threshold != nil && !f.Undecided:
 			got = max(got, f.Status)
 		case f.Threshold != nil:

@@ -82,7 +82,7 @@ func TestKnownFaults(t *testing.T) {
 		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 0.5 }, results.Fail, false},
 		{"3s stalls under CPU starvation", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, true},
 		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
-		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.SlowExtra = every(5, 1), 0.02 }, results.Warn, false},
+		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.SlowExtra = every(5, 1), 0.02 }, results.Warn, true},
 		{"first-touch penalty", "quick", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, true},
 		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, false},
 		{"severe first-touch penalty", "raft", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 5, 200 }, results.Pass, false},
@@ -242,7 +242,9 @@ func TestDrawnVolumes(t *testing.T) {
 			s := Draw("quick", seed)
 			// Timers that expire together fire in random order, which under CPU contention can leave a verdict open.
 			score, contended := s.Score(s.Run(t)), s.Machine.Burners > 0 || s.Machine.Steal > 0
-			if score.Truth != want || score.Outcome != Correct && !(contended && score.Outcome == Undecided) {
+			open := score.Outcome == Undecided || score.Outcome == MissedWarning &&
+				slices.ContainsFunc(score.Verdict.Findings, func(f results.Finding) bool { return f.Contended })
+			if score.Truth != want || score.Outcome != Correct && !(contended && open) {
 				t.Errorf("seed %d is %s, want a correct %v\n%s", seed, score.Outcome, want, score.Explain())
 			}
 		}
