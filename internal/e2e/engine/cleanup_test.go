@@ -125,7 +125,7 @@ func TestReserve(t *testing.T) {
 
 func TestStoreTooLarge(t *testing.T) {
 	dir := clitest.NewVolume(t)
-	expect(t, runCheck(t, dir, "--probe", "recovery", "--set", "recovery.store-size=900TB").Outcome, 2, "does not fit on")
+	expect(t, runCheck(t, dir, "--probe", "fsync", "--stored", "900TB").Outcome, 3, "too small")
 	clitest.RequireEmpty(t, dir)
 }
 

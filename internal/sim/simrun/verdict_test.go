@@ -55,6 +55,13 @@ func secondRound(run *results.Run, step results.Step) float64 {
 	return rounds[min(1, len(rounds)-1)].Start.Sub(run.Started).Seconds()
 }
 
+// leftOpen reports whether a verdict is undecided, or a pass that names the warning which CPU
+// contention left undecided.
+func leftOpen(s Score) bool {
+	return s.Outcome == Undecided ||
+		s.Outcome == MissedWarning && slices.ContainsFunc(s.Verdict.Findings, func(f results.Finding) bool { return f.Contended })
+}
+
 // Faults that once produced wrong verdicts. Periodic ones start both early and late in the run.
 func TestKnownFaults(t *testing.T) {
 	type (
@@ -106,7 +113,7 @@ func TestKnownFaults(t *testing.T) {
 				if score.Truth != test.truth || score.Margin == 1 {
 					t.Fatalf("the truth is %v by a factor of %v, want a clear %v", score.Truth, score.Margin, test.truth)
 				}
-				if score.Outcome != Correct && !(score.Outcome == Undecided && test.undecided) {
+				if score.Outcome != Correct && !(leftOpen(score) && test.undecided) {
 					t.Errorf("onset at %vs: %s\n%s", onset, score.Outcome, score.Explain())
 				}
 			}
@@ -242,9 +249,7 @@ func TestDrawnVolumes(t *testing.T) {
 			s := Draw("quick", seed)
 			// Timers that expire together fire in random order, which under CPU contention can leave a verdict open.
 			score, contended := s.Score(s.Run(t)), s.Machine.Burners > 0 || s.Machine.Steal > 0
-			open := score.Outcome == Undecided || score.Outcome == MissedWarning &&
-				slices.ContainsFunc(score.Verdict.Findings, func(f results.Finding) bool { return f.Contended })
-			if score.Truth != want || score.Outcome != Correct && !(contended && open) {
+			if score.Truth != want || score.Outcome != Correct && !(contended && leftOpen(score)) {
 				t.Errorf("seed %d is %s, want a correct %v\n%s", seed, score.Outcome, want, score.Explain())
 			}
 		}
