@@ -23,11 +23,14 @@ type Fsync struct {
 	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: a sync after each write; sequential: large writes, a sync every 4 MiB"`
 	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"over all writers, in open loop; 0: as fast as possible"`
 	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"size of a writer's file; then it begins again"`
+	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"what happens to a file at max-bytes"`
 }
 
 var _ = register(func() Probe {
-	return &Fsync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20}
+	return &Fsync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20, Wrap: "truncate"}
 })
+
+const wrapOverwrite = "overwrite"
 
 // maxSmallWrite is the largest write that every volume counts as one operation.
 const maxSmallWrite = 16 << 10
@@ -63,6 +66,16 @@ func (p *Fsync) Info() Info {
 		info.RateLimitParams = map[string]string{"writes-per-second": "100"}
 	}
 	return info
+}
+
+// fit makes the sequential pattern overwrite a small file on a thin volume. A truncated file gets
+// new blocks, so at full throughput it would take gigabytes from the pool.
+func (p *Fsync) fit(limits Limits) string {
+	if !limits.Thin || p.Pattern != "sequential" || p.Wrap == wrapOverwrite {
+		return ""
+	}
+	p.Wrap, p.MaxBytes = wrapOverwrite, max(p.Size, min(p.MaxBytes, 2*sequentialSyncBytes))
+	return "overwrites " + p.MaxBytes.Human() + " in place to spare the thin pool, so throughput excludes block allocation"
 }
 
 // fsyncWriter is the private state of one writer.
@@ -155,12 +168,14 @@ func (p *Fsync) pacer() load.Pacer {
 	return load.Closed{}
 }
 
-// write performs one operation. It truncates the file at MaxBytes, so that every write is an
-// append.
+// write performs one operation. By default it truncates the file at MaxBytes, so
+// that every write is an append.
 func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	if w.offset+int64(len(data)) > int64(p.MaxBytes) && w.offset > 0 {
-		if err := w.file.Truncate(0); err != nil {
-			return err
+		if p.Wrap != wrapOverwrite {
+			if err := w.file.Truncate(0); err != nil {
+				return err
+			}
 		}
 		w.offset = 0
 	}

@@ -2,6 +2,8 @@ package probes
 
 import (
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -40,5 +42,29 @@ func TestFsyncNotifiesCanary(t *testing.T) {
 	}
 	if writes, notified := measure.MergedRounds(measured[0].Rounds).Count(), int64(canary.stepOps.Load()); notified < writes {
 		t.Errorf("%d answers for %d writes", notified, writes)
+	}
+}
+
+func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
+	p := &Fsync{Size: 1 << 20, Concurrency: 1, Pattern: "sequential", MaxBytes: 32 << 20}
+	if change := Fit(p, Limits{}); change != "" {
+		t.Errorf("on an ordinary volume: %s", change)
+	}
+	if change := Fit(p, Limits{Thin: true}); change == "" {
+		t.Fatal("the probe did not adapt to a thin volume")
+	}
+	file, err := os.Create(filepath.Join(t.TempDir(), "writer"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	w, data := &fsyncWriter{file: file}, make([]byte, p.Size)
+	for range 9 {
+		if err := p.write(w, data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if info, err := file.Stat(); err != nil || info.Size() != 8<<20 {
+		t.Errorf("after 9 MiB of writes: %v, %v; want a file of 8 MiB", info, err)
 	}
 }

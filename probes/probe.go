@@ -154,12 +154,13 @@ type Limits struct {
 	Memory          int64         // bytes of available memory; 0 if unknown
 	ServersInMemory int           // number of servers that store in memory
 	Time            time.Duration // time budget
+	Thin            bool          // the volume is on a thin pool, so blocks should be reused
 }
 
 // fitter is a probe that can scale itself down.
 type fitter interface{ fit(Limits) string }
 
-// Fit scales p down to limits if it has scale=fit, and returns a description of the change, or ""
+// Fit adapts p to limits if it can, and returns a description of the change, or ""
 // if there was none.
 func Fit(p Probe, limits Limits) string {
 	if f, ok := p.(fitter); ok {

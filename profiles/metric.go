@@ -35,6 +35,9 @@ const (
 	StoreRate       = "store_rate"
 )
 
+// IOStall is the ID of the canary's write latency.
+const IOStall = "io_stall"
+
 // metrics is in report order. A measurement takes the first entry that selects it.
 var metrics = []Metric{
 	metric(Fsync, "fsync", "fsync.fdatasync{step=fsync}"),
@@ -52,7 +55,7 @@ var metrics = []Metric{
 	metric("leaders_lost", "leaders lost under load", "raft-propose.leaders_lost"),
 	metric("crash_recovery", "crash recovery of {store-size}, extrapolated", "recovery.restart_of_store"),
 	metric("consumer_state", "consumer state write", "consumer-state.write"),
-	metric("io_stall", "I/O stall", "canary.write"),
+	metric(IOStall, "I/O stall", "canary.write"),
 
 	metric("fsync_parallel", "fsync at concurrency {concurrency}", "fsync.fdatasync"),
 	metric("store_rate_unbatched", "store rate, one fsync per message", "block-write.store{step=block-write-alone}"),

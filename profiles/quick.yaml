@@ -31,6 +31,11 @@ steps:
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 400ms
     warmup: 50ms
+  # Checks that directory fsync reaches the disk. It has no threshold, but can warn.
+  - name: dir-sync
+    probe: dir-sync
+    duration: 100ms
+    rounds: 1
   # Write throughput, which syncs, catch-ups and snapshots share.
   - name: fsync-sequential
     probe: fsync

@@ -15,7 +15,7 @@ var published = map[string]string{
 	"incident-catchup/1":      "d983b2cd97ba887a",
 	"incident-slow-storage/1": "2b3ee8abf7bfb54a",
 	"plan/1":                  "ad8b4ea480304089",
-	"quick/1":                 "97f992ec15196678",
+	"quick/1":                 "6268c07a7058a929",
 	"raft/1":                  "f3cc21aa241a3070",
 	"soak/1":                  "ba174921728e78d7",
 }

@@ -17,6 +17,7 @@ var fixes = map[cause.Name]string{
 	cause.Memory:     "run it again on a machine with free memory, or with a higher memory limit",
 	cause.FileSystem: "put the store directory on a block device with an in-kernel file system, such as ext4 or XFS",
 	cause.Network:    "put the store directory on a local or block volume, not on a network file system",
+	cause.ThinPool:   "check the pool's data and metadata usage with lvs, and extend it or run fstrim; if it has free space, check the kernel log (dmesg)",
 	cause.Part:       "find out what the largest part is used for, and reduce it",
 	cause.Unknown:    "run it again with a longer --duration, and inspect the rounds with --verbose",
 }

@@ -9,12 +9,21 @@ import (
 	"storebench/results/measure"
 )
 
-// BySeverity orders findings with the most important first: by status, then rules about the run
-// (a hang explains every slow operation), then a shortage of
-// capacity (which explains high latencies), then decided before inconclusive, then by margin.
+// BySeverity orders findings with the most important first: by status, then durability, then rules
+// about the run (a hang explains every slow operation), then a shortage of capacity (which explains
+// high latencies), then decided before inconclusive, then by margin. A durability warning precedes
+// everything inconclusive, since no repeated run can remove it.
 func BySeverity(a, b Finding) int {
+	status := func(f Finding) Status {
+		if f.AboutDurability() {
+			return max(f.Status, Inconclusive)
+		}
+		return f.Status
+	}
 	rank := func(f Finding) int {
 		switch {
+		case f.AboutDurability():
+			return -1
 		case f.Threshold == nil && (f.Status != Inconclusive || f.Fix != ""):
 			return 0
 		case f.Contended:
@@ -32,7 +41,7 @@ func BySeverity(a, b Finding) int {
 		}
 		return *f.Margin
 	}
-	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(rank(a), rank(b)), cmp.Compare(margin(a), margin(b)))
+	return cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Status, a.Status), cmp.Compare(margin(a), margin(b)))
 }
 
 // Problems returns the findings that did not pass, the most important first.

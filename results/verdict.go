@@ -8,6 +8,7 @@ import (
 	"storebench/profiles"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Status is the outcome of a threshold or a run. When statuses are combined the larger wins, so
@@ -113,6 +114,10 @@ func (f Finding) Warned() bool { return f.Status == Warn && !f.Undecided }
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
 	Status Status `json:"status"`
+	// Durability is that of the volume, or suspect if the measurements suggest a no-op fsync.
+	Durability system.Durability `json:"durability"`
+	// NoopSyncTested reports that fsyncs could be compared with the I/O requests that they caused.
+	NoopSyncTested bool `json:"noop_fsync_tested"`
 	// Headroom is that of the scarcest resource. It is nil if a resource was not measured, unless
 	// another is already short. Resources has all that were measured, the scarcest first.
 	Headroom  *Headroom  `json:"headroom,omitempty"`
@@ -190,7 +195,9 @@ type FirstTouch struct {
 // Names of the findings about the run as a whole that other packages look for.
 const (
 	RuleAllCells    = "every cell was measured"
-	RuleNoopSync    = "the volume may not persist"
+	RuleDurable     = "the volume is durable"
+	RuleSupported   = "the file system is supported"
+	RuleNoopSync    = "fsync reaches the storage"
 	RuleBaseline    = "no worse than the baseline"
 	RuleInterrupted = "the run was not interrupted"
 )
@@ -198,8 +205,10 @@ const (
 // GrowingBacklog is the confounder of a threshold that was met while the backlog grew.
 const GrowingBacklog = "growing backlog"
 
-// IsNoopSync reports whether the finding is about persistence and not performance.
-func (f Finding) IsNoopSync() bool { return f.Name == RuleNoopSync }
+// AboutDurability reports whether the finding concerns data safety and not performance.
+func (f Finding) AboutDurability() bool {
+	return f.Name == RuleDurable || f.Name == RuleSupported || f.Name == RuleNoopSync
+}
 
 // SlowerThanBaseline reports whether only the comparison with the baseline failed.
 func (v Verdict) SlowerThanBaseline() bool {

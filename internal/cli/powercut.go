@@ -284,9 +284,9 @@ func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 		return err
 	}
 	fingerprint, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
-	var persistence system.Persistence
+	var persistence system.Durability
 	if err == nil {
-		persistence, err = r.Persistence(fingerprint)
+		persistence, err = r.Durability(fingerprint)
 	}
 	if err != nil {
 		req.Notes = append(req.Notes, fmt.Sprintf("the power cuts of %s do not count here: %v", file, err))

@@ -12,7 +12,7 @@ func (d *profileDriver) Prepare(r *runner.Runner) { d.fit(r, r.Space()) }
 
 // fit shrinks the steps that adapt to the available space, memory and time, and notes how.
 func (*profileDriver) fit(r *runner.Runner, space runner.Space) {
-	limits := probes.Limits{Volume: space.Usable, Memory: runner.FreeMemory(), Time: timePerClusterRound(r), ServersInMemory: space.ServersInMemory}
+	limits := probes.Limits{Volume: space.Usable, Memory: runner.FreeMemory(), Time: timePerClusterRound(r), ServersInMemory: space.ServersInMemory, Thin: space.Thin}
 	for _, s := range r.Steps {
 		if change := probes.Fit(s.Instance, limits); change != "" {
 			r.Note("%s: %s", s.Title(), change)

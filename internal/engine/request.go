@@ -25,7 +25,7 @@ type Request struct {
 	// Baseline is an earlier run to compare a check with, or nil.
 	Baseline *compare.Baseline
 	// PowerCuts is the result of a power loss test of the volume, or nil.
-	PowerCuts *system.Persistence
+	PowerCuts *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(runner.Progress)
 

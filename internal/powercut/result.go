@@ -101,27 +101,27 @@ func ReadResult(name string) (*Result, error) {
 // maxResultBytes is enough for thousands of cuts.
 const maxResultBytes = 64 << 20
 
-// Persistence summarizes the cuts for the volume here. It returns an error if they were made on another
-// volume or tested nothing.
-func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error) {
+// Durability summarizes the cuts for the volume here. It returns an error if they were made on another
+// volume or tested nothing. If the volume cannot be identified, only a loss counts.
+func (r *Result) Durability(here volume.Fingerprint) (system.Durability, error) {
 	lost, kept := r.Of(Lost), r.Of(Kept)
 	same, known := r.Volume.Same(here)
 	switch {
-	case !known:
-		return system.Persistence{}, errors.New("whether they were on this volume cannot be told: its file system shows no UUID")
-	case !same:
-		return system.Persistence{}, errors.New("they were on another file system or disk")
+	case !known && len(lost) == 0:
+		return system.Durability{}, errors.New("whether they were on this volume cannot be told: its file system shows no UUID")
+	case known && !same:
+		return system.Durability{}, errors.New("they were on another file system or disk")
 	case len(lost)+len(kept) == 0:
-		return system.Persistence{}, errors.New("none of them tested anything")
+		return system.Durability{}, errors.New("none of them tested anything")
 	}
-	p := system.Persistence{State: system.PersistenceTested, Evidence: measure.Plural(len(kept), "power cut") + " lost nothing"}
+	p := system.Durability{State: system.DurabilityTested, Reason: measure.Plural(len(kept), "power cut") + " lost nothing"}
 	tested := append(lost, kept...)
 	if len(lost) > 0 {
-		p = system.Persistence{State: system.NotPersistent, Evidence: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
+		p = system.Durability{State: system.NotDurable, Reason: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
 	}
 	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {
-		p.Evidence += ", last on " + last.Started.Format(time.DateOnly)
+		p.Reason += ", last on " + last.Started.Format(time.DateOnly)
 	}
 	cacheKept := 0 // such as after a reset
 	for _, c := range kept {
@@ -130,7 +130,7 @@ func (r *Result) Persistence(here volume.Fingerprint) (system.Persistence, error
 		}
 	}
 	if cacheKept > 0 && len(lost) == 0 {
-		p.Evidence += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
+		p.Reason += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
 	}
 	return p, nil
 }

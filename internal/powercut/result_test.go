@@ -22,24 +22,24 @@ func TestPersistence(t *testing.T) {
 		name  string
 		here  volume.Fingerprint
 		cuts  []Cut
-		state system.PersistenceState
+		state system.DurabilityState
 		says  string
 	}{
-		{"kept", on, []Cut{cut(Kept, 3), cut(Kept, 22), cut(Untested, 23)}, system.PersistenceTested, "2 power cuts lost nothing, last on 2026-12-22"},
-		{"one", on, []Cut{cut(Kept, 3)}, system.PersistenceTested, "1 power cut lost nothing, last on 2026-12-03"},
-		{"a reset", on, []Cut{cut(Kept, 3), {Status: Kept, Cache: "kept"}}, system.PersistenceTested, "last on 2026-12-03; 1 did not test the device's cache"},
-		{"no date", on, []Cut{{Status: Kept}}, system.PersistenceTested, "1 power cut lost nothing"},
-		{"lost", on, []Cut{cut(Kept, 22), cut(Lost, 3)}, system.NotPersistent, "1 of 2 power cuts lost acknowledged data, last on 2026-12-22"},
+		{"kept", on, []Cut{cut(Kept, 3), cut(Kept, 22), cut(Untested, 23)}, system.DurabilityTested, "2 power cuts lost nothing, last on 2026-12-22"},
+		{"one", on, []Cut{cut(Kept, 3)}, system.DurabilityTested, "1 power cut lost nothing, last on 2026-12-03"},
+		{"a reset", on, []Cut{cut(Kept, 3), {Status: Kept, Cache: "kept"}}, system.DurabilityTested, "last on 2026-12-03; 1 did not test the device's cache"},
+		{"no date", on, []Cut{{Status: Kept}}, system.DurabilityTested, "1 power cut lost nothing"},
+		{"lost", on, []Cut{cut(Kept, 22), cut(Lost, 3)}, system.NotDurable, "1 of 2 power cuts lost acknowledged data, last on 2026-12-22"},
 		{"untested", on, []Cut{cut(Untested, 3)}, "", "none of them tested anything"},
 		{"another file system", volume.Fingerprint{UUID: "two"}, []Cut{cut(Lost, 3)}, "", "on another file system or disk"},
 		{"another disk", volume.Fingerprint{UUID: "one", Serials: []string{"copy"}}, []Cut{cut(Kept, 3)}, "", "on another file system or disk"},
 		{"no UUID", volume.Fingerprint{}, []Cut{cut(Kept, 3)}, "", "its file system shows no UUID"},
 	} {
-		got, err := (&Result{Volume: on, Cuts: tt.cuts}).Persistence(tt.here)
+		got, err := (&Result{Volume: on, Cuts: tt.cuts}).Durability(tt.here)
 		if err != nil {
-			got.Evidence = err.Error()
+			got.Reason = err.Error()
 		}
-		if got.State != tt.state || !strings.HasSuffix(got.Evidence, tt.says) {
+		if got.State != tt.state || !strings.HasSuffix(got.Reason, tt.says) {
 			t.Errorf("%s: %+v, want %s: %s", tt.name, got, tt.state, tt.says)
 		}
 	}

@@ -23,6 +23,7 @@ const (
 	Memory     Name = "memory"
 	FileSystem Name = "file system"
 	Network    Name = "network"
+	ThinPool   Name = "thin pool"
 	Part       Name = "largest part" // the largest component of a value, if its parts are known
 	Unknown    Name = "unknown"
 )

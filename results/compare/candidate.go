@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"math"
 	"runtime"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Candidate is an evaluated group of runs.
@@ -18,6 +20,9 @@ type Candidate struct {
 	// Verdict is that of the rounds of all Runs together, and at best Incomplete if one of them
 	// skipped steps or was interrupted. It is nil without runs, or if one is not a check.
 	Verdict *results.Status `json:"verdict"`
+	// FileSystem and Durability are those of the least durable of Runs.
+	FileSystem string            `json:"file_system,omitempty"`
+	Durability system.Durability `json:"durability,omitzero"`
 	// Headroom is that of the scarcest resource, or nil if it was not measured.
 	Headroom *results.Headroom `json:"headroom"`
 	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
@@ -33,11 +38,18 @@ type Candidate struct {
 	UnmatchedSteps []string `json:"unmatched_steps,omitempty"`
 }
 
-// byRank orders candidates from best to worst: by verdict, then by headroom. Candidates
-// without a verdict come last.
+// byRank orders candidates from best to worst: by the evidence against their durability, then by
+// verdict, then by headroom. Candidates without a verdict come last.
 func byRank(a, b *Candidate) int {
 	verdict := func(c *Candidate) results.Status { return *cmp.Or(c.Verdict, new(results.Fail+1)) }
+	risk := func(c *Candidate) int {
+		if c.Verdict == nil {
+			return math.MaxInt
+		}
+		return c.Durability.State.Risk()
+	}
 	return cmp.Or(
+		cmp.Compare(risk(a), risk(b)),
 		cmp.Compare(verdict(a), verdict(b)),
 		cmp.Compare(b.ratio(), a.ratio()),
 	)
@@ -71,7 +83,7 @@ func (c *Comparison) recommend() {
 		c.Status, c.Recommended = c.Candidates[0].Verdict, c.Candidates[0].Name
 		best := c.Candidates[0]
 		for _, other := range c.Candidates[1:] {
-			if other.Sustains() && *other.Verdict == *best.Verdict && tieRatio*other.ratio() >= best.ratio() {
+			if other.Sustains() && *other.Verdict == *best.Verdict && other.Durability.State.Risk() == best.Durability.State.Risk() && tieRatio*other.ratio() >= best.ratio() {
 				best.Tied, other.Tied = true, true
 			}
 		}
@@ -108,6 +120,9 @@ func (c *Candidate) evaluate() {
 	for i, run := range runs {
 		all = evaluate.Document(run)
 		c.Runs[i].Verdict = new(all.Verdict.Status)
+		if d := all.Verdict.Durability; i == 0 || d.State.Risk() > c.Durability.State.Risk() {
+			c.FileSystem, c.Durability = run.Volume.FileSystem, d
+		}
 		if run.Interrupted || all.Verdict.Status == results.Incomplete || len(all.Verdict.Skipped) > 0 {
 			best = results.Incomplete
 		}

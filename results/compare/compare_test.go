@@ -14,6 +14,7 @@ import (
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // latencies returns n round latencies from ms milliseconds upward, 1% apart.
@@ -251,5 +252,24 @@ func TestBaselineFits(t *testing.T) {
 		if err := baseline.Fits(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
+	}
+}
+
+func TestDurabilityRanksBeforeSpeed(t *testing.T) {
+	group := func(fsType string, ms float64) Group {
+		return Group{Name: fsType, Runs: sources(newRun(t, fsType, latencies(5, ms), func(run *results.Run) {
+			run.Volume.FileSystem, run.Volume.Durability = fsType, system.ClassifyMount(fsType, nil)
+		}))}
+	}
+	c, err := New([]Group{{Name: "no result"}, group("fuse.seaweedfs", 1), group("nfs4", 1), group("ext4", 2000)}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, candidate := range c.Candidates {
+		names = append(names, candidate.Name)
+	}
+	if want := []string{"ext4", "nfs4", "fuse.seaweedfs", "no result"}; !slices.Equal(names, want) || c.Recommended != "" || *c.Status <= results.Warn {
+		t.Errorf("ranking %q, recommended %q, status %v; want %q and no recommendation", names, c.Recommended, *c.Status, want)
 	}
 }

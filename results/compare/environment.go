@@ -35,7 +35,7 @@ var settings = []setting{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
 	{"device", false, func(r *results.Run) any { return r.Volume.Device.Name }},
-	{"durability", false, func(r *results.Run) any { return r.Volume.Persistence.State }},
+	{"durability", false, func(r *results.Run) any { return r.Volume.Durability.State }},
 	{"platform", true, func(r *results.Run) any { return r.Host.OS + "/" + r.Host.Arch }},
 	{"kernel", false, func(r *results.Run) any { return r.Host.Kernel }},
 	{"CPU count", true, func(r *results.Run) any { return r.Host.CPUs }},

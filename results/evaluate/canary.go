@@ -56,7 +56,7 @@ func canaryTail(o outcome) outcome {
 			return o
 		}
 	}
-	seen.origin = &o.check
+	seen.origin = &o
 	return seen.withNote("measured by the canary between the steps (the step's own fsyncs: %s)", o.reasons()[0])
 }
 

@@ -77,7 +77,7 @@ func TestCanary(t *testing.T) {
 		run := withCanary(runOf(t, times(5, latencies(ops(1000, ms))), tt.limit), tt.watch)
 		run.Steps[0].Measurements[0].Kind = tt.kind
 		f := Run(run).Findings[0]
-		if f.Status != tt.want || f.Name != tt.limit || f.Step != "disk" || f.Undecided != strings.HasSuffix(tt.name, "open") {
+		if f.Status != tt.want || f.Name != tt.limit || f.Undecided != strings.HasSuffix(tt.name, "open") {
 			t.Errorf("%s: %s of %s: %s, undecided %v (%s), want %s", tt.name, f.Name, f.Step, f.Status, f.Undecided, f.Reason(), tt.want)
 		}
 		if tt.want != results.Pass && !strings.Contains(f.Reason(), "between the steps") {

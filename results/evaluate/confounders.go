@@ -25,6 +25,7 @@ var confounders = []confounder{
 	{"warm page cache", withholdPass(warmCache)},
 	{"files cached with metadata", withholdPass(inlineFiles)},
 	{"missing rounds", withholdPass(missingRounds)},
+	{"hang", withholdPass(hungRun)},
 	{"histogram overflow", withholdPass(histogramOverflow)},
 	{results.GrowingBacklog, withholdPass(growingBacklog)},
 
@@ -64,7 +65,7 @@ type outcome struct {
 
 	excluded bool         // the estimate leaves out samples taken under CPU contention
 	evidence diskEvidence // found under CPU contention
-	origin   *check       // the original check, if the canary's measurement replaced it
+	origin   *outcome     // the original outcome, if the canary's measurement replaced it
 	canary   string       // title of the canary step, if it should run longer
 }
 
@@ -266,4 +267,12 @@ func mapRounds(rounds []measure.Round, f func(measure.Round) measure.Round) []me
 
 func duration(seconds float64) time.Duration {
 	return time.Duration(math.Round(seconds * float64(time.Second)))
+}
+
+// hungRun applies to the canary of a run that hung: the write that hung never reported its latency.
+func hungRun(c check) string {
+	if c.m.Kind == measure.Canary && c.limit.Stat.Name == profiles.StatMax && slices.ContainsFunc(c.run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
+		return "the volume hung for longer than any completed write shows"
+	}
+	return ""
 }

@@ -32,7 +32,7 @@ func TestCorpus(t *testing.T) {
 		{"hang", fail, fail, cause.Device, "incidents"},
 		{"io-error", fail, fail, cause.Device, "incidents"},
 		{"noop-fsync", fail, inconclusive, "", "no-op fsync"},
-		{"tmpfs", fail, fail, cause.FileSystem, "persistence"},
+		{"tmpfs", fail, fail, cause.FileSystem, "durability"},
 		{"burst-credit", warn, warn, cause.Device, "change point"},
 		{"soak-burst-credit", warn, warn, cause.Device, "change point"},
 		{"virtual-cpu-quota", pass, pass, "", "CPU contention"},

@@ -98,8 +98,8 @@ func (e evaluator) run(run *results.Run) results.Verdict {
 func (e evaluator) verdict(run *results.Run, findings []results.Finding) results.Verdict {
 	t := e.thresholds(run)
 	v := results.Verdict{
-		Findings: slices.Concat(findings, t.findings), Informative: t.informative, Skipped: t.skipped,
-		FirstTouch: firstTouches(run),
+		Findings: blameThinPool(run.Volume.ThinPool, slices.Concat(findings, t.findings)), Informative: t.informative, Skipped: t.skipped,
+		Durability: durabilityOf(run.Volume, findings), NoopSyncTested: noopSyncTested(run), FirstTouch: firstTouches(run),
 	}
 	var complete bool
 	v.Resources, complete = capacity.Headrooms(run, v.Findings)
@@ -158,6 +158,9 @@ func (e evaluator) threshold(run *results.Run, limit *profiles.Threshold) (t thr
 				t.informative = append(t.informative, f)
 			} else if t.findings = append(t.findings, f); !f.Contended {
 				t.extend = append(t.extend, o.stepsToExtend()...)
+			}
+			if o.origin != nil { // the canary's finding comes in addition to the step's own
+				t.findings = append(t.findings, explain(*o.origin))
 			}
 		}
 		if step.MayMeasure(limit) {

@@ -19,9 +19,8 @@ const maxListed = 3
 // explain is stage 4: it turns an outcome into a finding, with reasons, cause and fix.
 func explain(o outcome) results.Finding {
 	f := newFinding(o.limit, o.step)
-	if o.origin != nil { // the canary decided another step's threshold
-		own := newFinding(o.origin.limit, o.origin.step)
-		f.Threshold, f.ID, f.Step, f.Title = own.Threshold, own.ID, own.Step, "durable write between steps, "+o.limit.Stat.String()
+	if o.origin != nil { // few writes make this "percentile" their maximum, so it is not called fsync latency
+		f.ID, f.Title = profiles.IOStall+".recurring", "recurring stalls between steps"
 	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}

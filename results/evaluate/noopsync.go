@@ -24,11 +24,11 @@ const (
 // noopSync withholds a pass if fsync cannot have made anything durable: it caused no I/O, or
 // it returned too fast.
 func noopSync(run *results.Run) []results.Finding {
-	if run.Volume.Persistence.State == system.NotPersistent { // that fails already
+	if state := run.Volume.Durability.State; state == system.NotDurable || state == system.DurabilityTested { // stronger evidence
 		return nil
 	}
 	f := results.Finding{
-		Name: results.RuleNoopSync, Title: "The volume may not persist data", Status: results.Warn, Unit: measure.Seconds,
+		Name: results.RuleNoopSync, Title: "The volume may not be durable", Status: results.Warn, Unit: measure.Seconds,
 		Impact: "acknowledged messages, votes and terms may be lost on power loss",
 		Fix:    "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
 	}
@@ -52,6 +52,18 @@ func noopSync(run *results.Run) []results.Finding {
 	}
 	f.Reasons = []string{reason}
 	return []results.Finding{f}
+}
+
+// noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
+// That needs the counters of a block device, or a FUSE daemon in the same PID namespace.
+func noopSyncTested(run *results.Run) bool {
+	for _, m := range run.Measurements() {
+		counted := func(r measure.Round) bool { return r.Context.Device != nil || r.Context.DownstreamRequests != nil }
+		if m.Kind == measure.FileSync && slices.ContainsFunc(m.Rounds, counted) {
+			return true
+		}
+	}
+	return false
 }
 
 // syncsWithoutIO describes the first round with over twice as many fsyncs as I/O requests, if

@@ -46,7 +46,7 @@ func TestNoopSync(t *testing.T) {
 			run := synced(t, tt.fdatasync, tt.rename)
 			run.Host.OS = tt.os
 			if tt.known {
-				run.Volume.Persistence = system.Persistence{State: system.NotPersistent, Evidence: "it lives in memory"}
+				run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "it lives in memory"}
 			}
 			v := Run(run)
 			told := ""
@@ -84,7 +84,7 @@ func TestSyncsThatGoNowhere(t *testing.T) {
 				}
 			}
 			v, told := Run(run), ""
-			if at := slices.IndexFunc(v.Findings, results.Finding.IsNoopSync); at >= 0 {
+			if at := slices.IndexFunc(v.Findings, results.Finding.AboutDurability); at >= 0 {
 				told = v.Findings[at].Reason()
 			}
 			if v.Status != tt.want || (told == "") != (tt.says == "") || !strings.Contains(told, tt.says) {

@@ -38,10 +38,13 @@ func TestRules(t *testing.T) {
 		// Only the request for more rounds differs.
 		"short timeout": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Censor(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
 		"host shortage": {repeat(latencies(ops(1000, 50*ms)), measure.Context{Pressure: &measure.Pressure{Memory: .6}}, p99), inconclusive, fail},
+		"hang": {edit(runOf(t, times(3, fast()), "disk.write max < 2s"), func(run *results.Run) {
+			run.Steps[0].Measurements[0].Kind, run.Incidents = measure.Canary, []results.Incident{{Kind: results.Stalled}}
+		}), fail, fail},
 		"canary tail":   {withCanary(runOf(t, times(5, fast()), p99), canaryRounds(14, 2, 1)), warn, pass},
 		"canary median": {withCanary(runOf(t, times(3, latencies(ops(1, 400*ms))), "disk.write p50 < 150ms"), times(10, latencies(ops(20, 400*ms)))), fail, inconclusive},
 
-		"persistence":  {healthy(func(run *results.Run) { run.Volume.Persistence.State = system.NotPersistent }), fail, pass},
+		"durability":   {healthy(func(run *results.Run) { run.Volume.Durability.State = system.NotDurable }), fail, pass},
 		"incidents":    {healthy(func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} }), fail, pass},
 		"no-op fsync":  {synced(t, 2*time.Microsecond, 8*time.Microsecond), warn, pass},
 		"change point": {paced(t, 5, slowBetween(15, never)), warn, pass},
@@ -57,11 +60,14 @@ func TestRules(t *testing.T) {
 		if with.Status != s.with || without.Status != s.without {
 			t.Errorf("%s: %v with the rule and %v without, want %v and %v", name, with.Status, without.Status, s.with, s.without)
 		}
-		if with.Status == without.Status && with.Findings[0].Undecided == without.Findings[0].Undecided {
+		threshold := func(v results.Verdict) results.Finding {
+			return v.Findings[slices.IndexFunc(v.Findings, func(f results.Finding) bool { return f.Threshold != nil })]
+		}
+		if a, b := threshold(with), threshold(without); with.Status == without.Status && a.Status == b.Status && a.Undecided == b.Undecided {
 			t.Errorf("%s: the rule has no effect on its scenario", name)
 		}
 		isConfounder := slices.ContainsFunc(confounders, func(c confounder) bool { return c.name == name })
-		if got := with.Findings[0].Confounders; isConfounder && !slices.Equal(got, []string{name}) {
+		if got := threshold(with).Confounders; isConfounder && !slices.Equal(got, []string{name}) {
 			t.Errorf("%s: the finding names the confounders %q", name, got)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // To add one, add an entry here, and its scenario to TestRules. Raise results.Rules if a
 // verdict can change.
 var runRules = []runRule{
-	{name: "persistence", find: persistence},
+	{name: "durability", find: durabilityFindings},
 	{name: "incidents", find: incidents, benchmarks: true},
 	{name: "no-op fsync", find: noopSync},
 	{name: "change point", find: changePoint, finalOnly: true},
@@ -36,26 +36,6 @@ func (e evaluator) runFindings(run *results.Run) (all []results.Finding) {
 		if rule.benchmarks || run.Bench == nil {
 			all = append(all, rule.find(run)...)
 		}
-	}
-	return all
-}
-
-// persistence fails each volume that is known to lose acknowledged writes.
-func persistence(run *results.Run) (all []results.Finding) {
-	for i, v := range append([]system.Volume{run.Volume}, run.RaftInfo().Targets...) {
-		if v.Persistence.State != system.NotPersistent {
-			continue
-		}
-		how, labels := v.Persistence.Evidence, map[string]string(nil)
-		if i > 0 {
-			how, labels = v.Path+": "+how, map[string]string{"target": v.Path}
-		}
-		all = append(all, results.Finding{
-			Name: "the volume persists", Title: "The volume does not persist data", Labels: labels, Status: results.Fail, Reasons: []string{how},
-			Cause:  &cause.Cause{Name: cause.FileSystem, Evidence: []string{how}},
-			Impact: "acknowledged messages, votes and terms are lost on power loss or reboot",
-			Fix:    "use a persistent volume, or remove the mount option that disables durability",
-		})
 	}
 	return all
 }

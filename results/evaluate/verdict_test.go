@@ -55,20 +55,20 @@ func TestRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(100, ms)))
 		}, results.Inconclusive, false, nil, "not enough data"},
 		{"the volume does not persist", func(_ *testing.T, run *results.Run) {
-			run.Volume.Persistence = system.Persistence{State: system.NotPersistent, Evidence: "tmpfs is memory"}
-		}, results.Fail, false, []string{"the volume persists"}, "tmpfs is memory"},
+			run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}
+		}, results.Fail, false, []string{results.RuleDurable}, "tmpfs is memory"},
 		{"a further target does not persist", func(_ *testing.T, run *results.Run) {
-			memory := system.Volume{Path: "/b", Persistence: system.Persistence{State: system.NotPersistent, Evidence: "tmpfs is memory"}}
+			memory := system.Volume{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}}
 			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
-		}, results.Fail, false, []string{"the volume persists"}, "/b: tmpfs is memory"},
+		}, results.Fail, false, []string{results.RuleDurable}, "/b: tmpfs is memory"},
 		{"servers without a volume stand in memory", func(_ *testing.T, run *results.Run) {
-			run.Raft = &results.Raft{Peers: &system.Volume{Persistence: system.Persistence{State: system.NotPersistent}}}
+			run.Raft = &results.Raft{Peers: &system.Volume{Durability: system.Durability{State: system.NotDurable}}}
 		}, results.Pass, false, nil, "met"},
 		{"no limits", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds = nil }, results.Inconclusive, false, nil, ""},
 		{"no limits, and the volume does not persist", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds = nil
-			run.Volume.Persistence.State = system.NotPersistent
-		}, results.Fail, false, []string{"the volume persists"}, ""},
+			run.Volume.Durability.State = system.NotDurable
+		}, results.Fail, false, []string{results.RuleDurable}, ""},
 		{"an empty run", func(_ *testing.T, run *results.Run) { *run = results.Run{} }, results.Inconclusive, false, nil, ""},
 
 		{"a warning", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, results.Warn, false, nil, "above the threshold"},
@@ -243,7 +243,7 @@ func TestStalledCause(t *testing.T) {
 		run := runOf(t, tt.rounds)
 		run.Volume.FileSystem, run.Volume.Device.Name = tt.fileSystem, tt.device
 		run.Incidents = []results.Incident{{Kind: tt.kind, At: started, Detail: "no answer"}}
-		if got := Run(run).Findings[0].Cause; got == nil || got.Name != tt.want {
+		if got := Run(run).Problems()[0].Cause; got == nil || got.Name != tt.want {
 			t.Errorf("%s of %s on device %q: the cause is %v, want %s", tt.kind, tt.fileSystem, tt.device, got, tt.want)
 		}
 	}
@@ -317,7 +317,7 @@ func TestEarlyFailure(t *testing.T) {
 		}
 	}
 	run := runOf(t, nil)
-	run.Volume.Persistence.State = system.NotPersistent
+	run.Volume.Durability.State = system.NotDurable
 	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
 		t.Error("a volume that does not persist data may become one that does")
 	}

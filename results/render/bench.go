@@ -30,7 +30,7 @@ func benchPage(r Report, d *chartSet) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
 	p.Lines.Add("Benchmark", page.If(d != nil, "Latency distributions of nats-server's storage operations"))
-	p.Lines.Add("Volume", volumeLine(run.Volume))
+	p.Lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability.State))
 	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Plural(run.Host.CPUs, "CPU"))
 	if len(run.Steps) > 0 {
 		s := run.Steps[0]

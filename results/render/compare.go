@@ -107,12 +107,12 @@ func compareWarnings(c Comparison) page.Part {
 // candidateTable returns a row per candidate, with a latency column for each metric that any of them
 // measured.
 func candidateTable(c Comparison) page.Part {
-	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "verdict", "#headroom"}, KeepTogether: true}
+	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "durability", "verdict", "#headroom"}, KeepTogether: true}
 	for _, candidate := range c.Candidates {
-		verdict, status, bar := "NO RESULT", "", math.NaN()
+		durability, verdict, status, bar := missing, "NO RESULT", "", math.NaN()
 		switch {
 		case candidate.Verdict != nil:
-			status = candidate.Verdict.String()
+			durability, status = candidate.Durability.State.Label(), candidate.Verdict.String()
 			verdict = strings.ToUpper(status)
 		case len(candidate.Runs) > 0:
 			verdict = missing
@@ -120,7 +120,7 @@ func candidateTable(c Comparison) page.Part {
 		if candidate.Headroom != nil {
 			bar = candidate.Headroom.Ratio
 		}
-		p.Rows = append(p.Rows, []string{candidate.Name, verdict, headroomText(candidate)})
+		p.Rows = append(p.Rows, []string{candidate.Name, durability, verdict, headroomText(candidate)})
 		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
 	}
 	var titles []string
@@ -167,6 +167,8 @@ func candidateProblem(c *compare.Candidate) string {
 	switch f := c.Problem; {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
+	case f != nil && f.AboutDurability():
+		reasons = append(reasons, f.Reasons[0])
 	case f != nil:
 		reasons = append(reasons, describeFinding(*f)+page.If(f.Threshold != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
 		if f.Cause != nil {
@@ -269,7 +271,7 @@ func rankingConclusion(c Comparison) string {
 			qualified++
 		}
 	}
-	details := page.If(best.Problem != nil, ", with warnings")
+	details := page.If(best.Problem != nil, ", with warnings") + page.If(best.Durability.State.Risk() > 0, ", but its durability is %s", best.Durability.State.Label())
 	if best.Headroom != nil {
 		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), resourceNames[best.Headroom.Resource])
 	}
@@ -278,6 +280,8 @@ func rankingConclusion(c Comparison) string {
 		return "No candidate sustains the workload"
 	case c.MixedWorkloads:
 		return "No recommendation, because the candidates ran different workloads"
+	case c.Recommended == "" && qualified > 0:
+		return "No recommendation: the candidates that are fast enough are not known to be durable"
 	case c.Recommended == "":
 		return "No candidate is known to sustain the workload"
 	case len(c.Candidates) == 1:

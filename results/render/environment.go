@@ -19,7 +19,7 @@ import (
 func environmentLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
 	lines.Add("volume", v.Path+": "+describeVolume(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
-	lines.Add("durability", describePersistence(v.Persistence))
+	lines.Add("durability", describeDurability(v.Durability))
 	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
 	lines.Add("host", describeHost(run))
 	lines.Add("writeback", describeWriteback(run.Host.Writeback))
@@ -27,7 +27,7 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	if run.Raft != nil {
 		var targets []string
 		for _, v := range run.Raft.Targets {
-			targets = append(targets, v.Path+": "+describeVolume(v)+"; durability: "+describePersistence(v.Persistence))
+			targets = append(targets, v.Path+": "+describeVolume(v)+"; durability: "+describeDurability(v.Durability))
 		}
 		lines.Add("raft", describeRaft(run.Raft))
 		lines.Add("targets", strings.Join(targets, "; "))
@@ -74,18 +74,12 @@ func describeVolume(v system.Volume) string {
 		return "unknown file system"
 	}
 	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
-	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive, "%s", free))
+	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes, "%s", free))
 }
 
-// describePersistence returns whether synced data survives a power cut, with the evidence.
-func describePersistence(p system.Persistence) string {
-	state, ok := map[system.PersistenceState]string{
-		system.PersistenceAssumed: "assumed", system.PersistenceUnknown: "unknown", system.PersistenceTested: "tested", system.NotPersistent: "not durable",
-	}[p.State]
-	if !ok || p.Evidence == "" {
-		return state
-	}
-	return state + ": " + p.Evidence
+// describeDurability returns the durability state with its reason and source.
+func describeDurability(d system.Durability) string {
+	return d.State.Label() + page.If(d.Reason != "", ": %s", d.Reason) + page.If(d.Source != "", " (source: %s)", d.Source)
 }
 
 func describeWriteback(settings map[string]int64) string {
@@ -111,23 +105,22 @@ func describeHost(run *results.Run) string {
 }
 
 // headerLines returns the volume, workload and server settings that a report begins with.
-func headerLines(run *results.Run) page.Lines {
-	w := run.Profile.Workload
+func headerLines(r Report) page.Lines {
+	run, w := r.Run, r.Run.Profile.Workload
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w)) +
 		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
 		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
-	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
+	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
 }
 
-// volumeLine returns the path, file system, device and free space, and the durability unless it is just assumed.
-func volumeLine(v system.Volume) string {
-	const maxPath = 64
+// volumeLine returns the path, file system, device and free space and durability, in at most two lines.
+func volumeLine(v system.Volume, durability system.DurabilityState) string {
+	const maxPath = 48
 	path := []rune(v.Path)
 	if len(path) > maxPath {
 		path = append([]rune("…"), path[len(path)-maxPath:]...)
 	}
-	durability, _, _ := strings.Cut(describePersistence(v.Persistence), ":")
-	return fmt.Sprintf("%s (%s%s)", string(path), describeVolume(v), page.If(durability != "" && durability != "assumed", ", durability: %s", durability))
+	return fmt.Sprintf("%s (%s, durability: %s)", string(path), describeVolume(v), durability.Label())
 }
 
 // serverVersion returns the version of nats-server that the run was evaluated for.

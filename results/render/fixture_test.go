@@ -48,8 +48,8 @@ func passRun(t testing.TB) *results.Run {
 		Volume: system.Volume{
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,
-			Device:      system.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
-			Persistence: system.Persistence{State: system.PersistenceAssumed, Evidence: "nothing known speaks against it"},
+			Device:     system.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
+			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "nothing known speaks against it"},
 		},
 		Profile: profiles.Profile{
 			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
@@ -101,7 +101,7 @@ func failRun(t testing.TB) *results.Run {
 func stalledRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Steps[1].Measurements = nil
-	run.Volume.Persistence = system.Persistence{State: system.NotPersistent, Evidence: "the mount option nobarrier turns flushing off"}
+	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the mount option nobarrier turns flushing off"}
 	run.Incidents = []results.Incident{{
 		Kind: results.Stalled, Step: "election-storm", Round: 1, At: started.Add(9 * time.Second),
 		Detail: "no answer from process 4711, which is blocked in the kernel and was left behind",
@@ -180,7 +180,7 @@ func clusterRun(t testing.TB) *results.Run {
 	second.Notes = []string{"the disks below the second volume could not be looked at"}
 	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Targets: []system.Volume{second}, Peers: &system.Volume{
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
-		Persistence: system.Persistence{State: system.NotPersistent, Evidence: "tmpfs lives in memory alone"},
+		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs lives in memory alone"},
 	}}
 	older := stormStep("election-storm-older", "8")
 	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16 by its cores"

@@ -12,10 +12,10 @@ import (
 
 // runNotes returns the notes that the summary shows if it has space.
 func runNotes(run *results.Run) (notes []string) {
-	if p := run.Volume.Persistence; p.State == system.PersistenceTested {
-		notes = append(notes, "durability "+describePersistence(p))
+	if p := run.Volume.Durability; p.State == system.DurabilityTested {
+		notes = append(notes, "durability "+describeDurability(p))
 	}
-	if run.Volume.Thin() {
+	if run.Volume.ThinPool != nil && run.Volume.ThinPool.FreeBytes != nil { // otherwise the runner has warned
 		notes = append(notes, "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
 	}
 	return append(notes, run.Notes...)
@@ -25,7 +25,7 @@ func runNotes(run *results.Run) (notes []string) {
 func notes(r Report) []string {
 	run := r.Run
 	notes := slices.DeleteFunc(slices.Concat(runNotes(run), run.Volume.Notes), func(note string) bool {
-		return strings.Contains(run.Volume.Persistence.Evidence, note) // already shown with the volume
+		return strings.Contains(run.Volume.Durability.Reason, note) // already shown with the volume
 	})
 	if run.Raft != nil {
 		for _, v := range run.Raft.Targets {

@@ -18,7 +18,7 @@ func planPage(r Report, d *chartSet) page.Page {
 	p := page.Page{Command: run.Volume.Path, Status: v.Status.String()}
 	p.Lines.Add("Capacity report", capacitySentence(r))
 	p.Lines.Add("Date", run.Started.UTC().Format(time.DateOnly))
-	p.Lines = append(p.Lines, headerLines(run)...)
+	p.Lines = append(p.Lines, headerLines(r)...)
 	p.Lines.Add("Verdict", verdictWord(v)+": "+verdictSentence(r))
 	p.Lines = append(p.Lines, explanation(r)...)
 	if r.Detail == Brief {
@@ -55,6 +55,7 @@ func capacitySentence(r Report) string {
 	consumers := r.Run.Profile.Workload.Consumers
 	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; operate it at up to %s msg/s.", formatCount(c.Rate),
 		page.If(c.Bottleneck == results.WriteIOPS && consumers > 1, " with %s consumers", formatCount(float64(consumers))), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
+		page.If(v.Durability.State.Risk() > 0, " Its durability is %s, so it is not recommended at any load.", v.Durability.State.Label()) +
 		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed, because not every threshold was decided.")
 }
 

@@ -49,7 +49,7 @@ func planRun(t testing.TB) *results.Run {
 // A plan recommends no load for a volume that fails at any load.
 func TestPlanOfFailedVolume(t *testing.T) {
 	run := planRun(t)
-	run.Volume.Persistence.State = system.NotPersistent
+	run.Volume.Durability.State = system.NotDurable
 	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "No load is recommended") || strings.Contains(got, "sustains up to") {
 		t.Error(got)
 	}

@@ -49,7 +49,7 @@ func (e *exposition) addRun(r Report) {
 	info := []string{
 		"run", run.ID, "profile_id", run.Profile.ID(), "version", run.Tool.Version, "nats_server", run.Tool.NATSServer,
 		"file_system", run.Volume.FileSystem, "device", run.Volume.Device.Name, "kernel", run.Host.Kernel,
-		"persistence", string(run.Volume.Persistence.State), "slots", joinInts(run.Semaphore.Evaluated),
+		"durability", string(r.Verdict.Durability.State), "slots", joinInts(run.Semaphore.Evaluated),
 	}
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
 		info = append(info, "label_"+labelName(name), run.Labels[name])

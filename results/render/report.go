@@ -25,10 +25,10 @@ func reportPage(r Report, d *chartSet) page.Page {
 	p.Lines.Add(verdictWord(r.Verdict), verdictSentence(r)+" "+thresholdCounts(r))
 	p.Lines.Add("Headroom", headroomSentence(r.Verdict.Headroom))
 	p.Lines.Add("Undecided", contendedSentence(r.Verdict))
-	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r.Run))
+	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r))
 	latency, thresholds := latencyPart(r), resultsPart(r)
 	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.add(operationCharts(r)...)
-	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r.Run)
+	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r)
 	p.Parts = append([]page.Part{latency, headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, detailParts(r, d)...)

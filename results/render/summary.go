@@ -9,6 +9,7 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/compare"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 var _ = register(Format{Name: "summary", Render: renderSummary})
@@ -44,11 +45,13 @@ type summaryJSON struct {
 }
 
 type volumeJSON struct {
-	Path       string `json:"path"`
-	FileSystem string `json:"file_system"`
-	Device     string `json:"device"`
-	FreeBytes  int64  `json:"free_bytes"`
-	Durability string `json:"durability"`
+	Path             string                 `json:"path"`
+	FileSystem       string                 `json:"file_system"`
+	Device           string                 `json:"device"`
+	FreeBytes        int64                  `json:"free_bytes"`
+	Durability       system.DurabilityState `json:"durability"`
+	DurabilityReason string                 `json:"durability_reason"`
+	NoopSyncTested   bool                   `json:"noop_fsync_tested"`
 }
 
 type serverJSON struct {
@@ -76,7 +79,7 @@ func renderSummary(w io.Writer, r Report) error {
 	s := summaryJSON{
 		Verdict: r.Verdict.Status, ID: run.ID, Started: run.Started, Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
 		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Semaphore.Evaluated},
-		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, string(v.Persistence.State)},
+		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, r.Verdict.Durability.State, r.Verdict.Durability.Reason, r.Verdict.NoopSyncTested},
 		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
 		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: run.Profile.Workload.Demand(),
 		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,

@@ -86,7 +86,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	}
 
 	var top, bottom []string
-	for _, line := range headerLines(r.Run) {
+	for _, line := range headerLines(r) {
 		top = append(top, wrap(fmt.Sprintf("%-10s", line.Name), line.Value, limit(2))...)
 	}
 	latency := latencyPart(r)
@@ -94,7 +94,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	if latency.Rest != "" {
 		top = append(top, wrap("  ", latency.Rest, 2)...)
 	}
-	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r.Run), 1))
+	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r), 2))
 	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table's head
 
 	table := resultsPart(r)

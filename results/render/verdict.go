@@ -20,6 +20,8 @@ func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.Str
 func verdictSentence(r Report) string {
 	v := r.Verdict
 	switch {
+	case v.Durability.State == system.NotDurable:
+		return "This volume can lose acknowledged writes, whatever its speed."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but skipped steps leave the volume unqualified."
 	case v.Status == results.Fail && onlyMemory(v):
@@ -28,10 +30,12 @@ func verdictSentence(r Report) string {
 		return "This volume is slower than in the baseline."
 	case v.Status == results.Fail:
 		return "This volume cannot sustain the workload."
+	case v.Status == results.Inconclusive && v.Durability.State.Risk() > 0:
+		return "This volume may not be safe for JetStream, and is not qualified."
 	case v.Status == results.Inconclusive:
 		return "This run cannot tell whether the volume sustains the workload."
-	case slices.ContainsFunc(v.Findings, results.Finding.IsNoopSync):
-		return "This volume is fast enough, but may not persist data."
+	case slices.ContainsFunc(v.Findings, results.Finding.AboutDurability):
+		return "This volume is fast enough, but may not be safe for JetStream."
 	case v.Status == results.Warn:
 		return "This volume can sustain the workload, with warnings."
 	}
@@ -94,14 +98,14 @@ func explanation(r Report) (lines page.Lines) {
 	case len(problems) > 0:
 		f := problems[0]
 		why := describeCause(f, 2)
-		if why == "" && len(f.Reasons) > 0 {
+		if (why == "" || f.AboutDurability()) && len(f.Reasons) > 0 {
 			why = f.Reasons[0]
 		}
 		impact, _, _ := strings.Cut(f.Impact, ". ") // the rest is the source of the threshold
 		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
 			impact = "unknown; if the threshold is exceeded: " + uncapitalize(impact)
 		}
-		lines.Add("Cause", withPeriod(describeFinding(f))+" "+withPeriod(capitalize(why)))
+		lines.Add("Cause", withPeriod(causeSentence(f, why)))
 		lines.Add("Impact", withPeriod(capitalize(impact)))
 		lines.Add("Fix", withPeriod(capitalize(f.Advice())))
 	case r.Verdict.Status == results.Inconclusive:
@@ -110,6 +114,15 @@ func explanation(r Report) (lines page.Lines) {
 		lines.Add("Fix", "Use a profile with thresholds, or add one with --threshold.")
 	}
 	return lines
+}
+
+// causeSentence joins a finding and its explanation. A durability reason may begin with the name
+// of a file system, which must keep its case.
+func causeSentence(f results.Finding, why string) string {
+	if f.AboutDurability() {
+		return describeFinding(f) + ": " + why
+	}
+	return withPeriod(describeFinding(f)) + " " + capitalize(why)
 }
 
 // describeFinding returns a finding's title with its value and threshold, if it has them.
@@ -140,9 +153,13 @@ func describeCause(f results.Finding, limit int) string {
 }
 
 // notTested lists in a few words each what the run cannot show.
-func notTested(run *results.Run) string {
+func notTested(r Report) string {
+	run := r.Run
 	var items []string
-	if run.Volume.Persistence.State != system.PersistenceTested {
+	if !r.Verdict.NoopSyncTested && r.Verdict.Durability.State != system.DurabilityTested && !run.Volume.InMemory() {
+		items = append(items, "no-op fsync"+page.If(run.Volume.Device.Name == "", " (no device or FUSE daemon is visible)"))
+	}
+	if run.Volume.Durability.State != system.DurabilityTested {
 		items = append(items, "power loss")
 	}
 	if !run.Profile.Soak {

@@ -13,6 +13,10 @@ type Free struct {
 	InodesKnown bool  `json:"inodes_known"`
 }
 
+// UnlimitedBytes is the free space from which the value is a placeholder: object store mounts have
+// no size and report 1 PiB or more.
+const UnlimitedBytes = 1 << 50
+
 // The kinds of pool. A volume allocates blocks from its pool on write, and may be overcommitted.
 const (
 	// ThinPool is an LVM thin pool. When it is full, writes to all of its volumes block and then
@@ -30,4 +34,18 @@ func (f Free) Available() string {
 		return "available in its " + f.Pool
 	}
 	return "available"
+}
+
+// ThinPoolInfo describes a device-mapper thin pool. Sizes are in bytes, and 0 if unknown.
+type ThinPoolInfo struct {
+	SizeBytes int64 `json:"size_bytes"`
+	// ProvisionedBytes is the total size of the pool's active volumes.
+	ProvisionedBytes int64 `json:"provisioned_bytes"`
+	// FreeBytes is nil if unknown. Only root can read it.
+	FreeBytes *int64 `json:"free_bytes,omitempty"`
+}
+
+// Overcommitted reports whether the pool cannot hold all of its volumes. p may be nil.
+func (p *ThinPoolInfo) Overcommitted() bool {
+	return p != nil && p.SizeBytes > 0 && p.ProvisionedBytes > p.SizeBytes
 }

@@ -1,35 +1,9 @@
 // Package system defines the description of the volume and the machine that a result file records:
-// file system, block devices, persistence, cgroup limits and clock. It is plain data and makes no
+// file system, block devices, durability, cgroup limits and clock. It is plain data and makes no
 // system calls.
 package system
 
-import (
-	"slices"
-	"strconv"
-	"strings"
-)
-
-// memoryTypes are the RAM-backed file systems.
-var memoryTypes = []string{"tmpfs", "ramfs", "devtmpfs", "rootfs", "hugetlbfs"}
-
-// memoryDisks are the drivers of RAM-backed block devices.
-var memoryDisks = []string{"zram", "ram", "nullb"}
-
-// InMemory reports whether the volume is known to be RAM-backed.
-func (v Volume) InMemory() bool {
-	return slices.Contains(memoryTypes, v.FileSystem) ||
-		slices.ContainsFunc(memoryDisks, func(driver string) bool { return isDeviceOf(v.Device.Disk, driver) })
-}
-
-// isDeviceOf reports whether name is the driver's name followed by a number.
-func isDeviceOf(name, driver string) bool {
-	rest, ok := strings.CutPrefix(name, driver)
-	if !ok {
-		return false
-	}
-	_, err := strconv.ParseUint(rest, 10, 32)
-	return err == nil
-}
+import "slices"
 
 // Volume describes the file system of a directory and the devices below it. It contains no host
 // name, no user name and only allow-listed mount options, so that it can be shared.
@@ -38,7 +12,7 @@ type Volume struct {
 	Path string `json:"path"`
 	// MountPoint is where the file system or its bind mount is mounted; empty if unknown.
 	MountPoint string `json:"mount_point,omitempty"`
-	// FileSystem is the type as the kernel names it, such as ext4.
+	// FileSystem is the type as MountType returns it, such as ext4 or fuse.s3fs.
 	FileSystem string `json:"file_system,omitempty"`
 	// Number is the file system's major:minor in the mount table. It differs from Device.Number for
 	// btrfs and for file systems without a block device.
@@ -62,8 +36,10 @@ type Volume struct {
 	// overlay the one below its upper directory.
 	Device Device `json:"device"`
 	// Below lists the underlying layers from the top down, if there is more than one device.
-	Below       []Layer     `json:"below,omitempty"`
-	Persistence Persistence `json:"persistence"`
+	Below      []Layer    `json:"below,omitempty"`
+	Durability Durability `json:"durability"`
+	// ThinPool is set if the volume is on a device-mapper thin pool.
+	ThinPool *ThinPoolInfo `json:"thin_pool,omitempty"`
 	// Unresponsive reports that the volume did not respond, so that only mount table data is known.
 	Unresponsive bool `json:"silent,omitempty"`
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
@@ -98,11 +74,6 @@ func (v Volume) Devices() (names []string) {
 // FreeSpace returns the free space at the time of inspection.
 func (v Volume) FreeSpace() Free {
 	return Free{Bytes: v.AvailableBytes, Size: v.SizeBytes, Pool: v.Pool, Inodes: v.InodesFree, InodesKnown: v.Inodes > 0}
-}
-
-// Thin reports whether the volume is on an LVM thin pool.
-func (v Volume) Thin() bool {
-	return slices.ContainsFunc(v.Below, func(l Layer) bool { return l.Details != nil && l.Details.Kind == ThinPool })
 }
 
 // Device is a block device. Empty fields are unknown.
@@ -149,45 +120,4 @@ type Layer struct {
 	Device     string `json:"device,omitempty"`
 	// Details describes Device; nil if nothing is known.
 	Details *Device `json:"details,omitempty"`
-}
-
-// Persistence states whether synced data survives a power cut.
-type Persistence struct {
-	State PersistenceState `json:"state"`
-	// Evidence is the evidence for State.
-	Evidence string `json:"how"`
-}
-
-// PersistenceState is what is known about persistence. No state claims that data is safe: power
-// cuts are evidence, not proof.
-type PersistenceState string
-
-// The states of persistence.
-const (
-	// PersistenceUnknown means that the underlying storage is not visible.
-	PersistenceUnknown PersistenceState = "unknown"
-	// PersistenceAssumed means that there is no evidence against persistence.
-	PersistenceAssumed PersistenceState = "assumed"
-	// PersistenceTested means that power cuts of this volume lost nothing.
-	PersistenceTested PersistenceState = "tested"
-	// NotPersistent means that synced data is known not to survive.
-	NotPersistent PersistenceState = "not_persistent"
-)
-
-// networkPrefixes are the name prefixes of network file systems, after any "fuse.".
-var networkPrefixes = []string{
-	"nfs", "cifs", "smb", "ceph", "gluster", "lustre", "gpfs", "beegfs", "juicefs", "sshfs", "9p", "afs",
-	"s3fs", "mount-s3", "gcsfuse", "blobfuse", "rclone", "seaweedfs", "mfs",
-}
-
-// IsNetwork reports whether a file system type, as the kernel names it, is a network file
-// system.
-func IsNetwork(fileSystem string) bool {
-	kind := strings.TrimPrefix(fileSystem, "fuse.")
-	return slices.ContainsFunc(networkPrefixes, func(name string) bool { return strings.HasPrefix(kind, name) })
-}
-
-// IsUserSpace reports whether a file system type is served by a process on this machine or its host.
-func IsUserSpace(fileSystem string) bool {
-	return strings.HasPrefix(fileSystem, "fuse") || strings.HasPrefix(fileSystem, "virtiofs")
 }

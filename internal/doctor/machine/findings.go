@@ -27,14 +27,18 @@ var (
 	raidDegraded = storage("raid-degraded", diagnosis.Warning, diagnosis.IOError, "The RAID on {node} is degraded",
 		diagnosis.Step{Text: "Identify the failed disk.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
 
-	volumeFull    = storage("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
-	noInodes      = storage("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
-	nearlyFull    = storage("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
-	overcommitted = storage("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
-	limitShrinks  = storage("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
+	volumeFull        = storage("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
+	noInodes          = storage("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
+	nearlyFull        = storage("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
+	overcommitted     = storage("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
+	poolOvercommitted = storage("thin-pool-overcommitted", diagnosis.Warning, diagnosis.Full, "The thin pool on {node} is overcommitted",
+		diagnosis.Step{Text: "Check the pool's usage, and alert on it: df does not show it.", Command: "lvs"})
+	limitShrinks = storage("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
 		diagnosis.Step{Text: "Set max_file_store above the size of the store and below the size of the volume."})
 
-	notPersistent  = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
+	notPersistent = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
+	unsupported   = storage("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
+		diagnosis.CopyStore, diagnosis.Step{Text: "Plan a move to ext4 or XFS on a block device."})
 	containerLayer = storage("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
 	temporaryStore = storage("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
 )

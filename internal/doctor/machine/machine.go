@@ -35,7 +35,7 @@ func Analyze(f *Facts) diagnosis.Analysis {
 	a.checkSpace()
 	a.checkResponse()
 	a.checkKernelLog()
-	a.checkPersistence()
+	a.checkDurability()
 	a.checkFileSystem()
 	a.checkDevices()
 	a.checkCgroups()
@@ -80,7 +80,7 @@ func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
 	case v.Path == "":
 		add("file system and devices", "name a directory on the volume")
 	case v.ReadLatency == 0 && v.ReadError == "" && !v.InMemory() && !v.Unresponsive && !v.Incomplete:
-		add("whether the device responds", "nothing on the volume can be read with direct I/O", "run as root")
+		add("whether the device responds", "nothing on the volume can be read with direct I/O", "--probe 5s tests it with writes")
 	}
 	if len(a.Volume.Notes) > 0 {
 		add("some volume details", slices.Clone(a.Volume.Notes)...)

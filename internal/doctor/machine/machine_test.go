@@ -29,8 +29,8 @@ func newFixture() fixture {
 		Volume: system.Volume{
 			Path: "/data/js", MountPoint: "/data", FileSystem: "xfs", Number: "259:1", MountOptions: []string{"rw", "noatime"},
 			SizeBytes: 100 << 30, FreeBytes: 60 << 30, AvailableBytes: 60 << 30, Inodes: 1e7, InodesFree: 1e7, ReadLatency: 0.0002,
-			Device:      system.Device{Name: "nvme0n1p1", Disk: "nvme0n1", Number: "259:1", Kind: "NVMe", Model: "Samsung"},
-			Persistence: system.Persistence{State: system.PersistenceAssumed},
+			Device:     system.Device{Name: "nvme0n1p1", Disk: "nvme0n1", Number: "259:1", Kind: "NVMe", Model: "Samsung"},
+			Durability: system.Durability{State: system.DurabilityAssumed},
 		},
 		Host: host.Facts{
 			At: now, Pressure: &host.Pressure{}, Memory: &host.Memory{Throttle: 1 << 30}, Limits: &system.Limits{},
@@ -114,7 +114,7 @@ func TestAnalyze(t *testing.T) {
 		{"past hung task", func(f fixture) { f.log(host.HungTask, 2*time.Hour, "task nats-server:7 blocked") }, "clear none", ""},
 		{"timeout of another mount", func(f fixture) { f.log(host.NetworkTimeout, 0, "nfs: not responding") }, "clear none", ""},
 		{"NFS timeout", func(f fixture) { f.v.FileSystem = "nfs4"; f.log(host.NetworkTimeout, 0, "nfs: not responding") },
-			"failing likely slow network-storage-timeout network-file-system", ""},
+			"failing likely slow network-storage-timeout unsupported-file-system", ""},
 
 		{"full", func(f fixture) { f.v.AvailableBytes = 4096 }, "failing yes full volume-full", ""},
 		{"nearly full", func(f fixture) { f.v.AvailableBytes = 2 << 30 }, "warning yes full volume-nearly-full", "2.0 GiB"},
@@ -139,7 +139,7 @@ func TestAnalyze(t *testing.T) {
 		{"worn disk", func(f fixture) { f.Host.Disks[0].Worn = 1.2 }, "warning yes io-error disk-worn", "120%"},
 		{"RAID", func(f fixture) { f.v.Device.MissingDisks, f.v.Device.Syncing = 1, "recover" }, "warning yes io-error raid-degraded raid-syncing", ""},
 
-		{"not persistent", func(f fixture) { f.v.Persistence.State = system.NotPersistent }, "warning yes not-persistent not-persistent", ""},
+		{"not persistent", func(f fixture) { f.v.Durability.State = system.NotDurable }, "warning yes not-persistent not-persistent", ""},
 		{"overlay", func(f fixture) { f.v.FileSystem = "overlay" }, "warning yes not-persistent container-layer", ""},
 		{"store on overlay", func(f fixture) { f.storeIn("/data", "/", "overlay") }, "warning yes not-persistent container-layer", ""},
 		{"store on tmpfs", func(f fixture) { f.storeIn("/data", "/data", "tmpfs") }, "warning yes not-persistent not-persistent", ""},
@@ -155,7 +155,7 @@ func TestAnalyze(t *testing.T) {
 		{"memory pressure", func(f fixture) { f.Host.Pressure.Memory = busy }, "warning none memory memory-pressure", ""},
 
 		{"CPU pressure", func(f fixture) { f.Host.Pressure.CPU.Some60 = .9 }, "clear none", "CPU 90%"},
-		{"FUSE", func(f fixture) { f.v.FileSystem = "fuse.other" }, "clear none fuse", ""},
+		{"FUSE", func(f fixture) { f.v.FileSystem = "fuse.other" }, "warning yes not-persistent unsupported-file-system", ""},
 		{"btrfs", func(f fixture) { f.v.FileSystem = "btrfs" }, "clear none copy-on-write", ""},
 		{"root file system", func(f fixture) { f.v.MountPoint = "/" }, "clear none system-volume", ""},
 		{"instance store", func(f fixture) { f.v.Device.Model = "Amazon EC2 NVMe Instance Storage" }, "clear none ephemeral-disk", ""},

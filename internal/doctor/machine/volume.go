@@ -23,11 +23,11 @@ func overview(v system.Volume) (lines page.Lines) {
 	if v.Path == "" {
 		return nil
 	}
-	lines.Add("Volume", page.List(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only")))
+	lines.Add("Volume", page.List(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only"), "durability: "+v.Durability.State.Label()))
 	if all := devices(v); len(all) > 0 {
 		lines.Add("Device", deviceName(all[0])+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
 	}
-	lines.Add("Space", page.If(v.SizeBytes > 0, "%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
+	lines.Add("Space", page.If(v.SizeBytes > 0 && v.AvailableBytes < system.UnlimitedBytes, "%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
 	return lines
 }
 
@@ -72,7 +72,7 @@ func (a *analyzer) checkResponse() {
 	}
 	switch {
 	case v.Unresponsive:
-		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).", v.Path, v.FileSystem)
+		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).%s", v.Path, v.FileSystem, page.If(v.ThinPool != nil, " Its thin pool may be full: check lvs."))
 	case v.ReadError != "":
 		a.report(readFailed, "A direct read failed: %s.", v.ReadError)
 	case v.Incomplete:
@@ -92,11 +92,16 @@ func (a *analyzer) checkResponse() {
 	}
 }
 
-func (a *analyzer) checkPersistence() {
+func (a *analyzer) checkDurability() {
 	v := a.Volume
-	a.details.Add("persistence", page.If(v.Persistence.Evidence != "", "%s: %s", v.Persistence.State, v.Persistence.Evidence))
-	if v.Persistence.State == system.NotPersistent {
-		a.report(notPersistent, "Data in %s can be lost in a reboot or power failure, even after an fsync: %s.", v.Path, v.Persistence.Evidence)
+	a.details.Add("durability", page.If(v.Durability.Reason != "", "%s: %s", v.Durability.State.Label(), v.Durability.Reason))
+	if v.Durability.State == system.NotDurable {
+		a.report(notPersistent, "Data in %s can be lost in a reboot or power failure, even after an fsync: %s.", v.Path, v.Durability.Reason)
+	} else if d, ok := v.Unsupported(); ok {
+		a.report(unsupported, "At %s, %s.", v.Path, d.Reason)
+	}
+	if p := v.ThinPool; p.Overcommitted() {
+		a.report(poolOvercommitted, "The pool has %s for %s of volumes. When it is full, writes to all of them block and then fail.", page.Size(p.SizeBytes), page.Size(p.ProvisionedBytes))
 	}
 	if v.FileSystem == "overlay" {
 		a.report(containerLayer, "%s is in a container's writable layer, not on a mounted volume.", v.Path)
@@ -109,12 +114,7 @@ func (a *analyzer) checkFileSystem() {
 	for _, l := range v.Below {
 		a.details.Add("backed by", page.If(l.FileSystem != "", "%s (%s)", l.FileSystem, l.Via))
 	}
-	switch fs := v.FileSystem; {
-	case system.IsNetwork(fs):
-		a.report(advisory("network-file-system", "Network file systems are not supported for JetStream"), "%s is on %s. Use ext4 or XFS on a block device.", v.Path, fs)
-	case strings.HasPrefix(fs, "fuse"):
-		a.report(advisory("fuse", "The volume is a FUSE file system"), "A user-space process (%s) decides the latency and durability of fsync.", fs)
-	case fs == "btrfs", fs == "zfs", fs == "bcachefs":
+	if fs := v.FileSystem; fs == "btrfs" || fs == "zfs" || fs == "bcachefs" {
 		a.report(advisory("copy-on-write", "Copy-on-write file systems have a slower fsync"), "%s also writes its metadata trees or intent log on each fsync.", fs)
 	}
 	if v.MountPoint == "/" && v.FileSystem != "overlay" {

@@ -31,7 +31,39 @@ func (r *Runner) preflight(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.checkSpace()
+	if err := r.checkSpace(); err != nil {
+		return err
+	}
+	return r.checkThinPools()
+}
+
+// checkThinPools warns of overcommitted pools, and of the space that the run takes from a pool
+// whose free space is unknown. It refuses a run that is larger than the whole pool.
+func (r *Runner) checkThinPools() error {
+	for _, t := range r.targets {
+		pool := t.Facts.ThinPool
+		if pool.Overcommitted() {
+			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes", t, size(pool.SizeBytes), size(pool.ProvisionedBytes))
+		}
+		if pool == nil || pool.FreeBytes != nil {
+			continue
+		}
+		bytes := r.allocation(t)
+		if pool.SizeBytes > 0 && bytes > pool.SizeBytes {
+			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or reduce the run (%s)", t.Facts.Path, size(pool.SizeBytes), size(bytes), r.Hints.LessSpace)
+		}
+		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); this run allocates up to %s in it, until fstrim", t, size(bytes))
+	}
+	return nil
+}
+
+// allocation returns the bytes that the planned rounds take from a thin pool. A file system may give
+// each round new blocks, and without discard the pool does not get them back.
+func (r *Runner) allocation(t *target) (bytes int64) {
+	for _, s := range r.Steps {
+		bytes += int64(max(1, s.Rounds)) * r.need(t.role, []*Step{s}).Bytes
+	}
+	return min(bytes, t.Facts.AvailableBytes)
 }
 
 // checkDistinct rejects a directory that is given twice, and warns of targets that share storage.
@@ -264,6 +296,8 @@ type Space struct {
 	Reserve int64 // bytes that stay free
 	Usable  int64 // free bytes beyond the reserve
 	Needed  int64 // bytes that the steps need
+	// Thin reports that the volume is on a thin pool, where freed blocks stay allocated.
+	Thin bool
 	// ServersInMemory is the number of cluster servers whose stores use this machine's memory.
 	ServersInMemory int
 }
@@ -271,7 +305,7 @@ type Space struct {
 // Space is valid from Driver.Prepare on.
 func (r *Runner) Space() Space {
 	t := r.primary()
-	s := Space{Reserve: r.reserveOn(t), Usable: t.Facts.AvailableBytes - r.reserveOn(t), Needed: r.need(rolePrimary, r.Steps).Bytes}
+	s := Space{Reserve: r.reserveOn(t), Usable: t.Facts.AvailableBytes - r.reserveOn(t), Needed: r.need(rolePrimary, r.Steps).Bytes, Thin: t.Facts.ThinPool != nil}
 	if last := r.targets[len(r.targets)-1]; last.role == roleMemory && last.Facts.InMemory() {
 		s.ServersInMemory = ServersInMemory(r.Steps, len(r.Targets))
 	}

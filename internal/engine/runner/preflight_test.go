@@ -130,3 +130,25 @@ func TestNeed(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckThinPools(t *testing.T) {
+	for name, tt := range map[string]struct {
+		pool      *system.ThinPoolInfo
+		note, err string
+	}{
+		"no pool":            {},
+		"free space known":   {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: 1 << 30, FreeBytes: new(int64(1 << 29))}},
+		"overcommitted":      {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: 4 << 30, FreeBytes: new(int64(1 << 29))}, note: "overcommitted"},
+		"free space unknown": {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30}, note: "allocates up to 30"},
+		"pool too small":     {pool: &system.ThinPoolInfo{SizeBytes: 20 << 20}, err: "may allocate 30"},
+	} {
+		s := &Step{Step: results.Step{Rounds: 3}, Instance: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 10 << 20}}}}
+		run := &results.Run{}
+		r := New(Config{}, Policy{}, []*Step{s}, run)
+		r.primary().Facts = system.Volume{AvailableBytes: 1 << 30, ThinPool: tt.pool}
+		err, notes := r.checkThinPools(), strings.Join(run.Notes, "; ")
+		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) || (notes == "") != (tt.note == "") || !strings.Contains(notes, tt.note) {
+			t.Errorf("%s: error %v and notes %q, want %q and %q", name, err, notes, tt.err, tt.note)
+		}
+	}
+}

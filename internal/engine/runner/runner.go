@@ -64,7 +64,7 @@ type Config struct {
 	// Precondition writes the space that the rounds need before the first of them.
 	Precondition bool
 	// PowerCuts is the result of a power loss test of the volume, or nil.
-	PowerCuts *system.Persistence
+	PowerCuts *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 }

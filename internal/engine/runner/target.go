@@ -199,8 +199,8 @@ func (r *Runner) describeTargets() {
 			}
 		}
 	}
-	if r.PowerCuts != nil && v.Persistence.State != system.NotPersistent {
-		v.Persistence = *r.PowerCuts
+	if r.PowerCuts != nil {
+		v.Durability = *r.PowerCuts
 	}
 	if !UsesCluster(r.Steps) {
 		return

@@ -1,11 +1,11 @@
 package volume
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -21,20 +21,17 @@ const maxLayers = 8
 
 // backingDevices describes the storage beneath a mount.
 type backingDevices struct {
-	device      system.Device
-	below       []system.Layer
-	persistence system.Persistence
-	notes       []string
-	pools       []pool
+	device     system.Device
+	below      []system.Layer
+	durability system.Durability
+	notes      []string
+	pools      []pool
+	thinPool   *system.ThinPoolInfo
 }
 
 func unknownBacking(note string) backingDevices {
-	return backingDevices{persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: note}, notes: []string{note}}
+	return backingDevices{durability: system.Durability{State: system.DurabilityUnknown, Reason: note}, notes: []string{note}}
 }
-
-// durableFileSystems are known to flush the device on fsync. ZFS is excluded, because sync=disabled
-// is not visible in the mount options.
-var durableFileSystems = []string{"ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "bcachefs"}
 
 // backingResolver follows a mount down to its disks.
 type backingResolver struct {
@@ -47,20 +44,26 @@ func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 	if depth > maxLayers {
 		return unknownBacking("too many layers below the file system to follow")
 	}
+	own := classify(m)
 	if (system.Volume{FileSystem: m.FSType}).InMemory() {
-		return backingDevices{persistence: system.Persistence{State: system.NotPersistent, Evidence: m.FSType + " lives in memory alone"}}
+		return backingDevices{durability: own}
 	}
 	var b backingDevices
 	if m.FSType == "overlay" {
 		b = r.overlayBacking(m, depth)
+		if own.State == system.DurabilityUnknown { // the upper directory decides
+			return b
+		}
 	} else {
 		b = r.deviceBacking(m, depth)
 	}
-	if option := noBarrier(m.FSType, filterOptions(m.Options, m.VFSOptions)); option != "" {
-		how := fmt.Sprintf("%s is mounted with %s: an fsync does not wait for the disk", m.FSType, option)
-		b.persistence = system.Persistence{State: system.NotPersistent, Evidence: how}
-	}
+	b.durability = worse(own, b.durability)
 	return b
+}
+
+// classify returns the durability of a mount's type and options.
+func classify(m *mountinfo.Info) system.Durability {
+	return system.ClassifyMount(system.MountType(m.FSType, m.Source), filterOptions(m.Options, m.VFSOptions))
 }
 
 // overlayBacking follows an overlay to its upper directory, which receives all writes.
@@ -74,10 +77,10 @@ func (r backingResolver) overlayBacking(m *mountinfo.Info, depth int) backingDev
 		return unknownBacking("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
 	}
 	b := r.backing(lower, depth+1)
-	layer := system.Layer{Via: "overlay upper directory", FileSystem: lower.FSType, Number: numberOf(lower)}
+	layer := system.Layer{Via: "overlay upper directory", FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}
 	setDevice(&layer, b.device)
 	b.below = append([]system.Layer{layer}, b.below...)
-	b.persistence.Evidence = "the overlay's upper directory: " + b.persistence.Evidence
+	b.durability.Reason = "the overlay's upper directory: " + b.durability.Reason
 	return b
 }
 
@@ -89,12 +92,7 @@ func (r backingResolver) deviceBacking(m *mountinfo.Info, depth int) backingDevi
 	}
 	device := r.describe(number)
 	device.Source = localSource(m)
-	b := r.diskBacking(device, depth)
-	if b.persistence.State == system.PersistenceAssumed && !slices.Contains(durableFileSystems, m.FSType) {
-		how := fmt.Sprintf("whether %s waits for the disk at an fsync is not known here", m.FSType)
-		b.persistence = system.Persistence{State: system.PersistenceUnknown, Evidence: how}
-	}
-	return b
+	return r.diskBacking(device, depth)
 }
 
 // blockNumber returns the device number of a mount. File systems with an anonymous device number
@@ -126,18 +124,17 @@ func localSource(m *mountinfo.Info) string {
 func (r backingResolver) diskBacking(device system.Device, depth int) backingDevices {
 	b := backingDevices{device: device}
 	if (system.Volume{Device: device}).InMemory() {
-		b.persistence = system.Persistence{State: system.NotPersistent, Evidence: device.Disk + " is a disk in memory"}
+		b.durability = system.Durability{State: system.NotDurable, Reason: device.Disk + " is a RAM disk", Source: "the kernel's block device documentation"}
 		return b
 	}
 	if device.Name == "" {
 		note := "the device below is not shown in /proc/diskstats or /sys"
-		b.persistence, b.notes = system.Persistence{State: system.PersistenceUnknown, Evidence: note}, []string{note}
+		b.durability, b.notes = system.Durability{State: system.DurabilityUnknown, Reason: note}, []string{note}
 		return b
 	}
-	how := fmt.Sprintf("nothing known turns flushing of %s off; only a power cut can show that it keeps what it acknowledged", device.Name)
-	b.persistence = system.Persistence{State: system.PersistenceAssumed, Evidence: how}
+	b.durability = system.Durability{State: system.DurabilityAssumed}
 	if device.Kind == system.ThinPool {
-		b.pools = []pool{thinPool(r.sysDir(device.Disk))}
+		b.pools, b.thinPool = []pool{thinPool(r.sysDir(device.Disk))}, r.describeThinPool(device.Disk)
 	}
 	if loopDevice.MatchString(device.Disk) {
 		r.addLoopFile(&b, depth)
@@ -156,13 +153,13 @@ func (r backingResolver) addLoopFile(b *backingDevices, depth int) {
 	}
 	if err != nil {
 		note := fmt.Sprintf("the file behind %s cannot be seen from here", b.device.Disk)
-		b.persistence = worse(b.persistence, system.Persistence{State: system.PersistenceUnknown, Evidence: note})
+		b.durability = worse(b.durability, system.Durability{State: system.DurabilityUnknown, Reason: note})
 		b.notes = append(b.notes, note)
 		return
 	}
 	b.pools = append(b.pools, loopPool(file))
 	next := r.backing(lower, depth+1)
-	b.addBelow(system.Layer{Via: "loop file of " + b.device.Disk, FileSystem: lower.FSType, Number: numberOf(lower)}, next)
+	b.addBelow(system.Layer{Via: "loop file of " + b.device.Disk, FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}, next)
 }
 
 // addSlaves follows a device-mapper or software RAID device to its members.
@@ -186,8 +183,12 @@ func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	b.below = append(append(b.below, layer), next.below...)
 	b.notes = append(b.notes, next.notes...)
 	b.pools = append(b.pools, next.pools...)
-	next.persistence.Evidence = layer.Via + ": " + next.persistence.Evidence
-	b.persistence = worse(b.persistence, next.persistence)
+	b.thinPool = cmp.Or(b.thinPool, next.thinPool)
+	next.durability.Reason = layer.Via + ": " + next.durability.Reason
+	if next.durability.State == system.Unsupported { // JetStream uses the block device, not the file system below it
+		next.durability.State = system.DurabilityUnknown
+	}
+	b.durability = worse(b.durability, next.durability)
 }
 
 // setDevice sets the layer's device unless d is unknown.
@@ -197,21 +198,10 @@ func setDevice(l *system.Layer, d system.Device) {
 	}
 }
 
-// worse returns the more severe of p and q.
-func worse(p, q system.Persistence) system.Persistence {
-	if severity(q) > severity(p) {
+// worse returns the more severe of p and q, or p if they are equally severe.
+func worse(p, q system.Durability) system.Durability {
+	if q.State.Risk() > p.State.Risk() || p.State == system.DurabilityAssumed && q.State == system.DurabilityUnknown {
 		return q
 	}
 	return p
-}
-
-func severity(p system.Persistence) int {
-	switch p.State {
-	case system.NotPersistent:
-		return 2
-	case system.PersistenceAssumed, system.PersistenceTested:
-		return 0
-	default:
-		return 1
-	}
 }

@@ -3,11 +3,13 @@ package volume
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/moby/sys/mountinfo"
 
 	"storebench/results/system"
 )
@@ -122,11 +124,42 @@ func TestThinPool(t *testing.T) {
 		fakeDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
 		number, _ := k.numberOf(tt.disk)
 		b := backingResolver{nil, k}.diskBacking(k.describe(number), 0)
-		f := system.Volume{Below: b.below, SizeBytes: 4 << 30, AvailableBytes: tt.available}
+		f := system.Volume{ThinPool: b.thinPool, SizeBytes: 4 << 30, AvailableBytes: tt.available}
 		addPools(&f, b.pools)
 		notes := strings.Join(f.Notes, "")
 		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.FreeSpace().Available(), notes, tt.want, tt.note)
+		}
+	}
+}
+
+func TestThinPoolOvercommitIsVisibleWithoutRoot(t *testing.T) {
+	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
+	k.addDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc-tpool", "size", "409600", "holders/dm-2/x", "", "holders/dm-3/x", "")
+	k.addDevice(t, "252:2", "virtual/block/dm-2", "dm/uuid", "LVM-abc-pool", "size", "409600")
+	k.addDevice(t, "252:3", "virtual/block/dm-3", "dm/uuid", "LVM-def", "size", "20971520")
+	if got := k.describeThinPool("dm-1"); got.SizeBytes != 200<<20 || got.ProvisionedBytes != 10<<30 || !got.Overcommitted() {
+		t.Errorf("got %+v, want 10 GiB on 200 MiB", got)
+	}
+}
+
+// The recorded lines are what a pod sees of real storage stacks. Each follows "# NAME DURABILITY".
+func TestClassifyRecordedMounts(t *testing.T) {
+	text, err := os.ReadFile("testdata/stacks.mountinfo")
+	if err != nil {
+		t.Fatal(err)
+	}
+	records := regexp.MustCompile(`(?m)^# (\S+) (\S+)\n(\d.*)$`).FindAllStringSubmatch(string(text), -1)
+	if len(records) < 6 {
+		t.Fatalf("found %d recorded mounts, want at least 6", len(records))
+	}
+	for _, record := range records {
+		mounts, err := mountinfo.GetMountsFromReader(strings.NewReader(record[3]), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := classify(mounts[0]); string(got.State) != record[2] {
+			t.Errorf("%s: got %+v, want %s", record[1], got, record[2])
 		}
 	}
 }
@@ -168,7 +201,7 @@ func TestDmsetupHangs(t *testing.T) {
 func TestRAMDiskIsNotPersistent(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
 	k.addDevice(t, "251:0", "virtual/block/zram0")
-	if got := (backingResolver{nil, k}).diskBacking(k.describe(deviceNumber{251, 0}), 0).persistence; got.State != system.NotPersistent {
-		t.Errorf("got %+v, want %s", got, system.NotPersistent)
+	if got := (backingResolver{nil, k}).diskBacking(k.describe(deviceNumber{251, 0}), 0).durability; got.State != system.NotDurable {
+		t.Errorf("got %+v, want %s", got, system.NotDurable)
 	}
 }

@@ -42,7 +42,7 @@ func deviceKind(dir string) string {
 	name := filepath.Base(dir)
 	if uuid, err := os.ReadFile(filepath.Join(dir, "dm/uuid")); err == nil {
 		prefix, _, _ := strings.Cut(string(uuid), "-")
-		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") {
+		if strings.HasSuffix(strings.TrimSpace(string(uuid)), "-tpool") || strings.HasSuffix(linux.ReadString(filepath.Join(dir, "dm/name")), "-thinpool-pool") { // LVM, Stratis
 			return system.ThinPool
 		}
 		return cmp.Or(kindByUUID[prefix], "device mapper")

@@ -20,8 +20,8 @@ func Inspect(dir string) (system.Volume, error) {
 		return system.Volume{}, err
 	}
 	info := system.Volume{
-		Path:        path,
-		Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "the file system below could not be found out"},
+		Path:       path,
+		Durability: system.Durability{State: system.DurabilityUnknown, Reason: "the file system could not be determined"},
 	}
 	if err := addSpace(&info, path); err != nil {
 		return system.Volume{}, err
@@ -72,8 +72,9 @@ func InspectMountTable(dir string) (system.Volume, error) {
 	if mount == nil {
 		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}
-	v := system.Volume{Path: path, Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "the volume was not asked"}}
+	v := system.Volume{Path: path, Durability: system.Durability{State: system.DurabilityUnknown, Reason: "the devices below the file system were not inspected"}}
 	setMount(&v, mount)
+	v.Durability = worse(classify(mount), v.Durability)
 	if mount.Major != 0 {
 		v.Device = hostKernel.describe(deviceNumber{uint32(mount.Major), uint32(mount.Minor)})
 		v.Device.Source = localSource(mount)
@@ -83,7 +84,7 @@ func InspectMountTable(dir string) (system.Volume, error) {
 
 func setMount(v *system.Volume, m *mountinfo.Info) {
 	v.MountPoint = m.Mountpoint
-	v.FileSystem = m.FSType
+	v.FileSystem = system.MountType(m.FSType, m.Source)
 	v.Number = numberOf(m)
 	v.MountOptions = filterOptions(m.Options, m.VFSOptions)
 }
@@ -119,7 +120,8 @@ func addMount(v *system.Volume, mounts mountTable) {
 	backing := backingResolver{mounts, hostKernel}.backing(m, 0)
 	v.Device = backing.device
 	v.Below = backing.below
-	v.Persistence = backing.persistence
+	v.Durability = backing.durability
+	v.ThinPool = backing.thinPool
 	v.Notes = append(v.Notes, backing.notes...)
 	addPools(v, append(backing.pools, quotaPools(v.Path, v.Device)...))
 }

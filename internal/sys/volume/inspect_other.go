@@ -17,8 +17,8 @@ func Inspect(dir string) (system.Volume, error) {
 		return system.Volume{}, err
 	}
 	info := system.Volume{
-		Path:        path,
-		Persistence: system.Persistence{State: system.PersistenceUnknown, Evidence: "only looked at on Linux"},
+		Path:       path,
+		Durability: system.Durability{State: system.DurabilityUnknown, Reason: "only looked at on Linux"},
 		Notes: []string{fmt.Sprintf(
 			"on %s the device, the mount options and persistence are not looked at; only Linux shows them", runtime.GOOS)},
 	}

@@ -119,12 +119,12 @@ func TestPersistence(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := inspect(t, test.mount(t)).Persistence
-			want := system.PersistenceAssumed
+			got := inspect(t, test.mount(t)).Durability
+			want := system.DurabilityAssumed
 			if test.volatile {
-				want = system.NotPersistent
+				want = system.NotDurable
 			}
-			if got.State != want || !strings.Contains(got.Evidence, test.how) || got.Evidence == "" {
+			if got.State != want || !strings.Contains(got.Reason, test.how) || got.Reason == "" {
 				t.Errorf("got %+v, want %s because of %q", got, want, test.how)
 			}
 		})

@@ -4,21 +4,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"storebench/results/system"
 )
 
-// plainOptions are the mount options without a value that affect performance or durability.
-// Unlisted options are dropped, because they may contain user names, passwords, addresses and
-// paths.
+// plainOptions are the mount options without a value that affect performance. Options
+// that are neither listed nor in system.MountRules are dropped, because they may contain user
+// names, passwords, addresses and paths.
 var plainOptions = strings.Fields(`
 	rw ro sync async dirsync
 	noatime relatime nodiratime strictatime lazytime
-	barrier nobarrier volatile
+	barrier
 	discard nodiscard delalloc nodelalloc
 	auto_da_alloc noauto_da_alloc dioread_nolock dioread_lock
 	journal_checksum journal_async_commit
 	dax ssd nossd ssd_spread nodatacow nodatasum autodefrag flushoncommit
 	wsync inode32 inode64 largeio
-	hard soft direct_io writeback_cache
+	hard direct_io writeback_cache
 `)
 
 // valuedOptions are the corresponding options with a value.
@@ -52,32 +54,12 @@ func filterOptions(groups ...string) []string {
 }
 
 func allowedOption(option string) bool {
+	if slices.ContainsFunc(system.MountRules(), func(r system.MountRule) bool { return slices.Contains(r.Options, option) }) {
+		return true
+	}
 	name, value, valued := strings.Cut(option, "=")
 	if !valued {
 		return slices.Contains(plainOptions, name)
 	}
 	return slices.Contains(valuedOptions, name) && safeValue.MatchString(value)
-}
-
-// noBarrier returns the option that disables the device cache flush on fsync, or "". Sources: the
-// kernel's Documentation/filesystems for ext4, f2fs and overlayfs; xfs(5) before Linux 4.19;
-// btrfs(5).
-func noBarrier(fsType string, options []string) string {
-	var off []string
-	switch fsType {
-	case "ext3", "ext4", "reiserfs":
-		off = []string{"nobarrier", "barrier=0", "barrier=none"}
-	case "xfs", "btrfs":
-		off = []string{"nobarrier"}
-	case "f2fs":
-		off = []string{"nobarrier", "fsync_mode=nobarrier"}
-	case "overlay":
-		off = []string{"volatile", "fsync=volatile"}
-	}
-	for _, option := range options {
-		if slices.Contains(off, option) {
-			return option
-		}
-	}
-	return ""
 }

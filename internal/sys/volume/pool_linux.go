@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -133,13 +134,39 @@ func thinPool(dir string) pool {
 	}
 }
 
+// describeThinPool returns the sizes of the thin pool with the given kernel name. sysfs shows them
+// to any user.
+func (k kernel) describeThinPool(name string) *system.ThinPoolInfo {
+	const sectorBytes = 512
+	dir := k.sysDir(name)
+	p := &system.ThinPoolInfo{SizeBytes: sectorBytes * readNumber(filepath.Join(dir, "size"))}
+	holders, _ := os.ReadDir(filepath.Join(dir, "holders"))
+	for _, holder := range holders {
+		volume := k.sysDir(holder.Name())
+		if !strings.HasSuffix(linux.ReadString(filepath.Join(volume, "dm/uuid")), "-pool") { // LVM's alias of the pool
+			p.ProvisionedBytes += sectorBytes * readNumber(filepath.Join(volume, "size"))
+		}
+	}
+	return p
+}
+
 // addPools limits the volume's free space to that of its pools.
 func addPools(v *system.Volume, pools []pool) {
-	free, known := limitByPools(v.FreeSpace(), pools)
+	free := v.FreeSpace()
+	for _, p := range pools {
+		poolFree, known := p()
+		if !known {
+			continue
+		}
+		if poolFree.Pool == system.ThinPool && v.ThinPool != nil && v.ThinPool.FreeBytes == nil {
+			v.ThinPool.FreeBytes = &poolFree.Bytes
+		}
+		free = limitByPool(free, poolFree)
+	}
 	if free.Pool != "" {
 		v.SizeBytes, v.FreeBytes, v.AvailableBytes, v.Pool = free.Size, free.Bytes, free.Bytes, free.Pool
 	}
-	if !known && v.Thin() {
-		v.Notes = append(v.Notes, "what its thin pool has left is not known without root and dmsetup; a full pool stops all of its volumes, and lvs shows it")
+	if v.ThinPool != nil && v.ThinPool.FreeBytes == nil {
+		v.Notes = append(v.Notes, "the free space of the thin pool is not known without root and dmsetup; check it with lvs")
 	}
 }

@@ -11,17 +11,12 @@ import (
 // unavailable.
 type pool func() (free system.Free, known bool)
 
-// limitByPools limits a file system's free space to that of its pools.
-func limitByPools(f system.Free, pools []pool) (_ system.Free, allKnown bool) {
-	allKnown = true
-	for _, p := range pools {
-		free, known := p()
-		if known && free.Bytes < f.Bytes {
-			f.Bytes, f.Size, f.Pool = free.Bytes, min(f.Size, free.Size), free.Pool
-		}
-		allKnown = allKnown && known
+// limitByPool limits a file system's free space to that of a pool.
+func limitByPool(f, pool system.Free) system.Free {
+	if pool.Bytes < f.Bytes {
+		f.Bytes, f.Size, f.Pool = pool.Bytes, min(f.Size, pool.Size), pool.Pool
 	}
-	return f, allKnown
+	return f
 }
 
 // FreeSpace returns the free space of the volume of dir, or of an underlying pool if that has less.
@@ -33,7 +28,11 @@ func FreeSpaceFunc(dir string) func() (system.Free, error) {
 	pools := poolsBelow(dir)
 	return func() (system.Free, error) {
 		free, err := fileSystemSpace(dir)
-		free, _ = limitByPools(free, pools)
+		for _, p := range pools {
+			if poolFree, known := p(); known {
+				free = limitByPool(free, poolFree)
+			}
+		}
 		return free, err
 	}
 }

@@ -38,7 +38,7 @@ func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Ru
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: results.Tool{Name: results.ToolName, Version: "test"}, ID: "1",
 		Started: Started, Ended: Started.Add(time.Minute), MaxDuration: 60,
-		Volume: system.Volume{Path: "/data", FileSystem: "ext4", Persistence: system.Persistence{State: system.PersistenceAssumed}},
+		Volume: system.Volume{Path: "/data", FileSystem: "ext4", Durability: system.Durability{State: system.DurabilityAssumed}},
 		Profile: profiles.Profile{Name: "test", Steps: []profiles.Step{
 			{Name: "disk", Probe: "disk"},
 		}},
