@@ -142,7 +142,7 @@ func TestCheckThinPools(t *testing.T) {
 		"free space unknown": {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30}, note: "allocates up to 30"},
 		"pool too small":     {pool: &system.ThinPoolInfo{SizeBytes: 20 << 20}, err: "may allocate 30"},
 	} {
-		s := &Step{Step: results.Step{Rounds: 3}, Instance: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 10 << 20}}}}
+		s := &Step{Instance: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 30 << 20}}}}
 		run := &results.Run{}
 		r := New(Config{}, Policy{}, []*Step{s}, run)
 		r.primary().Facts = system.Volume{AvailableBytes: 1 << 30, ThinPool: tt.pool}
