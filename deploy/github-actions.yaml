@@ -1,7 +1,7 @@
-# GitHub Actions: check storage classes of a cluster, each night and by hand, and fail
-# when one fails, is inconclusive, or became slower than its baseline. Copy it to .github/workflows/ of any
-# repository, and put in your classes, your image and how your runner reaches the cluster.
-# A baseline is a run of an earlier night, from the files that this leaves: commit it as baselines/gp3.json.zst.
+# A GitHub Actions workflow that checks storage classes every night. It fails if a class fails,
+# has no result, or has regressed from its baseline. Copy it to .github/workflows/ and set the
+# image, the classes and the cluster access. To add a baseline, commit a run from the artifacts as
+# baselines/CLASS.json.zst.
 name: storage classes
 on:
   workflow_dispatch:
@@ -10,46 +10,34 @@ on:
 permissions:
   contents: read
 env:
-  IMAGE: storebench:1.0 # yours: that of a release, or what deploy/Containerfile builds
+  STOREBENCH_IMAGE: storebench:1.0 # a release, or a build of deploy/Containerfile
   CLASSES: gp3,premium
 jobs:
   check:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6 # for the baselines
-      - name: take the program out of the image
+      - name: Extract storebench from the image
+        run: docker cp "$(docker create "$STOREBENCH_IMAGE"):/storebench" "$RUNNER_TEMP/storebench"
+      # Add a step that writes a kubeconfig here.
+      - name: Check the classes
         run: |
-          container=$(docker create "$IMAGE")
-          docker cp "$container:/storebench" "$RUNNER_TEMP/storebench"
-          docker rm "$container"
-      # Here comes how this runner gets a kubeconfig.
-      - name: check each class
+          "$RUNNER_TEMP/storebench" k8s check --storage-class "$CLASSES" --size 20Gi --dir runs \
+            -o classes.json -o classes.xml -o classes.md
+      - name: Test for regressions
         run: |
-          codes=
-          for class in ${CLASSES//,/ }; do
-            dir=runs/$class
-            mkdir -p "$dir"
-            code=0
-            "$RUNNER_TEMP/storebench" k8s check --storage-class "$class" --size 20Gi --image "$IMAGE" --dir "$dir" -o text -o markdown="$dir/answer.md" || code=$?
-            cat "$dir/answer.md" >>"$GITHUB_STEP_SUMMARY" || true # without a cluster there is no answer
-            codes="$codes $code"
-            for run in "$dir"/*.json.zst; do
-              [ -e "$run" ] || continue # a class without an answer has no run, and its code says so
-              "$RUNNER_TEMP/storebench" report "$run" --fail-on never -o junit="$run.xml" -o html="$run.html"
-              if [ -e "baselines/$class.json.zst" ]; then
-                code=0
-                "$RUNNER_TEMP/storebench" compare "baselines/$class.json.zst" "$run" --fail-on-regression 20% -o markdown="$run.compared.md" || code=$?
-                cat "$run.compared.md" >>"$GITHUB_STEP_SUMMARY" || true # what cannot be compared has no answer
-                codes="$codes $code"
-              fi
-            done
+          jq -r '.candidates[] | "\(.name) \(.runs[0].file)"' classes.json | while read -r class run; do
+            if [ -e "baselines/$class.json.zst" ]; then
+              "$RUNNER_TEMP/storebench" compare "baselines/$class.json.zst" "$run" --fail-on-regression 20%
+            fi
           done
-          # One fail decides (3), whatever is inconclusive (4) or could not be read.
-          for code in 3 1 2 130 4; do
-            case "$codes " in *" $code "*) exit "$code" ;; esac
-          done
+      - name: Publish the summary
+        if: always() && hashFiles('classes.md') != ''
+        run: cat classes.md >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v6
         if: always()
         with:
-          name: storebench-runs
-          path: runs
+          name: storebench
+          path: |
+            runs
+            classes.*

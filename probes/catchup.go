@@ -193,9 +193,14 @@ func (p *Catchup) fit(limits Limits) string {
 		p.StreamSize.Human(), requested.Human())
 }
 
+// ServerMemory estimates the peak memory of the three servers together, in bytes.
+func (p *Catchup) ServerMemory() int64 {
+	return natscluster.Size * (int64(p.StreamSize) + fitServerMemory)
+}
+
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
-	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + natscluster.Size*(int64(p.StreamSize)+fitServerMemory)
+	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + p.ServerMemory()
 	speed := measure.Size(fitSpeed)
 	if p.Bandwidth > 0 {
 		speed = min(speed, measure.Size(p.Bandwidth))

@@ -39,8 +39,10 @@ type checkFlags struct {
 	out      outputs
 }
 
-func newCheck() *cobra.Command {
-	f := &checkFlags{}
+func newCheck() *cobra.Command { return new(checkFlags).command() }
+
+// command returns the check command with its flags bound to f.
+func (f *checkFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DIR",
 		Short: "Check whether a volume can sustain a JetStream workload",

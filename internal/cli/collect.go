@@ -18,6 +18,7 @@ import (
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
+	"storebench/results/render"
 )
 
 func newCollect() *cobra.Command {
@@ -30,7 +31,9 @@ func newCollect() *cobra.Command {
 jobs of storebench k8s manifests. Without LOG it reads stdin. Each run is saved in its own
 file, and the volumes are ranked as by storebench compare.
 
-Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no run.`,
+Exit codes: 0 every run passes, 1 a run is damaged or cannot be saved, 2 the logs
+contain no run, 3 a volume fails, 4 a run is inconclusive. A pod that never started
+has no log and goes unnoticed; storebench k8s check reports it.`,
 		Example: `  mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
@@ -52,7 +55,7 @@ Exit codes: 0 done, 1 a run is damaged or cannot be saved, 2 the logs hold no ru
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".", "where the runs are saved")
-	out.addTo(cmd, pageFormats)
+	out.addTo(cmd, render.ComparisonNames())
 	return cmd
 }
 
@@ -62,7 +65,7 @@ const findDirectory = "find-directory"
 // sendDirectory runs in a worker and returns an error unless dir is a directory.
 func sendDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return usagef("--dir %s: no such directory; make it first", dir)
+		return usagef("--dir %s: no such directory", dir)
 	}
 	return nil
 }
@@ -111,11 +114,15 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 	if err != nil {
 		return err
 	}
+	c.RequireAll()
 	c.Warnings = warnings
 	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
 		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.Command("storebench", "compare", "-v", dir)}}
 	}
-	return errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparison(c)))...)
+	if err := errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparison(c)))...); err != nil {
+		return err
+	}
+	return statusExitError(*c.Status, false)
 }
 
 // safeName matches the run IDs and labels that may become part of a file name. They are untrusted.

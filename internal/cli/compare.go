@@ -39,8 +39,9 @@ labels (check --label class=gp3), or else by path, device and host. With
 --reference, every other volume is tested for changes against that one.
 
 Exit codes: 0 done, 1 tool error or an unreadable file among many, 2 usage or
-nothing to compare; with --fail-on-regression also 3 regression and
-4 inconclusive.`,
+nothing to compare. A ranking exits 3 if every candidate fails, and 4 if none
+can be recommended. --fail-on-regression exits 3 on a regression, and 4 if that
+is inconclusive.`,
 		Example: `  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
   storebench compare runs -o volumes.html
@@ -103,7 +104,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 		return err
 	}
 	var code error
-	if c.Threshold != nil {
+	if c.Status != nil {
 		code = statusExitError(*c.Status, false)
 	}
 	if unread != nil && exitCode(code) != exitFail {

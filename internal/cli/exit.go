@@ -88,7 +88,7 @@ func statusExitError(s results.Status, failOnWarn bool) error {
 	switch {
 	case s == results.Fail, s == results.Warn && failOnWarn:
 		return codeError(exitFail)
-	case s == results.Inconclusive:
+	case s == results.Inconclusive, s == results.Incomplete:
 		return codeError(exitInconclusive)
 	}
 	return nil

@@ -1,53 +1,52 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/engine"
+	"storebench/internal/input"
+	"storebench/internal/k8s"
 	"storebench/internal/k8s/manifest"
 	"storebench/profiles"
 	"storebench/results/compare"
 )
 
-// finishedJobTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
-const finishedJobTTL = 24 * time.Hour
-
 func newK8s() *cobra.Command {
-	return newParent("k8s", "Choose a storage class of a Kubernetes cluster, and watch its volumes", newK8sCheck(), newManifests(), newCollect())
+	return newParent("k8s", "Check the storage classes of a Kubernetes cluster, or monitor its volumes", newK8sCheck(), newManifests(), newCollect())
 }
 
+// manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
+const manifestTTL = 24 * time.Hour
+
 func newManifests() *cobra.Command {
-	var o manifest.Options
+	var f jobFlags
 	var s manifest.Sidecar
-	var watch, together bool
-	var startAt string
+	var watch bool
 	cmd := &cobra.Command{
 		Use:   "manifests {--storage-class CLASS[,CLASS...] | --watch} --image IMAGE [-- FLAG...]",
-		Short: "Write a job for each storage class, or a sidecar that runs storebench monitor",
-		Long: `Write a Job for each storage class, and with --node or --zone for each of these. Nothing
-is sent anywhere: the manifests go to stdout. storebench k8s check does all that follows.
+		Short: "Print a job for each storage class, or a sidecar that runs storebench monitor",
+		Long: `Print the jobs of storebench k8s check without contacting a cluster. Flags after
+-- are passed to storebench check. Each pod has an ephemeral claim. Its exit code
+and termination message give the verdict, and its log contains the run for
+storebench k8s collect.
 
-The pod has a claim of its own, which Kubernetes removes with it. It does
-not run as root, and its requests are its limits. Its exit code is the verdict's,
-its termination message says why, and its log holds the run for storebench k8s collect.
-What follows two dashes goes to storebench check.
+With --together, each job checks its volume twice: alone, and then concurrently
+with all others. storebench compare --interference tests these runs for a
+shared backend.
 
-With --together each job checks its volume twice: alone, in its turn, and then at the
-same moment as all others. storebench compare --interference says from these runs
-whether the volumes slow each other down, as those do that share a backend.
-
-With --watch it writes a patch that adds storebench monitor to the pods of a StatefulSet
-of nats-servers, on their own volumes. The pods restart one after the other. What
-follows two dashes then goes to storebench monitor.`,
+With --watch, print a patch that adds storebench monitor to the pods of a
+nats-server StatefulSet. Applying it causes a rolling restart. Flags after --
+are then passed to storebench monitor.`,
 		Example: `  storebench k8s manifests --storage-class gp3,premium --size 20Gi --image storebench:1.0 | kubectl apply -f -
-  storebench k8s manifests --storage-class local-path --node worker-1,worker-2 --image storebench:1.0 -- --server-version 2.12.4
   kubectl get jobs -l app.kubernetes.io/name=storebench --watch
   mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
@@ -63,163 +62,190 @@ follows two dashes then goes to storebench monitor.`,
   storebench k8s manifests --watch --statefulset nats --volume nats-js --image storebench:1.0 >sidecar.yaml
   kubectl patch statefulset nats --patch-file sidecar.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if dash := cmd.ArgsLenAtDash(); len(args) > 0 && dash != 0 {
-				return usagef("%q: flags of storebench check or monitor stand after two dashes", args[0])
+			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+				return usagef("unexpected argument %q: flags of storebench check or monitor go after --", args[0])
 			}
-			if err := checkPods(o); err != nil {
-				return err
-			}
+			f.Args, f.TTL = args, manifestTTL
 			if err := checkManifestFlags(cmd.Flags(), watch); err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("start-at") && !together {
-				return usagef("--start-at goes with --together; of a single check it stands after two dashes")
+			if err := f.load(cmd); err != nil {
+				return err
 			}
 			if watch {
-				s.Args, s.Image, s.Namespace = args, o.Image, o.Namespace
-				if cmd.Flags().Changed("cpu") {
-					s.CPU = o.CPU
+				s.Args, s.Image, s.Namespace, s.Overrides = args, f.Image, f.Namespace, f.Overrides
+				if err := manifest.WriteSidecar(io.Discard, s); err != nil {
+					return asUsage(err)
 				}
-				if cmd.Flags().Changed("memory") {
-					s.Memory = o.Memory
-				}
-				return writeBuffered(cmd, func(w io.Writer) error { return manifest.WriteSidecar(w, s) })
+				return manifest.WriteSidecar(cmd.OutOrStdout(), s)
 			}
-			o.Args, o.Keep = args, finishedJobTTL
-			if together {
-				if err := scheduleTurns(&o, startAt); err != nil {
-					return err
-				}
+			if err := f.parseCheckArgs(cmd.Context(), nil); err != nil {
+				return err
 			}
-			return writeBuffered(cmd, func(w io.Writer) error { return manifest.Write(w, o) })
+			jobs, err := f.jobs()
+			if err != nil {
+				return err
+			}
+			return manifest.Write(cmd.OutOrStdout(), jobs...)
 		},
 	}
 	flags := cmd.Flags()
-	addPodFlags(flags, &o)
-	flags.Lookup("cpu").Usage += "; the default for the sidecar is 100m"
-	flags.Lookup("memory").Usage += "; the default for the sidecar is 128Mi"
-	flags.StringVar(&o.Namespace, "namespace", "", "namespace (default: that of kubectl's context)")
-	flags.DurationVar(&o.Deadline, "deadline", 15*time.Minute, "how long a job may take, including the wait for its volume")
-	addTogetherFlags(flags, &together, &startAt)
-	flags.BoolVar(&watch, "watch", false, "write a sidecar for running nats-servers instead of jobs")
-	addSidecarFlags(flags, &s)
+	f.addTo(flags)
+	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume")
+	flags.BoolVar(&watch, "watch", false, "print a sidecar for running nats-servers instead of jobs")
+	flags.StringVar(&s.StatefulSet, "statefulset", "nats", "with --watch: `NAME` of the nats-server StatefulSet")
+	flags.StringVar(&s.Volume, "volume", "nats-js", "with --watch: `NAME` of the JetStream volume in the pod")
+	flags.Int64Var(&s.User, "user", 0, "with --watch: `UID` of nats-server (see kubectl exec nats-0 -c nats -- id -u)")
+	flags.BoolVar(&s.Ready, "ready", false, "with --watch: mark the pod as not ready while its volume hangs")
 	return cmd
 }
 
-// addPodFlags adds the flags that select the volumes and configure the pods.
-func addPodFlags(flags *pflag.FlagSet, o *manifest.Options) {
-	flags.StringSliceVar(&o.Classes, "storage-class", nil, "storage classes to check")
-	flags.StringVar(&o.Image, "image", os.Getenv(imageEnv), "container image with storebench as its entry point; deploy/Containerfile builds one (default: $"+imageEnv+")")
-	flags.StringVar(&o.Size, "size", "20Gi", "size of the claims; some classes are faster when larger, so use the size that the server will have")
-	flags.StringSliceVar(&o.Nodes, "node", nil, "one job for each of these nodes")
-	flags.StringSliceVar(&o.Zones, "zone", nil, "one job for each of these zones")
-	flags.StringVar(&o.Profile, "profile", "raft", "what is asked of the volumes: a built-in profile")
-	flags.StringVar(&o.CPU, "cpu", "2", "CPUs of a pod, as request and as limit")
-	flags.StringVar(&o.Memory, "memory", "4Gi", "memory of a pod, as request and as limit")
-	flags.StringVar(&o.PeerMemory, "peer-memory", "2Gi", "how much of this memory the Raft servers that are not on the volume may use")
+// checkManifestFlags rejects job flags with --watch, and sidecar flags without it.
+func checkManifestFlags(flags *pflag.FlagSet, watch bool) error {
+	format, others := "--%s requires --watch", []string{"statefulset", "volume", "user", "ready"}
+	if watch {
+		format, others = "--%s cannot be used with --watch", []string{"storage-class", "size", "node", "zone", "profile", "deadline", "together", "start-at"}
+	}
+	if i := slices.IndexFunc(others, flags.Changed); i >= 0 {
+		return usagef(format, others[i])
+	}
+	return nil
 }
 
-func addTogetherFlags(flags *pflag.FlagSet, together *bool, startAt *string) {
-	flags.BoolVar(together, "together", false, "check each volume alone, one after the other, and then all at the same time")
-	flags.StringVar(startAt, "start-at", "+5m", "with --together: when the first check begins; by then all pods must have their volumes and the image")
+// jobFlags are the flags that k8s check and k8s manifests share.
+type jobFlags struct {
+	manifest.Options
+	overrides string
+	together  bool
+	startAt   string
+
+	request *engine.Request // the check that each pod runs; set by parseCheckArgs
 }
 
 // imageEnv is the environment variable with the default of --image.
 const imageEnv = "STOREBENCH_IMAGE"
 
-// checkPods validates the image and the profile.
-func checkPods(o manifest.Options) error {
-	if o.Image == "" {
-		return usagef("--image is missing: name the container image with storebench, such as registry.example.com/storebench:1.0; docker build -f deploy/Containerfile makes one, and the nodes must be able to pull it")
-	}
-	if !slices.Contains(profiles.Names(), o.Profile) {
-		return usagef("--profile %q: the image has only the built-in ones: %q", o.Profile, profiles.Names())
-	}
-	return nil
+func (f *jobFlags) addTo(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&f.Classes, "storage-class", nil, "`LIST` of storage classes to check")
+	flags.StringVar(&f.Image, "image", os.Getenv(imageEnv), "container `IMAGE` with storebench as its entry point (default: $"+imageEnv+")")
+	flags.StringVarP(&f.Namespace, "namespace", "n", "", "`NAME` of the namespace (default: that of kubectl's context)")
+	flags.StringVar(&f.Size, "size", "20Gi", "`SIZE` of each claim; use the production size, because it determines the speed of some classes")
+	flags.StringSliceVar(&f.Nodes, "node", nil, "check each class on each node in this `LIST`")
+	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
+	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile")
+	flags.StringVar(&f.overrides, "overrides", "", "merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; the container is named "+manifest.Container)
+	flags.BoolVar(&f.together, "together", false, "check each volume alone and then all concurrently, to detect a shared backend")
+	flags.StringVar(&f.startAt, "start-at", "+5m", "with --together: `TIME` of the first check; all pods must have started by then")
 }
 
-// turnMargin is added to a check's budget for container startup and preflight, which must not
-// overlap with another volume's turn.
+// load validates the flags and reads the overrides.
+func (f *jobFlags) load(cmd *cobra.Command) (err error) {
+	switch {
+	case f.Image == "":
+		return usagef("--image is missing: name a storebench image that the nodes can pull; deploy/Containerfile builds one")
+	case !slices.Contains(profiles.Names(), f.Profile):
+		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
+	case cmd.Flags().Changed("start-at") && !f.together:
+		return usagef("--start-at requires --together")
+	case f.overrides == "":
+		return rejectEmpty(cmd, "overrides")
+	}
+	f.Overrides, err = readOverrides(cmd.Context(), f.overrides)
+	return err
+}
+
+// maxOverrides exceeds the size of any object that Kubernetes stores.
+const maxOverrides = 2 << 20
+
+// readOverrides returns value if it is an inline object, and otherwise the file that it names.
+func readOverrides(ctx context.Context, value string) ([]byte, error) {
+	if strings.HasPrefix(strings.TrimSpace(value), "{") {
+		return []byte(value), nil
+	}
+	file, err := input.Open(ctx, value, "overrides")
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(file, maxOverrides+1))
+	if len(data) > maxOverrides {
+		return nil, usagef("--overrides %s: the file is too large", value)
+	}
+	return data, err
+}
+
+// localCheckFlags are the flags of check that name files or servers outside the pod.
+var localCheckFlags = []string{
+	"output", "json", "target", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "powercut", "workload-from", "creds",
+}
+
+// timedCheckFlags are the flags of check that conflict with a job's deadline or exit code.
+var timedCheckFlags = []string{"start-at", "fail-on", "precondition"}
+
+// turnMargin is added to a check's budget for container startup and preflight.
 const turnMargin = 30 * time.Second
 
-// scheduleTurns sets the start time and turn length for --together.
-func scheduleTurns(o *manifest.Options, startAt string) error {
-	profile, err := profiles.Load(o.Profile)
-	if err != nil {
-		return err
-	}
-	if profile.Rounds < compare.MinRounds {
-		return usagef("--profile %s has %d rounds, and it takes %d to say whether volumes slow each other down: take raft, with -- --probe fsync,block-write --duration 30s for a short check", o.Profile, profile.Rounds, compare.MinRounds)
-	}
-	if o.Turn, err = turnDuration(*o); err != nil {
-		return err
-	}
-	if o.Start, err = parseStart(startAt, time.Now()); err != nil {
-		return err
-	}
-	o.Deadline += time.Until(o.Start)
-	return nil
-}
-
-// turnDuration returns the maximum duration of a check. It validates the flags after "--".
-func turnDuration(o manifest.Options) (time.Duration, error) {
-	check := newCheck()
+// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the request and
+// the schedule. It also rejects the flags named in reserved.
+func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err error) {
+	var flags checkFlags
+	check := flags.command()
+	check.SetContext(ctx)
 	normalizeDurations(check)
-	if err := check.ParseFlags(o.Args); err != nil {
-		return 0, usagef("after the two dashes: %w", flagError(check, err))
+	if err := check.ParseFlags(f.Args); err != nil {
+		return usagef("after --: %w", flagError(check, err))
 	}
 	if args := check.Flags().Args(); len(args) > 0 {
-		return 0, usagef("after the two dashes: %q is no flag, and the pod has its directory", args[0])
+		return usagef("after --: unexpected argument %q; the pod checks its own volume", args[0])
 	}
-	if check.Flags().Changed("profile") {
-		return 0, usagef("--profile stands before the two dashes")
+	if f.together {
+		reserved = timedCheckFlags
 	}
-	for _, name := range []string{"start-at", "fail-on", "precondition"} {
-		if check.Flags().Changed(name) {
-			return 0, usagef("--%s cannot stand after the two dashes here: each check has its turn", name)
+	for _, name := range slices.Concat(localCheckFlags, reserved, []string{"profile"}) {
+		switch {
+		case !check.Flags().Changed(name):
+		case name == "profile", name == "output", name == "fail-on" && !f.together:
+			return usagef("--%s is not supported after --: put it before", name)
+		case name == "workload-from":
+			return usagef("--workload-from is not supported after --: pass the flags that storebench plan --requirements --workload-from prints")
+		default:
+			return usagef("--%s is not supported after --", name)
 		}
 	}
-	profile, err := profiles.Load(o.Profile)
-	if err != nil {
-		return 0, err
-	}
-	profile.Workload.Sync = cmp.Or(check.Flags().Lookup("sync").Value.String(), profile.Workload.Sync)
-	profile.Resolve(false) // sync always takes longer
-	budget, err := check.Flags().GetDuration("duration")
-	return cmp.Or(budget, time.Duration(profile.MaxDuration)) + turnMargin, err
-}
-
-// addSidecarFlags adds the flags that apply only with --watch.
-func addSidecarFlags(flags *pflag.FlagSet, s *manifest.Sidecar) {
-	s.CPU, s.Memory = "100m", "128Mi"
-	flags.StringVar(&s.StatefulSet, "statefulset", "nats", "with --watch: that of the nats-servers")
-	flags.StringVar(&s.Volume, "volume", "nats-js", "with --watch: the volume of their JetStream stores, by its name in the pod")
-	flags.Int64Var(&s.User, "user", 0, "with --watch: the user that nats-server runs as, a number; kubectl exec nats-0 -c nats -- id -u tells it")
-	flags.BoolVar(&s.Ready, "ready", false, "with --watch: a pod whose volume gives no answer is not ready, so that its services send it no new clients and a rolling update waits")
-}
-
-// checkManifestFlags rejects job flags with --watch, and sidecar flags without it.
-func checkManifestFlags(flags *pflag.FlagSet, watch bool) error {
-	relation := "without"
-	others := []string{"statefulset", "volume", "user", "ready"}
-	if watch {
-		relation = "with"
-		others = []string{"storage-class", "size", "node", "zone", "profile", "peer-memory", "deadline", "together", "start-at"}
-	}
-	for _, name := range others {
-		if flags.Changed(name) {
-			return usagef("--%s does not go %s --watch", name, relation)
+	for _, label := range flags.labels {
+		if key, _, _ := strings.Cut(label, "="); key == "storage-class" || key == "node" && f.Nodes != nil || key == "zone" && f.Zones != nil {
+			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}
+	if err := check.Flags().Set("profile", f.Profile); err != nil {
+		return err
+	}
+	if f.request, err = flags.request(check, []string{manifest.DataDir}); err != nil {
+		return usagef("after --: %w", err)
+	}
+	profile := f.request.Profile
+	f.Turn = cmp.Or(f.request.Budget, time.Duration(profile.MaxDuration)) + turnMargin
+	if !f.together {
+		return nil
+	}
+	if profile.Rounds < compare.MinRounds {
+		return usagef("--together needs %d rounds, and --profile %s has %d: for a short check use raft with -- --probe fsync,block-write --duration 30s", compare.MinRounds, f.Profile, profile.Rounds)
+	}
+	if f.Start, err = parseStart(f.startAt, time.Now()); err != nil {
+		return err
+	}
+	f.Deadline += time.Until(f.Start)
 	return nil
 }
 
-// writeBuffered prints the output of write only if it succeeds. Its failure is a usage error.
-func writeBuffered(cmd *cobra.Command, write func(io.Writer) error) error {
-	var out bytes.Buffer
-	if err := write(&out); err != nil {
-		return asUsage(err)
+// jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
+func (f *jobFlags) jobs() ([]manifest.Job, error) {
+	jobs, err := manifest.Jobs(f.Options)
+	if err == nil {
+		err = k8s.CheckFit(jobs[0], *f.request) // all have the same resources
 	}
-	_, err := cmd.OutOrStdout().Write(out.Bytes())
-	return err
+	if err != nil {
+		return nil, asUsage(err)
+	}
+	return jobs, nil
 }

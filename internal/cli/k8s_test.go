@@ -1,100 +1,97 @@
 package cli
 
 import (
-	"bytes"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	batch "k8s.io/api/batch/v1"
+	"sigs.k8s.io/yaml"
 )
 
-// TestManifestArguments hands the arguments of a manifest to the check command:
-// what the pod is told to run must be what the program understands.
+func manifests(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	return executeRoot(t, append([]string{"k8s", "manifests", "--image", "storebench:1.0"}, args...)...)
+}
+
+// The arguments of each generated container must be a valid command line.
 func TestManifestArguments(t *testing.T) {
-	for name, test := range map[string]struct {
-		args   []string
-		checks int
+	tests := []struct {
+		args, command string
+		containers    int
 	}{
-		"a check":              {[]string{"--node", "a", "--", "--server-version", "2.12.4"}, 1},
-		"alone, then together": {[]string{"--node", "a,b", "--together", "--", "--duration", "20s"}, 2},
-	} {
-		root := newRoot()
-		var out bytes.Buffer
-		root.SetOut(&out)
-		root.SetArgs(append([]string{"k8s", "manifests", "--storage-class", "gp3", "--image", "storebench:1.0"}, test.args...))
-		if err := root.Execute(); err != nil {
+		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
+		{"--storage-class gp3 --node a,b --together -- --duration 20s", "check", 2},
+		{"--watch -- --every 5s", "monitor", 1},
+	}
+	for _, test := range tests {
+		out, err := manifests(t, strings.Fields(test.args)...)
+		if err != nil {
 			t.Fatal(err)
 		}
-		var job struct {
-			Spec struct {
-				Template struct {
-					Spec struct {
-						InitContainers []struct{ Args []string } `yaml:"initContainers"`
-						Containers     []struct{ Args []string }
-					}
-				}
-			}
-		}
-		if err := yaml.Unmarshal([]byte(strings.Split(out.String(), "\n---\n")[0]), &job); err != nil {
+		var job batch.Job // a StatefulSet has its pod at the same path
+		if err := yaml.Unmarshal([]byte(strings.Split(out, "\n---\n")[0]), &job); err != nil {
 			t.Fatal(err)
 		}
-		pod := job.Spec.Template.Spec
-		containers := append(pod.InitContainers, pod.Containers...)
-		if len(containers) != test.checks {
-			t.Errorf("%s: %d containers, want %d", name, len(containers), test.checks)
+		containers := slices.Concat(job.Spec.Template.Spec.InitContainers, job.Spec.Template.Spec.Containers)
+		if len(containers) != test.containers {
+			t.Errorf("%s: %d containers, want %d", test.args, len(containers), test.containers)
 		}
 		for _, c := range containers {
-			checkUnderstands(t, c.Args)
-		}
-	}
-}
-
-func checkUnderstands(t *testing.T, args []string) {
-	t.Helper()
-	check, rest, err := newRoot().Find(args)
-	if err != nil || check.Name() != "check" {
-		t.Fatalf("%q is %v, %v", args, check, err)
-	}
-	if err := check.ParseFlags(rest); err != nil {
-		t.Fatalf("%q: %v", args, err)
-	}
-	if got := check.Flags().Args(); len(got) != 1 || got[0] != "/data" {
-		t.Errorf("%q: it would check %q", args, got)
-	}
-	outputs := check.Flags().Lookup("output").Value.String()
-	if !strings.Contains(outputs, "log") || !strings.Contains(outputs, "brief=") {
-		t.Errorf("outputs %s", outputs)
-	}
-}
-
-// TestSidecarArguments does the same with those of the sidecar that keeps watch.
-func TestSidecarArguments(t *testing.T) {
-	root := newRoot()
-	var out bytes.Buffer
-	root.SetOut(&out)
-	root.SetArgs([]string{"k8s", "manifests", "--watch", "--image", "storebench:1.0", "--", "--every", "5s"})
-	if err := root.Execute(); err != nil {
-		t.Fatal(err)
-	}
-	var servers struct {
-		Spec struct {
-			Template struct {
-				Spec struct{ Containers []struct{ Args []string } }
+			cmd, rest, err := newRoot().Find(c.Args)
+			if err == nil {
+				err = cmd.ParseFlags(rest)
+			}
+			if err != nil || cmd.Name() != test.command || !slices.Equal(cmd.Flags().Args(), []string{"/data"}) {
+				t.Errorf("%q is not %s /data: %v", c.Args, test.command, err)
 			}
 		}
 	}
-	if err := yaml.Unmarshal(out.Bytes(), &servers); err != nil {
-		t.Fatal(err)
+}
+
+// A refusal must name the smallest claim and memory limit that are accepted.
+func TestManifestFit(t *testing.T) {
+	suggestion := regexp.MustCompile(`(?s)--size (\w+).* at least (\w+) with --overrides`)
+	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB"} {
+		with := func(size, memory string) error {
+			overrides := `{spec: {containers: [{name: storebench, resources: {limits: {memory: ` + memory + `}}}]}}`
+			_, err := manifests(t, append([]string{"--storage-class", "gp3", "--size", size, "--overrides", overrides}, strings.Fields(args)...)...)
+			return err
+		}
+		err := with("64Mi", "64Mi")
+		found := suggestion.FindStringSubmatch(errorText(err))
+		if exitCode(err) != exitUsage || found == nil {
+			t.Fatalf("%s: error %v, want a usage error with both sizes", args, err)
+		}
+		size, memory := found[1], found[2]
+		if err := with(size, memory); err != nil {
+			t.Errorf("%s: the suggested sizes are refused: %v", args, err)
+		}
+		if decimal := strings.TrimSuffix; with(decimal(size, "i"), memory) == nil || with(size, decimal(memory, "i")) == nil {
+			t.Errorf("%s: less than %s or %s is accepted", args, size, memory)
+		}
 	}
-	args := servers.Spec.Template.Spec.Containers[0].Args
-	watch, rest, err := newRoot().Find(args)
-	if err != nil || watch.Name() != "monitor" {
-		t.Fatalf("%q is %v, %v", args, watch.Name(), err)
-	}
-	if err := watch.ParseFlags(rest); err != nil {
-		t.Fatalf("%q: %v", args, err)
-	}
-	if got := watch.Flags().Args(); len(got) != 1 || watch.Flags().Lookup("every").Value.String() != "5s" {
-		t.Errorf("%q: it would watch %q", args, got)
+}
+
+func TestManifestInvalidCheckFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"--budgt 20s":               "unknown flag: --budgt",
+		"--probe fsinc":             "fsinc",
+		"--threshold fsync.p99":     "fsync.p99",
+		"--set fsync.nothing=1":     "nothing",
+		"--duration 1s":             "at least 3s",
+		"--stored 100GB":            "a claim of 20Gi is too small for a store of",
+		"--min-free 95%":            "leaves no space",
+		"--baseline run.json":       "--baseline is not supported",
+		"--workload-from nats:8222": "plan --requirements",
+		"--label storage-class=x":   "is set by storebench",
+		"--profile quick":           "put it before",
+		"/var/lib/nats":             "unexpected argument",
+	} {
+		_, err := manifests(t, append([]string{"--storage-class", "gp3", "--"}, strings.Fields(args)...)...)
+		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
+			t.Errorf("%s: error %v, want a usage error with %q", args, err, want)
+		}
 	}
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/signal"
@@ -18,21 +17,22 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s"
 	"storebench/internal/k8s/kubectl"
-	"storebench/internal/k8s/manifest"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/profiles"
 	"storebench/results/compare"
+	"storebench/results/measure"
+	"storebench/results/render"
 )
 
 // k8sCheckFlags are the flags of k8s check.
 type k8sCheckFlags struct {
-	pods                           manifest.Options
-	context, kubeconfig, namespace string
-	wait                           time.Duration
-	together                       bool
-	startAt, dir                   string
-	out                            outputs
+	jobFlags
+	context, kubeconfig string
+	wait                time.Duration
+	parallel            int
+	dir                 string
+	out                 outputs
 }
 
 func newK8sCheck() *cobra.Command {
@@ -40,101 +40,149 @@ func newK8sCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [--storage-class CLASS[,CLASS...]|all] [-- FLAG...]",
 		Short: "Check and rank the storage classes of a cluster",
-		Long: `Check storage classes with your own kubectl, one at a time, and rank them. For
-each class (and each --node or --zone) a job runs storebench check on a new
-volume. Without --storage-class, list the classes. Flags after -- are passed to
-storebench check.
+		Long: `Check storage classes with your own kubectl, and rank them. For each class (and
+each --node or --zone) a job runs storebench check on a new volume. Without
+--storage-class, list the classes. Flags after -- are passed to storebench check.
 
-Jobs and volumes are removed at the end, after an error and after Ctrl-C. If
-storebench is killed, Kubernetes removes them an hour after they finish.
+The pod meets the restricted Pod Security level and is limited to 2 CPUs and
+4Gi. --overrides changes any of its fields, such as tolerations, nodeSelector,
+imagePullSecrets or resources. A check that does not fit the claim or the memory
+limit is refused before a job is created.
 
-With --together, all volumes are checked a second time, concurrently, to test
-whether they share a backend.
+Jobs and claims are deleted at the end, after an error and after Ctrl-C. If
+storebench is killed, Kubernetes deletes them an hour after they finish.
 
-Exit codes: 0 a class sustains the workload, 1 tool, kubectl or cluster error,
-2 usage, 3 every class fails, 4 no class is known to sustain the workload,
+Exit codes: 0 every class passes (warnings included), 1 tool, kubectl or cluster
+error, 2 usage, 3 a class fails, 4 a class is inconclusive or has no result,
 130 interrupted.`,
 		Example: `  storebench k8s check
   storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
-  storebench k8s check --storage-class all --namespace storage-checks -o markdown=classes.md
-  storebench k8s check --storage-class local-path --node worker-1,worker-2 --together
-  storebench k8s check --storage-class gp3 --profile quick --cpu 1 --memory 2Gi --peer-memory 1Gi
-  storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100 --replicas 3`,
+  storebench k8s check --storage-class all --fail-on warn -o classes.xml -o classes.json
+  storebench k8s check --storage-class gp3,local --node worker-1,worker-2 --parallel 2
+  storebench k8s check --storage-class gp3 --overrides '{spec: {tolerations: [{operator: Exists}]}}'
+  storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if dash := cmd.ArgsLenAtDash(); len(args) > 0 && dash != 0 {
-				return usagef("%q: name storage classes with --storage-class; flags of storebench check stand after two dashes", args[0])
+			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+				return usagef("unexpected argument %q: name storage classes with --storage-class, and put flags of storebench check after --", args[0])
 			}
-			f.pods.Args = args
+			f.Args = args
 			return f.run(cmd)
 		},
 	}
 	flags := cmd.Flags()
-	addPodFlags(flags, &f.pods)
-	flags.Lookup("storage-class").Usage += ", or all; without it they are listed"
-	flags.StringVar(&f.context, "context", "", "context of kubectl (default: the current one)")
-	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "file with the contexts (default: that of kubectl)")
-	flags.StringVarP(&f.namespace, "namespace", "n", "", "namespace of the jobs (default: that of kubectl's context)")
-	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "how long a pod may wait for its volume, a node and the image")
-	addTogetherFlags(flags, &f.together, &f.startAt)
-	flags.StringVar(&f.dir, "dir", "", "where the runs are saved (default: a directory beside the runs of storebench check)")
-	f.out.addTo(cmd, pageFormats)
-	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "show no progress")
+	f.addTo(flags)
+	flags.Lookup("storage-class").Usage += ", or all"
+	flags.StringVar(&f.context, "context", "", "`NAME` of the kubeconfig context (default: the current one)")
+	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
+	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "maximum `TIME` that a pod may wait for a node, its volume and the image")
+	flags.IntVar(&f.parallel, "parallel", 1, "run up to `N` jobs at once, one per --node; volumes on a shared backend slow each other down")
+	flags.StringVar(&f.dir, "dir", "", "save the runs in `DIR` (default: in the state directory)")
+	f.out.addTo(cmd, render.ComparisonNames())
+	f.out.addFailOn(cmd)
+	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
 	return cmd
 }
 
-// abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not remove.
+// abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not delete.
 const abandonedJobTTL = time.Hour
 
 func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
-	turn, err := f.prepare(cmd)
-	if err != nil {
+	ctx := cmd.Context()
+	if err := f.prepare(cmd); err != nil {
 		return err
 	}
 	client := f.kubectl()
-	classes, err := client.Classes(cmd.Context())
+	classes, err := client.Classes(ctx)
 	switch {
-	case cmd.Context().Err() != nil:
+	case ctx.Err() != nil:
 		return codeError(exitInterrupted)
-	case errors.Is(err, kubectl.ErrForbidden) && len(f.pods.Classes) > 0 && f.pods.Classes[0] != "all":
-		fmt.Fprintf(os.Stderr, "storebench: whether the storage classes exist, and keep their volumes, is not known: %s\n", errorText(err))
+	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != "all":
+		fmt.Fprintf(os.Stderr, "storebench: cannot verify the storage classes or their reclaim policy: %s\n", errorText(err))
 	case err != nil:
 		return err
-	case len(f.pods.Classes) == 0:
-		return f.out.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(classList{classes, client.Flags}))
+	case len(f.Classes) == 0:
+		return f.out.write(ctx, cmd.OutOrStdout(), pageRenderer(classList{classes, client.Flags}))
 	default:
-		if f.pods.Classes, err = selectClasses(f.pods.Classes, classes); err != nil {
+		if f.Classes, err = selectClasses(f.Classes, classes); err != nil {
 			return err
 		}
 	}
-	if err := manifest.Write(io.Discard, f.pods); err != nil {
-		return asUsage(err)
-	}
-	if err := client.CheckPermissions(cmd.Context()); err != nil {
+	f.User, f.Group = client.AssignedIDs(ctx, f.Namespace)
+	jobs, err := f.jobs()
+	if err != nil {
 		return err
 	}
-	for _, run := range client.ListRuns(cmd.Context()) {
-		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs here. If nobody waits for them, remove them: %s\n", html.Visible(run), html.Visible(client.RemoveCommand(run)))
+	if err := client.CheckPermissions(ctx); err != nil {
+		return err
+	}
+	for _, run := range client.ListRuns(ctx) {
+		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.Visible(run), html.Visible(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
-		Kubectl: client, Pods: f.pods, Classes: classes, Tool: tool(), Together: f.together,
-		RunTime: turn, StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
+		Cluster: client, Jobs: jobs, Classes: classes, Tool: tool(), Parallel: f.parallel, Together: f.together,
+		StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
 	})
+}
+
+// prepare validates the flags without contacting the cluster.
+func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
+	if err := f.out.check(cmd.Context()); err != nil {
+		return err
+	}
+	if len(f.Classes) == 0 {
+		// An unset variable in a pipeline must not turn the gate into a listing that exits 0.
+		isJUnit := func(o output) bool { return o.format.Name == "junit" }
+		if slices.ContainsFunc([]string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}, cmd.Flags().Changed) || len(f.Args) > 0 || slices.ContainsFunc(f.out.parsed, isJUnit) {
+			return usagef("--storage-class is missing or empty: name at least one class, or all")
+		}
+		return nil
+	}
+	switch {
+	case f.parallel < 1:
+		return usagef("--parallel %d: expected at least 1", f.parallel)
+	case f.together && cmd.Flags().Changed("parallel"):
+		return usagef("--parallel cannot be used with --together, which runs all jobs at once")
+	case f.wait <= 0:
+		return usagef("--wait %v: expected a positive duration", f.wait)
+	}
+	if err := f.load(cmd); err != nil {
+		return err
+	}
+	f.Run, f.TTL, f.Deadline = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL, f.wait
+	if err := f.parseCheckArgs(cmd.Context(), timedCheckFlags); err != nil {
+		return err
+	}
+	if !f.together {
+		f.Deadline += f.Turn
+	}
+	if f.out.failOn == failWarn { // it also selects thresholds
+		f.Args = append(f.Args, "--fail-on", failWarn)
+	}
+	if f.dir == "" {
+		if f.dir, err = runsDir(); err != nil {
+			return err
+		}
+		f.dir = filepath.Join(f.dir, "k8s-"+f.Run)
+	}
+	// A closed pipe must not kill the program, which would leave its jobs in the cluster.
+	signal.Ignore(syscall.SIGPIPE)
+	return nil
 }
 
 // runAndReport runs the check with a progress display and writes the comparison.
 func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error {
 	ctx := cmd.Context()
-	progress := newProgress(os.Stderr, f.out.quiet, "starting the first job")
-	check.Status = func(message string) { progress.observe(runner.Progress{Step: message}) }
-	check.Log = func(message string) {
+	progress := newProgress(os.Stderr, f.out.quiet, "running "+measure.Plural(len(check.Jobs), "job"))
+	check.Progress = func(message string) {
 		if !f.out.quiet {
 			progress.observe(runner.Progress{Note: message})
 		}
 	}
-	err := check.Run(ctx)
+	check.Run(ctx)
 	progress.end()
 	var c *compare.Comparison
-	if err == nil && (ctx.Err() == nil || check.HasResults()) {
+	var err error
+	if ctx.Err() == nil || check.HasResults() {
 		c, err = check.Compare()
 	}
 	if c == nil { // there is no report to list what remains in the cluster
@@ -150,44 +198,13 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}
-	return finalError(writeErr, statusExitError(*c.Status, false))
-}
-
-// prepare validates the flags without contacting the cluster, and returns the maximum duration of a check.
-func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (turn time.Duration, err error) {
-	if err := f.out.check(cmd.Context()); err != nil || len(f.pods.Classes) == 0 {
-		return 0, err
-	}
-	if cmd.Flags().Changed("start-at") && !f.together {
-		return 0, usagef("--start-at goes with --together")
-	}
-	if err := checkPods(f.pods); err != nil {
-		return 0, err
-	}
-	if turn, err = turnDuration(f.pods); err != nil {
-		return 0, err
-	}
-	f.pods.Run = fmt.Sprintf("%08x", rand.Uint32())
-	if f.dir == "" {
-		if f.dir, err = runsDir(); err != nil {
-			return 0, err
-		}
-		f.dir = filepath.Join(f.dir, "k8s-"+f.pods.Run)
-	}
-	f.pods.Keep, f.pods.Deadline = abandonedJobTTL, f.wait+turn
-	if f.together {
-		f.pods.Deadline = f.wait
-		err = scheduleTurns(&f.pods, f.startAt)
-	}
-	// A closed pipe must not kill the program, which would leave its jobs in the cluster.
-	signal.Ignore(syscall.SIGPIPE)
-	return turn, err
+	return finalError(writeErr, statusExitError(*c.Status, f.out.failOn == failWarn))
 }
 
 // kubectl returns a client with the user's connection flags.
 func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
 	var k kubectl.Kubectl
-	for _, flag := range [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.namespace}} {
+	for _, flag := range [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.Namespace}} {
 		if flag[1] != "" {
 			k.Flags = append(k.Flags, flag[0]+"="+flag[1])
 		}

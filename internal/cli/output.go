@@ -219,7 +219,7 @@ func (o *outputs) report(r render.Report) renderer {
 
 // comparison returns the renderer of a comparison.
 func (o *outputs) comparison(c *compare.Comparison) renderer {
-	view := render.Comparison{Comparison: c}
+	view := render.Comparison{Comparison: c, WarningsFail: o.failOn == failWarn}
 	if o.verbose {
 		view.Detail = render.Full
 	}

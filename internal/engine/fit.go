@@ -21,6 +21,19 @@ func (*profileDriver) fit(r *runner.Runner, space runner.Space) {
 	}
 }
 
+// Minimum validates a check without running it, and returns the resources that it needs once its
+// adaptive steps have shrunk as far as they can.
+func Minimum(req Request) (runner.Needs, error) {
+	r, _, err := newRunner(req)
+	if err != nil {
+		return runner.Needs{}, err
+	}
+	for _, s := range r.Steps {
+		probes.Fit(s.Instance, probes.Limits{})
+	}
+	return r.Needs(), nil
+}
+
 // timePerClusterRound divides the remaining time among the rounds that run a cluster, after
 // subtracting the planned time of all other rounds.
 func timePerClusterRound(r *runner.Runner) time.Duration {

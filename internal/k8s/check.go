@@ -1,5 +1,5 @@
 // Package k8s checks the storage classes of a Kubernetes cluster: it runs a job on a new volume
-// of each, fetches the runs from the pods' logs, removes the jobs and compares the results.
+// of each, fetches the runs from the pods' logs, deletes the jobs and compares the results.
 package k8s
 
 import (
@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"storebench/internal/k8s/kubectl"
@@ -20,81 +21,106 @@ import (
 	"storebench/results/compare"
 )
 
+// Cluster runs jobs. kubectl.Kubectl implements and documents it.
+type Cluster interface {
+	Create(ctx context.Context, job manifest.Job) error
+	Status(ctx context.Context, job manifest.Job) (kubectl.Status, error)
+	Log(ctx context.Context, pod, container string) ([]byte, error)
+	Delete(ctx context.Context, job manifest.Job) error
+	Command(args ...string) string
+}
+
 // Check is one check of storage classes. Set the exported fields, call Run, and then Compare.
 type Check struct {
-	Kubectl kubectl.Kubectl
-	Pods    manifest.Options
+	Cluster Cluster
+	Jobs    []manifest.Job
 	Classes []kubectl.Class // of the cluster; empty if the user may not list them
 	Tool    results.Tool
-	// Together checks each volume alone and then all of them concurrently.
+	// Parallel is the maximum number of jobs in the cluster, at least 1.
+	Parallel int
+	// Together is set if the jobs are an interference test. They all run at once.
 	Together bool
-	// RunTime is the maximum duration of one run, and StartTimeout how long a pod may be pending.
-	RunTime, StartTimeout time.Duration
+	// StartTimeout is how long a pod may be pending.
+	StartTimeout time.Duration
 	// Save saves a run in Dir or a subdirectory of it, and returns the file's path.
 	Dir  string
 	Save func(ctx context.Context, dir string, run *results.Run) (path string, err error)
-	// Status receives what is going on at each poll, and Log each change of a volume's state.
-	Status, Log func(message string)
+	// Progress receives each change of a job's state. Calls are not concurrent.
+	Progress func(message string)
 	// ErrorText formats an error for a report, without credentials.
 	ErrorText func(error) string
 
 	volumes    []*volume
-	warnings   []string
-	cleanupErr error // set if jobs may be left in the cluster
+	progressMu sync.Mutex
 }
 
-// volume is the volume of one class, on one node or in one zone if any were named.
+// volume is the state of one job. While the job runs, only its goroutine uses these fields.
 type volume struct {
-	name       string
-	class      string
-	job        kubectl.Job
-	done       bool
-	lastLogged string
-	fetches    int                       // attempts to read the pod's log
-	runs       map[string]compare.Source // by container
-	failure    kubectl.Problem           // why a run is missing
+	job                manifest.Job
+	status             kubectl.Status
+	lastProgress       string
+	runs               map[string]compare.Source // by container
+	failure            kubectl.Problem           // why a run is missing
+	saveErr, deleteErr error
 }
-
-// A pod has either the first container, or the other two, which run one after the other.
-const (
-	singleContainer   = "storebench"
-	aloneContainer    = "alone"
-	togetherContainer = "together"
-)
 
 const (
 	// maxFetches limits the attempts to read a log, one per poll.
 	maxFetches = 10
 	// apiTimeout is how long the cluster may be unreachable, as when a laptop changes networks.
 	apiTimeout = 2 * time.Minute
+	// deadlineGrace is the wait beyond a job's deadline. Kubernetes cannot end a pod whose volume
+	// hangs or whose node is down.
+	deadlineGrace = time.Minute
 )
 
-// Run checks the volumes and removes the jobs, even if ctx is canceled. Unless Together is set it
-// checks one volume at a time, stops at a failure that would affect all of them, and returns an
-// error only if there is no result at all.
-func (c *Check) Run(ctx context.Context) error {
-	jobs := c.Pods.Each()
-	for _, o := range jobs {
-		c.volumes = append(c.volumes, &volume{name: o.Volume(), class: o.Classes[0], job: kubectl.Job{Name: o.JobName()}, runs: map[string]compare.Source{}})
+// Run runs every job and deletes it, even if ctx is canceled. A job that fails does not affect the
+// others; Compare reports it.
+func (c *Check) Run(ctx context.Context) {
+	for _, job := range c.Jobs {
+		c.volumes = append(c.volumes, &volume{job: job, runs: map[string]compare.Source{}, failure: interrupted})
 	}
 	if c.Together {
-		return c.runJobs(ctx, c.Pods, c.volumes)
-	}
-	for i, v := range c.volumes {
-		if err := c.runJobs(ctx, jobs[i], c.volumes[i:i+1]); err != nil {
-			if !c.HasResults() {
-				return err
-			}
-			v.failure = kubectl.Problem{Message: c.ErrorText(err), Final: true, AllClasses: true}
+		var wg sync.WaitGroup
+		for _, v := range c.volumes {
+			wg.Go(func() { c.runJob(ctx, v) })
 		}
-		if v.failure.Final && v.failure.AllClasses || ctx.Err() != nil || c.cleanupErr != nil {
-			for _, rest := range c.volumes[i+1:] {
-				rest.failure = kubectl.Problem{Message: "not checked: stopped after " + v.name}
-			}
-			return nil
+		wg.Wait()
+		return
+	}
+	c.runQueue(ctx, slices.Clone(c.volumes), c.Parallel)
+	if c.Parallel > 1 && len(c.volumes) > 1 {
+		// Our own jobs may have used up a quota or a node, so those that lacked capacity run again alone.
+		c.runQueue(ctx, slices.DeleteFunc(slices.Clone(c.volumes), func(v *volume) bool { return !v.failure.Capacity || v.deleteErr != nil }), 1)
+	}
+}
+
+var interrupted = kubectl.Problem{Message: "interrupted"}
+
+// runQueue runs at most limit jobs at a time, in order. Jobs that name the same node never overlap,
+// because they would share its CPUs and its storage bandwidth.
+func (c *Check) runQueue(ctx context.Context, queue []*volume, limit int) {
+	done := make(chan *volume)
+	busyNodes := map[string]bool{}
+	for active := 0; ; {
+		next := slices.IndexFunc(queue, func(v *volume) bool { return !busyNodes[v.job.Node] })
+		switch {
+		case next >= 0 && active < limit && ctx.Err() == nil:
+			v := queue[next]
+			queue = slices.Delete(queue, next, next+1)
+			busyNodes[v.job.Node] = v.job.Node != ""
+			active++
+			go func() {
+				c.runJob(ctx, v)
+				done <- v
+			}()
+		case active == 0:
+			return
+		default:
+			delete(busyNodes, (<-done).job.Node)
+			active--
 		}
 	}
-	return nil
 }
 
 // HasResults reports whether any volume has a run.
@@ -103,152 +129,114 @@ func (c *Check) HasResults() bool {
 }
 
 // CleanupErr returns an error if Run may have left jobs in the cluster.
-func (c *Check) CleanupErr() error { return c.cleanupErr }
+func (c *Check) CleanupErr() (err error) {
+	for _, v := range c.volumes {
+		err = errors.Join(err, v.deleteErr)
+	}
+	return err
+}
 
-// runJobs creates the jobs of some volumes, waits until each has finished or cannot start, and
-// always removes them.
-func (c *Check) runJobs(ctx context.Context, o manifest.Options, volumes []*volume) error {
-	var manifests bytes.Buffer
-	if err := manifest.Write(&manifests, o); err != nil {
-		return err
+// runJob creates a job, waits for its result and deletes it. It also deletes after a failed
+// create, which may have reached the API server.
+func (c *Check) runJob(ctx context.Context, v *volume) {
+	if err := c.Cluster.Create(ctx, v.job); err != nil {
+		v.failure = kubectl.Problem{Message: "the job was not created: " + c.ErrorText(err), Capacity: strings.Contains(err.Error(), "exceeded quota")}
+	} else {
+		v.failure = c.await(ctx, v)
 	}
-	defer func() {
-		c.Status("removing the volume from the cluster")
-		ctx := context.WithoutCancel(ctx)
-		if jobs, err := c.Kubectl.Jobs(ctx, o.Run); err == nil {
-			updateJobs(volumes, jobs) // a volume provisioned since the last poll may be a retained one
-		}
-		c.cleanupErr = c.Kubectl.Remove(ctx, o.Run)
-	}()
-	if err := c.Kubectl.Create(ctx, manifests.Bytes()); err != nil {
-		if ctx.Err() != nil {
-			markInterrupted(volumes)
-			return nil
-		}
-		return err
+	if ctx.Err() != nil && v.failure.Message != "" {
+		v.failure = interrupted
 	}
+	c.progress(v, cmp.Or(page.If(v.failure.Message != "", "no result: %s", v.failure.Message), "done"))
+
+	ctx = context.WithoutCancel(ctx)
+	if v.status.Volume == "" { // one that was bound since the last poll may be retained
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		_ = c.poll(ctx, v) // the volume's name is only for a hint
+		cancel()
+	}
+	v.deleteErr = c.Cluster.Delete(ctx, v.job)
+}
+
+// await polls a job until it has ended or timed out, and fetches its runs. It returns why a run is
+// missing, or the zero Problem.
+func (c *Check) await(ctx context.Context, v *volume) kubectl.Problem {
 	created, lastResponse := time.Now(), time.Now()
-	for {
-		jobs, err := c.Kubectl.Jobs(ctx, o.Run)
-		switch {
-		case ctx.Err() != nil:
-			markInterrupted(volumes)
-			return nil
-		case err == nil:
+	deadline := time.Duration(*v.job.Object.Spec.ActiveDeadlineSeconds) * time.Second
+	for fetches := 0; ; {
+		err := c.poll(ctx, v)
+		if err == nil {
 			lastResponse = time.Now()
-			c.advance(ctx, volumes, jobs, time.Since(created))
-		case time.Since(lastResponse) > apiTimeout:
-			return fmt.Errorf("the cluster stopped responding: %w", err)
 		}
-		if !slices.ContainsFunc(volumes, func(v *volume) bool { return !v.done }) {
-			return nil
-		}
-		_ = kubectl.Pause(ctx) // the next poll notices a canceled ctx
-	}
-}
-
-func markInterrupted(volumes []*volume) {
-	for _, v := range volumes {
-		if !v.done {
-			v.done, v.failure = true, kubectl.Problem{Message: "interrupted"}
-		}
-	}
-}
-
-// updateJobs stores each job in its volume and returns the names of the jobs that exist. It keeps
-// the last known node and persistent volume, because a pod disappears before its job.
-func updateJobs(volumes []*volume, jobs []kubectl.Job) (exists map[string]bool) {
-	exists = map[string]bool{}
-	for _, job := range jobs {
-		exists[job.Name] = true
-		for _, v := range volumes {
-			if v.job.Name == job.Name {
-				job.Node, job.Volume = cmp.Or(job.Node, v.job.Node), cmp.Or(job.Volume, v.job.Volume)
-				v.job = job
+		switch s := v.status; {
+		case err != nil && time.Since(lastResponse) > apiTimeout:
+			return kubectl.Problem{Message: "the cluster stopped responding: " + c.ErrorText(err)}
+		case err != nil:
+		case s.State == kubectl.Ended:
+			fetches++
+			if problem, retry := c.fetchRuns(ctx, v); !retry || fetches == maxFetches {
+				return problem
 			}
+		case s.State == kubectl.Pending && s.Problem.Final:
+			return s.Problem
+		case s.State == kubectl.Pending && time.Since(created) > c.StartTimeout:
+			s.Problem.Message = fmt.Sprintf("the pod did not start within %v", c.StartTimeout) + page.If(s.Problem.Message != "", ": %s", s.Problem.Message)
+			return s.Problem
+		case s.State == kubectl.Pending:
+			c.progress(v, "pending"+page.If(s.Problem.Fix != "", ": %s", s.Problem.Message))
+		case time.Since(created) > deadline+deadlineGrace:
+			return kubectl.Problem{Message: fmt.Sprintf("the pod did not finish within %v", deadline), Fix: "check whether the volume hangs or node " + s.Node + " is down"}
+		default:
+			c.progress(v, "running on "+s.Node)
+		}
+		if kubectl.Pause(ctx) != nil {
+			return interrupted
 		}
 	}
-	return exists
 }
 
-// advance updates the volumes from one poll of the jobs, and fetches the runs of finished ones.
-func (c *Check) advance(ctx context.Context, volumes []*volume, jobs []kubectl.Job, elapsed time.Duration) {
-	exists := updateJobs(volumes, jobs)
-	for _, v := range volumes {
-		if v.done {
+// poll updates v.status. It keeps the last known node and persistent volume, because a pod
+// disappears before its job.
+func (c *Check) poll(ctx context.Context, v *volume) error {
+	s, err := c.Cluster.Status(ctx, v.job)
+	if err == nil {
+		s.Node, s.Volume = cmp.Or(s.Node, v.status.Node), cmp.Or(s.Volume, v.status.Volume)
+		v.status = s
+	}
+	return err
+}
+
+func (c *Check) progress(v *volume, state string) {
+	if state == v.lastProgress {
+		return
+	}
+	v.lastProgress = state
+	c.progressMu.Lock()
+	defer c.progressMu.Unlock()
+	c.Progress(v.job.Title() + ": " + state)
+}
+
+// fetchRuns extracts and saves the runs in the logs of a finished pod. retry is set if a log could
+// not be read.
+func (c *Check) fetchRuns(ctx context.Context, v *volume) (problem kubectl.Problem, retry bool) {
+	if v.status.Pod == "" {
+		return cmp.Or(v.status.Problem, kubectl.Problem{Message: "the pod was deleted"}), false
+	}
+	for _, container := range v.job.Containers {
+		if _, fetched := v.runs[container]; fetched {
 			continue
 		}
-		switch {
-		case !exists[v.job.Name]:
-			v.done, v.failure = true, kubectl.Problem{Message: "the job was deleted"}
-		case v.job.State == kubectl.Ended:
-			v.fetches++
-			v.done = c.fetchRuns(ctx, v) || v.fetches == maxFetches
-		case v.job.State == kubectl.Waiting && (v.job.Problem.Final || elapsed > c.StartTimeout):
-			v.done, v.failure = true, v.job.Problem
-			v.failure.Message = cmp.Or(v.failure.Message, fmt.Sprintf("the pod did not start within %v", c.StartTimeout))
-		}
-		c.reportProgress(v)
-	}
-}
-
-func (c *Check) reportProgress(v *volume) {
-	state := map[kubectl.State]string{kubectl.Waiting: "waiting for the pod", kubectl.Measuring: "measuring on " + v.job.Node, kubectl.Ended: "done"}[v.job.State]
-	switch {
-	case v.done && len(v.runs) == 0:
-		state = "no result: " + v.failure.Message
-	case v.job.State == kubectl.Waiting && v.job.Problem.Fix != "":
-		state += ": " + v.job.Problem.Message
-	}
-	if state != v.lastLogged {
-		v.lastLogged = state
-		c.Log(v.name + ": " + state + page.If(v.job.State == kubectl.Measuring, ", at most %v left", c.timeLeft()))
-	}
-	c.Status(v.name + ": " + state)
-}
-
-// timeLeft returns an upper bound for the remaining time, not counting pending pods.
-func (c *Check) timeLeft() (left time.Duration) {
-	if c.Together {
-		left = time.Until(c.Pods.Start.Add(c.RunTime * time.Duration(len(c.volumes)+1)))
-	} else {
-		for _, v := range c.volumes {
-			switch {
-			case v.done:
-			case v.job.State == kubectl.Measuring:
-				left += max(0, c.RunTime-time.Since(v.job.Since))
-			default:
-				left += c.RunTime
-			}
-		}
-	}
-	return max(left, time.Second).Round(time.Second)
-}
-
-// fetchRuns extracts and saves the runs in the logs of a finished pod. It returns false if a log
-// could not be read, so that another attempt may succeed.
-func (c *Check) fetchRuns(ctx context.Context, v *volume) (done bool) {
-	containers := []string{singleContainer}
-	if c.Together {
-		containers = []string{aloneContainer, togetherContainer}
-	}
-	v.failure = v.job.Problem
-	if v.job.Pod == "" {
-		return true
-	}
-	for _, container := range containers {
-		run, err := c.lastRun(ctx, v.job.Pod, container)
+		run, err := c.lastRun(ctx, v.status.Pod, container)
 		if err != nil {
-			v.failure = c.explainMissingRun(v.job, err)
-			return !errors.Is(err, errLogUnreadable)
+			return c.explainMissingRun(v.status, err), errors.Is(err, errLogUnreadable)
 		}
-		path, err := c.Save(ctx, filepath.Join(c.Dir, strings.TrimPrefix(container, singleContainer)), run)
+		path, err := c.Save(ctx, filepath.Join(c.Dir, strings.TrimPrefix(container, manifest.Container)), run)
 		if err != nil {
-			path, c.warnings = "", append(c.warnings, "the run of "+v.name+" was not saved: "+c.ErrorText(err))
+			path, v.saveErr = "", err
 		}
 		v.runs[container] = compare.NewSource(run, path)
 	}
-	return true
+	return kubectl.Problem{}, false
 }
 
 var (
@@ -258,7 +246,7 @@ var (
 
 // lastRun returns the last run in the log of a container.
 func (c *Check) lastRun(ctx context.Context, pod, container string) (*results.Run, error) {
-	log, err := c.Kubectl.Log(ctx, pod, container)
+	log, err := c.Cluster.Log(ctx, pod, container)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errLogUnreadable, err)
 	}
@@ -279,22 +267,23 @@ const (
 )
 
 // explainMissingRun returns why a finished pod left no run. err is the error of lastRun.
-func (c *Check) explainMissingRun(job kubectl.Job, err error) kubectl.Problem {
-	message := summarizeTermination(job.Message)
-	hadVerdict := job.ExitCode == exitPass || job.ExitCode == exitFail || job.ExitCode == exitInconclusive
+func (c *Check) explainMissingRun(s kubectl.Status, err error) kubectl.Problem {
+	message := summarizeTermination(s.Message)
+	hadVerdict := message != "" && (s.ExitCode == exitPass || s.ExitCode == exitFail || s.ExitCode == exitInconclusive)
 	switch {
-	case job.Problem.Message != "":
-		return job.Problem
+	case s.Problem.Message != "":
+		return s.Problem
 	case hadVerdict && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrTruncated)):
 		return kubectl.Problem{Message: "the pod's log was truncated (termination message: " + message + ")",
 			Fix: "check this class again; if it recurs, raise the kubelet's containerLogMaxSize"}
-	case errors.Is(err, errNoRun) && job.ExitCode == exitUsage:
-		return kubectl.Problem{Message: message, Fix: "if the image has another version of storebench, use " + c.Tool.Version,
-			Final: true, AllClasses: true}
-	case errors.Is(err, errNoRun) && message != "":
-		return kubectl.Problem{Message: message}
+	case !errors.Is(err, errNoRun) || message == "":
+		return kubectl.Problem{Message: c.ErrorText(err) + page.If(message != "", " (termination message: %s)", message)}
+	case strings.Contains(message, "permission denied"):
+		return kubectl.Problem{Message: message, Fix: "this class may ignore fsGroup: set spec.securityContext.runAsUser to the volume's owner with --overrides"}
+	case s.ExitCode == exitUsage:
+		return kubectl.Problem{Message: message, Fix: "if the image has another version of storebench, use " + c.Tool.Version}
 	}
-	return kubectl.Problem{Message: c.ErrorText(err) + page.If(message != "", " (termination message: %s)", message)}
+	return kubectl.Problem{Message: message}
 }
 
 // summarizeTermination returns the last error in a termination message, or else its first line,

@@ -1,27 +1,36 @@
 package k8s
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"storebench/internal/k8s/kubectl"
+	"storebench/internal/k8s/manifest"
 	"storebench/internal/page/html"
+	"storebench/results"
 	"storebench/results/compare"
 )
 
-// Compare ranks the volumes, including those without a result.
+// Compare ranks the volumes, including those without a result. The status is that of the worst.
 func (c *Check) Compare() (*compare.Comparison, error) {
 	var groups []compare.Group
 	var files []string
-	warnings := slices.Clone(c.warnings)
+	var warnings []string
 	for _, v := range c.volumes {
-		g := compare.Group{Name: v.name, Labels: map[string]string{"storage-class": v.class}, Reason: v.failure.Message, Fix: v.failure.Fix}
-		if v.job.Node != "" {
-			g.Labels["node"] = v.job.Node
+		g := compare.Group{Name: v.job.Title(), Labels: map[string]string{"storage-class": v.job.Class}, Reason: v.failure.Message, Fix: v.failure.Fix}
+		if node := cmp.Or(v.job.Node, v.status.Node); node != "" {
+			g.Labels["node"] = node
+		}
+		if v.job.Zone != "" {
+			g.Labels["zone"] = v.job.Zone
+		}
+		if v.saveErr != nil {
+			warnings = append(warnings, "the run of "+g.Name+" was not saved: "+c.ErrorText(v.saveErr))
 		}
 		for container, source := range v.runs {
-			if container == togetherContainer {
+			if container == manifest.TogetherContainer {
 				g.Concurrent = append(g.Concurrent, source)
 			} else {
 				g.Runs = append(g.Runs, source)
@@ -43,8 +52,12 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.cleanupErr != nil {
-		warnings = append(warnings, c.ErrorText(c.cleanupErr))
+	comparison.RequireAll()
+	if c.Together && comparison.Interference == nil {
+		comparison.Status = new(max(*comparison.Status, results.Incomplete))
+	}
+	if err := c.CleanupErr(); err != nil {
+		warnings = append(warnings, strings.Split(c.ErrorText(err), "\n")...)
 	}
 	comparison.Warnings, comparison.Hints = slices.Compact(warnings), c.RetainedVolumes()
 	if len(files) > 0 {
@@ -62,18 +75,18 @@ func withoutBuild(version string) string {
 // RetainedVolumes returns a cleanup command for each volume that outlives its claim.
 func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 	for _, v := range c.volumes {
-		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.class })
-		switch pv := v.job.Volume; {
+		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.job.Class })
+		switch pv := v.status.Volume; {
 		case i < 0 || pv == "":
 		case c.Classes[i].Manual(): // nothing would provision it again, so it is only released
 			hints = append(hints, compare.Hint{
-				Purpose: "To make the volume of " + v.name + " available again",
-				Command: c.Kubectl.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
+				Purpose: "To make the volume of " + v.job.Title() + " available again",
+				Command: c.Cluster.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
 			})
 		case c.Classes[i].Retains():
 			hints = append(hints, compare.Hint{
-				Purpose: "To delete the retained volume of " + v.name,
-				Command: c.Kubectl.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
+				Purpose: "To delete the retained volume of " + v.job.Title(),
+				Command: c.Cluster.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
 			})
 		}
 	}
@@ -86,7 +99,7 @@ func (c *Check) detailsCommand(files []string) string {
 	case len(files) == 1:
 		return html.Command("storebench", "report", files[0])
 	case c.Together:
-		return html.Command("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, aloneContainer), "--", filepath.Join(c.Dir, togetherContainer))
+		return html.Command("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, manifest.AloneContainer), "--", filepath.Join(c.Dir, manifest.TogetherContainer))
 	}
 	return html.Command("storebench", "compare", "-v", c.Dir)
 }

@@ -276,7 +276,7 @@ func rankingConclusion(c Comparison) string {
 		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), resourceNames[best.Headroom.Resource])
 	}
 	switch {
-	case *c.Status == results.Fail:
+	case !slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return !c.Fails() }):
 		return "No candidate sustains the workload"
 	case c.MixedWorkloads:
 		return "No recommendation, because the candidates ran different workloads"

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -10,10 +11,12 @@ import (
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
 	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-var _ = register(Format{Name: "junit", Render: renderJUnit})
+var _ = register(Format{Name: "junit", Render: renderJUnit, Compare: compareJUnit})
 
 // renderJUnit writes a test suite per step and a test case per threshold. A failed threshold is a
 // failure and an inconclusive one an error. A warning passes unless it also fails the exit code.
@@ -28,6 +31,79 @@ func renderJUnit(w io.Writer, r Report) error {
 	if len(r.Verdict.Findings) == 0 || r.Verdict.Status == results.Incomplete {
 		suites.AddSuite(junitRunError(r))
 	}
+	return writeJUnit(w, suites)
+}
+
+// compareJUnit writes a test suite per storage class, or per candidate without that label. A test
+// against a reference is one test case.
+func compareJUnit(w io.Writer, c Comparison) error {
+	suites := junit.Testsuites{Name: "storebench"}
+	add := func(name string, cases ...junit.Testcase) {
+		suite := junit.Testsuite{Name: sanitize(name), Package: "storebench", ID: len(suites.Suites), Time: "0"}
+		for _, testcase := range cases {
+			suite.AddTestcase(testcase)
+		}
+		suites.AddSuite(suite)
+	}
+	if c.Reference != "" {
+		add("regressions", junitStatusCase(c, "storebench", "no regression", *cmp.Or(c.Status, new(results.Pass)), conclusion(c)))
+		return writeJUnit(w, suites)
+	}
+	suiteName := func(c *compare.Candidate) string { return cmp.Or(c.Labels["storage-class"], c.Name) }
+	for _, group := range results.GroupBy(c.Candidates, suiteName) {
+		var cases []junit.Testcase
+		for _, candidate := range group {
+			cases = append(cases, junitCandidateCases(c, candidate)...)
+		}
+		add(suiteName(group[0]), cases...)
+	}
+	// An interference test or mixed workloads can decide the status although every candidate passes.
+	if whole := junitStatusCase(c, "storebench", "comparison", *c.Status, conclusion(c)); suites.Failures+suites.Errors == 0 && (whole.Failure != nil || whole.Error != nil) {
+		add("comparison", whole)
+	}
+	return writeJUnit(w, suites)
+}
+
+// junitCandidateCases returns a test case for the verdict, which is an error if the result is
+// missing, and one for each threshold.
+func junitCandidateCases(c Comparison, candidate *compare.Candidate) []junit.Testcase {
+	class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
+	cases := []junit.Testcase{junitStatusCase(c, class, "verdict", candidate.GateStatus(), candidateProblem(candidate))}
+	if candidate.Verdict == nil {
+		return cases
+	}
+	var runs []*results.Run
+	for _, source := range candidate.Runs {
+		runs = append(runs, source.Run)
+	}
+	r := NewReport(runs[0])
+	if r.WarningsFail = c.WarningsFail; len(runs) > 1 {
+		r.Run, r.Verdict = evaluate.Merged(runs)
+	}
+	for _, f := range r.Verdict.Findings {
+		testcase := junitCase(r, f)
+		testcase.Classname = sanitize(strings.TrimSuffix(class+"."+strings.ReplaceAll(f.Step, " ", "."), "."))
+		cases = append(cases, testcase)
+	}
+	return cases
+}
+
+// junitStatusCase returns a test case that passes if status gives the exit code 0.
+func junitStatusCase(c Comparison, class, name string, status results.Status, message string) junit.Testcase {
+	testcase := junit.Testcase{Name: name, Classname: sanitize(class), Time: "0"}
+	outcome := &junit.Result{Message: sanitize(message), Type: status.String()}
+	switch {
+	case status == results.Fail, status == results.Warn && c.WarningsFail:
+		testcase.Failure = outcome
+	case status == results.Warn:
+		testcase.SystemOut = &junit.Output{Data: "WARN " + outcome.Message}
+	case status != results.Pass:
+		testcase.Error = outcome
+	}
+	return testcase
+}
+
+func writeJUnit(w io.Writer, suites junit.Testsuites) error {
 	out := bytes.NewBufferString(xml.Header)
 	if err := suites.WriteXML(out); err != nil {
 		return err

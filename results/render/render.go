@@ -50,6 +50,8 @@ func (r Report) withDetails() Report {
 type Comparison struct {
 	*compare.Comparison
 	Detail Detail
+	// WarningsFail is as in Report.
+	WarningsFail bool
 }
 
 // Format writes reports. Compare is nil for a format that cannot write comparisons.

@@ -16,24 +16,6 @@ import (
 
 type workflowStep struct{ Name, Uses, Run, If string }
 
-func workflowSteps(t *testing.T) (steps []workflowStep) {
-	t.Helper()
-	var workflow struct {
-		Name string
-		On   map[string]any
-		Env  map[string]string
-		Jobs map[string]struct {
-			RunsOn string `yaml:"runs-on"`
-			Steps  []workflowStep
-		}
-	}
-	readYAML(t, filepath.Join(repositoryRoot, "deploy", "github-actions.yaml"), &workflow)
-	for _, job := range workflow.Jobs {
-		steps = append(steps, job.Steps...)
-	}
-	return steps
-}
-
 // TestAction runs the steps of the GitHub action without a release, and with a program that prints
 // its arguments.
 func TestAction(t *testing.T) {
@@ -81,50 +63,6 @@ func TestAction(t *testing.T) {
 	}
 	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || !strings.Contains(string(output), "run.json.zst\njunit=") {
 		t.Errorf("the outputs are %q, %v", output, err)
-	}
-}
-
-// TestWorkflowExitCode runs the workflow step that checks several classes. A failure takes
-// precedence over an inconclusive result, and neither is a pass.
-func TestWorkflowExitCode(t *testing.T) {
-	t.Parallel()
-	steps := workflowSteps(t)
-	at := slices.IndexFunc(steps, func(s workflowStep) bool { return s.Name == "check each class" })
-	if at < 0 {
-		t.Fatal("no step checks the classes")
-	}
-	for _, test := range []struct {
-		classes string // each name encodes the exit code, whether there is a result, and a regression
-		want    int
-	}{
-		{"0-run,0-run", 0},
-		{"4,3-run", 3},
-		{"3-run,4", 3},
-		{"0-run,4", 4},
-		{"130,3-run", 3},
-		{"4,1", 1},
-		{"0-run,130", 130},
-		{"0-run-slower,4", 3},
-	} {
-		dir := t.TempDir()
-		write := func(name, text string) {
-			if err := errors.Join(os.MkdirAll(filepath.Join(dir, "baselines"), 0o755), os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		write("baselines/0-run-slower.json.zst", "")
-		write("storebench", `#!/bin/sh
-case $1 in
-k8s) case $4 in *run*) touch "runs/$4/x.json.zst" ;; esac; exit "${4%%-*}" ;;
-compare) exit 3 ;;
-esac
-`)
-		step := exec.Command("bash", "-e", "-c", steps[at].Run)
-		step.Dir, step.Env = dir, append(os.Environ(), "CLASSES="+test.classes, "IMAGE=storebench:1.0", "RUNNER_TEMP="+dir, "GITHUB_STEP_SUMMARY="+filepath.Join(dir, "summary"))
-		out, err := step.CombinedOutput()
-		if got := step.ProcessState.ExitCode(); got != test.want {
-			t.Errorf("classes %s: exit code %d, want %d: %v\n%s", test.classes, got, test.want, err, out)
-		}
 	}
 }
 

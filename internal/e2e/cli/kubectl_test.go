@@ -23,6 +23,7 @@ import (
 	core "k8s.io/api/core/v1"
 	storage "k8s.io/api/storage/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/yaml"
 )
 
@@ -48,11 +49,11 @@ const testImage = "registry.example.com/storebench:1.0"
 func kubectlMain() {
 	var k kubectl
 	args := slices.DeleteFunc(os.Args[1:], func(arg string) bool {
-		dir, is := strings.CutPrefix(arg, "--kubeconfig=")
-		if is {
+		dir, ok := strings.CutPrefix(arg, "--kubeconfig=")
+		if ok {
 			k.dir = dir
 		}
-		return is
+		return ok
 	})
 	if err := k.do(args); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -68,21 +69,22 @@ func (k kubectl) do(args []string) error {
 	if verb == runPod {
 		return k.runPod(args[1])
 	}
-	const timeout = "--request-timeout=30s"
-	request := strings.Join(slices.DeleteFunc(args, func(arg string) bool { return arg == timeout }), " ")
-	ours := func(command string) (run string, is bool) {
-		return strings.CutPrefix(request, command+" -l app.kubernetes.io/name=storebench,storebench/run=")
+	request := strings.Join(args, " ")
+	selected := func(command string) (job string, ok bool) {
+		selector, ok := strings.CutPrefix(request, command+" -l storebench/run=")
+		_, job, _ = strings.Cut(selector, ",app.kubernetes.io/instance=")
+		return job, ok && job != ""
 	}
-	if run, is := ours("get -o json jobs,pods,persistentvolumeclaims"); is {
-		return k.list(run)
+	if job, ok := selected("get -o json jobs,pods,persistentvolumeclaims"); ok {
+		return k.list(job)
 	}
-	if run, is := ours("delete jobs --cascade=foreground --wait=false"); is && run != "" {
-		return k.remove(run)
+	if job, ok := selected("delete jobs --cascade=foreground --wait=false"); ok {
+		return k.remove(job)
 	}
-	if about, is := strings.CutPrefix(request, "get -o json events --field-selector involvedObject.name="); is {
-		return k.events(about)
+	if uid, ok := strings.CutPrefix(request, "get -o json events --field-selector involvedObject.uid="); ok {
+		return k.events(uid)
 	}
-	if pod, is := strings.CutPrefix(request, "logs --tail=-1 -c storebench "); is {
+	if pod, ok := strings.CutPrefix(request, "logs --tail=-1 -c storebench "); ok {
 		return k.log(pod)
 	}
 	switch {
@@ -95,12 +97,12 @@ func (k kubectl) do(args []string) error {
 	case strings.HasPrefix(request, "auth can-i "):
 		return k.allowed(strings.TrimPrefix(request, "auth can-i "))
 	}
-	return fmt.Errorf("error: this test knows no kubectl %q", args)
+	return fmt.Errorf("error: unexpected kubectl %q", args)
 }
 
-func (k kubectl) allowed(right string) error {
+func (k kubectl) allowed(permission string) error {
 	forbidden, err := os.ReadFile(filepath.Join(k.dir, "forbidden"))
-	if err == nil && slices.Contains(strings.Split(string(forbidden), "\n"), right) {
+	if err == nil && slices.Contains(strings.Split(string(forbidden), "\n"), permission) {
 		fmt.Println("no")
 		fmt.Fprintln(os.Stderr, "Warning: this cluster is old")
 		os.Exit(1)
@@ -144,10 +146,10 @@ func (k kubectl) create(in io.Reader) error {
 	switch {
 	case job.Kind != "Job" || job.APIVersion != "batch/v1" || len(job.Name) > 63:
 		return fmt.Errorf("error: %s %s %s", job.APIVersion, job.Kind, job.Name)
-	case limits.Cpu().IsZero() || limits.Memory().IsZero() || !limits.Memory().Equal(*pod.Containers[0].Resources.Requests.Memory()):
+	case limits.Cpu().IsZero() || limits.Memory().IsZero():
 		return fmt.Errorf("error: limits %v", limits)
 	case !*pod.SecurityContext.RunAsNonRoot || job.Spec.TTLSecondsAfterFinished == nil || job.Labels["storebench/run"] == "":
-		return errors.New("error: it runs as root, stays for good, or is nobody's")
+		return errors.New("error: the job runs as root, or lacks a TTL or the run label")
 	}
 	dir := filepath.Join(k.dir, "jobs", job.Name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -216,17 +218,19 @@ func (k kubectl) job(name string) (job batch.Job, err error) {
 	return job, json.Unmarshal(data, &job)
 }
 
-// jobs returns the jobs of a run, or all if run is empty.
-func (k kubectl) jobs(run string) (all []batch.Job, err error) {
+// jobs returns the named job, or all if name is empty.
+func (k kubectl) jobs(name string) (all []batch.Job, err error) {
 	entries, err := os.ReadDir(filepath.Join(k.dir, "jobs"))
 	for _, entry := range entries {
+		if name != "" && entry.Name() != name {
+			continue
+		}
 		job, err := k.job(entry.Name())
 		if err != nil {
 			return nil, err
 		}
 		dir := filepath.Join(k.dir, "jobs", job.Name)
 		switch {
-		case run != "" && job.Labels["storebench/run"] != run:
 		case exists(filepath.Join(dir, "removed")) && (staysPending(job) || exists(filepath.Join(dir, "code"))):
 			if err := os.RemoveAll(dir); err != nil {
 				return nil, err
@@ -238,22 +242,22 @@ func (k kubectl) jobs(run string) (all []batch.Job, err error) {
 	return all, err
 }
 
-// list prints the jobs of a run with their pods and claims.
-func (k kubectl) list(run string) error {
-	jobs, err := k.jobs(run)
+// list prints the selected jobs with their pods and claims.
+func (k kubectl) list(name string) error {
+	jobs, err := k.jobs(name)
 	if err != nil {
 		return err
 	}
 	var all []any
 	for _, job := range jobs {
-		owned := func(kind, name, owner string) (meta.TypeMeta, meta.ObjectMeta) {
-			return meta.TypeMeta{Kind: kind}, meta.ObjectMeta{Name: name, Labels: job.Labels, OwnerReferences: []meta.OwnerReference{{Name: owner}}}
+		named := func(kind, name string) (meta.TypeMeta, meta.ObjectMeta) {
+			return meta.TypeMeta{Kind: kind}, meta.ObjectMeta{Name: name, UID: types.UID(name), Labels: job.Labels}
 		}
 		pod := core.Pod{Status: k.status(job)}
-		pod.TypeMeta, pod.ObjectMeta = owned("Pod", job.Name+"-x1y2z", job.Name)
+		pod.TypeMeta, pod.ObjectMeta = named("Pod", job.Name+"-x1y2z")
 		pod.Spec.NodeName = "worker-1"
 		claim := core.PersistentVolumeClaim{Status: core.PersistentVolumeClaimStatus{Phase: core.ClaimPending}}
-		claim.TypeMeta, claim.ObjectMeta = owned("PersistentVolumeClaim", pod.Name+"-data", pod.Name)
+		claim.TypeMeta, claim.ObjectMeta = named("PersistentVolumeClaim", pod.Name+"-data")
 		if !staysPending(job) {
 			claim.Status.Phase, claim.Spec.VolumeName = core.ClaimBound, "pvc-"+classOf(job)
 		}
@@ -287,13 +291,13 @@ func (k kubectl) status(job batch.Job) core.PodStatus {
 	return core.PodStatus{Phase: phase, ContainerStatuses: []core.ContainerStatus{container}}
 }
 
-func (k kubectl) events(about string) error {
+func (k kubectl) events(uid string) error {
 	var all []core.Event
 	for class, message := range map[string]string{
 		"quota":  `persistentvolumeclaims "x" is forbidden: exceeded quota: small, requested: requests.storage=20Gi, used: requests.storage=0, limited: requests.storage=1Gi`,
 		"nobody": "Waiting for a volume to be created either by the external provisioner 'disks.example.com' or manually by the system administrator.",
 	} {
-		if strings.Contains(about, class) {
+		if strings.Contains(uid, class) {
 			all = append(all, core.Event{Reason: "FailedBinding", Message: message, LastTimestamp: meta.Time{Time: time.Now()}})
 		}
 	}
@@ -314,16 +318,16 @@ func (k kubectl) log(pod string) error {
 	return err
 }
 
-// remove terminates the pods of a run. Their jobs disappear once they have exited.
-func (k kubectl) remove(run string) error {
+// remove terminates the pod of a job. The job disappears once that has exited.
+func (k kubectl) remove(name string) error {
 	if os.Remove(filepath.Join(k.dir, "unreachable")) == nil {
 		return errors.New("Unable to connect to the server: net/http: TLS handshake timeout")
 	}
-	jobs, err := k.jobs(run)
+	jobs, err := k.jobs(name)
 	for _, job := range jobs {
 		dir := filepath.Join(k.dir, "jobs", job.Name)
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "removed"), nil, 0o644))
-		if text, none := os.ReadFile(filepath.Join(dir, "pid")); none == nil && !exists(filepath.Join(dir, "code")) {
+		if text, readErr := os.ReadFile(filepath.Join(dir, "pid")); readErr == nil && !exists(filepath.Join(dir, "code")) {
 			pid, _ := strconv.Atoi(string(text))
 			process, _ := os.FindProcess(pid)
 			_ = process.Signal(syscall.SIGTERM) // it may have ended by now

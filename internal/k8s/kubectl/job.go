@@ -1,7 +1,7 @@
 package kubectl
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -11,17 +11,15 @@ import (
 	"storebench/internal/k8s/manifest"
 )
 
-// Job is the status of one job.
-type Job struct {
-	Name     string
+// Status is the combined status of a job, its pod and its claim.
+type Status struct {
+	State    State
 	Pod      string
 	Node     string
-	Volume   string // the PersistentVolume of its claim
-	State    State
-	Since    time.Time // when its container started
-	Problem  Problem   // why it is waiting, or ended without a result
-	Message  string    // the termination message of its last container
-	ExitCode int       // the exit code of that container
+	Volume   string  // the PersistentVolume of the claim
+	Problem  Problem // why the job is pending, or ended abnormally
+	Message  string  // the termination message of the last check
+	ExitCode int     // the exit code of that check
 }
 
 // State is the phase of a job.
@@ -29,8 +27,8 @@ type State int
 
 // The states.
 const (
-	Waiting State = iota
-	Measuring
+	Pending State = iota
+	Running
 	Ended
 )
 
@@ -39,12 +37,9 @@ type objectList struct{ Items []object }
 
 type object struct {
 	Kind     string
-	Metadata struct {
-		Metadata
-		OwnerReferences []struct{ Name string }
-	}
-	Spec   struct{ NodeName, VolumeName string }
-	Status struct {
+	Metadata Metadata
+	Spec     struct{ NodeName, VolumeName string }
+	Status   struct {
 		Phase, Reason, Message string
 		Conditions             []condition
 		InitContainerStatuses  []containerStatus
@@ -52,12 +47,13 @@ type object struct {
 	}
 }
 
-type condition struct{ Type, Status, Reason, Message string }
+type condition struct{ Type, Status, Message string }
 
 type containerStatus struct {
+	Name  string
 	State struct {
 		Waiting    *struct{ Reason, Message string }
-		Running    *struct{ StartedAt time.Time }
+		Running    *struct{}
 		Terminated *struct {
 			ExitCode        int
 			Reason, Message string
@@ -65,114 +61,113 @@ type containerStatus struct {
 	}
 }
 
-func (o object) condition(kind string) (found condition) {
-	for _, c := range o.Status.Conditions {
-		if c.Type == kind {
-			found = c
-		}
+func (o *object) condition(kind, status string) (c condition, found bool) {
+	i := slices.IndexFunc(o.Status.Conditions, func(c condition) bool { return c.Type == kind && c.Status == status })
+	if i < 0 {
+		return c, false
 	}
-	return found
+	return o.Status.Conditions[i], true
 }
 
-// ownedBy returns the first object of a kind with the given owner, or nil.
-func (list objectList) ownedBy(kind, owner string) *object {
-	for i, o := range list.Items {
-		if o.Kind == kind && len(o.Metadata.OwnerReferences) > 0 && o.Metadata.OwnerReferences[0].Name == owner {
-			return &list.Items[i]
-		}
+// find returns the first object of a kind, or nil.
+func (list objectList) find(kind string) *object {
+	if i := slices.IndexFunc(list.Items, func(o object) bool { return o.Kind == kind }); i >= 0 {
+		return &list.Items[i]
 	}
 	return nil
 }
 
-// runSelector returns the label selector for the objects of a run.
-func runSelector(run string) string {
-	return "app.kubernetes.io/name=storebench," + manifest.RunLabel + "=" + run
+// selector returns the label selector for a job, its pod and its claim.
+func selector(job manifest.Job) string {
+	return manifest.RunLabel + "=" + job.Object.Labels[manifest.RunLabel] + "," + manifest.InstanceLabel + "=" + job.Object.Name
 }
 
-// Jobs returns the jobs of a run, sorted by name.
-func (k Kubectl) Jobs(ctx context.Context, run string) ([]Job, error) {
-	var list objectList
-	if err := k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", runSelector(run)); err != nil {
-		return nil, err
-	}
-	var jobs []Job
-	for _, o := range list.Items {
-		if o.Kind == "Job" {
-			jobs = append(jobs, k.jobStatus(ctx, list, o))
-		}
-	}
-	slices.SortFunc(jobs, func(a, b Job) int { return cmp.Compare(a.Name, b.Name) })
-	return jobs, nil
+func (k Kubectl) objects(ctx context.Context, job manifest.Job) (list objectList, err error) {
+	err = k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", selector(job))
+	return list, err
 }
 
-// jobStatus combines the status of a job, its pod and its claim.
-func (k Kubectl) jobStatus(ctx context.Context, list objectList, o object) Job {
-	j := Job{Name: o.Metadata.Name}
-	failed := o.condition("Failed")
-	pod := list.ownedBy("Pod", j.Name)
-	switch {
-	case failed.Reason == "DeadlineExceeded", pod == nil && failed.Status == "True":
-		j.State, j.Problem = Ended, Problem{Message: failed.Message}
-		return j
-	case pod == nil:
-		j.Problem = k.diagnose(ctx, j.Name)
-		return j
+// Status returns the status of a job. A job that no longer exists has ended with a problem.
+func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
+	list, err := k.objects(ctx, job)
+	if err != nil {
+		return Status{}, err
 	}
-	j.Pod, j.Node = pod.Metadata.Name, pod.Spec.NodeName
-	claim := list.ownedBy("PersistentVolumeClaim", j.Pod)
+	object, pod, claim := list.find("Job"), list.find("Pod"), list.find("PersistentVolumeClaim")
+	if object == nil {
+		return Status{State: Ended, Problem: Problem{Message: "the job was deleted"}}, nil
+	}
+	var s Status
+	if pod != nil {
+		s = podStatus(pod, job.Containers)
+	}
 	if claim != nil {
-		j.Volume = claim.Spec.VolumeName
+		s.Volume = claim.Spec.VolumeName
 	}
-	j.setFromPod(*pod)
-	if j.State == Waiting {
-		subject := j.Pod
-		if claim != nil && claim.Status.Phase == "Pending" {
-			subject = claim.Metadata.Name
-		}
-		j.Problem = k.diagnose(ctx, subject, pod.pendingMessages()...)
+	failure, failed := object.condition("Failed", "True")
+	switch {
+	case pod == nil && failed: // the controller deletes the pod at the deadline
+		s.State, s.Problem = Ended, Problem{Message: failure.Message}
+	case pod == nil:
+		s.Problem = diagnose(k.events(ctx, object))
+	case s.State == Pending && claim != nil && claim.Status.Phase == "Pending":
+		s.Problem = diagnose(append(pendingMessages(pod), k.events(ctx, claim)...))
+	case s.State == Pending:
+		s.Problem = diagnose(append(pendingMessages(pod), k.events(ctx, pod)...))
 	}
-	return j
+	return s, nil
 }
 
-// setFromPod sets the state from a pod, whose containers run in sequence.
-func (j *Job) setFromPod(pod object) {
+// podStatus returns the status of the named containers, which run in sequence. It ignores other
+// containers, because an injected sidecar may never exit.
+func podStatus(pod *object, containers []string) Status {
+	s := Status{Pod: pod.Metadata.Name, Node: pod.Spec.NodeName}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		switch {
-		case c.State.Running != nil:
-			j.State, j.Since = Measuring, c.State.Running.StartedAt
-		case c.State.Terminated != nil:
-			ended := c.State.Terminated // another may follow, and the pod's phase lags behind
-			j.State = Measuring
-			j.Message, j.ExitCode = strings.TrimSpace(ended.Message), ended.ExitCode
-			if ended.Reason == "OOMKilled" {
-				j.Problem = Problem{Message: "it took more memory than its limit", Fix: "give it more: --memory"}
-			}
+		ended := c.State.Terminated
+		if !slices.Contains(containers, c.Name) || c.State.Running == nil && ended == nil {
+			continue
+		}
+		s.State = Running
+		if ended == nil {
+			continue
+		}
+		s.Message, s.ExitCode = strings.TrimSpace(ended.Message), ended.ExitCode
+		if c.Name == containers[len(containers)-1] {
+			s.State = Ended
+		}
+		if ended.Reason == "OOMKilled" {
+			s.Problem = Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}
 		}
 	}
 	if phase := pod.Status.Phase; phase == "Succeeded" || phase == "Failed" {
-		j.State = Ended
-		if pod.Status.Message != "" { // evicted, or the node is gone
-			j.Problem = Problem{Message: pod.Status.Reason + ": " + pod.Status.Message}
+		s.State = Ended
+		if pod.Status.Message != "" { // evicted, or rejected by the kubelet
+			s.Problem = Problem{Message: pod.Status.Reason + ": " + pod.Status.Message}
 		}
 	}
+	return s
 }
 
 // pendingMessages returns the messages in a pod's status that explain why it is not running.
-func (o object) pendingMessages() (messages []string) {
-	for _, c := range slices.Concat(o.Status.InitContainerStatuses, o.Status.ContainerStatuses) {
+func pendingMessages(pod *object) (messages []string) {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil && w.Message != "" {
 			messages = append(messages, w.Reason+": "+w.Message)
 		}
 	}
-	if c := o.condition("PodScheduled"); c.Status == "False" {
+	if c, unscheduled := pod.condition("PodScheduled", "False"); unscheduled {
 		messages = append(messages, c.Message)
 	}
 	return messages
 }
 
-// Create creates the objects in manifests. It never modifies existing ones.
-func (k Kubectl) Create(ctx context.Context, manifests []byte) error {
-	_, err := k.run(ctx, manifests, "create", requestTimeoutFlag, "-f", "-")
+// Create creates a job. It never modifies an existing one.
+func (k Kubectl) Create(ctx context.Context, job manifest.Job) error {
+	var text bytes.Buffer
+	if err := manifest.Write(&text, job); err != nil {
+		return err
+	}
+	_, err := k.run(ctx, text.Bytes(), "create", "-f", "-")
 	return err
 }
 
@@ -180,14 +175,6 @@ func (k Kubectl) Create(ctx context.Context, manifests []byte) error {
 func (k Kubectl) Log(ctx context.Context, pod, container string) ([]byte, error) {
 	return k.run(ctx, nil, "logs", "--tail=-1", "-c", container, pod)
 }
-
-const (
-	pollInterval = 2 * time.Second
-	// removeTimeout includes a pod's grace period of 30 s.
-	removeTimeout = 90 * time.Second
-	// maxRemoveFailures allows consecutive failures, because a second Ctrl-C also kills kubectl.
-	maxRemoveFailures = 3
-)
 
 // ListRuns returns the IDs of the runs that have jobs in the namespace, whether active or abandoned.
 func (k Kubectl) ListRuns(ctx context.Context) (runs []string) {
@@ -203,59 +190,64 @@ func (k Kubectl) ListRuns(ctx context.Context) (runs []string) {
 	return runs
 }
 
-// RemoveCommand returns the kubectl command that is equivalent to Remove.
-func (k Kubectl) RemoveCommand(run string) string {
+// DeleteCommand returns the kubectl command that deletes all jobs of a run.
+func (k Kubectl) DeleteCommand(run string) string {
 	return k.Command("delete", "job", "--cascade=foreground", "-l", manifest.RunLabel+"="+run)
 }
 
-// Remove deletes a run's jobs with their pods, claims and volumes, and waits until they are gone. Its
-// error includes the command to finish the cleanup.
-func (k Kubectl) Remove(ctx context.Context, run string) error {
-	if err := k.remove(ctx, run); err != nil {
-		return fmt.Errorf("what was made may still be in the cluster (%w); this removes it: `%s`", err, k.RemoveCommand(run))
+const (
+	pollInterval = 2 * time.Second
+	// deleteTimeout includes a pod's grace period of 30 s.
+	deleteTimeout = 90 * time.Second
+	// maxDeleteFailures allows consecutive failures, because a second Ctrl-C also kills kubectl.
+	maxDeleteFailures = 3
+)
+
+// Delete deletes a job and waits until it, its pod and its claim are gone. Its error includes the
+// command to finish the cleanup.
+func (k Kubectl) Delete(ctx context.Context, job manifest.Job) error {
+	if err := k.deleteAndWait(ctx, job); err != nil {
+		return fmt.Errorf("job %s may still be in the cluster (%w); to delete it: `%s`", job.Object.Name, err, k.DeleteCommand(job.Object.Labels[manifest.RunLabel]))
 	}
 	return nil
 }
 
-func (k Kubectl) remove(ctx context.Context, run string) error {
-	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
+func (k Kubectl) deleteAndWait(ctx context.Context, job manifest.Job) error {
+	ctx, cancel := context.WithTimeout(ctx, deleteTimeout)
 	defer cancel()
 	for failures := 0; ; {
-		gone, err := k.deleteOnce(ctx, run)
+		gone, err := k.deleteOnce(ctx, job)
 		switch {
 		case gone:
 			return nil
 		case err == nil:
 			failures = 0
 		default:
-			if failures++; failures == maxRemoveFailures || isForbidden(err) {
+			if failures++; failures == maxDeleteFailures || isForbidden(err) {
 				return err
 			}
 		}
 		if err := Pause(ctx); err != nil {
-			return err
+			return fmt.Errorf("not deleted after %v", deleteTimeout)
 		}
 	}
 }
 
 // deleteOnce requests the deletion and reports whether nothing is left.
-func (k Kubectl) deleteOnce(ctx context.Context, run string) (bool, error) {
-	if _, err := k.run(ctx, nil, "delete", "jobs", "--cascade=foreground", "--wait=false", requestTimeoutFlag, "-l", runSelector(run)); err != nil {
+func (k Kubectl) deleteOnce(ctx context.Context, job manifest.Job) (bool, error) {
+	if _, err := k.run(ctx, nil, "delete", "jobs", "--cascade=foreground", "--wait=false", "-l", selector(job)); err != nil {
 		return false, err
 	}
-	var list objectList
-	err := k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", runSelector(run))
+	list, err := k.objects(ctx, job)
 	return err == nil && len(list.Items) == 0, err
 }
 
-// Pause waits for the polling interval or until ctx ends.
+// Pause waits for the polling interval. It returns the error of ctx if that ends first.
 func Pause(ctx context.Context) error {
-	timer := time.NewTimer(pollInterval)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-timer.C:
+	case <-time.After(pollInterval):
 		return nil
 	}
 }

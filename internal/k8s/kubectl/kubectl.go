@@ -24,10 +24,16 @@ import (
 )
 
 // Kubectl runs kubectl from the PATH. Flags select the cluster and namespace.
-type Kubectl struct{ Flags []string }
+type Kubectl struct {
+	Flags []string
+
+	fake func(stdin []byte, args []string) ([]byte, error) // replaces the process in tests
+}
 
 const (
-	requestTimeoutFlag = "--request-timeout=30s"
+	// commandTimeout allows for an interactive login. The flag --request-timeout would not bound a
+	// credential plugin, and it disables kubectl's in-cluster configuration.
+	commandTimeout = 2 * time.Minute
 	// After stderrDelay, kubectl's stderr is shown, because it may be prompting for a login.
 	stderrDelay = 3 * time.Second
 	// interruptTimeout is how long kubectl may take to exit after an interrupt.
@@ -40,7 +46,7 @@ func (k Kubectl) Command(args ...string) string {
 }
 
 // ErrNoKubectl means that kubectl is not installed.
-var ErrNoKubectl = errors.New("there is no kubectl on the PATH: install it (https://kubernetes.io/docs/tasks/tools), or apply what storebench k8s manifests writes where there is one")
+var ErrNoKubectl = errors.New("kubectl is not on the PATH: install it (https://kubernetes.io/docs/tasks/tools), or use storebench k8s manifests")
 
 // commandError is the error message of a failed kubectl command.
 type commandError struct{ message string }
@@ -55,10 +61,15 @@ func isForbidden(err error) bool {
 
 // run runs kubectl and returns its stdout.
 func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) ([]byte, error) {
+	if k.fake != nil {
+		return k.fake(stdin, args)
+	}
 	path, err := exec.LookPath("kubectl")
 	if err != nil {
 		return nil, ErrNoKubectl
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("kubectl %s timed out after %v", args[0], commandTimeout))
+	defer cancel()
 	var out bytes.Buffer
 	var stderr stderrBuffer
 	defer time.AfterFunc(stderrDelay, stderr.forward).Stop()
@@ -71,7 +82,7 @@ func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) ([]byte,
 	err = cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return nil, ctx.Err()
+		return nil, context.Cause(ctx)
 	case err != nil:
 		return nil, commandError{cmp.Or(errorMessage(stderr.text.String()), err.Error())}
 	}
@@ -117,12 +128,12 @@ func errorMessage(stderr string) string {
 
 // get reads objects into list.
 func (k Kubectl) get(ctx context.Context, list any, args ...string) error {
-	data, err := k.run(ctx, nil, append([]string{"get", "-o", "json", requestTimeoutFlag}, args...)...)
+	data, err := k.run(ctx, nil, append([]string{"get", "-o", "json"}, args...)...)
 	if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(data, list); err != nil {
-		return fmt.Errorf("read what kubectl get %s wrote: %w", args[0], err)
+		return fmt.Errorf("decode the output of kubectl get %s: %w", args[0], err)
 	}
 	return nil
 }
@@ -138,6 +149,8 @@ type Class struct {
 // Metadata is the metadata of a Kubernetes object.
 type Metadata struct {
 	Name        string            `json:"name"`
+	Namespace   string            `json:"namespace,omitempty"`
+	UID         string            `json:"uid,omitempty"`
 	Labels      map[string]string `json:"labels"`
 	Annotations map[string]string `json:"annotations"`
 }
@@ -167,7 +180,29 @@ func (k Kubectl) Classes(ctx context.Context) ([]Class, error) {
 	case isForbidden(err):
 		return nil, fmt.Errorf("%w: %w", ErrForbidden, err)
 	}
-	return nil, fmt.Errorf("kubectl gets no answer from a cluster: %w; kubectl config get-contexts lists those that it knows, and --context names one", err)
+	return nil, fmt.Errorf("kubectl cannot reach the cluster: %w; select one with --context (see kubectl config get-contexts)", err)
+}
+
+// AssignedIDs returns the first UID and fsGroup of the ranges that OpenShift assigns to a namespace,
+// which its restricted security context constraints require. An empty namespace is that of the
+// context. The IDs are 0 on other clusters, or if the namespace cannot be read.
+func (k Kubectl) AssignedIDs(ctx context.Context, namespace string) (user, group int64) {
+	var o object
+	if namespace == "" { // unlike kubectl config view, this also works inside a pod
+		if k.get(ctx, &o, "serviceaccount", "default") != nil {
+			return 0, 0
+		}
+		namespace = o.Metadata.Namespace
+	}
+	if k.get(ctx, &o, "namespace", namespace) != nil {
+		return 0, 0
+	}
+	first := func(annotation string) (id int64) {
+		_, _ = fmt.Sscanf(o.Metadata.Annotations[annotation], "%d", &id) // START/LENGTH or START-END
+		return id
+	}
+	user = first("openshift.io/sa.scc.uid-range")
+	return user, cmp.Or(first("openshift.io/sa.scc.supplemental-groups"), user)
 }
 
 // requiredPermissions are arguments for kubectl auth can-i.
@@ -184,7 +219,7 @@ func (k Kubectl) CheckPermissions(ctx context.Context) error {
 	for i, permission := range requiredPermissions {
 		g.Go(func() error {
 			// A denial exits with status 1 and an empty stderr.
-			_, err := k.run(ctx, nil, append([]string{"auth", "can-i", requestTimeoutFlag}, permission...)...)
+			_, err := k.run(ctx, nil, append([]string{"auth", "can-i"}, permission...)...)
 			if err == (commandError{"exit status 1"}) {
 				missing[i] = strings.Replace(strings.Join(permission, " "), " --subresource=", "/", 1)
 			}
@@ -194,7 +229,7 @@ func (k Kubectl) CheckPermissions(ctx context.Context) error {
 	_ = g.Wait() // none fails
 	missing = slices.DeleteFunc(missing, func(permission string) bool { return permission == "" })
 	if len(missing) > 0 {
-		return fmt.Errorf("%w to %s in this namespace: ask for the role edit in one (kubectl create rolebinding … --clusterrole=edit), and name it with --namespace", ErrForbidden, strings.Join(missing, ", "))
+		return fmt.Errorf("%w to %s in this namespace: use a --namespace in which you have the edit role", ErrForbidden, strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -11,43 +11,50 @@ import (
 // Problem explains why a job has no result.
 type Problem struct {
 	Message string // the cluster's message
-	Fix     string // the fix, if known
-	// Final is set if waiting longer cannot help.
+	Fix     string // empty if unknown
+	// Final is set if waiting longer is unlikely to help.
 	Final bool
-	// AllClasses is set if the problem affects every storage class.
-	AllClasses bool
+	// Capacity is set if the job may succeed once other jobs have released their resources.
+	Capacity bool
 }
 
-// knownReasons lists the common messages in order of priority, because a pod may report several for one
-// cause. A message is shown from the start of the match.
-var knownReasons = []struct {
-	pattern           *regexp.Regexp
-	fix               string
-	final, everywhere bool
+// knownProblems lists the common messages in order of priority, because a pod may report several
+// for one cause. A message is shown from the start of the match.
+var knownProblems = []struct {
+	pattern *regexp.Regexp
+	Problem
 }{
-	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`),
-		"push the image to a registry that the nodes reach, and name it with --image; a private registry needs a pull secret in the service account of the namespace", true, true},
-	{regexp.MustCompile(`ErrImagePull`), "see whether the nodes reach the registry of the image", false, true},
-	{regexp.MustCompile(`exceeded quota: .*storage`), "ask for less with --size, or for a larger quota: `kubectl describe quota`", true, false},
-	{regexp.MustCompile(`exceeded quota`), "ask for less with --cpu and --memory, or for a larger quota: `kubectl describe quota`", true, true},
-	{regexp.MustCompile(`violates PodSecurity|is forbidden`), "name a namespace that allows this pod: --namespace", true, true},
-	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`), "see whether storebench is the entry point of the image", true, true},
-	{regexp.MustCompile(`\d+/\d+ nodes are available: .*Insufficient`), "ask for less with --cpu and --memory, or wait for another node with --wait", false, true},
-	{regexp.MustCompile(`\d+/\d+ nodes are available: .*didn't match Pod's node affinity/selector`), "name a node or zone that is there: `kubectl get nodes -L topology.kubernetes.io/zone`", false, true},
-	{regexp.MustCompile(`\d+/\d+ nodes are available: .*didn't find available persistent volumes to bind`),
-		"nothing makes volumes of this class: make a PersistentVolume of this size, or take a class with a provisioner", false, false},
-	{regexp.MustCompile(`Waiting for a volume to be created`), "see whether the provisioner runs: `kubectl get csidrivers,csinodes`", false, false},
-	{regexp.MustCompile(`ProvisioningFailed|FailedAttachVolume|FailedMount`), "", false, false},
-	{regexp.MustCompile(`\d+/\d+ nodes are available: .*untolerated taint`), "name a node that takes the pod: --node", false, true},
+	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Final: true}},
+	{regexp.MustCompile(`ErrImagePull`), Problem{Fix: imageFix}},
+	{regexp.MustCompile(`exceeded quota: .*storage`), Problem{Fix: "reduce --size, or raise the quota: `kubectl describe quota`", Final: true, Capacity: true}},
+	{regexp.MustCompile(`exceeded quota`), Problem{Fix: "reduce resources.limits with --overrides, or raise the quota: `kubectl describe quota`", Final: true, Capacity: true}},
+	{regexp.MustCompile(`unable to validate against any security context constraint`),
+		Problem{Fix: "set runAsUser and fsGroup in spec.securityContext to null with --overrides, so that OpenShift assigns them", Final: true}},
+	{regexp.MustCompile(`(pods|persistentvolumeclaims) "[^"]*" is (forbidden|invalid)|admission webhook .* denied`),
+		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Final: true}},
+	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
+		Problem{Fix: "check --overrides, and that storebench is the entry point of the image", Final: true}},
+	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: "reduce resources.limits with --overrides, or raise --wait", Capacity: true}},
+	{regexp.MustCompile(noNodes + `didn't find available persistent volumes to bind`),
+		Problem{Fix: "create a PersistentVolume of this class and size, or use a class with a provisioner"}},
+	{regexp.MustCompile(`(?i)waiting for a volume to be created`), Problem{Fix: "check that the provisioner is running: `kubectl get csidrivers,csinodes`"}},
+	{regexp.MustCompile(`ProvisioningFailed|FailedAttachVolume|FailedMount`), Problem{}},
+	{regexp.MustCompile(noNodes + `(untolerated taint|didn't match Pod's node affinity/selector)`),
+		Problem{Fix: "add tolerations with --overrides, or check --node, --zone and the nodeSelector"}},
 }
 
-// diagnose finds the reason in a pod's messages and the events of the named object.
-func (k Kubectl) diagnose(ctx context.Context, object string, podMessages ...string) Problem {
-	messages := append(podMessages, k.events(ctx, object)...)
-	for _, reason := range knownReasons {
+const (
+	noNodes  = `\d+/\d+ nodes are available: .*`
+	imageFix = "check --image; for a private registry, add imagePullSecrets with --overrides"
+)
+
+// diagnose returns the known problem with the highest priority, or else the first message.
+func diagnose(messages []string) Problem {
+	for _, known := range knownProblems {
 		for _, text := range messages {
-			if at := reason.pattern.FindStringIndex(text); at != nil {
-				return Problem{trimMessage(text[at[0]:]), reason.fix, reason.final, reason.everywhere}
+			if at := known.pattern.FindStringIndex(text); at != nil {
+				known.Message = trimMessage(text[at[0]:])
+				return known.Problem
 			}
 		}
 	}
@@ -64,10 +71,11 @@ func trimMessage(message string) string {
 	return strings.TrimSuffix(boilerplate.ReplaceAllString(strings.Join(strings.Fields(message), " "), ""), ".")
 }
 
-// events returns the events of an object, newest first, or nil if they cannot be read.
-func (k Kubectl) events(ctx context.Context, name string) (messages []string) {
+// events returns the events of an object, newest first, or nil if they cannot be read. It selects
+// by UID, because a job that is created again has the name of its predecessor.
+func (k Kubectl) events(ctx context.Context, o *object) (messages []string) {
 	var list struct{ Items []event }
-	if k.get(ctx, &list, "events", "--field-selector", "involvedObject.name="+name) != nil {
+	if k.get(ctx, &list, "events", "--field-selector", "involvedObject.uid="+o.Metadata.UID) != nil {
 		return nil
 	}
 	slices.SortStableFunc(list.Items, func(a, b event) int { return b.at().Compare(a.at()) })

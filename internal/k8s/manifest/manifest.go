@@ -1,188 +1,277 @@
-// Package manifest generates the Kubernetes manifests that check storage classes: one job per class and
-// node or zone. Each pod has an ephemeral claim, which is deleted with the job.
+// Package manifest builds the Kubernetes objects of storebench: a job that checks a new volume of a
+// storage class, and a sidecar that monitors the volume of a nats-server.
 package manifest
 
 import (
 	"cmp"
-	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
+
+	batch "k8s.io/api/batch/v1"
+	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 )
 
 // Options configures the jobs.
 type Options struct {
-	Classes     []string // names of storage classes
-	Nodes       []string // one job for each, by the label kubernetes.io/hostname
-	Zones       []string // one job for each, by the label topology.kubernetes.io/zone
-	Image       string   // with storebench as its entry point
-	Size        string   // of the claim, such as 20Gi
-	CPU, Memory string   // requests and limits of the pod
-	PeerMemory  string   // the part of Memory for Raft peers that are not on the volume
-	Namespace   string   // empty for that of the current context
-	Profile     string
+	Classes   []string
+	Nodes     []string // one job per class for each value of the label kubernetes.io/hostname
+	Zones     []string // one job per class for each value of the label topology.kubernetes.io/zone
+	Image     string   // with storebench as its entry point
+	Size      string   // of each claim, such as 20Gi
+	Namespace string   // empty for that of the current context
+	Profile   string
+	Args      []string // extra arguments of storebench check
+	// Overrides is a strategic merge patch for the pod, in YAML or JSON; it may be nil.
+	Overrides []byte
+	// User and Group are the pod's UID and its GID and fsGroup; 0 selects those of the image.
+	User, Group int64
 	Run         string        // the run ID for labels and names; optional
-	Args        []string      // extra arguments of storebench check
-	Keep        time.Duration // ttlSecondsAfterFinished
-	Deadline    time.Duration // activeDeadlineSeconds
-	// Start, if set, schedules an interference test. From Start, each volume is checked alone for one Turn.
-	// Then all are checked at once.
+	TTL         time.Duration // ttlSecondsAfterFinished
+	Deadline    time.Duration // activeDeadlineSeconds, not counting the turns
+	// Start, if set, schedules an interference test. From Start, each volume is checked alone for
+	// one Turn. Then all are checked at once.
 	Start time.Time
 	Turn  time.Duration
 }
 
-//go:embed check.yaml.tmpl
-var checkText string
+// Labels of a job, its pod and its claim.
+const (
+	RunLabel      = "storebench/run"             // Options.Run
+	InstanceLabel = "app.kubernetes.io/instance" // the name of the job
+)
 
-var checkTemplate = template.Must(template.New("check").Funcs(template.FuncMap{"quote": quote}).Parse(checkText))
+// Container names. The pod of an interference test has the last two instead of the first.
+const (
+	Container         = "storebench"
+	AloneContainer    = "alone"
+	TogetherContainer = "together"
+)
 
-// urlCredentials matches a URL with a user, password or token.
-var urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
+// DataDir is where the volume under test is mounted.
+const DataDir = "/data"
 
-// quote quotes s as a JSON string, which is valid YAML.
-func quote(s string) (string, error) {
-	text, err := json.Marshal(s)
-	return string(text), err
+const (
+	dataVolume = "data"
+	imageUser  = 65532 // USER in deploy/Containerfile
+)
+
+// Job checks one volume. Its claim is ephemeral, so deleting the job deletes the claim.
+type Job struct {
+	Class      string
+	Node, Zone string // at most one is set
+	// Containers are the names of the containers that run storebench check, in order.
+	Containers []string
+	// ClaimBytes and MemoryBytes are the size of the claim and the memory limit after the
+	// overrides. MemoryBytes is 0 without a limit.
+	ClaimBytes, MemoryBytes int64
+	Object                  batch.Job
 }
 
-// Each splits o into the options of single jobs.
-func (o Options) Each() (all []Options) {
-	classes, nodes, zones := o.Classes, o.Nodes, o.Zones
-	for _, class := range classes {
-		o.Classes = []string{class}
-		for _, node := range nodes {
-			o.Nodes, o.Zones = []string{node}, nil
-			all = append(all, o)
+// Title returns the class, followed by the node or zone if there is one.
+func (j Job) Title() string { return strings.TrimSpace(j.Class + " " + j.Node + j.Zone) }
+
+// Jobs returns a job for each class and location. It returns an error if o or its overrides are
+// invalid.
+func Jobs(o Options) ([]Job, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	var jobs []Job
+	for _, class := range o.Classes {
+		for _, node := range o.Nodes {
+			jobs = append(jobs, Job{Class: class, Node: node})
 		}
-		for _, zone := range zones {
-			o.Nodes, o.Zones = nil, []string{zone}
-			all = append(all, o)
+		for _, zone := range o.Zones {
+			jobs = append(jobs, Job{Class: class, Zone: zone})
 		}
-		if len(nodes)+len(zones) == 0 {
-			all = append(all, o)
+		if len(o.Nodes)+len(o.Zones) == 0 {
+			jobs = append(jobs, Job{Class: class})
 		}
 	}
-	return all
+	if !o.Start.IsZero() && len(jobs) < 2 {
+		return nil, errors.New("--together needs at least two nodes, zones or storage classes")
+	}
+	titles := map[string]string{}
+	for i := range jobs {
+		j := &jobs[i]
+		if err := o.build(j); err != nil {
+			return nil, err
+		}
+		if other, duplicate := titles[j.Object.Name]; duplicate {
+			return nil, fmt.Errorf("the jobs for %q and %q have the same name: give each class, node and zone once", other, j.Title())
+		}
+		titles[j.Object.Name] = j.Title()
+		if !o.Start.IsZero() {
+			o.scheduleInterference(j, i, len(jobs))
+		}
+	}
+	return jobs, nil
 }
 
-// Volume names the volume of a single job by its class and location.
-func (o Options) Volume() string {
-	return strings.Join(slices.Concat(o.Classes, o.Nodes, o.Zones), " ")
+// Write writes jobs as a stream of YAML documents.
+func Write(w io.Writer, jobs ...Job) error {
+	var documents []string
+	for _, j := range jobs {
+		text, err := yaml.Marshal(j.Object)
+		if err != nil {
+			return err
+		}
+		documents = append(documents, string(text))
+	}
+	_, err := io.WriteString(w, strings.Join(documents, "---\n"))
+	return err
 }
 
-// JobName returns the name of a single job.
-func (o Options) JobName() string { return o.job().Name }
-
-// Write validates o and writes the manifests as a stream of YAML documents.
-func Write(w io.Writer, o Options) error {
-	if err := o.validate(); err != nil {
+// build completes a job from its class and location. What identifies the volume is set after the
+// overrides, so that a result cannot be attributed to the wrong class or node.
+func (o Options) build(j *Job) error {
+	pod, err := applyOverrides(o.defaultPod(), o.Overrides)
+	if err != nil {
 		return err
 	}
-	var jobs []job
-	titles := map[string]string{}
-	for _, single := range o.Each() {
-		j := single.job()
-		if other, duplicate := titles[j.Name]; duplicate {
-			return fmt.Errorf("%s and %s would both be named %s: name each class, node and zone once", other, j.title(), j.Name)
-		}
-		titles[j.Name] = j.title()
-		jobs = append(jobs, j)
+	i := slices.IndexFunc(pod.Spec.Volumes, func(v core.Volume) bool { return v.Name == dataVolume })
+	if i < 0 || !isOnlyEphemeral(pod.Spec.Volumes[i].VolumeSource) {
+		return fmt.Errorf("--overrides: the volume %q must remain an ephemeral claim", dataVolume)
 	}
+	claim, container := pod.Spec.Volumes[i].Ephemeral.VolumeClaimTemplate, findContainer(&pod.Spec)
+	if !slices.ContainsFunc(container.VolumeMounts, func(m core.VolumeMount) bool { return m.Name == dataVolume && m.MountPath == DataDir }) {
+		return fmt.Errorf("--overrides: the volume %q must remain mounted at %s", dataVolume, DataDir)
+	}
+
+	component, prefix := "check", "storebench"
 	if !o.Start.IsZero() {
-		if len(jobs) < 2 {
-			return errors.New("one volume has none to slow it down: name at least two nodes, zones or storage classes")
-		}
-		o.scheduleInterference(jobs)
+		component, prefix = "together", "storebench-together"
 	}
-	for i, j := range jobs {
-		if i > 0 {
-			if _, err := io.WriteString(w, "---\n"); err != nil {
-				return err
-			}
-		}
-		if err := checkTemplate.Execute(w, j); err != nil {
-			return fmt.Errorf("write the manifests of %s: %w", j.Class, err)
-		}
+	name := objectName(prefix, o.Run, j.Class, j.Node, j.Zone)
+	labels := map[string]string{"app.kubernetes.io/name": "storebench", "app.kubernetes.io/component": component, InstanceLabel: name}
+	if o.Run != "" {
+		labels[RunLabel] = o.Run
+	}
+	pod.Labels, claim.Labels = merged(pod.Labels, labels), merged(claim.Labels, labels)
+	claim.Spec.StorageClassName = new(j.Class)
+
+	// The report and the run go to the log, and the verdict to the termination message.
+	args := []string{"check", DataDir, "--profile", o.Profile, "-o", "log", "-o", "brief=" + core.TerminationMessagePathDefault, "--label", "storage-class=" + j.Class}
+	// Unlike nodeName, a selector involves the scheduler, which WaitForFirstConsumer classes need.
+	switch {
+	case j.Node != "":
+		pod.Spec.NodeSelector = merged(pod.Spec.NodeSelector, map[string]string{core.LabelHostname: j.Node})
+		args = append(args, "--label", "node="+j.Node)
+	case j.Zone != "":
+		pod.Spec.NodeSelector = merged(pod.Spec.NodeSelector, map[string]string{core.LabelTopologyZone: j.Zone})
+		args = append(args, "--label", "zone="+j.Zone)
+	}
+	container.Args = append(args, o.Args...)
+
+	j.Containers = []string{Container}
+	j.ClaimBytes, j.MemoryBytes = claim.Spec.Resources.Requests.Storage().Value(), container.Resources.Limits.Memory().Value()
+	if j.MemoryBytes == 0 && pod.Spec.Resources != nil {
+		j.MemoryBytes = pod.Spec.Resources.Limits.Memory().Value()
+	}
+	j.Object = batch.Job{
+		TypeMeta:   meta.TypeMeta{APIVersion: "batch/v1", Kind: "Job"},
+		ObjectMeta: meta.ObjectMeta{Name: name, Namespace: o.Namespace, Labels: labels, Annotations: map[string]string{"storebench/storage-class": j.Class}},
+		Spec: batch.JobSpec{
+			BackoffLimit:            new(int32(0)), // a failed check must not be retried until it passes
+			TTLSecondsAfterFinished: new(int32(o.TTL / time.Second)),
+			ActiveDeadlineSeconds:   new(int64(o.Deadline / time.Second)),
+			Template:                pod,
+		},
 	}
 	return nil
 }
 
-// RunLabel is the label that holds Options.Run.
-const RunLabel = "storebench/run"
-
-type label struct{ Name, Value string }
-
-// location constrains a pod to a node or zone. The zero value does not.
-type location struct{ kind, label, name string }
-
-func (o Options) location() location {
-	switch {
-	case len(o.Nodes) > 0:
-		return location{"node", "kubernetes.io/hostname", o.Nodes[0]}
-	case len(o.Zones) > 0:
-		return location{"zone", "topology.kubernetes.io/zone", o.Zones[0]}
-	}
-	return location{}
+func isOnlyEphemeral(v core.VolumeSource) bool {
+	return v.Ephemeral != nil && v.Ephemeral.VolumeClaimTemplate != nil && v == core.VolumeSource{Ephemeral: v.Ephemeral}
 }
 
-// job is the template data of one job.
-type job struct {
-	Options
-	Name, Class, Location        string
-	Labels                       []label
-	Selector                     *label
-	When                         string     // the schedule of an interference test
-	Alone                        *container // the init container of an interference test
-	Check                        container
-	KeepSeconds, DeadlineSeconds int64
+// merged returns the entries of a and b. Those of b take precedence.
+func merged(a, b map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, a)
+	maps.Copy(all, b)
+	return all
 }
 
-// container runs storebench check.
-type container struct {
-	Options
-	Name string
-	Args []string
+// defaultPod returns the pod before the overrides. It meets the restricted Pod Security level.
+func (o Options) defaultPod() core.PodTemplateSpec {
+	group := cmp.Or(o.Group, imageUser)
+	return core.PodTemplateSpec{Spec: core.PodSpec{
+		RestartPolicy:                core.RestartPolicyNever,
+		AutomountServiceAccountToken: new(false),
+		EnableServiceLinks:           new(false),
+		SecurityContext: &core.PodSecurityContext{
+			RunAsNonRoot:        new(true),
+			RunAsUser:           new(cmp.Or(o.User, imageUser)),
+			RunAsGroup:          new(group),
+			FSGroup:             new(group), // makes a new volume writable without root
+			FSGroupChangePolicy: new(core.FSGroupChangeOnRootMismatch),
+			SeccompProfile:      &core.SeccompProfile{Type: core.SeccompProfileTypeRuntimeDefault},
+		},
+		Containers: []core.Container{{
+			Name:                     Container,
+			Image:                    o.Image,
+			Env:                      []core.EnvVar{{Name: "TMPDIR", Value: "/tmp"}, {Name: "XDG_STATE_HOME", Value: "/tmp"}},
+			TerminationMessagePolicy: core.TerminationMessageFallbackToLogsOnError,
+			// Requests default to the limits, so the pod stays Guaranteed if only those are overridden.
+			Resources: core.ResourceRequirements{Limits: core.ResourceList{
+				core.ResourceCPU:              resource.MustParse("2"),
+				core.ResourceMemory:           resource.MustParse("4Gi"),
+				core.ResourceEphemeralStorage: resource.MustParse("256Mi"),
+			}},
+			SecurityContext: unprivileged(),
+			VolumeMounts: []core.VolumeMount{
+				{Name: dataVolume, MountPath: DataDir}, {Name: "memory", MountPath: "/dev/shm"}, {Name: "tmp", MountPath: "/tmp"},
+			},
+		}},
+		Volumes: []core.Volume{
+			{Name: dataVolume, VolumeSource: core.VolumeSource{Ephemeral: &core.EphemeralVolumeSource{
+				VolumeClaimTemplate: &core.PersistentVolumeClaimTemplate{Spec: core.PersistentVolumeClaimSpec{
+					AccessModes: []core.PersistentVolumeAccessMode{core.ReadWriteOnce},
+					Resources:   core.VolumeResourceRequirements{Requests: core.ResourceList{core.ResourceStorage: resource.MustParse(o.Size)}},
+				}},
+			}}},
+			// For the Raft peers that are not on the volume. The kubelet sizes it to the memory limit.
+			{Name: "memory", VolumeSource: core.VolumeSource{EmptyDir: &core.EmptyDirVolumeSource{Medium: core.StorageMediumMemory}}},
+			{Name: "tmp", VolumeSource: core.VolumeSource{EmptyDir: &core.EmptyDirVolumeSource{SizeLimit: new(resource.MustParse("128Mi"))}}},
+		},
+	}}
 }
 
-// job returns the template data for the options of a single job.
-func (o Options) job() job {
-	class, at := o.Classes[0], o.location()
-	kind, prefix := "check", "storebench"
-	if !o.Start.IsZero() {
-		kind, prefix = "together", "storebench-together"
+func unprivileged() *core.SecurityContext {
+	return &core.SecurityContext{
+		AllowPrivilegeEscalation: new(false),
+		ReadOnlyRootFilesystem:   new(true),
+		Capabilities:             &core.Capabilities{Drop: []core.Capability{"ALL"}},
 	}
-	j := job{
-		Options: o, Class: class, Name: objectName(prefix, o.Run, class, at.name),
-		KeepSeconds: int64(o.Keep / time.Second), DeadlineSeconds: int64(o.Deadline / time.Second),
-	}
-	j.Labels = []label{
-		{"app.kubernetes.io/name", "storebench"},
-		{"app.kubernetes.io/component", kind},
-		{"app.kubernetes.io/instance", j.Name},
-	}
-	if o.Run != "" {
-		j.Labels = append(j.Labels, label{RunLabel, o.Run})
-	}
-	// The report and the run go to the log, the verdict to the termination message.
-	args := []string{"--profile", o.Profile, "-o", "log", "-o", "brief=/dev/termination-log", "--label", "storage-class=" + class}
-	if at.name != "" {
-		j.Location = at.kind + " " + at.name
-		j.Selector = &label{at.label, at.name}
-		args = append(args, "--label", at.kind+"="+at.name)
-	}
-	j.Check = container{o, "storebench", append(args, o.Args...)}
-	return j
 }
 
-func (j job) title() string {
-	return strings.TrimSuffix("class "+j.Class+", "+j.Location, ", ")
+// scheduleInterference makes job i of n check its volume twice: alone, and then together with all
+// others. Both checks run in one pod, so they use the same volume whatever its access mode. The
+// second starts only if the first exits with 0, hence --fail-on never.
+func (o Options) scheduleInterference(j *Job, i, n int) {
+	spec := &j.Object.Spec.Template.Spec
+	main := findContainer(spec)
+	inTurn := func(name string, turn int) core.Container {
+		c := main.DeepCopy()
+		start := o.Start.Add(time.Duration(turn) * o.Turn).UTC().Format(time.RFC3339)
+		c.Name, c.Args = name, append(c.Args, "--start-at", start, "--fail-on", "never")
+		return *c
+	}
+	spec.InitContainers = append(spec.InitContainers, inTurn(AloneContainer, i))
+	*main = inTurn(TogetherContainer, n)
+	j.Containers = []string{AloneContainer, TogetherContainer}
+	*j.Object.Spec.ActiveDeadlineSeconds += int64(time.Duration(n+1) * o.Turn / time.Second)
 }
 
 // maxName is the maximum length of a job name, which becomes a label of its pod.
@@ -209,20 +298,22 @@ func objectName(parts ...string) string {
 var (
 	subdomain  = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
 	labelValue = regexp.MustCompile(`^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`)
-	quantity   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?(m|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi)?$`)
+	quantity   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?(k|M|G|T|P|Ki|Mi|Gi|Ti|Pi)?$`)
 	imageName  = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9._/:@]*$`)
+	// urlCredentials matches a URL with a user, password or token.
+	urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
 )
 
 // validate rejects values that Kubernetes would reject, and credentials in arguments.
 func (o Options) validate() error {
 	if len(o.Classes) == 0 {
-		return fmt.Errorf("name at least one storage class, such as --storage-class gp3; kubectl get storageclass lists them")
+		return errors.New("name at least one storage class, such as --storage-class gp3; kubectl get storageclass lists them")
 	}
-	if o.Keep < 0 || o.Deadline < time.Second {
-		return fmt.Errorf("a job is kept for %v and ended after %v: these must be at least 0s and 1s", o.Keep, o.Deadline)
+	if o.Deadline < time.Second {
+		return fmt.Errorf("invalid deadline %v: expected at least 1s", o.Deadline)
 	}
 	if slices.ContainsFunc(o.Args, urlCredentials.MatchString) {
-		return errors.New("a flag after the two dashes has a password or token, which everybody would see who may read the job: give the workload with --rate, --size and --streams")
+		return errors.New("a flag after -- contains a password or token, which would be visible in the job")
 	}
 	return validateFields([]field{
 		{"storage class", o.Classes, subdomain, "gp3"},
@@ -231,9 +322,6 @@ func (o Options) validate() error {
 		{"namespace", []string{cmp.Or(o.Namespace, "default")}, subdomain, "storage-checks"},
 		{"image", []string{o.Image}, imageName, "storebench:1.0"},
 		{"size", []string{o.Size}, quantity, "20Gi"},
-		{"CPU", []string{o.CPU}, quantity, "2"},
-		{"memory", []string{o.Memory}, quantity, "4Gi"},
-		{"peer memory", []string{o.PeerMemory}, quantity, "1Gi"},
 	})
 }
 
@@ -249,7 +337,7 @@ func validateFields(fields []field) error {
 	for _, f := range fields {
 		for _, value := range f.values {
 			if !f.valid.MatchString(value) {
-				return fmt.Errorf("%s %q: Kubernetes would not take it; it looks like %s", f.name, value, f.example)
+				return fmt.Errorf("invalid %s %q: expected a value such as %s", f.name, value, f.example)
 			}
 		}
 	}

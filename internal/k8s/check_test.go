@@ -1,0 +1,168 @@
+package k8s
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/internal/k8s/kubectl"
+	"storebench/internal/k8s/manifest"
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/evaluate"
+)
+
+// fakeCluster runs each job for runTime. The name of a job's class selects its outcome.
+type fakeCluster struct {
+	t *testing.T
+	kubectl.Kubectl
+
+	mu      sync.Mutex
+	jobs    map[string]fakeJob
+	maxJobs int
+}
+
+type fakeJob struct {
+	manifest.Job
+	created   time.Time
+	overQuota bool
+}
+
+const runTime = 20 * time.Second
+
+func (c *fakeCluster) Create(_ context.Context, job manifest.Job) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if job.Class == "denied" {
+		return errors.New("admission webhook denied the request")
+	}
+	for _, other := range c.jobs {
+		if job.Node != "" && job.Node == other.Node {
+			c.t.Errorf("%s overlaps %s", job.Title(), other.Title())
+		}
+	}
+	c.jobs[job.Object.Name] = fakeJob{job, time.Now(), strings.HasPrefix(job.Class, "quota") && len(c.jobs) > 0}
+	c.maxJobs = max(c.maxJobs, len(c.jobs))
+	return nil
+}
+
+func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Status, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, j := kubectl.Status{Pod: job.Object.Name, Volume: "pv-" + job.Class}, c.jobs[job.Object.Name]
+	switch {
+	case job.Class == "unreachable":
+		return s, errors.New("connection refused")
+	case job.Class == "pending":
+		s.Problem.Message = "untolerated taint"
+	case j.overQuota:
+		s.Problem = kubectl.Problem{Message: "exceeded quota", Final: true, Capacity: true}
+	case job.Class == "hangs", time.Since(j.created) < runTime:
+		s.State = kubectl.Running
+	default:
+		s.State = kubectl.Ended
+	}
+	return s, ctx.Err()
+}
+
+func (c *fakeCluster) Log(_ context.Context, pod, container string) ([]byte, error) {
+	threshold := "disk.write p50 < 1s"
+	switch {
+	case strings.HasSuffix(pod, "slow"):
+		threshold = "disk.write p50 < 1us"
+	case strings.HasSuffix(pod, "silent"), strings.HasSuffix(pod, "half") && container == manifest.TogetherContainer:
+		return nil, nil
+	}
+	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
+	run.ID = pod + container
+	return evaluate.Document(run).EncodeLog()
+}
+
+func (c *fakeCluster) Delete(ctx context.Context, job manifest.Job) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ctx.Err() == nil {
+		delete(c.jobs, job.Object.Name)
+	}
+	return ctx.Err()
+}
+
+func TestCheck(t *testing.T) {
+	tests := []struct {
+		name, classes, nodes string
+		parallel             int // 0 is an interference test
+		interruptAfter       time.Duration
+		status               results.Status
+		maxJobs              int
+		reasons              map[string]string // of the candidates with a missing result
+		note                 string            // in a warning or hint
+	}{
+		{name: "all pass", classes: "a b", parallel: 1, status: results.Pass, maxJobs: 1, note: "the image has storebench test"},
+		{name: "retained volume", classes: "retained", parallel: 1, status: results.Pass, maxJobs: 1, note: "patch pv pv-retained"},
+		{name: "one fails", classes: "a slow", parallel: 1, status: results.Fail, maxJobs: 1},
+		{name: "failure outranks a missing result", classes: "silent slow", parallel: 1, status: results.Fail, maxJobs: 1, reasons: map[string]string{"silent": "no run"}},
+		{name: "missing results", classes: "denied pending hangs unreachable a", parallel: 2, status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{
+			"denied": "admission webhook", "pending": "did not start within 1m0s: untolerated taint", "hangs": "did not finish", "unreachable": "connection refused",
+		}},
+		{name: "bounded", classes: "a b", nodes: "x y z", parallel: 2, status: results.Pass, maxJobs: 2},
+		{name: "one job per node", classes: "a b c", nodes: "x y", parallel: 6, status: results.Pass, maxJobs: 2},
+		{name: "quota for one job", classes: "quota1 quota2", parallel: 2, status: results.Pass, maxJobs: 2},
+		{name: "interrupted", classes: "a b c", parallel: 1, interruptAfter: runTime * 3 / 2, status: results.Inconclusive, maxJobs: 1, reasons: map[string]string{"b": "interrupted", "c": "interrupted"}},
+		{name: "no concurrent run", classes: "a half", status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{"half": "no run"}, note: "interference was not tested"},
+	}
+	// One bubble for all cases, because the pooled zstd decoders cannot move between bubbles.
+	synctest.Test(t, func(t *testing.T) {
+		for _, test := range tests {
+			o := manifest.Options{Classes: strings.Fields(test.classes), Nodes: strings.Fields(test.nodes), Image: "storebench", Size: "1Gi", Deadline: 5 * time.Minute}
+			if test.parallel == 0 {
+				o.Start = time.Now()
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(test.interruptAfter, time.Hour))
+			cluster, c := runCheck(ctx, t, o, test.parallel)
+			cancel()
+			if *c.Status != test.status || cluster.maxJobs != test.maxJobs || len(cluster.jobs) > 0 {
+				t.Errorf("%s: status %v, up to %d jobs, %d left; want %v, %d, 0", test.name, c.Status, cluster.maxJobs, len(cluster.jobs), test.status, test.maxJobs)
+			}
+			if want := len(o.Classes) * max(1, len(o.Nodes)); len(c.Candidates) != want {
+				t.Errorf("%s: %d candidates, want %d", test.name, len(c.Candidates), want)
+			}
+			for _, candidate := range c.Candidates {
+				if want := test.reasons[candidate.Name]; !strings.Contains(candidate.Reason, want) || want == "" && candidate.Reason != "" {
+					t.Errorf("%s: %s has reason %q, want %q", test.name, candidate.Name, candidate.Reason, want)
+				}
+			}
+			if notes := fmt.Sprint(c.Warnings, c.Hints); !strings.Contains(notes, test.note) {
+				t.Errorf("%s: warnings and hints %s lack %q", test.name, notes, test.note)
+			}
+		}
+	})
+}
+
+func runCheck(ctx context.Context, t *testing.T, o manifest.Options, parallel int) (*fakeCluster, *compare.Comparison) {
+	t.Helper()
+	jobs, err := manifest.Jobs(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster := &fakeCluster{t: t, jobs: map[string]fakeJob{}}
+	check := &Check{
+		Cluster: cluster, Jobs: jobs, Parallel: parallel, Together: !o.Start.IsZero(), StartTimeout: time.Minute,
+		Classes:  []kubectl.Class{{Metadata: kubectl.Metadata{Name: "retained"}, ReclaimPolicy: "Retain"}},
+		Tool:     results.Tool{Version: "1.0"},
+		Save:     func(_ context.Context, _ string, run *results.Run) (string, error) { return run.ID, nil },
+		Progress: func(string) {}, ErrorText: error.Error,
+	}
+	check.Run(ctx)
+	c, err := check.Compare()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cluster, c
+}

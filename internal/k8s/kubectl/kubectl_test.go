@@ -1,0 +1,180 @@
+package kubectl
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/k8s/manifest"
+)
+
+// responding returns a client that answers each command with the value whose key it contains, and
+// denies all others.
+func responding(responses map[string]string) Kubectl {
+	return Kubectl{fake: func(_ []byte, args []string) ([]byte, error) {
+		for key, response := range responses {
+			if strings.Contains(strings.Join(args, " "), key) {
+				return []byte(response), nil
+			}
+		}
+		return nil, commandError{"Error from server (Forbidden): denied"}
+	}}
+}
+
+func testJob(t *testing.T) manifest.Job {
+	t.Helper()
+	jobs, err := manifest.Jobs(manifest.Options{Classes: []string{"gp3"}, Image: "storebench:1.0", Size: "1Gi", Run: "abc", Deadline: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return jobs[0]
+}
+
+func list(items ...string) string { return `{"items": [` + strings.Join(items, ",") + `]}` }
+
+func TestStatus(t *testing.T) {
+	const (
+		job     = `{"kind": "Job", "metadata": {"uid": "job"}}`
+		bound   = `{"kind": "PersistentVolumeClaim", "spec": {"volumeName": "pv-1"}, "status": {"phase": "Bound"}}`
+		unbound = `{"kind": "PersistentVolumeClaim", "metadata": {"uid": "claim"}, "status": {"phase": "Pending"}}`
+	)
+	pod := func(status string) string {
+		return `{"kind": "Pod", "metadata": {"name": "p", "uid": "pod"}, "spec": {"nodeName": "n"}, "status": {` + status + `}}`
+	}
+	container := func(phase, state string) string {
+		return pod(`"phase": "` + phase + `", "containerStatuses": [{"name": "proxy", "state": {"running": {}}}, {"name": "storebench", "state": {` + state + `}}]`)
+	}
+	tests := []struct {
+		name    string
+		objects []string
+		want    Status
+	}{
+		{"deleted", nil, Status{State: Ended, Problem: Problem{Message: "the job was deleted"}}},
+		{"no pod", []string{job}, Status{Problem: Problem{Message: "Of: the job"}}},
+		{"unbound claim", []string{job, pod(`"phase": "Pending"`), unbound}, Status{Pod: "p", Node: "n", Problem: Problem{Message: "Of: the claim"}}},
+		{"only a sidecar runs", []string{job, container("Pending", `"waiting": {}`), bound}, Status{Pod: "p", Node: "n", Volume: "pv-1", Problem: Problem{Message: "Of: the pod"}}},
+		{"running", []string{job, container("Running", `"running": {}`), bound}, Status{State: Running, Pod: "p", Node: "n", Volume: "pv-1"}},
+		{"a sidecar outlives the check", []string{job, container("Running", `"terminated": {"exitCode": 3, "message": "FAIL\n"}`)},
+			Status{State: Ended, Pod: "p", Node: "n", Message: "FAIL", ExitCode: 3}},
+		{"out of memory", []string{job, container("Failed", `"terminated": {"exitCode": 137, "reason": "OOMKilled"}`)},
+			Status{State: Ended, Pod: "p", Node: "n", ExitCode: 137, Problem: Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}}},
+		{"evicted", []string{job, pod(`"phase": "Failed", "reason": "Evicted", "message": "low on memory"`)},
+			Status{State: Ended, Pod: "p", Node: "n", Problem: Problem{Message: "Evicted: low on memory"}}},
+		{"deadline", []string{`{"kind": "Job", "status": {"conditions": [{"type": "Failed", "status": "True", "message": "deadline"}]}}`},
+			Status{State: Ended, Problem: Problem{Message: "deadline"}}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			responses := map[string]string{"-l storebench/run=abc,app.kubernetes.io/instance=storebench-abc-gp3": list(test.objects...)}
+			for _, uid := range []string{"job", "pod", "claim"} {
+				responses["involvedObject.uid="+uid] = list(
+					`{"reason": "Old", "lastTimestamp": "2026-01-01T00:00:00Z"}`,
+					`{"reason": "Of", "message": "the `+uid+`", "eventTime": "2026-01-01T00:00:01Z"}`)
+			}
+			got, err := responding(responses).Status(t.Context(), testJob(t))
+			if diff := cmp.Diff(test.want, got); err != nil || diff != "" {
+				t.Errorf("error %v, status (-want +got):\n%s", err, diff)
+			}
+		})
+	}
+}
+
+func TestDiagnose(t *testing.T) {
+	const unbound = "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. preemption: 0/1 nodes are available."
+	tests := []struct {
+		messages        []string
+		fix             string
+		final, capacity bool
+	}{
+		{[]string{"0/1 nodes are available: 1 node(s) had untolerated taint(s). no new claims to deallocate, preemption: none"}, "tolerations", false, false},
+		{[]string{"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu."}, "resources.limits", false, true},
+		{[]string{"ErrImagePull: no such host"}, "imagePullSecrets", false, false},
+		{[]string{"ErrImagePull: no such host", `BackOff: Back-off pulling image "a"`}, "imagePullSecrets", true, false},
+		{[]string{unbound, "ExternalProvisioning: Waiting for a volume to be created by 'x'. If volume creation is delayed, verify"}, "provisioner", false, false},
+		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: violates PodSecurity "restricted:latest"`}, "--overrides", true, false},
+		{[]string{`FailedCreate: Error creating: admission webhook "policy" denied the request: no`}, "--overrides", true, false},
+		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: unable to validate against any security context constraint`}, "OpenShift", true, false},
+		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: exceeded quota: q, requested: limits.cpu=2`}, "resources.limits", true, true},
+		{[]string{`FailedBinding: persistentvolumeclaims "c" is forbidden: exceeded quota: q, requested: requests.storage=20Gi`}, "--size", true, true},
+		{[]string{unbound}, "", false, false},
+	}
+	for _, test := range tests {
+		got := diagnose(test.messages)
+		if !strings.Contains(got.Fix, test.fix) || got.Final != test.final || got.Capacity != test.capacity {
+			t.Errorf("diagnose(%q) = %+v", test.messages, got)
+		}
+		if last := test.messages[len(test.messages)-1]; got.Message == "" || !strings.Contains(last, got.Message) || boilerplate.MatchString(got.Message) {
+			t.Errorf("message %q, want the essential part of %q", got.Message, last)
+		}
+	}
+}
+
+func TestAssignedIDs(t *testing.T) {
+	annotated := func(annotations string) string { return `{"metadata": {"annotations": {` + annotations + `}}}` }
+	const uids = `"openshift.io/sa.scc.uid-range": "1000680000/10000"`
+	tests := []struct {
+		name, namespace string
+		responses       map[string]string
+		user, group     int64
+	}{
+		{"Kubernetes", "a", map[string]string{"namespace a": annotated("")}, 0, 0},
+		{"forbidden", "", nil, 0, 0},
+		{"OpenShift", "a", map[string]string{"namespace a": annotated(uids + `, "openshift.io/sa.scc.supplemental-groups": "5000-5999,7000/10"`)}, 1000680000, 5000},
+		{"namespace of the context", "", map[string]string{"serviceaccount default": `{"metadata": {"namespace": "b"}}`, "namespace b": annotated(uids)}, 1000680000, 1000680000},
+	}
+	for _, test := range tests {
+		if user, group := responding(test.responses).AssignedIDs(t.Context(), test.namespace); user != test.user || group != test.group {
+			t.Errorf("%s: IDs %d and %d, want %d and %d", test.name, user, group, test.user, test.group)
+		}
+	}
+}
+
+func TestDelete(t *testing.T) {
+	tests := []struct {
+		name             string
+		failures, claims int // numbers of failed deletes, and of polls that still find the claim
+		wantErr          bool
+	}{
+		{"waits for the claim", 0, 5, false},
+		{"retries", maxDeleteFailures - 1, 0, false},
+		{"unreachable", maxDeleteFailures, 0, true},
+		{"stuck claim", 0, 1000, true},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := Kubectl{fake: func(_ []byte, args []string) ([]byte, error) {
+					if !slices.Contains(args, "storebench/run=abc,app.kubernetes.io/instance=storebench-abc-gp3") {
+						t.Errorf("kubectl %q is not limited to the job", args)
+					}
+					switch {
+					case args[0] == "delete" && test.failures > 0:
+						test.failures--
+						return nil, errors.New("timeout")
+					case args[0] == "get" && test.claims > 0:
+						test.claims--
+						return []byte(list(`{"kind": "PersistentVolumeClaim"}`)), nil
+					}
+					return []byte(list()), nil
+				}}
+				err := k.Delete(t.Context(), testJob(t))
+				if strings.Contains(fmt.Sprint(err), k.DeleteCommand("abc")) != test.wantErr || !test.wantErr && (err != nil || test.claims > 0) {
+					t.Errorf("error %v with %d polls left", err, test.claims)
+				}
+			})
+		})
+	}
+}
+
+func TestErrorMessage(t *testing.T) {
+	got := errorMessage("E0301 12:00:00.000000 1 memcache.go:265] dial tcp\nWarning: old\nerror: refused\nsee the documentation\n")
+	if want := "refused; see the documentation"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

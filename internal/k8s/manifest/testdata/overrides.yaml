@@ -1,0 +1,114 @@
+apiVersion: batch/v1
+kind: Job
+metadata:
+  annotations:
+    storebench/storage-class: gp3
+  labels:
+    app.kubernetes.io/component: check
+    app.kubernetes.io/instance: storebench-5f1c20ab-gp3-worker-1
+    app.kubernetes.io/name: storebench
+    storebench/run: 5f1c20ab
+  name: storebench-5f1c20ab-gp3-worker-1
+  namespace: checks
+spec:
+  activeDeadlineSeconds: 900
+  backoffLimit: 0
+  template:
+    metadata:
+      annotations:
+        sidecar.istio.io/inject: "false"
+      labels:
+        app.kubernetes.io/component: check
+        app.kubernetes.io/instance: storebench-5f1c20ab-gp3-worker-1
+        app.kubernetes.io/name: storebench
+        storebench/run: 5f1c20ab
+        team: nats
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - check
+        - /data
+        - --profile
+        - raft
+        - -o
+        - log
+        - -o
+        - brief=/dev/termination-log
+        - --label
+        - storage-class=gp3
+        - --label
+        - node=worker-1
+        - --threshold
+        - block-write{mode=open} p99 < 5ms
+        env:
+        - name: TMPDIR
+          value: /tmp
+        - name: XDG_STATE_HOME
+          value: /tmp
+        image: storebench:1.0
+        name: storebench
+        resources:
+          limits:
+            cpu: "1"
+            ephemeral-storage: 256Mi
+            memory: 1Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /data
+          name: data
+        - mountPath: /dev/shm
+          name: memory
+        - mountPath: /tmp
+          name: tmp
+      enableServiceLinks: false
+      imagePullSecrets:
+      - name: registry
+      nodeSelector:
+        kubernetes.io/hostname: worker-1
+        pool: nats
+      priorityClassName: high
+      restartPolicy: Never
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: nats
+      tolerations:
+      - effect: NoSchedule
+        key: dedicated
+        value: nats
+      volumes:
+      - ephemeral:
+          volumeClaimTemplate:
+            metadata:
+              labels:
+                app.kubernetes.io/component: check
+                app.kubernetes.io/instance: storebench-5f1c20ab-gp3-worker-1
+                app.kubernetes.io/name: storebench
+                storebench/run: 5f1c20ab
+            spec:
+              accessModes:
+              - ReadWriteMany
+              resources:
+                requests:
+                  storage: 20Gi
+              storageClassName: gp3
+        name: data
+      - emptyDir:
+          medium: Memory
+        name: memory
+      - emptyDir:
+          sizeLimit: 128Mi
+        name: tmp
+  ttlSecondsAfterFinished: 86400
+status: {}
