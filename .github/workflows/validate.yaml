@@ -21,6 +21,9 @@ jobs:
         include:
           - { experiment: fio, packages: fio strace }
           - { experiment: verdicts, packages: fuse3 xfsprogs btrfs-progs, flags: --save output }
+          - experiment: stacks
+            packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
+            flags: --save output
           - { experiment: virtual, flags: --seeds 2000 }
           - { experiment: cluster, packages: fuse3 }
           - { experiment: doctor, packages: fuse3, flags: --record output }
@@ -35,6 +38,11 @@ jobs:
       - name: install packages
         if: matrix.packages
         run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends ${{ matrix.packages }}
+      - name: install SeaweedFS
+        if: matrix.experiment == 'stacks'
+        run: |
+          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/seaweedfs" --override-channels -c conda-forge seaweedfs
+          sudo ln -s "$RUNNER_TEMP/seaweedfs/bin/weed" /usr/local/bin/
       - name: get Debian's cloud kernel, which needs no modules
         if: matrix.experiment == 'powercut'
         run: |

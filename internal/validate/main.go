@@ -1,8 +1,8 @@
 //go:build linux
 
 // Command validate runs the experiments that are too slow for the tests or need a quiet
-// machine: accuracy against fio, simulated volumes and real clusters, power cuts in QEMU,
-// fuzzing and the container image.
+// machine: accuracy against fio, simulated volumes, real storage stacks and real clusters,
+// power cuts in QEMU, fuzzing and the container image.
 //
 // An experiment is a table of cases whose expected answers are written before it runs.
 // The command prints a Markdown table, and exits 1 if an answer is wrong or missing. Run
@@ -54,7 +54,7 @@ func newRoot() *cobra.Command {
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFio(r), newVerdicts(r), newVirtual(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
+	root.AddCommand(newFio(r), newVerdicts(r), newStacks(r), newVirtual(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
 	root.AddCommand(newVirtualWorker(), &cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,

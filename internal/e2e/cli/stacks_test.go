@@ -1,0 +1,40 @@
+//go:build e2e && linux
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/stacktest"
+)
+
+// TestStacks checks real FUSE file systems from a pod, which cannot see their daemons. Any
+// volume meets the profile's threshold, so only the file system decides the verdict.
+func TestStacks(t *testing.T) {
+	t.Parallel()
+	profile, err := os.ReadFile(shortProfile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"rclone", "sshfs"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			stack := stacktest.All[slices.IndexFunc(stacktest.All, func(s stacktest.Stack) bool { return s.Name == name })]
+			dir := t.TempDir()
+			if err := os.WriteFile(filepath.Join(dir, "short.yaml"), profile, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			result, err := stack.Check(t.Context(), clitest.Path, dir, "--profile", "short.yaml")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := stack.Verify(result); err != nil {
+				t.Errorf("got %v; %v", result, err)
+			}
+		})
+	}
+}
