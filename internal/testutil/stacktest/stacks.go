@@ -94,9 +94,9 @@ var All = []Stack{
 			mount -t tmpfs tmpfs /var/log
 			mkdir /var/log/glusterfs
 			glusterd
-			gluster --mode=script volume create volume 127.0.1.1:$PWD/store force
-			gluster volume start volume
-			mount -t glusterfs 127.0.1.1:/volume $PWD/volume`,
+			gluster --mode=script volume create test 127.0.1.1:$PWD/store force
+			gluster volume start test
+			mount -t glusterfs 127.0.1.1:/test $PWD/volume`,
 	},
 	{
 		Name: "sshfs", FileSystem: "fuse.sshfs", Durability: unsupported, Cause: "sshfs",
