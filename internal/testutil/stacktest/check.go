@@ -48,6 +48,8 @@ export HOME=$PWD TMPDIR=$PWD
 	// The pod sees neither the stack's processes nor its network traffic.
 	podScript = `
 retry mountpoint -q volume
+retry dd if=/dev/zero of=volume/ready count=1 conv=fsync status=none
+rm volume/ready
 mount --bind volume pod/data
 mount --rbind /sys pod/sys
 touch pod/dev/null
