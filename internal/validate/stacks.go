@@ -47,19 +47,14 @@ func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack
 		return answer{}, err
 	}
 	// The workload is light, so that speed alone would qualify most stacks.
-	result, err := s.Check(ctx, storebench, t.dir, "--profile", "quick", "--rate", "200", "--consumers", "4",
-		"--label", "class="+s.Name, "-o", "json=result.json")
+	result, err := s.Check(ctx, storebench, t.dir, "--profile", "quick", "--rate", "200", "--consumers", "4", "--label", "class="+s.Name)
 	if err != nil {
 		return answer{}, err
 	}
 	file := filepath.Join(cmp.Or(e.saveDir, e.work), t.name)
-	run, err := os.ReadFile(filepath.Join(t.dir, "result.json"))
-	if err != nil {
-		return answer{}, err
-	}
 	err = errors.Join(
 		os.MkdirAll(filepath.Dir(file), 0o755),
-		os.WriteFile(file+".json", run, 0o644),
+		os.WriteFile(file+".json", result.File, 0o644),
 		os.WriteFile(file+".mountinfo", fmt.Appendf(nil, "# %s %s\n%s", s.Name, s.Durability, result.Mountinfo), 0o644),
 	)
 	if err != nil {

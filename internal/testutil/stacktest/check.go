@@ -60,7 +60,7 @@ for dir in /bin /lib* /usr; do
 done
 mount --rbind pod pod
 unshare --pid --net --fork --mount-proc=pod/proc chroot --userspec=$uid:$uid --groups= pod env -i HOME=/tmp \
-	/bin/sh -ec 'cd /job; grep " /data " /proc/self/mountinfo >mountinfo; exec /storebench check /data --json "$@"' sh "$@" >&3
+	/bin/sh -ec 'cd /job; grep " /data " /proc/self/mountinfo >mountinfo; exec /storebench check /data --json -o json=result.json "$@"' sh "$@" >&3
 `
 )
 
@@ -72,15 +72,13 @@ type Result struct {
 		FileSystem string `json:"file_system"`
 		Durability string `json:"durability"`
 	} `json:"volume"`
-	Thresholds []threshold `json:"thresholds"`
 
 	ExitCode  int    `json:"-"`
 	Version   string `json:"-"` // of the stack's software
 	Mountinfo string `json:"-"` // the volume's line in the pod's /proc/self/mountinfo
-}
+	File      []byte `json:"-"` // the result file
 
-type threshold struct {
-	Status results.Status `json:"status"`
+	findings []results.Finding
 }
 
 // Check starts the stack, runs "storebench check /data --json" with args as an unprivileged
@@ -117,7 +115,15 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 		return r, fmt.Errorf("no summary: %w\n%s", errors.Join(ctx.Err(), runErr, err), tail)
 	}
 	mountinfo, err := os.ReadFile(filepath.Join(dir, "mountinfo"))
-	r.ExitCode, r.Mountinfo = cmd.ProcessState.ExitCode(), string(mountinfo)
+	if err != nil {
+		return r, err
+	}
+	if r.File, err = os.ReadFile(filepath.Join(dir, "result.json")); err != nil {
+		return r, err
+	}
+	var file struct{ Verdict results.Verdict }
+	err = json.Unmarshal(r.File, &file)
+	r.ExitCode, r.Mountinfo, r.findings = cmd.ProcessState.ExitCode(), string(mountinfo), file.Verdict.Findings
 	return r, err
 }
 
@@ -147,10 +153,12 @@ func (s Stack) Expected() string {
 // machine.
 func (s Stack) Verify(r Result) error {
 	namesCause := strings.Contains(strings.ToLower(r.Cause), s.Cause)
-	tooSlow := slices.Contains(r.Thresholds, threshold{results.Fail})
+	tooSlow := slices.ContainsFunc(r.findings, func(f results.Finding) bool { return f.Threshold != nil && f.Status == results.Fail })
 	switch {
 	case r.Volume.FileSystem != s.FileSystem || r.Volume.Durability != s.Durability:
 		return fmt.Errorf("want %s, %s", s.FileSystem, s.Durability)
+	case s.Durability == assumed && slices.ContainsFunc(r.findings, results.Finding.AboutDurability):
+		return errors.New("want no file system finding")
 	case s.Durability == notDurable && (r.Verdict != results.Fail || r.ExitCode != 3):
 		return errors.New("want FAIL, exit 3")
 	case s.Durability == unsupported && r.Verdict == results.Pass:
