@@ -25,7 +25,7 @@ func overview(v system.Volume) (lines page.Lines) {
 	}
 	lines.Add("Volume", page.List(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only"), "durability: "+v.Durability.State.Label()))
 	if all := devices(v); len(all) > 0 {
-		lines.Add("Device", deviceName(all[0])+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
+		lines.Add("Device", deviceName(all[0])+page.If(v.ThinPool != nil, " in a thin pool")+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
 	}
 	lines.Add("Space", page.If(v.SizeBytes > 0 && v.AvailableBytes < system.UnlimitedBytes, "%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
 	return lines

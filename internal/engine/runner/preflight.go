@@ -50,7 +50,7 @@ func (r *Runner) checkThinPools() error {
 		}
 		bytes := r.allocation(t)
 		if pool.SizeBytes > 0 && bytes > pool.SizeBytes {
-			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or reduce the run (%s)", t.Facts.Path, size(pool.SizeBytes), size(bytes), r.Hints.LessSpace)
+			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or run fewer steps with --probe", t.Facts.Path, size(pool.SizeBytes), size(bytes))
 		}
 		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); this run allocates up to %s in it, until fstrim", t, size(bytes))
 	}
