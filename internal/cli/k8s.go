@@ -82,6 +82,9 @@ are then passed to storebench monitor.`,
 			if err := f.parseCheckArgs(cmd.Context(), nil); err != nil {
 				return err
 			}
+			if !cmd.Flags().Changed("deadline") {
+				f.Deadline = max(f.Deadline, f.Turn+5*time.Minute)
+			}
 			jobs, err := f.jobs()
 			if err != nil {
 				return err
@@ -91,7 +94,7 @@ are then passed to storebench monitor.`,
 	}
 	flags := cmd.Flags()
 	f.addTo(flags)
-	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume")
+	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
 	flags.BoolVar(&watch, "watch", false, "print a sidecar for running nats-servers instead of jobs")
 	flags.StringVar(&s.StatefulSet, "statefulset", "nats", "with --watch: `NAME` of the nats-server StatefulSet")
 	flags.StringVar(&s.Volume, "volume", "nats-js", "with --watch: `NAME` of the JetStream volume in the pod")
@@ -147,6 +150,8 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
 	case cmd.Flags().Changed("start-at") && !f.together:
 		return usagef("--start-at requires --together")
+	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
+		return usagef("--node or --zone is empty: name at least one, or omit the flag")
 	case f.overrides == "":
 		return rejectEmpty(cmd, "overrides")
 	}

@@ -57,6 +57,9 @@ func noopSync(run *results.Run) []results.Finding {
 // noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
 // That needs the counters of a block device, or a FUSE daemon in the same PID namespace.
 func noopSyncTested(run *results.Run) bool {
+	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.Device.Name != "" {
+		return false // a device in software may drop the requests that it counts
+	}
 	for _, m := range run.Measurements() {
 		counted := func(r measure.Round) bool { return r.Context.Device != nil || r.Context.DownstreamRequests != nil }
 		if m.Kind == measure.FileSync && slices.ContainsFunc(m.Rounds, counted) {

@@ -52,10 +52,12 @@ func capacitySentence(r Report) string {
 	if c == nil {
 		return "The capacity of this volume could not be measured."
 	}
+	if v.Durability.State.Risk() > 0 {
+		return fmt.Sprintf("No load is recommended for this volume, because its durability is %s. It is fast enough for %s msg/s.", v.Durability.State.Label(), formatCount(c.Rate))
+	}
 	consumers := r.Run.Profile.Workload.Consumers
 	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; operate it at up to %s msg/s.", formatCount(c.Rate),
 		page.If(c.Bottleneck == results.WriteIOPS && consumers > 1, " with %s consumers", formatCount(float64(consumers))), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
-		page.If(v.Durability.State.Risk() > 0, " Its durability is %s, so it is not recommended at any load.", v.Durability.State.Label()) +
 		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed, because not every threshold was decided.")
 }
 

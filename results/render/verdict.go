@@ -91,7 +91,7 @@ func statusWord(f results.Finding) string {
 func explanation(r Report) (lines page.Lines) {
 	problems := r.Verdict.Problems()
 	switch {
-	case r.Verdict.Status == results.Incomplete:
+	case r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(problems, results.Finding.AboutDurability):
 		lines.Add("Cause", "Skipped: "+strings.Join(r.Run.SkippedSteps(), ", ")+".")
 		lines.Add("Impact", "The volume may fail a threshold that was not evaluated.")
 		lines.Add("Fix", "Run all steps, without --probe, --skip or --allow-live.")

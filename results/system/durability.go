@@ -73,6 +73,9 @@ var (
 	hostShareTypes = append(strings.Fields("9p virtiofs vboxsf prl_fs drvfs fakeowner"), fuseTypes("vmhgfs-fuse grpcfuse")...)
 )
 
+// UnlimitedSize is recorded like a mount option for a file system that reports at least UnlimitedBytes.
+const UnlimitedSize = "unlimited_size"
+
 // mountRules is ordered from worst to best; the first match classifies a mount.
 var mountRules = []MountRule{
 	{
@@ -83,6 +86,11 @@ var mountRules = []MountRule{
 		Types: objectStoreTypes, State: NotDurable,
 		Reason: "is an object store mount: it has no atomic rename or in-place write, and may acknowledge an fsync before the upload",
 		Source: "the POSIX limitations that each client documents; s3fs 1.90 caused 0 backend fsyncs for 50",
+	},
+	{
+		Types: []string{"fuse"}, Options: []string{UnlimitedSize}, State: NotDurable,
+		Reason: "is an object store mount, which may acknowledge an fsync before the upload",
+		Source: "CSI drivers mount buckets without a subtype; gcsfuse, goofys and rclone report 1 PiB",
 	},
 	{
 		Types: fuseTypes("seaweedfs"), State: NotDurable,
@@ -126,7 +134,7 @@ var mountRules = []MountRule{
 	},
 	{
 		Types: []string{"ext3", "ext4"}, Options: []string{"norecovery", "noload"}, State: Unsupported,
-		Reason: "disables the journal, so a crash can corrupt the file system", Source: "ext4(5)",
+		Reason: "does not replay its journal, so it may be corrupt after a crash", Source: "ext4(5)",
 	},
 	{
 		Types: networkTypes, State: Unsupported,
@@ -203,7 +211,7 @@ func (r MountRule) classify(fsType string, options []string) (_ Durability, ok b
 		if i < 0 {
 			return Durability{}, false
 		}
-		subject = fmt.Sprintf("the %s mount option %s", fsType, options[i])
+		subject = fmt.Sprintf("%s with %s", fsType, options[i])
 	}
 	return Durability{State: r.State, Reason: subject + " " + r.Reason, Source: r.Source}, true
 }

@@ -39,6 +39,8 @@ var (
 	notPersistent = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
 	unsupported   = storage("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
 		diagnosis.CopyStore, diagnosis.Step{Text: "Plan a move to ext4 or XFS on a block device."})
+	unsafeOption = storage("unsafe-mount-option", diagnosis.Warning, diagnosis.NotPersistent, "A mount option on {node} disables durability",
+		diagnosis.Step{Text: "Remove the option from fstab or the storage class, and mount the volume again."})
 	containerLayer = storage("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
 	temporaryStore = storage("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
 )

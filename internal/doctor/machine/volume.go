@@ -96,7 +96,11 @@ func (a *analyzer) checkDurability() {
 	v := a.Volume
 	a.details.Add("durability", page.If(v.Durability.Reason != "", "%s: %s", v.Durability.State.Label(), v.Durability.Reason))
 	if v.Durability.State == system.NotDurable {
-		a.report(notPersistent, "Data in %s can be lost in a reboot or power failure, even after an fsync: %s.", v.Path, v.Durability.Reason)
+		f, event := notPersistent, "reboot"
+		if !v.InMemory() && system.ClassifyMount(v.FileSystem, nil).State.Risk() == 0 && system.ClassifyMount(v.FileSystem, v.MountOptions).State == system.NotDurable {
+			f, event = unsafeOption, "power failure"
+		}
+		a.report(f, "Data in %s can be lost in a %s, even after an fsync: %s.", v.Path, event, v.Durability.Reason)
 	} else if d, ok := v.Unsupported(); ok {
 		a.report(unsupported, "At %s, %s.", v.Path, d.Reason)
 	}

@@ -159,6 +159,12 @@ func (o Options) build(j *Job) error {
 	}
 	pod.Labels, claim.Labels = merged(pod.Labels, labels), merged(claim.Labels, labels)
 	claim.Spec.StorageClassName = new(j.Class)
+	switch {
+	case claim.Spec.VolumeName != "", claim.Annotations[core.BetaStorageClassAnnotation] != "":
+		return errors.New("--overrides: the claim must not name a volume or a storage class; use --storage-class")
+	case pod.Spec.NodeName != "":
+		return errors.New("--overrides: nodeName bypasses the scheduler, so the claim may never bind; use --node")
+	}
 
 	// The report and the run go to the log, and the verdict to the termination message.
 	args := []string{"check", DataDir, "--profile", o.Profile, "-o", "log", "-o", "brief=" + core.TerminationMessagePathDefault, "--label", "storage-class=" + j.Class}

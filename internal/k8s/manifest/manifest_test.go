@@ -179,6 +179,9 @@ func TestInvalid(t *testing.T) {
 		{overriding(`spec: {containers: [{name: storebench, args: [version]}]}`), "pass flags after --"},
 		{overriding(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 4Gi"},
 		{overriding(`spec: {containers: [{name: storebench, volumeMounts: [{mountPath: /data, name: tmp}]}]}`), "must remain mounted"},
+		{overriding(`spec: {nodeName: a}`), "use --node"},
+		{overriding(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {volumeName: production}}}}]}`), "must not name a volume"},
+		{overriding(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {metadata: {annotations: {volume.beta.kubernetes.io/storage-class: other}}}}}]}`), "use --storage-class"},
 		{overriding(`spec: {restartPolicy: OnFailure}`), "restartPolicy"},
 		{overriding(`spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: nats-js-0}}]}`), "ephemeral claim"},
 	}

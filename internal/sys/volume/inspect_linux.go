@@ -120,7 +120,13 @@ func addMount(v *system.Volume, mounts mountTable) {
 	backing := backingResolver{mounts, hostKernel}.backing(m, 0)
 	v.Device = backing.device
 	v.Below = backing.below
+	if v.SizeBytes >= system.UnlimitedBytes {
+		v.MountOptions = append(v.MountOptions, system.UnlimitedSize)
+	}
 	v.Durability = backing.durability
+	if d := system.ClassifyMount(v.FileSystem, v.MountOptions); d.State.Risk() > v.Durability.State.Risk() {
+		v.Durability = d
+	}
 	v.ThinPool = backing.thinPool
 	v.Notes = append(v.Notes, backing.notes...)
 	addPools(v, append(backing.pools, quotaPools(v.Path, v.Device)...))
