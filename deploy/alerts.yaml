@@ -12,25 +12,25 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} cannot sustain what profile {{ $labels.profile }} asks"
-          description: "Which limits: storebench_limit_status{status=\"fail\"} == 1. Why, and what to do: storebench report on that machine."
+          description: "Which limits: storebench_threshold_status{status=\"fail\"} == 1. Why, and what to do: storebench report on that machine."
       - alert: StorebenchLimitFails
-        expr: storebench_limit_status{status="fail"} == 1
+        expr: storebench_threshold_status{status="fail"} == 1
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} breaks the limit {{ $labels.limit }}"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} breaks the limit {{ $labels.threshold }}"
       - alert: StorebenchLittleHeadroom
-        expr: storebench_limit_margin_ratio{level="fail"} < 1.5
+        expr: storebench_threshold_margin_ratio{level="fail"} < 1.5
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} keeps {{ $labels.limit }} only {{ $value | printf \"%.2f\" }} times over"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} keeps {{ $labels.threshold }} only {{ $value | printf \"%.2f\" }} times over"
       - alert: StorebenchHeadroomShrinks
-        expr: storebench_limit_margin_ratio{level="fail"} < 0.5 * max_over_time(storebench_limit_margin_ratio{level="fail"}[30d])
+        expr: storebench_threshold_margin_ratio{level="fail"} < 0.5 * max_over_time(storebench_threshold_margin_ratio{level="fail"}[30d])
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its headroom of {{ $labels.limit }} within 30 days"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its headroom of {{ $labels.threshold }} within 30 days"
       - alert: StorebenchInconclusive
         expr: storebench_verdict_status{status="inconclusive"} == 1
         for: 3d
@@ -94,7 +94,7 @@ groups:
           summary: "{{ $labels.path }} on {{ $labels.instance }} is full within a day if it goes on as in the last 6 hours"
       - alert: StorebenchFewSlots
         # From a fifth of a second waited in each second on storebench doctor names the slots too.
-        expr: rate(storebench_io_slot_wait_seconds_total[5m]) > 0.2
+        expr: rate(storebench_io_semaphore_wait_seconds_total[5m]) > 0.2
         for: 5m
         labels:
           severity: warning

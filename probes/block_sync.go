@@ -24,7 +24,7 @@ type BlockSync struct {
 	DirtyFor time.Duration `param:"dirty-for" min:"0s" max:"5m" help:"how much is unsynced when the syncs begin: the messages of this time, at most 256 MiB each (the kernel itself writes what is older than 30 s; with sync always nothing is unsynced)"`
 	Syncs    int           `param:"syncs" min:"1" max:"64" help:"streams that are synced in a round, one after the other"`
 	Replicas int           `param:"replicas" min:"1" max:"5" help:"of each stream; with more than one its messages are in a Raft log, too"`
-	Fsyncs   string        `param:"flushes" choices:"own,shared" help:"with sync always: own: each message is flushed, so that a sync finds nothing to do; shared: only Raft logs are, as in replicated streams from nats-server 2.15 on, and a sync finds the streams' blocks unsynced"`
+	Fsyncs   string        `param:"fsyncs" choices:"own,shared" help:"with sync always: own: each message is flushed, so that a sync finds nothing to do; shared: only Raft logs are, as in replicated streams from nats-server 2.15 on, and a sync finds the streams' blocks unsynced"`
 	streamParams
 	extraDirty measure.Size // dirty bytes per stream in addition to DirtyFor; set by FullState
 }

@@ -15,14 +15,14 @@ type BlockWrite struct {
 	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams, in open loop"`
 	Burst float64 `param:"burst" min:"1" max:"1000" help:"how many times as many messages come in the first second of every ten, in open loop; 1: no bursts"`
 	// The engine derives Fsyncs from the workload.
-	Fsyncs   string `param:"flushes" choices:"own,shared" help:"with sync always: own: each message waits for a flush of its own, as in a stream with one replica, and in any before nats-server 2.15; shared: messages that come at once share one in the Raft log, and wait for a follower"`
+	Fsyncs   string `param:"fsyncs" choices:"own,shared" help:"with sync always: own: each message waits for a flush of its own, as in a stream with one replica, and in any before nats-server 2.15; shared: messages that come at once share one in the Raft log, and wait for a follower"`
 	Replicas int    `param:"replicas" min:"1" max:"5" help:"of each stream; with more than one its messages are in a Raft log, too"`
-	Logs     string `param:"logs" choices:"flushed,all" help:"which Raft logs are written: flushed: those that messages wait for; all: in the default sync mode too, where they only take their share of the volume, and messages wait in turn also with one replica"`
+	Logs     string `param:"logs" choices:"synced,all" help:"which Raft logs are written: flushed: those that messages wait for; all: in the default sync mode too, where they only take their share of the volume, and messages wait in turn also with one replica"`
 	streamParams
 }
 
 var _ = register(func() Probe {
-	return &BlockWrite{Mode: "open", Rate: 1000, Burst: 1, Fsyncs: "own", Replicas: natscluster.Size, Logs: "flushed", streamParams: defaultStreams()}
+	return &BlockWrite{Mode: "open", Rate: 1000, Burst: 1, Fsyncs: "own", Replicas: natscluster.Size, Logs: "synced", streamParams: defaultStreams()}
 })
 
 // Info implements Probe.

@@ -18,7 +18,7 @@ import (
 // that the probe does not measure: during setup, cleanup and idle periods.
 type Canary struct {
 	Size     measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
-	Interval time.Duration `param:"every" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
+	Interval time.Duration `param:"interval" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
 }
 
 // CanaryBytes is the size of a canary write, the same as in the fsync probe.

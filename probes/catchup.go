@@ -33,9 +33,9 @@ type Catchup struct {
 	Semaphore      int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the servers"`
 	Bandwidth      sizeOrOff     `param:"route-bandwidth" min:"65536" help:"bytes a second that pass between the server that catches up and the others, each way: off, or a size"`
 	Delay          time.Duration `param:"route-delay" max:"1s" help:"how long what these servers send each other is on its way; a ping takes twice that"`
-	Timeout        time.Duration `param:"give-up" min:"1s" max:"1h" help:"how long the catch-up may take until it is given up"`
-	SettleTime     time.Duration `param:"settle" max:"1h" help:"how long to wait after the catch-up, without load, to see what memory the servers keep"`
-	FormTimeout    time.Duration `param:"form-bound" min:"1s" max:"5m" help:"how long the cluster may take to form"`
+	Timeout        time.Duration `param:"timeout" min:"1s" max:"1h" help:"how long the catch-up may take until it is given up"`
+	SettleTime     time.Duration `param:"settle-time" max:"1h" help:"how long to wait after the catch-up, without load, to see what memory the servers keep"`
+	FormTimeout    time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"how long the cluster may take to form"`
 }
 
 var _ = register(func() Probe {
@@ -100,7 +100,7 @@ func (p *Catchup) Info() Info {
 		Summary: "how long a server that fell behind takes to be current again, and what memory that costs each server of the group",
 		Why:     "A server that was away, or comes back on a new volume, reads what it missed from the others while they go on to serve. In one outage that took 77 GB of memory for a stream of 9 GB and 41 consumers. A server that is killed for its memory begins anew, and so does the catch-up.",
 		Metrics: []Metric{
-			{Name: "current", Unit: measure.Seconds, Help: "from the start of the server that fell behind until it holds all that the leader does", TimeoutParam: "give-up"},
+			{Name: "current", Unit: measure.Seconds, Help: "from the start of the server that fell behind until it holds all that the leader does", TimeoutParam: "timeout"},
 			{Name: "peak", Unit: measure.Bytes, Kind: measure.Memory, Help: "largest resident memory during the catch-up, of each server: behind (it catches up), leader, follower"},
 			{Name: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Parent: "peak", Help: "what that memory was for, by a heap profile taken near the peak"},
 			{Name: "settled", Unit: measure.Bytes, Kind: measure.Memory, Help: "resident memory of each server after the time that settle says, without load since the catch-up"},

@@ -30,10 +30,10 @@ var (
 
 // smallParams make rounds fast on any disk, and small enough to reach max-bytes.
 var smallParams = map[string]string{
-	"max-bytes": "1MiB", "groups": "8", "bound": "50ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
+	"max-bytes": "1MiB", "groups": "8", "storm-timeout": "50ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
-	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle": "50ms",
-	"form-bound": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
+	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle-time": "50ms",
+	"startup-timeout": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
 }
 
 func forEachProbe(t *testing.T, test func(t *testing.T, name string)) {
@@ -66,7 +66,7 @@ func set(t *testing.T, p probes.Probe, name, value string) {
 var variantValues = map[string]string{"work-queue": "20", "keys": "20", "burst": "10", "replicas": "1"}
 
 // variantRequires lists the settings without which a parameter has no effect.
-var variantRequires = map[string]map[string]string{"flushes": {"sync": "always"}}
+var variantRequires = map[string]map[string]string{"fsyncs": {"sync": "always"}}
 
 // variants returns small instances of a probe: its defaults, each choice of each parameter, and the
 // variantValues.
@@ -176,7 +176,7 @@ func TestFootprint(t *testing.T) {
 			if fp := info.Footprint; fp.Bytes <= 0 || fp.Files <= 0 {
 				t.Errorf("%s: footprint %+v, want bytes and files", variant, fp)
 			}
-			peers := p.Info().Raft && variant != "place=all"
+			peers := p.Info().Raft && variant != "placement=all"
 			if fp := info.PeerFootprint; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
 				t.Errorf("%s: peer footprint %+v, want one: %v", variant, fp, peers)
 			}
@@ -241,7 +241,7 @@ func TestParameterRanges(t *testing.T) {
 		{"fsync", "concurrency", "0", "1", "1024", "1025"},
 		{"recovery", "block-size", "4095", "4KiB", "8MiB", "9MiB"},
 		{"block-write", "burst", "0.9", "1", "1000", "1000.5"},
-		{"term-vote", "bound", "999us", "1ms", "1m", "61s"},
+		{"term-vote", "storm-timeout", "999us", "1ms", "1m", "61s"},
 	} {
 		p := newProbe(t, tt.probe)
 		set(t, p, tt.parameter, tt.min)
@@ -333,13 +333,13 @@ func TestAdjust(t *testing.T) {
 		{"block-write", map[string]string{"streams": "4", "concurrency": "7"}, "concurrency", "7"},
 		{"block-sync", map[string]string{"streams": "8", "concurrency": "7"}, "concurrency", "8"},
 		{"block-sync", map[string]string{"sync": "always"}, "dirty-for", "0s"},
-		{"block-sync", map[string]string{"sync": "always", "flushes": "shared"}, "dirty-for", "30s"},
+		{"block-sync", map[string]string{"sync": "always", "fsyncs": "shared"}, "dirty-for", "30s"},
 		{"block-sync", map[string]string{"dirty-for": "5m"}, "max-bytes", "150000KiB"},
 		{"fsync", map[string]string{"concurrency": "1"}, "concurrency", "1"},
 		{"full-state", map[string]string{"sync": "always"}, "dirty", "0B"},
 		{"full-state", map[string]string{"blocks": "10", "block-size": "4MiB", "dirty": "0"}, "max-bytes", "80MiB"},
-		{"recovery", map[string]string{"of": "stores"}, "consumers", "0"},
-		{"recovery", map[string]string{"of": "server"}, "consumers", "43"},
+		{"recovery", map[string]string{"scope": "stores"}, "consumers", "0"},
+		{"recovery", map[string]string{"scope": "server"}, "consumers", "43"},
 		{"recovery", map[string]string{"deletes": "10000"}, "stored", "21321066B"},
 		{"block-write", map[string]string{"work-queue": "100000"}, "max-bytes", "225000KiB"},
 		{"block-write", map[string]string{"keys": "1000", "history": "64"}, "max-bytes", "144000KiB"},
@@ -347,8 +347,8 @@ func TestAdjust(t *testing.T) {
 		{"block-write", map[string]string{"history": "10"}, "history", "1"},
 		{"block-write", map[string]string{"keys": "10", "ttl": "1ms"}, "ttl", "100ms"},
 		{"block-write", map[string]string{"mode": "closed", "burst": "10"}, "burst", "1"},
-		{"block-write", map[string]string{"flushes": "shared"}, "flushes", "own"},
-		{"block-write", map[string]string{"flushes": "shared", "sync": "always"}, "flushes", "shared"},
+		{"block-write", map[string]string{"fsyncs": "shared"}, "fsyncs", "own"},
+		{"block-write", map[string]string{"fsyncs": "shared", "sync": "always"}, "fsyncs", "shared"},
 		{"raft-propose", map[string]string{"replicas": "5"}, "replicas", "3"},
 	}
 	for _, tt := range tests {
@@ -412,7 +412,7 @@ func TestRun(t *testing.T) {
 func worthRunning(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
-		return variant == "defaults" || info.Name == "raft-propose" && slices.Contains([]string{"mode=closed", "place=follower", "replicas=1"}, variant)
+		return variant == "defaults" || info.Name == "raft-propose" && slices.Contains([]string{"mode=closed", "placement=follower", "replicas=1"}, variant)
 	case variant == "cipher=aes", variant == "compression=s2":
 		return info.Name == "block-write"
 	case variant == "cipher=chacha":
@@ -432,7 +432,7 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	info := p.Info()
 	e := newEnv(t, p, dir, 100*time.Millisecond)
 	if mode, _ := probes.Value(p, "mode"); mode == "storm" {
-		set(t, p, "bound", "1m") // only a storm that finishes reports its drain time
+		set(t, p, "storm-timeout", "1m") // only a storm that finishes reports its drain time
 	}
 	used, peers := trackUsage(t, dir), trackUsage(t, e.Raft.Memory)
 	measured, err := p.Run(t.Context(), e)

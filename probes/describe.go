@@ -18,7 +18,7 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"message-size", "", "messages of %s", ""},
 	{"streams", "1 stream", "%s streams", ""},
 	{"replicas", "1 replica", "%s replicas", "3"},
-	{"flushes", "", "%s flushes", "own"},
+	{"fsyncs", "", "%s flushes", "own"},
 	{"work-queue", "work queues of 1 message", "work queues of %s messages", "0"},
 	{"keys", "KV buckets of 1 key", "KV buckets of %s keys", "0"},
 	{"history", "", "%s values of each", "1"},
@@ -96,7 +96,7 @@ func describeParams(parameters map[string]string) string {
 			words = append(words, "as fast as possible")
 		case (phrase.parameter == "groups" || phrase.parameter == "role") && mode == "write":
 		case (phrase.parameter == "rate" || phrase.parameter == "concurrency") && mode == "alone": // no writers
-		case phrase.parameter == "block-size" && parameters["of"] == "server": // the server chooses it
+		case phrase.parameter == "block-size" && parameters["scope"] == "server": // the server chooses it
 		case phrase.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // readers, not writers
 			words = append(words, measure.FormatParameter(value)+" at once")
 		case value == "1" && phrase.singular != "":

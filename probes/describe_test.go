@@ -12,15 +12,15 @@ func TestDescribeParams(t *testing.T) {
 		parameters map[string]string
 		want       string
 	}{
-		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "bound": "4s"}, "2,000 Raft groups, each a voter, 4,096 I/O slots"},
+		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "storm-timeout": "4s"}, "2,000 Raft groups, each a voter, 4,096 I/O slots"},
 		{"write", map[string]string{"mode": "write", "groups": "2000", "role": "voter", "io-semaphore": "4096"}, ""},
 		{"open loop", map[string]string{"mode": "open", "rate": "1000", "message-size": "1KiB", "streams": "1", "concurrency": "4", "sync": "default", "cipher": "none"}, "1,000 messages/s, messages of 1 KiB, 1 stream, 4 writers"},
 		{"closed loop", map[string]string{"mode": "closed", "rate": "1000", "sync": "always", "cipher": "aes"}, "as fast as possible, sync always, cipher aes"},
 		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "writes of 2,300 B, 1 writer"},
 		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "blocks of 2 MiB, 64 at once, 16 I/O slots"},
 		{"alone", map[string]string{"mode": "alone", "rate": "1000", "streams": "4", "blocks": "1", "concurrency": "4", "message-size": "1KiB"}, "messages of 1 KiB, 4 streams, 1 block each"},
-		{"a server's blocks", map[string]string{"of": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
-		{"stores have no consumers", map[string]string{"of": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, blocks of 4 MiB"},
+		{"a server's blocks", map[string]string{"scope": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
+		{"stores have no consumers", map[string]string{"scope": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, blocks of 4 MiB"},
 		{"a bucket", map[string]string{"keys": "20000", "history": "8", "ttl": "1h0m0s", "purge-every": "100", "work-queue": "0"}, "KV buckets of 20,000 keys, 8 values of each, a TTL of 1h0m0s, a purge every 100 messages"},
 		{"bursts", map[string]string{"mode": "open", "rate": "1000", "burst": "10", "keys": "0", "history": "1"}, "1,000 messages/s, 10 times as many for one second in ten"},
 		{"a value that is no number", map[string]string{"size": "large", "rate": "0.5"}, "0.5 messages/s, writes of large"},

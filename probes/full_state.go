@@ -48,7 +48,7 @@ func (p *FullState) Info() Info {
 			{Name: "lock_wait", Unit: measure.Seconds, Help: "how long a reader that arrived with the longest call waited for the store's lock; one value for each sync"},
 			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream during these calls", Kind: measure.Marker},
 			{Name: "alone", Unit: measure.Seconds, Help: "a call with nothing else going on (mode alone)"},
-			{Name: "slot_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
+			{Name: "semaphore_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
 			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file of a stream"},
 		},
 		InvalidReason: p.invalidReason(),
@@ -362,7 +362,7 @@ func (p *FullState) runAlone(ctx context.Context, env *Env, s *streams) ([]measu
 	measured := []measure.Measurement{latencyMetric("alone", start, out.Elapsed, stats, d)}
 	done := outcomeError(out)
 	if n := d.Count(); n > 0 && !errors.Is(done, ErrAborted) {
-		measured = append(measured, valueMetric("slot_wait", measure.Seconds, start, out.Elapsed, stats, stats.Semaphore.Seconds/float64(n)),
+		measured = append(measured, valueMetric("semaphore_wait", measure.Seconds, start, out.Elapsed, stats, stats.Semaphore.Seconds/float64(n)),
 			stateSize(s, measured[0].Rounds[0]))
 	}
 	return measured, joinErrors(runErr, done)

@@ -34,10 +34,10 @@ func (p *MetaSnapshot) Info() Info {
 		Summary: "snapshots of the meta group of a real cluster, led by the server on this volume",
 		Why:     "Every minute the leader of the meta group writes the assignments of all streams and consumers as a snapshot. While that lasts no stream or consumer is made, moved or deleted, and from 2 s on nats-server warns. Making it is CPU and locks, writing it is the disk.",
 		Metrics: []Metric{
-			{Name: "whole", Unit: measure.Seconds, Help: "one snapshot, with messages being published; one that fails counts as unfinished"},
+			{Name: "total", Unit: measure.Seconds, Help: "one snapshot, with messages being published; one that fails counts as unfinished"},
 			{Name: "generate", Unit: measure.Seconds, Help: "of that, to make it: CPU and locks"},
 			{Name: "install", Unit: measure.Seconds, Help: "of that, to write it: the disk"},
-			{Name: "whole_alone", Unit: measure.Seconds, Help: "one snapshot, with nothing else going on"},
+			{Name: "total_alone", Unit: measure.Seconds, Help: "one snapshot, with nothing else going on"},
 			{Name: "generate_alone", Unit: measure.Seconds, Help: "of that, to make it"},
 			{Name: "install_alone", Unit: measure.Seconds, Help: "of that, to write it"},
 			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged, while snapshots are taken"},
@@ -128,7 +128,7 @@ func (g *raftGroup) setupFailed(ctx context.Context, begin time.Time, sampler *m
 	if ctx.Err() != nil || !isNoLeader(err) {
 		return nil, withVolumeError(ctx, g.env.Dir, err)
 	}
-	m := singleOpMetric("whole", begin, time.Since(begin), sampler.Stop(), false)
+	m := singleOpMetric("total", begin, time.Since(begin), sampler.Stop(), false)
 	m.Warnings = append(m.Warnings, err.Error())
 	return []measure.Measurement{m}, nil
 }
@@ -156,7 +156,7 @@ func (g *raftGroup) measureSnapshots(ctx context.Context, suffix string, duratio
 		lost, err = s.take(ctx, start)
 	}
 	elapsed, stats := time.Since(start), sampler.Stop()
-	whole := latencyMetric("whole"+suffix, start, elapsed, stats, s.whole.Distribution())
+	whole := latencyMetric("total"+suffix, start, elapsed, stats, s.whole.Distribution())
 	if lost != nil {
 		d := whole.Rounds[0].Distribution
 		d.Censor(elapsed.Seconds(), time.Since(began).Seconds(), 1)

@@ -20,9 +20,9 @@ import (
 
 // raftParams are the parameters of probes that run a real cluster of three servers.
 type raftParams struct {
-	Place       string        `param:"place" choices:"leader,follower,all" help:"the server on the volume leads the streams, or follows; all: all three servers are on it"`
+	Place       string        `param:"placement" choices:"leader,follower,all" help:"the server on the volume leads the streams, or follows; all: all three servers are on it"`
 	Rate        float64       `param:"rate" min:"0.1" max:"1000000" help:"messages a second over all streams"`
-	FormTimeout time.Duration `param:"form-bound" min:"1s" max:"5m" help:"how long the cluster may take to form"`
+	FormTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"how long the cluster may take to form"`
 	writerParams
 	r1 bool // the streams have one replica, on the leader
 }

@@ -19,7 +19,7 @@ import (
 
 // RaftStall measures how maintenance on the server on the volume stalls publishers.
 type RaftStall struct {
-	SyncInterval time.Duration `param:"sync-every" min:"500ms" max:"10m" help:"sync_interval of the servers; shorter than the usual 2 minutes, so that a round has several syncs"`
+	SyncInterval time.Duration `param:"sync-period" min:"500ms" max:"10m" help:"sync_interval of the servers; shorter than the usual 2 minutes, so that a round has several syncs"`
 	raftParams
 }
 

@@ -16,14 +16,14 @@ import (
 
 // Recovery measures the restart of a server, or of its stores alone, on existing data.
 type Recovery struct {
-	Of        string        `param:"of" choices:"server,stores" help:"server: a whole nats-server with its streams and consumers; stores: the streams' stores alone, as many at once as a server takes"`
+	Of        string        `param:"scope" choices:"server,stores" help:"server: a whole nats-server with its streams and consumers; stores: the streams' stores alone, as many at once as a server takes"`
 	State     string        `param:"state" choices:"clean,killed" help:"clean: the server was stopped and wrote its state; killed: the state is older than the blocks, so that all of them are read"`
 	Cache     string        `param:"cache" choices:"cold,warm" help:"the page cache before the start: cold: emptied, as after a restart of the machine; warm: as it is after writing"`
 	Stored    measure.Size  `param:"stored" min:"4096" max:"1099511627776" help:"bytes that each stream holds"`
 	Deletes   int           `param:"deletes" min:"0" max:"10000000" help:"messages that were deleted out of the middle of each stream, which then holds at least as many others"`
 	BlockSize measure.Size  `param:"block-size" min:"4096" max:"8388608" help:"size of a block (of stores); a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB"`
 	Consumers int           `param:"consumers" min:"0" max:"10000" help:"consumers in all, spread over the streams; each has files and a Raft group of its own (of server)"`
-	Timeout   time.Duration `param:"cut-after" min:"10ms" max:"10m" help:"when a start is given up"`
+	Timeout   time.Duration `param:"timeout" min:"10ms" max:"10m" help:"when a start is given up"`
 	StoreSize measure.Size  `param:"store-size" min:"0" help:"estimate the restart of a server with so many bytes in its streams; 0: no estimate"`
 	Replicas  int           `param:"replicas" min:"1" max:"5" help:"of each stream and consumer; with one they have no Raft groups"`
 	Streams   int           `param:"streams" min:"1" max:"10000" help:"streams, each with a store of its own"`
@@ -52,7 +52,7 @@ func (p *Recovery) Info() Info {
 		Summary: "start a server, or its stores alone, again after a clean stop or a kill",
 		Why:     "A server that comes back reads the state and the last block of each stream, an encrypted block whole; after a kill it reads every block, one after the other. Then it starts its Raft groups, one after the other, each with reads and a durable write. Until that is done the other two must keep the quorum of all its groups, and one more loss stops them.",
 		Metrics: []Metric{
-			{Name: "restart", Unit: measure.Seconds, Help: "from the start until all streams are recovered, and the consumers and Raft groups of a server", TimeoutParam: "cut-after"},
+			{Name: "restart", Unit: measure.Seconds, Help: "from the start until all streams are recovered, and the consumers and Raft groups of a server", TimeoutParam: "timeout"},
 			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes that the restart has to read, a second"},
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
 			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},

@@ -22,7 +22,7 @@ type TermVote struct {
 	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
 	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
 	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
-	Timeout   time.Duration `param:"bound" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
+	Timeout   time.Duration `param:"storm-timeout" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
 }
 
 // minElectionTimeout is the constant of that name in nats-server's raft.go. A group that has not
@@ -53,7 +53,7 @@ func (p *TermVote) Info() Info {
 		Summary: "write Raft terms and votes durably, one by one or for all groups at once",
 		Why:     "A Raft group cannot elect a leader before its term and vote are durable (O_SYNC write, rename, directory fsync, holding an I/O slot throughout). When the storm after a restart takes longer than the election timeout, groups start their elections again and again, and none gets a leader.",
 		Metrics: []Metric{
-			{Name: "election", Unit: measure.Seconds, Help: "a group from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "bound"},
+			{Name: "election", Unit: measure.Seconds, Help: "a group from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "storm-timeout"},
 			{Name: "write", Unit: measure.Seconds, Help: "one durable term and vote write (mode write)"},
 			{Name: "drain", Unit: measure.Seconds, Help: "from the start of the storm until the last group is done; absent when it was stopped"},
 			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can store term and vote in time"},

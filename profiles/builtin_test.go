@@ -136,17 +136,17 @@ func TestResolve(t *testing.T) {
 	const text = `
 name: mine
 workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none}
-planned: 10s
-budget: 20s
+expected-duration: 10s
+max-duration: 20s
 rounds: 2
 steps:
   - {name: write, probe: fsync, duration: 1s, when: sync=default}
   - {name: write, probe: fsync, duration: 3s, when: sync=always}
-limits:
-  - {limit: fsync p99 < 10ms, level: warn, why: slow, when: sync=default}
-  - {limit: fsync p99 < 10ms, level: fail, why: slow, when: sync=always}
-  - {limit: fsync max < 2s, level: warn, why: slow, when: fail-on=fail}
-  - {limit: fsync max < 1s, level: warn, why: slow, when: fail-on=warn}
+thresholds:
+  - {threshold: fsync p99 < 10ms, level: warn, rationale: slow, when: sync=default}
+  - {threshold: fsync p99 < 10ms, level: fail, rationale: slow, when: sync=always}
+  - {threshold: fsync max < 2s, level: warn, rationale: slow, when: fail-on=fail}
+  - {threshold: fsync max < 1s, level: warn, rationale: slow, when: fail-on=warn}
 `
 	for _, tc := range []struct {
 		sync                   string

@@ -26,13 +26,13 @@ type profileFile struct {
 	Extends     string          `yaml:"extends"`
 	Remove      removals        `yaml:"remove"`
 	Workload    Workload        `yaml:"workload"`
-	Budget      Duration        `yaml:"budget"`
-	Planned     Duration        `yaml:"planned"`
-	Soak        bool            `yaml:"steady"`
+	Budget      Duration        `yaml:"max-duration"`
+	Planned     Duration        `yaml:"expected-duration"`
+	Soak        bool            `yaml:"soak"`
 	Rounds      int             `yaml:"rounds"`
 	Steps       []Step          `yaml:"steps"`
-	Thresholds  []thresholdYAML `yaml:"limits"`
-	KeyMetrics  []keyMetricText `yaml:"figures"`
+	Thresholds  []thresholdYAML `yaml:"thresholds"`
+	KeyMetrics  []keyMetricText `yaml:"key-metrics"`
 }
 
 // profile parses the thresholds and key metrics of f.
@@ -49,21 +49,21 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 	}
 	var v validator
 	for i, text := range f.Thresholds {
-		at := fmt.Sprintf("limits[%d]", i)
+		at := fmt.Sprintf("thresholds[%d]", i)
 		l, err := ParseThreshold(text.Threshold)
 		l.Level, l.When, l.Title, l.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
-		v.require(l.Why != "", at+".why", "is missing; say what breaks and where the number comes from")
-		v.require(text.Threshold != "", at+".limit", "is missing; %s", thresholdExample)
-		v.require(text.Threshold == "" || err == nil, at+".limit", "%v", err)
+		v.require(l.Why != "", at+".rationale", "is missing; say what breaks and where the number comes from")
+		v.require(text.Threshold != "", at+".threshold", "is missing; %s", thresholdExample)
+		v.require(text.Threshold == "" || err == nil, at+".threshold", "%v", err)
 		p.Thresholds = append(p.Thresholds, l)
 	}
 	for i, text := range f.KeyMetrics {
-		at := fmt.Sprintf("figures[%d]", i)
+		at := fmt.Sprintf("key-metrics[%d]", i)
 		text.Title = strings.TrimSpace(text.Title)
 		var keyMetric KeyMetric
 		err := keyMetric.read(text)
 		v.require(text.Title != "", at+".title", "is missing; say what a reader sees")
-		v.require(err == nil, at+".figure", "%v", err)
+		v.require(err == nil, at+".metric", "%v", err)
 		p.KeyMetrics = append(p.KeyMetrics, keyMetric)
 	}
 	return p, v.found

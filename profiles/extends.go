@@ -15,8 +15,8 @@ import (
 // removals are patterns for the inherited entries that a profile drops.
 type removals struct {
 	Steps      []string `yaml:"steps"`
-	Thresholds []string `yaml:"limits"`
-	KeyMetrics []string `yaml:"figures"`
+	Thresholds []string `yaml:"thresholds"`
+	KeyMetrics []string `yaml:"key-metrics"`
 }
 
 // notInherited are the keys that identify a profile or only apply to its own file.
@@ -57,7 +57,7 @@ func resolve(s Source, read func(name string) (Source, error), chain []string) (
 	for _, list := range []struct {
 		key      string
 		patterns []string
-	}{{"steps", f.Remove.Steps}, {"limits", f.Remove.Thresholds}, {"figures", f.Remove.KeyMetrics}} {
+	}{{"steps", f.Remove.Steps}, {"thresholds", f.Remove.Thresholds}, {"key-metrics", f.Remove.KeyMetrics}} {
 		for i, pattern := range list.patterns {
 			if !removeEntries(child(merged, list.key), pattern) {
 				return fail(fmt.Sprintf("remove.%s[%d]", list.key, i), "%q matches none of the %s of %s", pattern, list.key, f.Extends)
@@ -125,13 +125,13 @@ func mergeEntries(base, override *yaml.Node) {
 // appended after a space.
 func entryID(entry *yaml.Node) string {
 	var parts []string
-	for _, key := range []string{"name", "figure", "limit", "level", "when"} {
+	for _, key := range []string{"name", "metric", "threshold", "level", "when"} {
 		n := child(entry, key)
 		if n == nil {
 			continue
 		}
 		text := n.Value
-		if threshold, err := ParseThreshold(text); key == "limit" && err == nil {
+		if threshold, err := ParseThreshold(text); key == "threshold" && err == nil {
 			text = threshold.selection()
 		}
 		parts = append(parts, text)

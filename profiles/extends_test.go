@@ -11,15 +11,15 @@ const parentProfile = `name: parent
 version: 3
 description: The parent.
 workload: {messages-per-second: 100, message-size: 1KiB, streams: 1, consumers: 5, sync: default, cipher: none, compression: none}
-budget: 1m
+max-duration: 1m
 rounds: 2
 steps:
   - {name: a, probe: fsync, set: {size: 1KiB, concurrency: 1}, duration: 1s, warmup: 1s}
   - {name: b, probe: fsync, duration: 1s}
   - {name: b-more, probe: fsync, duration: 1s}
-limits:
-  - {limit: fsync p99 < 10ms, level: warn, why: slow}
-  - {limit: fsync p99 < 1s, level: fail, why: broken}
+thresholds:
+  - {threshold: fsync p99 < 10ms, level: warn, rationale: slow}
+  - {threshold: fsync p99 < 1s, level: fail, rationale: broken}
 `
 
 // extend resolves a profile that extends parentProfile and has the given further keys.
@@ -40,7 +40,7 @@ func extend(t *testing.T, keys string) *Profile {
 func TestExtendsOverridesValues(t *testing.T) {
 	got := extend(t, `workload: {consumers: 0}
 steps: [{name: a, set: {size: 2KiB}, warmup: null}]
-limits: [{limit: fsync p99<5ms, level: warn}]`)
+thresholds: [{threshold: fsync p99<5ms, level: warn}]`)
 	want, err := Parse("want.yaml", []byte(strings.NewReplacer(
 		"name: parent\nversion: 3\ndescription: The parent.", "name: child", "consumers: 5", "consumers: 0",
 		"{size: 1KiB", "{size: 2KiB", ", warmup: 1s", "", "10ms", "5ms").Replace(parentProfile)))
@@ -63,8 +63,8 @@ func TestExtendsOrdersAndRemovesEntries(t *testing.T) {
 		"steps: [{name: b, when: sync=always}]":      "a b b-more b warn fail",
 		"remove: {steps: [b]}":                       "a b-more warn fail",
 		"remove: {steps: ['b*']}":                    "a warn fail",
-		"remove: {limits: [fsync p99 warn]}":         "a b b-more fail",
-		"remove: {limits: [fsync p99]}":              "a b b-more",
+		"remove: {thresholds: [fsync p99 warn]}":     "a b b-more fail",
+		"remove: {thresholds: [fsync p99]}":          "a b b-more",
 		"remove: {steps: ['*']}\nsteps: [{name: b}]": "b warn fail",
 	} {
 		p := extend(t, keys)

@@ -7,8 +7,8 @@ description: >-
   real three-server cluster. It also measures KV buckets and work queues, without
   thresholds. About 6 minutes.
 extends: raft
-planned: 345s
-budget: 8m
+expected-duration: 345s
+max-duration: 8m
 rounds: 5
 steps:
   - name: fsync # inherited; sets the order
@@ -50,7 +50,7 @@ steps:
   # Recovery of the stream stores alone, after a clean shutdown and after a kill.
   - name: recovery-stores
     probe: recovery
-    set: {of: stores, state: "clean,killed", cache: cold, cipher: "none,chacha"}
+    set: {scope: stores, state: "clean,killed", cache: cold, cipher: "none,chacha"}
     duration: 100ms
     rounds: 3
   # After a kill the server reads every block. Compressed blocks are smaller.
@@ -129,14 +129,14 @@ steps:
   # Recovery of a stream with many interior deletes, such as an old work queue.
   - name: recovery-deletes
     probe: recovery
-    set: {of: stores, state: "clean,killed", cache: cold, streams: 1, message-size: 64B, deletes: 100000}
+    set: {scope: stores, state: "clean,killed", cache: cold, streams: 1, message-size: 64B, deletes: 100000}
     duration: 100ms
     rounds: 2
     informative: true
   # Recovery of many small streams.
   - name: recovery-streams
     probe: recovery
-    set: {of: stores, state: clean, cache: cold, streams: 1000, stored: 16KiB}
+    set: {scope: stores, state: clean, cache: cold, streams: 1000, stored: 16KiB}
     duration: 100ms
     rounds: 2
     informative: true
@@ -144,14 +144,14 @@ steps:
   # Maximum publish rate of that cluster (closed loop).
   - name: raft-propose-max
     probe: raft-propose
-    set: {mode: closed, place: leader}
+    set: {mode: closed, placement: leader}
     duration: 2s
     warmup: 300ms
     rounds: 2
   # Replica lag under load.
   - name: raft-lag
     probe: raft-lag
-    set: {place: leader}
+    set: {placement: leader}
     duration: 4s
     warmup: 300ms
     rounds: 2
@@ -161,13 +161,13 @@ steps:
   # Snapshots of the meta group.
   - name: meta-snapshot
     probe: meta-snapshot
-    set: {place: leader}
+    set: {placement: leader}
     duration: 3s
     rounds: 2
   # Failover after a leader steps down or is killed.
   - name: raft-election
     probe: raft-election
-    set: {place: leader}
+    set: {placement: leader}
     duration: 1s
     rounds: 2
   # Sequential durable writes of Raft term and vote.
@@ -179,86 +179,86 @@ steps:
   # The same for a candidate on 2.12.4 or older: one write per group instead of two.
   - name: election-storm-candidate
     probe: term-vote
-    set: {mode: storm, role: candidate, bound: 4s}
+    set: {mode: storm, role: candidate, storm-timeout: 4s}
     duration: 600ms
-limits:
-  - limit: recovery.restart{step=recovery*} max < 10s # inherited; sets the order
+thresholds:
+  - threshold: recovery.restart{step=recovery*} max < 10s # inherited; sets the order
     level: fail
-  - limit: recovery.lost_messages value <= 0
+  - threshold: recovery.lost_messages value <= 0
     level: fail
-    why: >-
+    rationale: >-
       Acknowledged messages are lost in a restart. The volume returned different data than
       was written, and replication cannot repair that if all replicas use such volumes.
       Killing a server leaves the page cache intact, so even unsynced messages must
       survive.
-  - limit: mixed.store max < 2s
+  - threshold: mixed.store max < 2s
     level: fail
-    why: >-
+    rationale: >-
       Under full server load a write stalls its stream, so publishers time out and leaders
       are lost. nats-server itself logs a warning at 2 s (readLoopReport in client.go).
-  - limit: raft-stall.leaders_lost value <= 0 # inherited; sets the order
+  - threshold: raft-stall.leaders_lost value <= 0 # inherited; sets the order
     level: fail
-  - limit: raft-propose{step=raft-propose-max} rate > 1x
+  - threshold: raft-propose{step=raft-propose-max} rate > 1x
     level: fail
-    why: >-
+    rationale: >-
       The cluster cannot sustain the message rate, so queues fill and publishers get
       errors. The threshold is the workload's message rate.
-  - limit: meta-snapshot.whole max < 2s
+  - threshold: meta-snapshot.total max < 2s
     level: fail
-    why: >-
+    rationale: >-
       Streams and consumers cannot be created, moved or deleted during a slow meta
       snapshot. At 2 s nats-server itself logs "Metalayer async snapshot took"
       (jetstream_cluster.go).
-  - limit: raft-election.leaders_lost value <= 0
+  - threshold: raft-election.leaders_lost value <= 0
     level: fail
-    why: >-
+    rationale: >-
       Streams lose their leader without a server failure and reject publishes until a new
       one is elected. No server had been killed yet, so the volume caused each election.
-  - limit: raft-election.killed max < 27s
+  - threshold: raft-election.killed max < 27s
     level: fail
-    why: >-
+    rationale: >-
       After a server fails, elections time out repeatedly and streams have no leader. With
       one server down, every election needs the vote of the server on this volume.
       Followers detect the failure in 4 to 9 s (maxElectionTimeout in raft.go); after
       three times 9 s, two elections have failed.
-  - limit: raft-stall.readloop value < 100ms # inherited; sets the order
+  - threshold: raft-stall.readloop value < 100ms # inherited; sets the order
     level: warn
-  - limit: raft-lag.lag value < 100
+  - threshold: raft-lag.lag value < 100
     level: warn
-    why: >-
+    rationale: >-
       The replica on this volume falls behind the leader. A healthy three-node cluster
       lags by fewer than 100 entries. That is 10 ms at 10,000 msg/s, so the threshold
       applies up to that rate.
-  - limit: meta-snapshot.whole p50 < 10ms
+  - threshold: meta-snapshot.total p50 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Meta snapshots delay the creation and deletion of streams and consumers. With 4
       streams and 43 consumers, a healthy server takes under 10 ms. Most of any excess is
       disk time: see meta-snapshot.install.
-  - limit: raft-election.stepped_down max < 4s
+  - threshold: raft-election.stepped_down max < 4s
     level: warn
-    why: >-
+    rationale: >-
       A leader step-down falls back to a full election, leaving the stream without a
       leader for seconds. A transfer normally takes a few hundred milliseconds. 4 s is the
       shortest election timeout (minElectionTimeout in raft.go).
-  - limit: full-state.during max < 100ms # inherited; sets the order
+  - threshold: full-state.during max < 100ms # inherited; sets the order
     when: fail-on=warn
     level: warn
-  - limit: last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90 < 100ms
+  - threshold: last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90 < 100ms
     level: warn
-    why: >-
+    rationale: >-
       Slow block reads delay restarts and WriteFullState for encrypted streams.
       nats-server reads a whole encrypted block to get its last checksum. On a healthy
       server the whole WriteFullState call takes under 100 ms, so the disk time of this
       read (cold minus warm page cache) must be lower.
-  - limit: consumer-state.store{sync=default} p99 < 10ms
+  - threshold: consumer-state.store{sync=default} p99 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Consumer state writes slow down message writes, so publishers wait and replicas lag.
       Their small files and renames share the disk and the I/O semaphore with the streams.
       The threshold is etcd's for a commit to its Raft log: 10 ms at p99.
-  - limit: mixed.state max < 100ms
+  - threshold: mixed.state max < 100ms
     level: warn
-    why: >-
+    rationale: >-
       Under full server load, stream writes stall behind WriteFullState. On a healthy
       server the call takes under 100 ms.

@@ -9,13 +9,13 @@ extends: quick
 workload:
   streams: 1
   consumers: 41
-planned: 345s
-budget: 375s
+expected-duration: 345s
+max-duration: 375s
 rounds: 3
 remove:
   steps:
     - '*'
-  limits:
+  thresholds:
     - term-vote.election max
     - block-sync.*
     - canary.write max
@@ -27,7 +27,7 @@ remove:
     - fsync.fdatasync{step=fsync} p99
     - block-write.store{mode=open} p99
     - block-write{step=block-write-alone} rate
-  figures:
+  key-metrics:
     - '*'
 steps:
   # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
@@ -58,56 +58,56 @@ steps:
     set: {cause: wipe, stream-size: 9GB, scale: fit}
     duration: 3s
     warmup: 500ms
-limits:
-  - limit: catchup.missing value <= 0
+thresholds:
+  - threshold: catchup.missing value <= 0
     level: fail
-    why: >-
+    rationale: >-
       A server lacks acknowledged messages after catching up, and they are lost when its
       peers are replaced. An acknowledged message must be on a majority of servers, and on
       all of them after a catch-up.
-  - limit: catchup.peak value < 8GiB
+  - threshold: catchup.peak value < 8GiB
     level: fail
-    why: >-
+    rationale: >-
       A server that exceeds its memory limit is killed and restarts the catch-up, possibly
       forever. 8 GiB is the starting size that the NATS documentation recommends for
       JetStream; set yours with --memory-limit.
-  - limit: catchup.current max < 2m
+  - threshold: catchup.current max < 2m
     level: fail
-    why: >-
+    rationale: >-
       The stream has no spare replica during a long catch-up, so a second failure loses
-      quorum. 2 minutes is the probe's timeout (give-up); a stream of this size should
+      quorum. 2 minutes is the probe's timeout (timeout); a stream of this size should
       need far less.
-  - limit: block-write.store{mode=open} max < 2s # inherited; sets the order
+  - threshold: block-write.store{mode=open} max < 2s # inherited; sets the order
     level: fail
-  - limit: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
+  - threshold: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
     level: fail
-  - limit: catchup.ack max < 2s
+  - threshold: catchup.ack max < 2s
     level: warn
-    why: >-
+    rationale: >-
       Publishes stall for seconds while a server catches up. nats-server itself logs a
       warning at 2 s (readLoopReport in client.go). It only warns, because three servers
       and all consumers share the CPUs in this test.
-  - limit: catchup.errors value <= 0
+  - threshold: catchup.errors value <= 0
     level: warn
-    why: >-
+    rationale: >-
       A stalled or aborted catch-up starts over and sends its data again. nats-server logs
       each occurrence.
-  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
+  - threshold: fsync.fdatasync{step=fsync} p99 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Elections, snapshots and periodic syncs are slow, especially with a small
       max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
       only warns, because messages wait for fsync only with sync_interval: always.
-  - limit: last-checksum.cold{step=last-checksum} p50 < 100ms # inherited; sets the order
+  - threshold: last-checksum.cold{step=last-checksum} p50 < 100ms # inherited; sets the order
     level: warn
-  - limit: full-state.alone{step=full-state-alone} p50 < 100ms # inherited; sets the order
+  - threshold: full-state.alone{step=full-state-alone} p50 < 100ms # inherited; sets the order
     level: warn
-figures:
-  - figure: catchup.speed value
+key-metrics:
+  - metric: catchup.speed value
     title: Catch-up throughput
-  - figure: catchup.consumed value
+  - metric: catchup.consumed value
     title: Delivery rate during catch-up
-  - figure: catchup.consumed_before value
+  - metric: catchup.consumed_before value
     title: Delivery rate before catch-up
-  - figure: catchup.read_amplification value
+  - metric: catchup.read_amplification value
     title: Read amplification on the leader

@@ -10,8 +10,8 @@ workload:
   raft-groups: 1900
   cipher: chacha
   io-semaphore: 6 # that server's default, from its CPU count
-planned: 267s
-budget: 8m
+expected-duration: 267s
+max-duration: 8m
 rounds: 5
 remove:
   steps:
@@ -30,7 +30,7 @@ remove:
     - term-vote
     - election-storm-candidate
     - election-storm-older
-  limits:
+  thresholds:
     - block-write{step=block-write-max} rate
     - fsync.throughput value
     - fsync.fdatasync{step=fsync} p99
@@ -39,7 +39,7 @@ remove:
     - full-state.during max
     - last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90
     - block-write{step=block-write-alone} rate
-  figures:
+  key-metrics:
     - fsync.throughput{step=fsync-sequential} value
 steps:
   - name: fsync # inherited; sets the order
@@ -76,26 +76,26 @@ steps:
   - name: election-storm
     set: {io-semaphore: "4,6,16"}
     rounds: 3
-limits:
-  - limit: recovery.restart{step=recovery*} max < 5s # inherited; sets the order
+thresholds:
+  - threshold: recovery.restart{step=recovery*} max < 5s # inherited; sets the order
     level: warn
-  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
+  - threshold: fsync.fdatasync{step=fsync} p99 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Elections, snapshots and periodic syncs are slow, especially with a small
       max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
       only warns, because messages wait for fsync only with sync_interval: always.
-  - limit: block-sync.store_outside_sync p99 < 10ms
+  - threshold: block-sync.store_outside_sync p99 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Publishers wait and replicas lag all the time, not only during syncs. A stream
       stores messages in sequence, so proposals queue behind a slow write. The threshold
       is etcd's for a commit to its Raft log: 10 ms at p99.
-  - limit: block-sync.stall max < 100ms # inherited; sets the order
+  - threshold: block-sync.stall max < 100ms # inherited; sets the order
     level: warn
-  - limit: full-state.during max < 200ms
+  - threshold: full-state.during max < 200ms
     level: warn
-    why: >-
+    rationale: >-
       Stream writes stall while WriteFullState waits for the locks that a periodic sync
       holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
       healthy server the call takes under 100 ms; here it also waits for a sync of 8 MiB,

@@ -45,9 +45,9 @@ func (w Workload) Value(key string) (value float64, ok bool) {
 
 // keyMetricText is the form of a key metric in profiles and result files.
 type keyMetricText struct {
-	Selector string `yaml:"figure" json:"figure"`
+	Selector string `yaml:"metric" json:"metric"`
 	Title    string `yaml:"title" json:"title"`
-	Required string `yaml:"asked,omitempty" json:"asked,omitempty"`
+	Required string `yaml:"required,omitempty" json:"required,omitempty"`
 }
 
 func (f KeyMetric) text() keyMetricText {
@@ -87,13 +87,13 @@ func (f *KeyMetric) UnmarshalJSON(data []byte) error {
 
 func (v *validator) keyMetrics(p *Profile) {
 	for i, f := range p.KeyMetrics {
-		at := fmt.Sprintf("figures[%d]", i)
+		at := fmt.Sprintf("key-metrics[%d]", i)
 		_, known := p.Workload.Value(f.Required)
-		v.require(f.Required == "" || known, at+".asked", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
+		v.require(f.Required == "" || known, at+".required", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
 		v.title(at+".title", f.Title)
 		if f.Selector.Probe != "" {
 			reason := f.Selector.checkMatchesStep(p.Steps)
-			v.require(reason == "", at+".figure", "%s", reason)
+			v.require(reason == "", at+".metric", "%s", reason)
 		}
 	}
 }

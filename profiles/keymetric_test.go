@@ -48,19 +48,19 @@ func TestKeyMetricJSON(t *testing.T) {
 // Errors in key metrics and titles have a line number.
 func TestKeyMetricErrors(t *testing.T) {
 	const head = `name: p
-budget: 1s
+max-duration: 1s
 rounds: 1
 workload: {messages-per-second: 1, message-size: 1B, streams: 1, consumers: 0, raft-groups: 1, sync: default, cipher: none, compression: none}
 steps: [{name: a, probe: fsync, duration: 1s}]
 `
 	for body, want := range map[string]string{
-		"figures: [{figure: fsync p99}]":                                                        "p.yaml:6: figures[0].title: is missing",
-		"figures: [{figure: fsync, title: x}]":                                                  "p.yaml:6: figures[0].figure: the statistic is missing",
-		"figures: [{figure: fsync p99, title: x, asked: groups}]":                               "must be messages-per-second, streams, consumers or raft-groups",
-		"figures: [{figure: dir-sync p99, title: x}]":                                           `no step runs the probe "dir-sync"`,
-		"limits: [{limit: fsync p99 < 1s, title: \"a {B\", level: fail, why: y}]":               "limits[0].title: has braces without",
-		"figures: [{figure: fsync p99, title: \"of {size}\"}]":                                  "",
-		"limits: [{limit: fsync p99 < 1s, title: \"{groups} groups\", level: fail, why: some}]": "",
+		"key-metrics: [{metric: fsync p99}]":                                                                  "p.yaml:6: key-metrics[0].title: is missing",
+		"key-metrics: [{metric: fsync, title: x}]":                                                            "p.yaml:6: key-metrics[0].metric: the statistic is missing",
+		"key-metrics: [{metric: fsync p99, title: x, required: groups}]":                                      "must be messages-per-second, streams, consumers or raft-groups",
+		"key-metrics: [{metric: dir-sync p99, title: x}]":                                                     `no step runs the probe "dir-sync"`,
+		"thresholds: [{threshold: fsync p99 < 1s, title: \"a {B\", level: fail, rationale: y}]":               "thresholds[0].title: has braces without",
+		"key-metrics: [{metric: fsync p99, title: \"of {size}\"}]":                                            "",
+		"thresholds: [{threshold: fsync p99 < 1s, title: \"{groups} groups\", level: fail, rationale: some}]": "",
 	} {
 		_, err := Parse("p.yaml", []byte(head+body))
 		switch {

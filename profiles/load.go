@@ -184,9 +184,9 @@ func Parse(file string, data []byte) (*Profile, error) {
 
 // checkBudget returns an error if the steps take longer than the planned time.
 func (p *Profile) checkBudget() []*FieldError {
-	need, field := p.MeasuringTime(), "budget"
+	need, field := p.MeasuringTime(), "max-duration"
 	if p.Planned > 0 {
-		field = "planned"
+		field = "expected-duration"
 	}
 	if need <= p.PlannedTime() {
 		return nil

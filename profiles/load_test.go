@@ -55,13 +55,13 @@ func TestProfileRoundTrip(t *testing.T) {
 name: full
 description: Every field is set.
 workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, raft-groups: 7, sync: always, cipher: aes, compression: s2, io-semaphore: 16}
-budget: 2m
-steady: true
+max-duration: 2m
+soak: true
 rounds: 2
 steps:
   - {name: one, probe: fsync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
-limits:
-  - {limit: 'fsync{size=1*} p99 < 10ms', level: warn, why: "it: hurts # much"}
+thresholds:
+  - {threshold: 'fsync{size=1*} p99 < 10ms', level: warn, rationale: "it: hurts # much"}
 `
 	tests := map[string]*profiles.Profile{"every field": parse(t, full)}
 	for _, name := range profiles.Names() {
@@ -139,10 +139,10 @@ func TestLoadErrors(t *testing.T) {
 		{"only a mark", file("mark.yaml", "---\n"), "mark.yaml: the profile is empty"},
 		{"binary", file("binary.yaml", "\x7fELF\x02\x01\x01\x00"), "binary.yaml: not YAML: control characters"},
 		{"not YAML", file("bad.yaml", "name: x\nsteps: [a\nrounds: 1\n"), "bad.yaml:"},
-		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected keys such as budget"},
+		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected keys such as description"},
 		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: expected keys"},
 		{"a secret after a star", file("star.yaml", "password: *s3cr3t\n"), "star.yaml: not YAML: unknown anchor … referenced"},
-		{"another's keys", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (known are budget,"},
+		{"another's keys", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (known are description,"},
 		{"another's keys twice", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: a key appears twice, first on line 1"},
 		{"a secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected a whole number"},
 		{"a secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: not YAML"},
@@ -177,7 +177,7 @@ workload:
   cipher: none
   compression: none
   io-semaphore: 0
-budget: 10s
+max-duration: 10s
 rounds: 2
 steps:
   - name: write
@@ -187,19 +187,19 @@ steps:
   - name: storm
     probe: term-vote
     duration: 500ms
-limits:
-  - limit: block-write p99 < 10ms
+thresholds:
+  - threshold: block-write p99 < 10ms
     level: fail
-    why: it breaks
+    rationale: it breaks
 `
 
 func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
-		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are budget, description, extends, figures, limits, name, planned, remove, rounds, steady, steps, version, workload)`},
+		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are description, expected-duration, extends, key-metrics, max-duration, name, remove, rounds, soak, steps, thresholds, version, workload)`},
 		{"unknown key of the workload", "streams: 1", "stream: 1", `m.yaml:6: unknown key "stream" (did you mean "streams"?)`},
-		{"unknown key of a limit", "why: it breaks", "why: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
-		{"key twice", "rounds: 2", "rounds: 2\nbudget: 11s", `m.yaml:15: a key appears twice, first on line 13; keep one`},
+		{"unknown key of a limit", "rationale: it breaks", "rationale: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
+		{"key twice", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: a key appears twice, first on line 13; keep one`},
 		{"parameter twice", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: a key appears twice`},
 		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: expected a single value`},
 		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: expected a whole number`},
@@ -209,20 +209,20 @@ func TestParseErrors(t *testing.T) {
 		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: expected a whole number`},
 		{"nothing for text", "name: mine", "name:", `m.yaml:1: name: must be lower-case words`},
 		{"list for text", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
-		{"duration without a unit", "budget: 10s", "budget: 10", `m.yaml:13: duration "10" has no unit; write "10s" if seconds are meant`},
+		{"duration without a unit", "max-duration: 10s", "max-duration: 10", `m.yaml:13: duration "10" has no unit; write "10s" if seconds are meant`},
 		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: size "-1KiB": is negative`},
 		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected keys such as cipher`},
 		{"steps are no list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
 		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
 		{"word for a truth value", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
-		{"limit with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: limits[0].limit: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
-		{"limit without a why", "    why: it breaks\n", "", `m.yaml:24: limits[0].why: is missing; say what breaks`},
-		{"limit without a text", "limit: block-write p99 < 10ms\n    level", "level", `m.yaml:24: limits[0].limit: is missing; write a limit such as`},
+		{"limit with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: thresholds[0].threshold: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
+		{"limit without a why", "    rationale: it breaks\n", "", `m.yaml:24: thresholds[0].rationale: is missing; say what breaks`},
+		{"limit without a text", "threshold: block-write p99 < 10ms\n    level", "level", `m.yaml:24: thresholds[0].threshold: is missing; write a limit such as`},
 
 		{"name with a space", "name: mine", "name: my own", `m.yaml:1: name: must be lower-case words with dashes, such as block-write, not "my own"`},
 		{"no name", "name: mine\n", "", `m.yaml:1: name: must be lower-case words`},
-		{"no budget", "budget: 10s\n", "", `m.yaml:1: budget: must be over 0, such as 55s`},
-		{"budget too small", "budget: 10s", "budget: 2s", `m.yaml:13: budget: is 2s, but the steps measure for 3s in all`},
+		{"no budget", "max-duration: 10s\n", "", `m.yaml:1: max-duration: must be over 0, such as 55s`},
+		{"budget too small", "max-duration: 10s", "max-duration: 2s", `m.yaml:13: max-duration: is 2s, but the steps measure for 3s in all`},
 		{"no rounds", "rounds: 2", "rounds: 0", `m.yaml:14: rounds: must be 1 or more`},
 		{"no rate", "messages-per-second: 100", "messages-per-second: 0", `m.yaml:4: workload.messages-per-second: must be over 0`},
 		{"rate that is no number", "messages-per-second: 100", "messages-per-second: .nan", `m.yaml:4: workload.messages-per-second: must be over 0`},
@@ -247,16 +247,16 @@ func TestParseErrors(t *testing.T) {
 		{"step name twice", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
 		{"step name twice under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
 		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always or fail-on=fail or fail-on=warn`},
-		{"unknown condition of a limit", "level: fail", "when: always\n    level: fail", `m.yaml:25: limits[0].when: must be sync=default or`},
+		{"unknown condition of a limit", "level: fail", "when: always\n    level: fail", `m.yaml:25: thresholds[0].when: must be sync=default or`},
 		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be over 0, such as 1.5s`},
 		{"negative warmup", "    duration: 1s", "    duration: 1s\n    warmup: -1s", `m.yaml:20: steps[0].warmup: must be 0 or more`},
 		{"negative rounds", "    duration: 1s", "    duration: 1s\n    rounds: -1", `m.yaml:20: steps[0].rounds: must be 0 (the profile's) or more`},
-		{"unknown level", "level: fail", "level: error", `m.yaml:25: limits[0].level: must be fail or warn, not "error"`},
-		{"no level", "    level: fail\n", "", `m.yaml:24: limits[0].level: must be fail or warn, not ""`},
-		{"limit about no probe", "limit: block-write p99", "limit: block-wrte p99", `m.yaml:24: limits[0].limit: no step runs the probe "block-wrte" (did you mean block-write?)`},
-		{"limit about no step", "limit: block-write p99", "limit: block-write{step=wrote} p99", `m.yaml:24: limits[0].limit: "block-write{step=wrote} p99 < 10ms" is about none of the steps write`},
-		{"limit about no value", "limit: block-write p99", "limit: block-write{mode=closed} p99", `m.yaml:24: limits[0].limit: "block-write{mode=closed} p99 < 10ms" is about none of the steps write`},
-		{"limit twice", "    why: it breaks\n", "    why: it breaks\n  - {limit: block-write p99<10ms, level: warn, why: again}\n", `m.yaml:27: limits[1].limit: "block-write p99 < 10ms" is limits[0] already`},
+		{"unknown level", "level: fail", "level: error", `m.yaml:25: thresholds[0].level: must be fail or warn, not "error"`},
+		{"no level", "    level: fail\n", "", `m.yaml:24: thresholds[0].level: must be fail or warn, not ""`},
+		{"limit about no probe", "threshold: block-write p99", "threshold: block-wrte p99", `m.yaml:24: thresholds[0].threshold: no step runs the probe "block-wrte" (did you mean block-write?)`},
+		{"limit about no step", "threshold: block-write p99", "threshold: block-write{step=wrote} p99", `m.yaml:24: thresholds[0].threshold: "block-write{step=wrote} p99 < 10ms" is about none of the steps write`},
+		{"limit about no value", "threshold: block-write p99", "threshold: block-write{mode=closed} p99", `m.yaml:24: thresholds[0].threshold: "block-write{mode=closed} p99 < 10ms" is about none of the steps write`},
+		{"limit twice", "    rationale: it breaks\n", "    rationale: it breaks\n  - {threshold: block-write p99<10ms, level: warn, rationale: again}\n", `m.yaml:27: thresholds[1].threshold: "block-write p99 < 10ms" is thresholds[0] already`},
 		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -77,7 +77,7 @@ var metrics = []Metric{
 	metric("failover", "failover after a leader is killed", "raft-election.killed"),
 	metric("stepdown", "failover after a leader steps down", "raft-election.stepped_down"),
 	metric("replica_lag", "replica lag in entries", "raft-lag.lag"),
-	metric("meta_snapshot", "meta snapshot", "meta-snapshot.whole"),
+	metric("meta_snapshot", "meta snapshot", "meta-snapshot.total"),
 	metric("catchup_time", "catch-up from an empty store", "catchup.current"),
 	metric("catchup_memory", "peak server memory during catch-up", "catchup.peak"),
 	metric("catchup_missing", "messages missing after catch-up", "catchup.missing"),

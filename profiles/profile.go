@@ -22,18 +22,18 @@ type Profile struct {
 	Description string   `yaml:"description" json:"description"`
 	Workload    Workload `yaml:"workload" json:"workload"`
 	// MaxDuration is the time budget of the whole run.
-	MaxDuration Duration `yaml:"budget" json:"budget"`
+	MaxDuration Duration `yaml:"max-duration" json:"max_duration"`
 	// Planned is how long the planned rounds take on a healthy volume; 0 is MaxDuration. The rest
 	// of the budget is for extra rounds of undecided steps.
-	Planned Duration `yaml:"planned,omitempty" json:"planned,omitempty"`
+	Planned Duration `yaml:"expected-duration,omitempty" json:"expected_duration,omitempty"`
 	// Soak runs the steps in turn until the budget ends, even if all thresholds are decided.
-	Soak bool `yaml:"steady,omitempty" json:"steady,omitempty"`
+	Soak bool `yaml:"soak,omitempty" json:"soak,omitempty"`
 	// Rounds is the default number of rounds per step.
 	Rounds     int         `yaml:"rounds" json:"rounds"`
 	Steps      []Step      `yaml:"steps" json:"steps"`
-	Thresholds []Threshold `yaml:"limits" json:"limits"`
+	Thresholds []Threshold `yaml:"thresholds" json:"thresholds"`
 	// KeyMetrics are the values that summarize the volume in reports.
-	KeyMetrics []KeyMetric `yaml:"figures,omitempty" json:"figures,omitempty"`
+	KeyMetrics []KeyMetric `yaml:"key-metrics,omitempty" json:"key_metrics,omitempty"`
 }
 
 // Step is a probe with its parameters, as a profile runs it.
@@ -54,7 +54,7 @@ type Step struct {
 	Rounds int `yaml:"rounds,omitempty" json:"rounds,omitempty"`
 	// Background steps run concurrently with all others, and have no rounds or duration of their
 	// own. Only the canary probe supports this.
-	Background bool `yaml:"beside,omitempty" json:"beside,omitempty"`
+	Background bool `yaml:"background,omitempty" json:"background,omitempty"`
 	// Informative steps are reported but do not affect the verdict.
 	Informative bool `yaml:"informative,omitempty" json:"informative,omitempty"`
 }
@@ -83,7 +83,7 @@ const (
 // It passes if every matching measurement passes.
 type Threshold struct {
 	Level Level  `json:"level"`
-	Why   string `json:"why"` // what breaks in NATS, and the source of the number
+	Why   string `json:"rationale"` // what breaks in NATS, and the source of the number
 	// When restricts the threshold to some runs; see Profile.Resolve.
 	When Condition `json:"when,omitempty"`
 	// Title, if set, replaces the text in reports. {name} expands to that parameter of the step.
@@ -93,7 +93,7 @@ type Threshold struct {
 	Labels map[string]string `json:"labels,omitempty"` // "step" matches the step's name
 	Stat   Stat              `json:"stat"`
 	Op     Op                `json:"op"`
-	Bound  float64           `json:"bound"`          // base unit
+	Bound  float64           `json:"value"`          // base unit
 	Unit   measure.Unit      `json:"unit,omitempty"` // of the bound as written; empty when it had none
 	Text   string            `json:"text"`           // canonical text form
 }

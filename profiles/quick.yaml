@@ -6,25 +6,25 @@ description: >-
   thresholds, in short rounds. It runs no cluster and no restart, and can miss infrequent
   stalls.
 extends: raft
-planned: 18s
-budget: 34s
+expected-duration: 18s
+max-duration: 34s
 rounds: 3
 remove:
   steps:
     - '*'
-  limits:
+  thresholds:
     - recovery.restart{*
     - raft-*
     - block-sync.store_outside_sync p99
     - full-state.during max
-  figures:
+  key-metrics:
     - raft-propose.ack{step=raft-propose} p99
     - recovery.restart{step=recovery} max
 steps:
   # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
     probe: canary
-    beside: true
+    background: true
   # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
   - name: fsync
     probe: fsync
@@ -73,7 +73,7 @@ steps:
   - name: block-write-alone
     when: sync=always
     probe: block-write
-    set: {mode: closed, flushes: own, max-bytes: 4MiB}
+    set: {mode: closed, fsyncs: own, max-bytes: 4MiB}
     duration: 300ms
     warmup: 50ms
   # Write stalls while nats-server syncs its dirty blocks.
@@ -85,11 +85,11 @@ steps:
   - name: crash-recovery
     when: stored>0
     probe: recovery
-    set: {of: stores, state: killed, cache: cold, streams: 1, stored: 64MiB, cut-after: 30s}
+    set: {scope: stores, state: killed, cache: cold, streams: 1, stored: 64MiB, timeout: 30s}
     duration: 1ms
     rounds: 1
   # All Raft groups vote at once, as after a restart or a network partition.
   - name: election-storm
     probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s}
+    set: {mode: storm, role: voter, storm-timeout: 4s}
     duration: 400ms

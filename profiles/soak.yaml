@@ -7,14 +7,14 @@ description: >-
   server for one to six hours (--duration 6h), and reports what changed and when. Ctrl-C
   ends it with the verdict so far.
 extends: quick
-planned: null
-budget: 1h
-steady: true # one round of the steps per minute until the budget ends
+expected-duration: null
+max-duration: 1h
+soak: true # one round of the steps per minute until the budget ends
 rounds: 60
 remove:
   steps:
     - '*'
-  limits:
+  thresholds:
     - canary.write max
     - fsync.fdatasync{step=fsync} p50
     - fsync.throughput value
@@ -24,7 +24,7 @@ remove:
     - fsync.fdatasync{step=fsync} p99
     - block-write.store{mode=open} p99
     - block-write{step=block-write-alone} rate
-  figures:
+  key-metrics:
     - '*'
 steps:
   # Messages arrive at the workload rate, and each stream is synced once per round.
@@ -62,34 +62,34 @@ steps:
   # partition.
   - name: election-storm
     probe: term-vote
-    set: {mode: storm, role: voter, bound: 4s}
+    set: {mode: storm, role: voter, storm-timeout: 4s}
     duration: 600ms
     rounds: 6
-limits:
-  - limit: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
+thresholds:
+  - threshold: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
     level: fail
-  - limit: block-sync.store_outside_sync p99 < 10ms
+  - threshold: block-sync.store_outside_sync p99 < 10ms
     level: fail
-    why: >-
+    rationale: >-
       Publishers wait and replicas lag all the time, not only during syncs. A stream
       stores messages in sequence, so proposals queue behind a slow write. The threshold
       is etcd's for a commit to its Raft log: 10 ms at p99.
-  - limit: block-write.store{mode=open} max < 2s # inherited; sets the order
+  - threshold: block-write.store{mode=open} max < 2s # inherited; sets the order
     level: fail
-  - limit: fsync.fdatasync{step=fsync} p99 < 10ms
+  - threshold: fsync.fdatasync{step=fsync} p99 < 10ms
     level: warn
-    why: >-
+    rationale: >-
       Elections, snapshots and periodic syncs are slow, especially with a small
       max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
       only warns, because messages wait for fsync only with sync_interval: always.
-figures:
-  - figure: block-sync.store_outside_sync p99
+key-metrics:
+  - metric: block-sync.store_outside_sync p99
     title: Block write p99
-  - figure: block-sync.stall max
+  - metric: block-sync.stall max
     title: Max write stall during sync
-  - figure: fsync.fdatasync p50
+  - metric: fsync.fdatasync p50
     title: fsync p50
-  - figure: fsync.fdatasync p99
+  - metric: fsync.fdatasync p99
     title: fsync p99
-  - figure: term-vote.election max
+  - metric: term-vote.election max
     title: Max election time

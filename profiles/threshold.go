@@ -137,7 +137,7 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 	type plain Threshold // without this method
 	var v plain
 	if err := json.Unmarshal(data, &v); err != nil {
-		return fmt.Errorf("limit: %w", err)
+		return fmt.Errorf("threshold: %w", err)
 	}
 	if reflect.ValueOf(v).IsZero() {
 		*l = Threshold{}
@@ -145,7 +145,7 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 	}
 	parsed, err := ParseThreshold(v.Text)
 	if err != nil {
-		return fmt.Errorf("limit: %w", err)
+		return fmt.Errorf("threshold: %w", err)
 	}
 	parsed.Level, parsed.Why, parsed.Title, parsed.When = v.Level, v.Why, v.Title, v.When
 	v.Text = parsed.Text
@@ -161,11 +161,11 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 
 // thresholdYAML is the form of a threshold in a profile.
 type thresholdYAML struct {
-	Threshold string    `yaml:"limit"`
+	Threshold string    `yaml:"threshold"`
 	When      Condition `yaml:"when,omitempty"`
 	Title     string    `yaml:"title,omitempty"`
 	Level     Level     `yaml:"level"`
-	Why       string    `yaml:"why"`
+	Why       string    `yaml:"rationale"`
 }
 
 // MarshalYAML implements yaml.Marshaler.

@@ -353,8 +353,8 @@ func TestThresholdEncoding(t *testing.T) {
 		unmarshal func([]byte, any) error
 		want      string
 	}{
-		{"json", json.Marshal, json.Unmarshal, `{"level":"warn","why":"because: it breaks\nand hurts","probe":"block-write","metric":"store","labels":{"mode":"open","step":"b*"},"stat":"p99.9","op":"\u003c=","bound":0.0125,"unit":"seconds","text":"block-write.store{mode=open,step=b*} p99.9 \u003c= 12.5ms"}`},
-		{"yaml", yaml.Marshal, nil, "limit: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nwhy: |-\n    because: it breaks\n    and hurts\n"},
+		{"json", json.Marshal, json.Unmarshal, `{"level":"warn","rationale":"because: it breaks\nand hurts","probe":"block-write","metric":"store","labels":{"mode":"open","step":"b*"},"stat":"p99.9","op":"\u003c=","value":0.0125,"unit":"seconds","text":"block-write.store{mode=open,step=b*} p99.9 \u003c= 12.5ms"}`},
+		{"yaml", yaml.Marshal, nil, "threshold: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nrationale: |-\n    because: it breaks\n    and hurts\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			data, err := tc.marshal(in)
@@ -380,12 +380,12 @@ func TestThresholdEncoding(t *testing.T) {
 
 func TestThresholdUnmarshalJSON(t *testing.T) {
 	for _, tc := range []struct{ name, data, want string }{
-		{"zero limit", `{"level":"","why":"","probe":"","stat":"","op":"","bound":0,"text":""}`, ""},
+		{"zero limit", `{"level":"","rationale":"","probe":"","stat":"","op":"","value":0,"text":""}`, ""},
 		{"null", `null`, ""},
-		{"bound was changed", `{"probe":"a","stat":"p99","op":"<","bound":9,"unit":"seconds","text":"a p99 < 1s"}`, "the document was changed"},
-		{"text is missing", `{"probe":"a","stat":"p99","op":"<","bound":9}`, "name of a probe is missing"},
+		{"bound was changed", `{"probe":"a","stat":"p99","op":"<","value":9,"unit":"seconds","text":"a p99 < 1s"}`, "the document was changed"},
+		{"text is missing", `{"probe":"a","stat":"p99","op":"<","value":9}`, "name of a probe is missing"},
 		{"unknown statistic", `{"probe":"a","stat":"p9x","text":"a p99 < 1s"}`, "unknown statistic"},
-		{"not an object", `[]`, "limit:"},
+		{"not an object", `[]`, "threshold:"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var l profiles.Threshold

@@ -84,8 +84,8 @@ func (p *Profile) fieldErrors() []*FieldError {
 	var v validator
 	v.name("name", p.Name)
 	v.require(p.Version >= 0, "version", "must be 1 or more, or left out")
-	v.require(p.MaxDuration > 0, "budget", "must be over 0, such as 55s")
-	v.require(p.Planned >= 0 && p.Planned <= p.MaxDuration, "planned", "must be at most the budget, %s", p.MaxDuration)
+	v.require(p.MaxDuration > 0, "max-duration", "must be over 0, such as 55s")
+	v.require(p.Planned >= 0 && p.Planned <= p.MaxDuration, "expected-duration", "must be at most the budget, %s", p.MaxDuration)
 	v.require(p.Rounds >= 1, "rounds", "must be 1 or more")
 	v.workload(p.Workload)
 	v.require(len(p.Steps) > 0, "steps", "must have at least one step")
@@ -263,21 +263,21 @@ func (s Step) Variants() []map[string]string {
 func (v *validator) thresholds(p *Profile) {
 	texts := make([]string, len(p.Thresholds))
 	for i, l := range p.Thresholds {
-		at := fmt.Sprintf("limits[%d]", i)
+		at := fmt.Sprintf("thresholds[%d]", i)
 		v.require(l.Level == LevelFail || l.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(l.Level))
 		v.title(at+".title", l.Title)
 		v.condition(at+".when", l.When)
-		if !v.require(l.Probe != "", at+".limit", "is missing; "+thresholdExample) {
+		if !v.require(l.Probe != "", at+".threshold", "is missing; "+thresholdExample) {
 			continue
 		}
 		texts[i] = l.String()
 		for earlier, o := range p.Thresholds[:i] {
-			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(l.When), at+".limit", "%q is limits[%d] already", texts[i], earlier) {
+			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(l.When), at+".threshold", "%q is thresholds[%d] already", texts[i], earlier) {
 				break
 			}
 		}
 		reason := l.checkMatchesStep(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(l.When) }))
-		v.require(reason == "", at+".limit", "%s", reason)
+		v.require(reason == "", at+".threshold", "%s", reason)
 	}
 }
 

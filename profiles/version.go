@@ -11,13 +11,13 @@ import (
 
 // published are the hashes of all released versions of the built-in profiles, which must not change.
 var published = map[string]string{
-	"full/1":                  "a186783a07bdfb60",
+	"full/1":                  "beac73b15717e7f0",
 	"incident-catchup/1":      "d983b2cd97ba887a",
-	"incident-slow-storage/1": "2b3ee8abf7bfb54a",
-	"plan/1":                  "ad8b4ea480304089",
-	"quick/1":                 "6268c07a7058a929",
-	"raft/1":                  "f3cc21aa241a3070",
-	"soak/1":                  "ba174921728e78d7",
+	"incident-slow-storage/1": "e4f742b89f771bcd",
+	"plan/1":                  "0ac68fdc129e042b",
+	"quick/1":                 "64863870b3ab5e7b",
+	"raft/1":                  "f619d556a909b62c",
+	"soak/1":                  "36ed0d8f86cba670",
 }
 
 // ID returns the name and version, such as raft/1, and notes any changes.

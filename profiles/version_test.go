@@ -17,7 +17,7 @@ func TestPublishedVersions(t *testing.T) {
 		case !is:
 			t.Errorf("profiles/%s.yaml: version %d is not published: add %q: %q to published in profiles/version.go", name, p.Version, p.versioned(), p.Hash)
 		case known != p.Hash:
-			t.Errorf("profiles/%s.yaml no longer asks what %s asked: set its version to %d, and add \"%s/%[3]d\": %[5]q to published in profiles/version.go. (Only of a version that no release had may the hash be changed.)",
+			t.Errorf("profiles/%s.yaml no longer asks what %s required: set its version to %d, and add \"%s/%[3]d\": %[5]q to published in profiles/version.go. (Only of a version that no release had may the hash be changed.)",
 				name, p.versioned(), p.Version+1, name, p.Hash)
 		}
 	}
@@ -43,25 +43,25 @@ name: mine
 version: 3
 description: As it was.
 workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none, io-semaphore: 0}
-budget: 1m
+max-duration: 1m
 rounds: 2
 steps:
   - {name: one, probe: fsync, set: {size: 1KiB, concurrency: 4}, duration: 1s}
   - {name: two, probe: block-write, duration: 1s}
-limits:
-  - {limit: fsync p99 < 10ms, level: fail, title: A flush, why: it hurts}
-  - {limit: block-write p99 < 10ms, level: warn, why: it hurts}
+thresholds:
+  - {threshold: fsync p99 < 10ms, level: fail, title: A flush, rationale: it hurts}
+  - {threshold: block-write p99 < 10ms, level: warn, rationale: it hurts}
 `
 	before := parsed(t, written)
 	for _, tc := range []struct {
 		name, old, new string
 		same           bool
 	}{
-		{"a comment", "budget: 1m", "budget: 1m # enough", true},
+		{"a comment", "max-duration: 1m", "max-duration: 1m # enough", true},
 		{"the description", "As it was.", "Otherwise.", true},
 		{"the name and the version", "name: mine\nversion: 3", "name: other", true},
 		{"a title", "title: A flush", "title: A write", true},
-		{"a reason", "why: it hurts", "why: it stops", true},
+		{"a reason", "rationale: it hurts", "rationale: it stops", true},
 		{"the order of keys", "size: 1KiB, concurrency: 4", "concurrency: 4, size: 1KiB", true},
 		{"the form of a limit", "fsync p99 < 10ms", "fsync   p99 < 0.01s", true},
 		{"the workload", "streams: 1", "streams: 2", false},

@@ -23,7 +23,7 @@ const (
 type Bench struct {
 	Operations []BenchOp `json:"operations"`
 	// Target is the value to extrapolate to, or nil.
-	Target *Target `json:"wanted,omitempty"`
+	Target *Target `json:"target,omitempty"`
 }
 
 // BenchOp is one probe of a benchmark.

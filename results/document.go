@@ -30,7 +30,7 @@ const MaxDocument = 240 << 20
 // returns only the run, and evaluate.Document recomputes the rest.
 type Document struct {
 	*Run
-	Rules    int      `json:"judging_rules"`      // of this verdict; overrides Run.Rules
+	Rules    int      `json:"rules_version"`      // of this verdict; overrides Run.Rules
 	Matrices []Matrix `json:"matrices,omitempty"` // of a benchmark, one per operation
 	Verdict  Verdict  `json:"verdict"`
 }

@@ -27,7 +27,7 @@ const Rules = 12
 type Run struct {
 	Schema int `json:"schema"`
 	// Rules is the version of the evaluation rules behind the file's verdict; 0 if unknown.
-	Rules       int               `json:"judging_rules,omitempty"`
+	Rules       int               `json:"rules_version,omitempty"`
 	Tool        Tool              `json:"tool"`
 	ID          string            `json:"id"`
 	StartAt     time.Time         `json:"start_at,omitzero"` // --start-at
@@ -38,13 +38,13 @@ type Run struct {
 	Host        Host              `json:"host"`
 	Volume      system.Volume     `json:"volume"`
 	Profile     profiles.Profile  `json:"profile"` // with all overrides applied
-	MaxDuration float64           `json:"budget_seconds"`
+	MaxDuration float64           `json:"max_duration_seconds"`
 	Steps       []Step            `json:"steps"`             // with their measurements
 	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
 	// NotApplicable lists the steps that did not run because the workload hardly uses what they
 	// measure.
-	NotApplicable []string   `json:"needless,omitempty"`
-	Semaphore     Semaphore  `json:"slots"`
+	NotApplicable []string   `json:"not_applicable,omitempty"`
+	Semaphore     Semaphore  `json:"io_semaphore"`
 	Raft          *Raft      `json:"raft,omitempty"`  // set if a step runs a Raft group
 	Bench         *Bench     `json:"bench,omitempty"` // set if the run is a benchmark
 	Plan          *Plan      `json:"plan,omitempty"`  // set if the run is a plan
@@ -108,7 +108,7 @@ type Host struct {
 
 // Semaphore holds the max_concurrent_io values at which the run is evaluated.
 type Semaphore struct {
-	Evaluated []int  `json:"judged"`
+	Evaluated []int  `json:"evaluated"`
 	Source    string `json:"source"` // where the values come from
 	// Version is the nats-server version that the user specified; empty for the linked one.
 	Version string `json:"nats_server,omitempty"`
@@ -133,16 +133,16 @@ type Step struct {
 	Labels      map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
 	Parameters  map[string]string `json:"parameters"`
 	Topic       string            `json:"topic,omitempty"` // the server feature that it concerns, such as elections
-	Load        string            `json:"asked,omitempty"` // description of the relevant parameters
+	Load        string            `json:"load,omitempty"`  // description of the relevant parameters
 	Raft        bool              `json:"raft,omitempty"`  // it runs a Raft group
 	Loop        measure.Loop      `json:"loop,omitempty"`
-	Semaphore   int               `json:"slots,omitempty"`          // max_concurrent_io; 0 if it has no such parameter
-	Writers     int               `json:"writers,omitempty"`        // concurrency; 0 if it has no such parameter
-	GroupCommit bool              `json:"shared_flushes,omitempty"` // concurrent messages share an fsync
+	Semaphore   int               `json:"io_semaphore,omitempty"` // max_concurrent_io; 0 if it has no such parameter
+	Writers     int               `json:"writers,omitempty"`      // concurrency; 0 if it has no such parameter
+	GroupCommit bool              `json:"group_commit,omitempty"` // concurrent messages share an fsync
 	Informative bool              `json:"informative,omitempty"`
-	Background  bool              `json:"beside,omitempty"` // it ran concurrently with all other steps
-	Note        string            `json:"note,omitempty"`   // which servers have this semaphore size
-	Rounds      int               `json:"rounds"`           // as planned; an extension may double them
+	Background  bool              `json:"background,omitempty"` // it ran concurrently with all other steps
+	Note        string            `json:"note,omitempty"`       // which servers have this semaphore size
+	Rounds      int               `json:"rounds"`               // as planned; an extension may double them
 	// Scale is the factor from the durations that the step measured to those of the whole workload,
 	// if it ran only a part; otherwise 0.
 	Scale    float64       `json:"scale,omitempty"`
@@ -274,17 +274,17 @@ type IncidentKind string
 
 // The kinds of incidents.
 const (
-	Stalled              IncidentKind = "stalled"     // the volume did not respond by a round's deadline
-	VolumeError          IncidentKind = "error"       // the volume returned an I/O error, or crashed a server
-	ToolError            IncidentKind = "tool-error"  // another error, which says nothing about the volume
-	Full                 IncidentKind = "reserve"     // free space fell to the reserve, or ran out
-	LiveImpact           IncidentKind = "live-data"   // the canary's fsyncs slowed on a volume with live data
-	Interrupted          IncidentKind = "interrupted" // the user ended the run
-	OutOfTime            IncidentKind = "out-of-time" // the max duration ended before all rounds had run
-	Aborted              IncidentKind = "cut"         // a round was aborted with writes in flight
-	SlowOperation        IncidentKind = "waited"      // an unmeasured operation took seconds
-	Regressed            IncidentKind = "regression"  // the run is slower than its baseline
-	BaselineInconclusive IncidentKind = "baseline"    // the comparison with the baseline is inconclusive
+	Stalled              IncidentKind = "stalled"               // the volume did not respond by a round's deadline
+	VolumeError          IncidentKind = "error"                 // the volume returned an I/O error, or crashed a server
+	ToolError            IncidentKind = "tool-error"            // another error, which says nothing about the volume
+	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out
+	LiveImpact           IncidentKind = "live-impact"           // the canary's fsyncs slowed on a volume with live data
+	Interrupted          IncidentKind = "interrupted"           // the user ended the run
+	OutOfTime            IncidentKind = "out-of-time"           // the max duration ended before all rounds had run
+	Aborted              IncidentKind = "aborted"               // a round was aborted with writes in flight
+	SlowOperation        IncidentKind = "slow-operation"        // an unmeasured operation took seconds
+	Regressed            IncidentKind = "regression"            // the run is slower than its baseline
+	BaselineInconclusive IncidentKind = "baseline-inconclusive" // the comparison with the baseline is inconclusive
 )
 
 // Incident is something that went wrong during a run.

@@ -52,7 +52,7 @@ type Finding struct {
 	Name      string              `json:"name"`            // the threshold's text, or the rule's name
 	Title     string              `json:"title,omitempty"` // displayed in place of Name
 	Topic     string              `json:"topic,omitempty"` // the server feature that it concerns, such as elections
-	Threshold *profiles.Threshold `json:"limit,omitempty"`
+	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	Status    Status              `json:"status"`
 	// Undecided reports that there was too little valid data, so that more rounds might decide. An
 	// undecided threshold at level warn has status Warn, its worst possible outcome.
@@ -64,7 +64,7 @@ type Finding struct {
 	NoData   bool              `json:"no_data,omitempty"`
 	Step     string            `json:"step,omitempty"` // its title
 	Labels   map[string]string `json:"labels,omitempty"`
-	Load     string            `json:"asked,omitempty"` // description of the load
+	Load     string            `json:"load,omitempty"` // description of the load
 	Unit     measure.Unit      `json:"unit,omitempty"`
 	OfMemory bool              `json:"of_memory,omitempty"` // the metric is server memory, independent of the volume
 	Observed *float64          `json:"observed,omitempty"`  // base unit
@@ -80,21 +80,21 @@ type Finding struct {
 	// MeasuredSeconds is the measuring time in seconds.
 	MeasuredSeconds float64 `json:"measured_seconds,omitempty"`
 	// FromCanary reports that the canary's samples, which cover the whole run, were used.
-	FromCanary bool `json:"watched,omitempty"`
+	FromCanary bool `json:"from_canary,omitempty"`
 	// EffectiveSamples is the effective sample size; 0 for statistics over rounds.
-	EffectiveSamples float64      `json:"effective,omitempty"`
+	EffectiveSamples float64      `json:"effective_samples,omitempty"`
 	Cause            *cause.Cause `json:"cause,omitempty"`
 	// Confounders names the rules that changed the result of the comparison, in order.
 	Confounders []string `json:"confounders,omitempty"`
 	// Fix is a fix specific to this finding. See Advice.
-	Fix string `json:"change,omitempty"`
+	Fix string `json:"fix,omitempty"`
 	// Log holds nats-server log lines from the same time, the most severe first.
 	Log []string `json:"log,omitempty"`
 	// Reasons explain the status: first the deciding reason, then supporting evidence, and last
 	// what could decide an undecided finding.
 	Reasons []string `json:"reasons"`
 	// Impact is the impact on NATS.
-	Impact string `json:"meaning,omitempty"`
+	Impact string `json:"impact,omitempty"`
 }
 
 // Reason returns all reasons on one line.
@@ -129,7 +129,7 @@ type Verdict struct {
 	// Skipped lists the thresholds that were not evaluated.
 	Skipped []string `json:"skipped,omitempty"`
 	// KeyMetrics are the profile's headline numbers.
-	KeyMetrics []KeyMetric `json:"carries,omitempty"`
+	KeyMetrics []KeyMetric `json:"key_metrics,omitempty"`
 	// Capacity is set for a plan that measured every resource.
 	Capacity *Capacity `json:"capacity,omitempty"`
 	// FirstTouch lists the measurements whose first round was slower. It does not affect the
@@ -163,7 +163,7 @@ type KeyMetric struct {
 	Unit  measure.Unit `json:"unit"`
 	// AtLeast reports that Value is a lower bound, because operations timed out.
 	AtLeast  bool     `json:"at_least,omitempty"`
-	Required *float64 `json:"asked,omitempty"` // by the workload or a threshold, if any
+	Required *float64 `json:"required,omitempty"` // by the workload or a threshold, if any
 }
 
 // ChangePoint is the time from which a volume stayed slower until the end of the run.
@@ -175,7 +175,7 @@ type ChangePoint struct {
 	After  float64 `json:"after_seconds"`
 	// Spent is the device's I/O until then, which estimates the size of a burst credit.
 	// It is nil if unknown.
-	Spent *Traffic `json:"spent,omitempty"`
+	Spent *Traffic `json:"traffic,omitempty"`
 }
 
 // FirstTouch is a measurement whose first round was significantly slower than the rest, as on a new
@@ -189,7 +189,7 @@ type FirstTouch struct {
 	First float64 `json:"first_seconds"`
 	Later float64 `json:"later_seconds"`
 	// LaterHigh is the upper end of the prediction interval for a later round, in seconds.
-	LaterHigh float64 `json:"later_most_seconds"`
+	LaterHigh float64 `json:"later_high_seconds"`
 }
 
 // Names of the findings about the run as a whole that other packages look for.

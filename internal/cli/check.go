@@ -232,7 +232,7 @@ func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) e
 		req.Set = append(req.Set, engine.Override{Parameter: "concurrency", Value: f.concurrency})
 	}
 	if f.role != "" {
-		req.Set = append(req.Set, engine.Override{Parameter: "place", Value: f.role})
+		req.Set = append(req.Set, engine.Override{Parameter: "placement", Value: f.role})
 	}
 	for _, set := range f.set {
 		name, value, ok := strings.Cut(set, "=")

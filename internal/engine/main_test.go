@@ -30,5 +30,5 @@ func raftStep(name, place string) *runner.Step {
 	if place != "all" {
 		probe.info.PeerFootprint = probes.Footprint{Bytes: 1 << 20, Files: 10}
 	}
-	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}}, Instance: probe}
+	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": place}}, Instance: probe}
 }

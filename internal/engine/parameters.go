@@ -198,7 +198,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
-		Writers: writers, GroupCommit: parameters["flushes"] == "shared",
+		Writers: writers, GroupCommit: parameters["fsyncs"] == "shared",
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
 	}}, nil

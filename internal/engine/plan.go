@@ -174,7 +174,7 @@ func (p *plan) checkTargets(o Options) error {
 	}
 	for _, s := range p.steps {
 		if s.Raft && !s.HasPeers() {
-			return cmderr.Usagef("step %s puts all %d servers on the first volume (place=all), and leaves none for --target: leave one of the two out", s.Title(), runner.ClusterSize)
+			return cmderr.Usagef("step %s puts all %d servers on the first volume (placement=all), and leaves none for --target: leave one of the two out", s.Title(), runner.ClusterSize)
 		}
 	}
 	return nil

@@ -106,8 +106,8 @@ func TestPlanCanary(t *testing.T) {
 	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
-	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms"}}})
-	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["every"] != "10ms" {
+	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
+	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["interval"] != "10ms" {
 		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
 	}
 	if with := p.step(t, "floor").Duration; with != without {
@@ -119,7 +119,7 @@ func TestPlanCanary(t *testing.T) {
 	if p := planned(t, Options{Profile: profile, AllowLive: true}); runner.CanaryOf(p.steps) != nil {
 		t.Error("a second canary runs beside live data")
 	}
-	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "every", Value: "10ms,20ms"}}}} {
+	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms,20ms"}}}} {
 		if o.Profile = profile; !cmderr.IsUsage(planError(o)) {
 			t.Errorf("%+v: %v, want a usage error", o, planError(o))
 		}
@@ -340,7 +340,7 @@ func TestPlanTargets(t *testing.T) {
 		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
 		{"three", []string{"b", "c", "d"}, []*runner.Step{raftStep("raft", "leader")}, "4 directories to measure"},
 		{"no Raft group", []string{"b"}, nil, "no chosen step runs one"},
-		{"all servers on the volume", []string{"b"}, []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "all")}, "place=all"},
+		{"all servers on the volume", []string{"b"}, []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "all")}, "placement=all"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -435,7 +435,7 @@ func TestPlanLinked(t *testing.T) {
 		t.Errorf("%d variants kept, notes %q", len(kept), p.notes)
 	}
 	foreign := Options{Server: Server{Program: "/bin/server", Version: "2.12.4"}}
-	if kept := p.runnable(foreign, "raft", variants()); len(kept) != 1 || kept[0].Parameters["place"] != "follower" {
+	if kept := p.runnable(foreign, "raft", variants()); len(kept) != 1 || kept[0].Parameters["placement"] != "follower" {
 		t.Errorf("%d variants kept", len(kept))
 	}
 	if len(p.notes) != 1 || !strings.Contains(p.notes[0], "step raft was left out") {
@@ -443,7 +443,7 @@ func TestPlanLinked(t *testing.T) {
 	}
 	unfit := variants()
 	unfit[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
-	if kept := p.runnable(Options{}, "raft", unfit); len(kept) != 1 || kept[0].Parameters["place"] != "leader" {
+	if kept := p.runnable(Options{}, "raft", unfit); len(kept) != 1 || kept[0].Parameters["placement"] != "leader" {
 		t.Errorf("%d variants kept", len(kept))
 	}
 	if last := p.notes[len(p.notes)-1]; last != "step raft was left out in part: a follower has nothing to do" {

@@ -144,7 +144,7 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		"consumers":          strconv.Itoa(w.Consumers),
 		"updates-per-second": strconv.FormatFloat(min(profiles.MaxStateWriteRate, max(0.01, whole.Demand().StateWrites/float64(max(1, w.Consumers)))), 'g', 3, 64),
 		"replicas":           strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
-		"flushes":            "own",
+		"fsyncs":             "own",
 		"groups":             strconv.Itoa(w.Groups),
 		"store-size":         w.Stored.String(),
 		"sync":               w.Sync,
@@ -158,7 +158,7 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}
 	if w.GroupCommit() {
-		set["flushes"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
+		set["fsyncs"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
 	}
 	if _, hasStreams := probes.Value(probe, "streams"); hasStreams && w.Publishers > 0 {
 		set[publishersParameter] = strconv.Itoa(w.Publishers)
@@ -177,7 +177,7 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 // or 0 if s runs the whole workload or the user chose its size.
 func stepScale(w profiles.Workload, s *runner.Step) float64 {
 	_, scale := probeWorkload(w, s.Instance)
-	if scale <= 1 || s.Labels["groups"]+s.Labels["streams"]+s.Labels["consumers"] != "" || s.Parameters["mode"] == "write" || s.Parameters["of"] == "stores" {
+	if scale <= 1 || s.Labels["groups"]+s.Labels["streams"]+s.Labels["consumers"] != "" || s.Parameters["mode"] == "write" || s.Parameters["scope"] == "stores" {
 		return 0
 	}
 	return scale

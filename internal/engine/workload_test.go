@@ -116,10 +116,10 @@ func TestWorkloadParameters(t *testing.T) {
 		{"rate=1000000", ServerSettings{}, "rate", "50000"},
 		{"", ServerSettings{Sync: "10s"}, "sync", "default"},
 		// Messages of replicated streams share fsyncs since nats-server 2.15.0.
-		{"", always, "flushes", "shared"},
+		{"", always, "fsyncs", "shared"},
 		{"", always, "concurrency", "64"},
-		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "flushes", "own"},
-		{"replicas=1", always, "flushes", "own"},
+		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "fsyncs", "own"},
+		{"replicas=1", always, "fsyncs", "own"},
 	} {
 		if got := plannedCheck(t, "quick", tt.workload, tt.server).step(t, "block-write").Parameters[tt.parameter]; got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)

@@ -29,9 +29,9 @@ type semaphoreCollector struct {
 }
 
 var (
-	waitsDesc = prometheus.NewDesc("storebench_io_slot_waits_total",
+	waitsDesc = prometheus.NewDesc("storebench_io_semaphore_waits_total",
 		"Operations on files that had to wait for one of nats-server's I/O slots (max_concurrent_io).", nil, nil)
-	waitSecondsDesc = prometheus.NewDesc("storebench_io_slot_wait_seconds_total", "How long those waited in all.", nil, nil)
+	waitSecondsDesc = prometheus.NewDesc("storebench_io_semaphore_wait_seconds_total", "How long those waited in all.", nil, nil)
 	monitorAgeDesc  = prometheus.NewDesc("storebench_monitor_age_seconds",
 		"How long ago the nats-server answered at its monitoring port. It grows while the server hangs.", nil, nil)
 )

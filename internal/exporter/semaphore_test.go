@@ -23,7 +23,7 @@ func TestSemaphore(t *testing.T) {
 	s.semaphore.server = at
 	wait := func() float64 {
 		s.semaphore.poll(t.Context())
-		m := s.families(t, asText)["storebench_io_slot_wait_seconds_total"].GetMetric()
+		m := s.families(t, asText)["storebench_io_semaphore_wait_seconds_total"].GetMetric()
 		if len(m) == 0 {
 			return -1
 		}

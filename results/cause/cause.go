@@ -15,10 +15,10 @@ type Name string
 
 // The causes.
 const (
-	Semaphore  Name = "slots"
+	Semaphore  Name = "io-semaphore"
 	Device     Name = "device"
-	Throttle   Name = "throttle above the device"
-	Blocked    Name = "blocked above the device"
+	Throttle   Name = "throttle"
+	Blocked    Name = "blocked"
 	CPU        Name = "CPU"
 	Memory     Name = "memory"
 	FileSystem Name = "file system"

@@ -301,18 +301,18 @@ func TestShortTimeout(t *testing.T) {
 		change func(*measure.Distribution)
 		want   results.Status
 	}{
-		{"a bound beyond the end", "disk.storm max < 10s", "bound", nil, results.Inconclusive},
+		{"a bound beyond the end", "disk.storm max < 10s", "timeout", nil, results.Inconclusive},
 		{"another metric", "disk.write max < 10s", "", nil, results.Inconclusive},
-		{"a quantile", "disk.write p99 < 10s", "bound", nil, results.Inconclusive},
-		{"a mean", "disk.write mean < 10s", "bound", nil, results.Inconclusive},
-		{"a mean that they break already", "disk.write mean < 3s", "bound", nil, results.Fail},
-		{"a shortest operation", "disk.write min < 10s", "bound", nil, results.Inconclusive},
-		{"the end itself", "disk.write max < 4s", "bound", nil, results.Fail},
-		{"at most the end", "disk.write max <= 4s", "bound", nil, results.Fail},
-		{"a bound before the end", "disk.write max < 3500ms", "bound", nil, results.Fail},
-		{"a quantile with a bound before the end", "disk.write p99 < 3500ms", "bound", nil, results.Fail},
-		{"operations that failed", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Failed = 1 }, results.Fail},
-		{"all are done", "disk.write max < 10s", "bound", func(d *measure.Distribution) { d.Unfinished, d.Stalls, d.Censored = 0, nil, nil }, results.Pass},
+		{"a quantile", "disk.write p99 < 10s", "timeout", nil, results.Inconclusive},
+		{"a mean", "disk.write mean < 10s", "timeout", nil, results.Inconclusive},
+		{"a mean that they break already", "disk.write mean < 3s", "timeout", nil, results.Fail},
+		{"a shortest operation", "disk.write min < 10s", "timeout", nil, results.Inconclusive},
+		{"the end itself", "disk.write max < 4s", "timeout", nil, results.Fail},
+		{"at most the end", "disk.write max <= 4s", "timeout", nil, results.Fail},
+		{"a bound before the end", "disk.write max < 3500ms", "timeout", nil, results.Fail},
+		{"a quantile with a bound before the end", "disk.write p99 < 3500ms", "timeout", nil, results.Fail},
+		{"operations that failed", "disk.write max < 10s", "timeout", func(d *measure.Distribution) { d.Failed = 1 }, results.Fail},
+		{"all are done", "disk.write max < 10s", "timeout", func(d *measure.Distribution) { d.Unfinished, d.Stalls, d.Censored = 0, nil, nil }, results.Pass},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -332,7 +332,7 @@ func TestShortTimeout(t *testing.T) {
 			if f.Status != test.want {
 				t.Errorf("%s (%s), want %s", f.Status, f.Reason(), test.want)
 			}
-			const advice = "--set disk.bound=10s"
+			const advice = "--set disk.timeout=10s"
 			if open := f.Status == results.Inconclusive; strings.Contains(f.Reason(), advice) != (open && test.until != "") || open && (f.Undecided || f.Margin != nil) {
 				t.Errorf("it says %q, undecided %v, headroom %s", f.Reason(), f.Undecided, show(f.Margin))
 			}

@@ -15,10 +15,10 @@ type CPUWait struct {
 	// Slices are those with at least 1 ms of CPU wait or device latency, in time order.
 	Slices []CPUWaitSlice `json:"slices,omitempty"`
 	// Sources lists the available sources: steal, quota, threads and sentinel (the jitter monitor).
-	Sources []string `json:"observed"`
+	Sources []string `json:"sources"`
 	// SoftwareDevice reports whether the volume's device is implemented in software on this machine (loop
 	// device, dm-crypt, FUSE), so that CPU contention slows its requests too.
-	SoftwareDevice bool `json:"device_served_here,omitempty"`
+	SoftwareDevice bool `json:"software_device,omitempty"`
 	// RunMaxDelay is the jitter monitor's max delay over the whole run, in seconds. One round may be too
 	// short to see a rare delay. It is 0 if only the round counts.
 	RunMaxDelay float64 `json:"-"`
@@ -31,17 +31,17 @@ type CPUWaitSlice struct {
 	// Steal is the steal time per CPU.
 	Steal float64 `json:"steal_seconds,omitempty"`
 	// Throttled is how long a cgroup's CPU quota throttled its tasks.
-	Throttled float64 `json:"quota_seconds,omitempty"`
+	Throttled float64 `json:"throttled_seconds,omitempty"`
 	// RunQueueDelay is the largest run-queue delay of a thread of this process (schedstat).
-	RunQueueDelay float64 `json:"threads_seconds,omitempty"`
+	RunQueueDelay float64 `json:"run_queue_seconds,omitempty"`
 	// Delay is the sum of the jitter monitor's wakeup delays, and Latest the largest.
-	Delay    float64 `json:"late_seconds,omitempty"`
-	MaxDelay float64 `json:"latest_seconds,omitempty"`
+	Delay    float64 `json:"delay_seconds,omitempty"`
+	MaxDelay float64 `json:"max_delay_seconds,omitempty"`
 	// VolumeShare is the share (0 to 1) of the used CPU time that went to serving the volume.
 	VolumeShare float64 `json:"volume_ratio,omitempty"`
 	// DeviceLatency is the device's mean latency for the slowest kind of request. If requests were in
 	// flight and none completed, it is the duration of that stall so far.
-	DeviceLatency float64 `json:"device_request_seconds,omitempty"`
+	DeviceLatency float64 `json:"device_latency_seconds,omitempty"`
 }
 
 const (

@@ -29,7 +29,7 @@ type distributionJSON struct {
 	// Each of Slices holds its index, its max latency, and pairs of bucket and count.
 	Slices   []int64List `json:"slices,omitempty"`
 	Stalls   []Stall     `json:"stalls,omitempty"`
-	Censored []Censored  `json:"given_up,omitempty"`
+	Censored []Censored  `json:"censored,omitempty"`
 }
 
 // int64List is a list with a fast decoder. Most of a result file consists of these.

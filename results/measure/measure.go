@@ -32,7 +32,7 @@ const (
 	Service Kind = "service"
 	// Batch is a batch whose operations all start together. Its maximum is the result, not an
 	// outlier.
-	Batch     Kind = "whole"
+	Batch     Kind = "batch"
 	Event     Kind = "event"     // a count of unwanted events
 	Integrity Kind = "integrity" // a count of acknowledged data that was lost
 	// Harness is the load generator's own lag, not a property of the volume.
@@ -47,11 +47,11 @@ const (
 	// Memory is the servers' memory use, which does not depend on the volume.
 	Memory Kind = "memory"
 	// Canary is the canary, which writes sequentially throughout the run.
-	Canary Kind = "watch"
+	Canary Kind = "canary"
 	// Unshared is the step's rate if each message needs its own fsync.
 	Unshared Kind = "unshared"
 	// Marker is an operation that slows others down, and is marked on their timeline.
-	Marker Kind = "mark"
+	Marker Kind = "marker"
 )
 
 // PartLabel is the label that names a part.
@@ -74,12 +74,12 @@ type Measurement struct {
 	Unit   Unit   `json:"unit"`
 	Kind   Kind   `json:"kind,omitempty"`
 	// TimeoutParam names the step parameter that holds the operations' timeout, if any.
-	TimeoutParam string `json:"given_up_after,omitempty"`
+	TimeoutParam string `json:"timeout_parameter,omitempty"`
 	// For a Part: PartOf is the metric of the whole, What describes the part, and Change is how to
 	// reduce it, if known.
 	PartOf      string `json:"part_of,omitempty"`
-	Description string `json:"what,omitempty"`
-	Fix         string `json:"change,omitempty"`
+	Description string `json:"description,omitempty"`
+	Fix         string `json:"fix,omitempty"`
 	// Labels are set by the probe, in addition to the step's labels.
 	Labels map[string]string `json:"labels,omitempty"`
 	Rounds []Round           `json:"rounds"`
@@ -124,7 +124,7 @@ type Round struct {
 // Context holds the system statistics of a round. A nil field was not observable (another operating
 // system, a container, no device).
 type Context struct {
-	Semaphore *SemaphoreWaits `json:"slots,omitempty"`
+	Semaphore *SemaphoreWaits `json:"io_semaphore,omitempty"`
 	Device    *Device         `json:"device,omitempty"`
 	Pressure  *Pressure       `json:"pressure,omitempty"`
 	CPU       *CPU            `json:"cpu,omitempty"`
@@ -133,9 +133,9 @@ type Context struct {
 	// DownstreamRequests counts all requests that may have moved data out of this machine's memory:
 	// writes and flushes on any disk, and network packets sent. It is set for a volume without a
 	// device whose server process is visible (FUSE).
-	DownstreamRequests *uint64 `json:"onward_requests,omitempty"`
+	DownstreamRequests *uint64 `json:"downstream_requests,omitempty"`
 	// CPUWait records when the round's threads waited for a CPU.
-	CPUWait *CPUWait `json:"withheld,omitempty"`
+	CPUWait *CPUWait `json:"cpu_wait,omitempty"`
 	// Log holds up to MaxLogLines storage-related log lines of external nats-server processes, the most
 	// severe first.
 	Log []LogLine `json:"server_log,omitempty"`
@@ -143,9 +143,9 @@ type Context struct {
 
 // LogLine is a line that a nats-server logged.
 type LogLine struct {
-	Text    string  `json:"text"`                   // with the server's number and the log level
-	Kind    string  `json:"kind,omitempty"`         // the class of the message
-	Seconds float64 `json:"took_seconds,omitempty"` // the duration that it reports, or 0
+	Text    string  `json:"text"`                       // with the server's number and the log level
+	Kind    string  `json:"kind,omitempty"`             // the class of the message
+	Seconds float64 `json:"duration_seconds,omitempty"` // the duration that it reports, or 0
 }
 
 // MaxLogLines is the number of log lines that a round keeps.
@@ -168,7 +168,7 @@ func (c *Cache) Cold() bool { return c == nil || c.Unknown == "" && c.Resident =
 // SemaphoreWaits holds nats-server's own counters (Varz.DiskIOWaitStats) of waits for its I/O
 // semaphore. A wait still pending at the end of the round is counted only in Waiters.
 type SemaphoreWaits struct {
-	Size    int     `json:"slots"` // max_concurrent_io, such as 4,096
+	Size    int     `json:"size"` // max_concurrent_io, such as 4,096
 	Waiters int64   `json:"waiters"`
 	Waits   uint64  `json:"waits"`            // completed waits
 	Seconds float64 `json:"wait_seconds"`     // total

@@ -72,7 +72,7 @@ func passRun(t testing.TB) *results.Run {
 	}
 	run.Profile.KeyMetrics = []profiles.KeyMetric{
 		newKeyMetric(t, "fsync.fdatasync rate", "Flushes a second", ""),
-		newKeyMetric(t, "term-vote.groups_elected value", "Raft groups elected within {bound}", "raft-groups"),
+		newKeyMetric(t, "term-vote.groups_elected value", "Raft groups elected within {storm-timeout}", "raft-groups"),
 	}
 	return run
 }
@@ -269,7 +269,7 @@ func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]strin
 	}
 	for _, at := range (profiles.Step{Set: set}).Variants() {
 		step := results.Step{Name: "term-vote", Probe: "term-vote", Labels: at, Parameters: maps.Clone(at)}
-		step.Parameters["mode"], step.Parameters["bound"] = "storm", "4s"
+		step.Parameters["mode"], step.Parameters["storm-timeout"] = "storm", "4s"
 		for _, axis := range axes {
 			step.Variant = strings.TrimSpace(step.Variant + " " + axis.Parameter + "=" + at[axis.Parameter])
 		}
@@ -305,7 +305,7 @@ func stormStep(name, semaphore string) results.Step {
 	return results.Step{
 		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
 		Topic: "elections", Load: "2,000 Raft groups, each a voter, " + measure.FormatParameter(semaphore) + " I/O slots",
-		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "bound": "4s", "io-semaphore": semaphore},
+		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "storm-timeout": "4s", "io-semaphore": semaphore},
 	}
 }
 

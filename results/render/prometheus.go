@@ -49,7 +49,7 @@ func (e *exposition) addRun(r Report) {
 	info := []string{
 		"run", run.ID, "profile_id", run.Profile.ID(), "version", run.Tool.Version, "nats_server", run.Tool.NATSServer,
 		"file_system", run.Volume.FileSystem, "device", run.Volume.Device.Name, "kernel", run.Host.Kernel,
-		"durability", string(r.Verdict.Durability.State), "slots", joinInts(run.Semaphore.Evaluated),
+		"durability", string(r.Verdict.Durability.State), "io_semaphore", joinInts(run.Semaphore.Evaluated),
 	}
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
 		info = append(info, "label_"+labelName(name), run.Labels[name])
@@ -67,23 +67,23 @@ func (e *exposition) addRun(r Report) {
 
 // addFinding adds the series of a threshold or run rule.
 func (e *exposition) addFinding(f results.Finding) {
-	labels := append([]string{"limit", f.Name, "step", f.Step}, measurementLabels(f.Labels)...)
+	labels := append([]string{"threshold", f.Name, "step", f.Step}, measurementLabels(f.Labels)...)
 	level := "fail"
 	if f.Threshold != nil {
 		level = string(f.Threshold.Level)
 	}
 	labels = append(labels, "level", level)
-	e.addStatus("storebench_limit", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
+	e.addStatus("storebench_threshold", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
 	if f.Threshold == nil {
 		return
 	}
 	unit := unitSuffix[f.Unit]
-	e.addGauge("storebench_limit_bound"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
+	e.addGauge("storebench_threshold"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
 	if f.Observed != nil {
-		e.addGauge("storebench_limit_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
+		e.addGauge("storebench_threshold_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
 	}
 	if f.Margin != nil {
-		e.addGauge("storebench_limit_margin_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Margin, labels...)
+		e.addGauge("storebench_threshold_margin_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Margin, labels...)
 	}
 }
 
@@ -164,7 +164,7 @@ func samePair(a, b *dto.LabelPair) bool {
 }
 
 // reservedLabels are the names that a measurement's labels must not replace.
-var reservedLabels = []string{"path", "profile", "limit", "step", "level", "metric", "status", "reason", "quantile"}
+var reservedLabels = []string{"path", "profile", "threshold", "step", "level", "metric", "status", "reason", "quantile"}
 
 // measurementLabels returns alternating names and values, with names that are valid and not reserved.
 func measurementLabels(labels map[string]string) []string {

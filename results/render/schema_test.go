@@ -53,7 +53,7 @@ func TestSchemaRejects(t *testing.T) {
 		"a number as text":       {`"seed": 42`, `"seed": "42"`},
 		"no start":               {`"started": `, `"begun": `},
 		"an odd distribution":    {`"min_nanoseconds": `, `"min_milliseconds": `},
-		"more than all the time": {`"budget_seconds": 15`, `"budget_seconds": -15`},
+		"more than all the time": {`"max_duration_seconds": 15`, `"max_duration_seconds": -15`},
 	} {
 		broken := bytes.Replace(data, []byte(change[0]), []byte(change[1]), 1)
 		if bytes.Equal(broken, data) {

@@ -94,7 +94,7 @@ func (l IOLimit) String() string {
 type Clock struct {
 	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
 	// Synchronised reports whether NTP or the like disciplines the clock; nil if unknown.
-	Synchronised *bool `json:"synchronised,omitempty"`
+	Synchronised *bool `json:"synchronized,omitempty"`
 	// MaxError is the kernel's estimate of the max error in seconds; 0 if not synchronised.
-	MaxError float64 `json:"off_seconds,omitempty"`
+	MaxError float64 `json:"max_error_seconds,omitempty"`
 }

@@ -41,14 +41,14 @@ type Volume struct {
 	// ThinPool is set if the volume is on a device-mapper thin pool.
 	ThinPool *ThinPoolInfo `json:"thin_pool,omitempty"`
 	// Unresponsive reports that the volume did not respond, so that only mount table data is known.
-	Unresponsive bool `json:"silent,omitempty"`
+	Unresponsive bool `json:"unresponsive,omitempty"`
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
 	// as unresponsive.
 	Incomplete bool `json:"incomplete,omitempty"`
 	// ReadLatency is the latency of a direct read in seconds; 0 if none was made.
-	ReadLatency float64 `json:"answer_seconds,omitempty"`
+	ReadLatency float64 `json:"read_latency_seconds,omitempty"`
 	// ReadError is the error of that read.
-	ReadError string `json:"fault,omitempty"`
+	ReadError string `json:"read_error,omitempty"`
 	// Notes explain what could not be determined.
 	Notes []string `json:"notes,omitempty"`
 }

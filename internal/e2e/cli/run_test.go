@@ -62,14 +62,14 @@ func TestPlanGrowingQueue(t *testing.T) {
 const capacityProfile = `name: capacity
 description: only the steps that measure capacity
 workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 150, sync: default, cipher: none, compression: none}
-budget: 15s
+max-duration: 15s
 rounds: 3
 steps:
   - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms}
   - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
-limits:
-  - {limit: write-iops value > 0.5x, level: fail, why: publishers time out}
-  - {limit: fsync.throughput value > 0.01x, level: fail, why: publishers time out}
+thresholds:
+  - {threshold: write-iops value > 0.5x, level: fail, rationale: publishers time out}
+  - {threshold: fsync.throughput value > 0.01x, level: fail, rationale: publishers time out}
 `
 
 // TestPlanOnThrottledVolume: 150 consumers need 1,500 IOPS. A busy machine can only lower the capacity.
@@ -89,13 +89,13 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 const soakProfile = `name: short-soak
 description: small durable writes in short rounds
 workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, raft-groups: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
-budget: 4m
-steady: true
+max-duration: 4m
+soak: true
 rounds: 30
 steps:
   - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
-limits:
-  - {limit: fsync.fdatasync max < 10s, title: Max fsync latency, level: fail, why: every write waits}
+thresholds:
+  - {threshold: fsync.fdatasync max < 10s, title: Max fsync latency, level: fail, rationale: every write waits}
 `
 
 // TestSoakInterrupted: an interrupted soak evaluates the rounds that it completed.

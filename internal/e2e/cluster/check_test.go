@@ -59,8 +59,8 @@ func TestRoles(t *testing.T) {
 	if r := doc.Raft; r == nil || !r.Linked || r.Server != doc.Tool.NATSServer || r.Peers == nil || r.Peers.Path != g.memory || len(r.Targets) > 0 {
 		t.Errorf("servers are %+v, want the linked version with its peers in %s", doc.Raft, g.memory)
 	}
-	acks(t, doc, "raft-propose place=leader")
-	acks(t, doc, "raft-propose place=follower")
+	acks(t, doc, "raft-propose placement=leader")
+	acks(t, doc, "raft-propose placement=follower")
 	requireContains(t, o.Stdout, "this says nothing about the volume under a leader")
 }
 
@@ -79,11 +79,11 @@ func TestInstalledServerOnThreeTargets(t *testing.T) {
 			}
 		})
 	}
-	const snapshotThreshold = "meta-snapshot.whole max < 2s"
+	const snapshotThreshold = "meta-snapshot.total max < 2s"
 	profile := writeProfile(t, proposeStep("1s")+`
   - name: meta-snapshot
     probe: meta-snapshot
-    set: {place: leader}
+    set: {placement: leader}
     duration: 1s`, ackThreshold, snapshotThreshold)
 	o, doc := run(t, "check", g.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
 	if r := doc.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {

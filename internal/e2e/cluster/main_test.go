@@ -36,7 +36,7 @@ func proposeStep(duration string) string {
 	return `
   - name: raft-propose
     probe: raft-propose
-    set: {mode: open, place: leader}
+    set: {mode: open, placement: leader}
     warmup: 200ms
     duration: ` + duration
 }
@@ -46,7 +46,7 @@ func writeProfile(t *testing.T, steps string, thresholds ...string) string {
 	t.Helper()
 	text := `name: cluster
 description: Raft steps only
-budget: 4m
+max-duration: 4m
 rounds: 1
 workload:
   messages-per-second: 100
@@ -57,9 +57,9 @@ workload:
   sync: default
   cipher: none
   compression: none
-steps:` + steps + "\nlimits:\n"
+steps:` + steps + "\nthresholds:\n"
 	for _, threshold := range thresholds {
-		text += fmt.Sprintf("  - limit: %s\n    level: fail\n    why: test\n", threshold)
+		text += fmt.Sprintf("  - threshold: %s\n    level: fail\n    rationale: test\n", threshold)
 	}
 	path := filepath.Join(t.TempDir(), "cluster.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -70,7 +70,7 @@ func profile(t *testing.T, steps ...string) string {
 	text := `name: test
 description: short rounds
 workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, raft-groups: 8, sync: default, cipher: none, compression: none, io-semaphore: 0}
-budget: 4m
+max-duration: 4m
 rounds: 1
 steps:
 `
@@ -78,11 +78,11 @@ steps:
 	for i, step := range steps {
 		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
 		if strings.HasPrefix(step, "probe: fsync,") {
-			thresholds = `{limit: "fsync.fdatasync max < 1h", level: fail, why: "Any volume meets it."}`
+			thresholds = `{threshold: "fsync.fdatasync max < 1h", level: fail, rationale: "Any volume meets it."}`
 		}
 	}
 	file := filepath.Join(t.TempDir(), "test.yaml")
-	must(t, os.WriteFile(file, []byte(text+"limits: ["+thresholds+"]\n"), 0o600))
+	must(t, os.WriteFile(file, []byte(text+"thresholds: ["+thresholds+"]\n"), 0o600))
 	return file
 }
 

@@ -26,7 +26,7 @@ const parts = 4
 func everyProbe(t *testing.T, part int) string {
 	t.Helper()
 	small := map[string]string{
-		"max-bytes": "1MiB", "groups": "8", "bound": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
+		"max-bytes": "1MiB", "groups": "8", "storm-timeout": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
 		"stored": "256KiB", "consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
 	}
 	var steps []string

@@ -58,7 +58,7 @@ func TestElectionStormSyscalls(t *testing.T) {
 	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, bound: 1m, groups: %d, role: %s}", groups, role)
+			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, storm-timeout: 1m, groups: %d, role: %s}", groups, role)
 			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step))
 			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 			if storms == 0 {
@@ -84,7 +84,7 @@ func TestBlockWriteSyscalls(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			doc := filepath.Join(t.TempDir(), "run.json")
-			step := "probe: block-write, duration: 500ms, set: {mode: open, flushes: own, sync: " + mode + "}"
+			step := "probe: block-write, duration: 500ms, set: {mode: open, fsyncs: own, sync: " + mode + "}"
 			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step), "-o", "json="+doc)
 			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)

@@ -52,7 +52,7 @@ func newProbe(t *testing.T, name string, parameters ...string) probes.Probe {
 		t.Fatal(err)
 	}
 	if p.Info().Raft {
-		parameters = append([]string{"form-bound=90s"}, parameters...)
+		parameters = append([]string{"startup-timeout=90s"}, parameters...)
 	}
 	for _, parameter := range parameters {
 		name, value, _ := strings.Cut(parameter, "=")

@@ -46,7 +46,7 @@ func TestServerOnVolumeNeverStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	sabotage(t, env, "/server-0", "exec sleep 1000")
-	r := metric(t, run(t, newProbe(t, "raft-propose", "form-bound=15s"), env), "cluster_formed")
+	r := metric(t, run(t, newProbe(t, "raft-propose", "startup-timeout=15s"), env), "cluster_formed")
 	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
@@ -60,7 +60,7 @@ func TestNoServerStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	sabotage(t, env, ".", "exec sleep 1000")
-	_, err := newProbe(t, "raft-propose", "form-bound=2s").Run(t.Context(), env)
+	_, err := newProbe(t, "raft-propose", "startup-timeout=2s").Run(t.Context(), env)
 	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
 		t.Errorf("got %v, want a FormError with the server's log", err)
 	}
@@ -164,7 +164,7 @@ func TestCatchup(t *testing.T) {
 		missed     float64 // bytes, at least
 	}{
 		"wipe": {[]string{"delivery=push", "ack-policy=all", "cipher=chacha", "route-bandwidth=8MiB", "route-delay=5ms"}, 8 << 20},
-		"wal":  {[]string{"ack-policy=none", "pull-batch=10", "go-memory-limit=256MiB", "settle=500ms"}, 1.9 * (1 << 20)},
+		"wal":  {[]string{"ack-policy=none", "pull-batch=10", "go-memory-limit=256MiB", "settle-time=500ms"}, 1.9 * (1 << 20)},
 	} {
 		t.Run(cause, func(t *testing.T) {
 			p := newProbe(t, "catchup", append(test.parameters, "cause="+cause, "stream-size=8MiB", "consumers=2", "rate=100")...)

@@ -53,7 +53,7 @@ func TestHungVolume(t *testing.T) {
 func TestFollowerIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "raft-propose", "place=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
+	wait := start(t, newProbe(t, "raft-propose", "placement=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
 	setFaults(t, volume, "error EIO on flush")
 	_, err := wait()
 	if !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) || !strings.Contains(err.Error(), "nats-server 0: [error] ") {
@@ -66,7 +66,7 @@ func TestSlowVotes(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, newVolume(t, "flush 1500ms").Path(), time.Second)
 	env.Raft.Memory = ""
-	measured, err := newProbe(t, "raft-propose", "form-bound=1s", "place=all").Run(t.Context(), env)
+	measured, err := newProbe(t, "raft-propose", "startup-timeout=1s", "placement=all").Run(t.Context(), env)
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestFullStateWaitsForSync(t *testing.T) {
 func TestRecoveryAfterKill(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t, "bandwidth 20MB/s")
-	for _, variant := range [][]string{{"of=server"}, {"of=stores", "cipher=chacha", "compression=s2"}} {
+	for _, variant := range [][]string{{"scope=server"}, {"scope=stores", "cipher=chacha", "compression=s2"}} {
 		p := newProbe(t, "recovery", append(variant, "state=killed", "streams=2", "stored=3MB", "block-size=1MiB", "consumers=2", "store-size=1GB")...)
 		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
 		restart := metric(t, measured, "restart")

@@ -43,7 +43,7 @@ func raftStep(name, place string, peer probes.Footprint) *Step {
 		peer = probes.Footprint{}
 	}
 	return &Step{
-		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"place": place}},
+		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": place}},
 		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer}},
 	}
 }

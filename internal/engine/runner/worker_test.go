@@ -37,7 +37,7 @@ func TestStoppedRound(t *testing.T) {
 	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
-	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: map[string]string{"every": "10s"}}, probe, send)
+	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: map[string]string{"interval": "10s"}}, probe, send)
 	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "stopped for 5.0 s") || strings.Contains(sent.String(), "metric") {
 		t.Errorf("it ended with %v and told %s", err, &sent)
 	}

@@ -39,7 +39,7 @@ var truths = map[string]func(v *sim.Volume, s *step, duration float64) sim.Truth
 		return sim.Truth{Rate: bare.ClosedLoop(duration, 1, sequential).Rate * syncEvery}
 	},
 	"block-write.store": func(v *sim.Volume, s *step, duration float64) sim.Truth {
-		streams, always, shared := int(s.param("streams")), s.Parameters["sync"] == "always", s.Parameters["flushes"] == "shared"
+		streams, always, shared := int(s.param("streams")), s.Parameters["sync"] == "always", s.Parameters["fsyncs"] == "shared"
 		switch {
 		case s.Parameters["mode"] == "closed" && shared:
 			truth := v.ClosedLoop(duration, streams, func(d *sim.Disk, t float64) float64 { return d.Commit(t) + v.Follower(t, duration) })

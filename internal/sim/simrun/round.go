@@ -279,7 +279,7 @@ func (x *simulation) blockWrite(s *step) round {
 		}
 		op = func(int) { x.sleepUntil(x.now() + latency) }
 	}
-	writers, shared := 1, s.Parameters["flushes"] == "shared"
+	writers, shared := 1, s.Parameters["fsyncs"] == "shared"
 	if shared {
 		writers = int(s.param("concurrency")) / streams
 	}

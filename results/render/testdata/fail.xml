@@ -11,7 +11,7 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="Election storm of 2,000 Raft groups" classname="storebench.small.election-storm" time="4.000">
-			<failure message="observed &gt; 4.00 s, threshold max &lt; 4 s, cause slots" type="fail"><![CDATA[Election storm of 2,000 Raft groups
+			<failure message="observed &gt; 4.00 s, threshold max &lt; 4 s, cause io-semaphore" type="fail"><![CDATA[Election storm of 2,000 Raft groups
 Threshold: term-vote.election max < 4s
 Step: election-storm: 2,000 Raft groups, each a voter, 6 I/O slots
 Result: > 4.00 s, measured for 4 s

@@ -1,11 +1,11 @@
 name: small
 description: Two short steps, for the saved runs of the CLI tests.
 workload: {messages-per-second: 1000, message-size: 1KiB, streams: 4, consumers: 43, raft-groups: 2000, sync: default, cipher: none, compression: none, io-semaphore: 0}
-budget: 20s
+max-duration: 20s
 rounds: 5
 steps:
   - {name: fsync, probe: fsync, set: {concurrency: "1"}, duration: 300ms}
   - {name: write, probe: block-write, set: {mode: open, concurrency: "4"}, duration: 100ms}
-limits:
-  - {limit: fsync.fdatasync p50 < 100ms, level: fail, why: A healthy volume passes this.}
-  - {limit: fsync.fdatasync p50 < 10ms, level: warn, why: A slow volume gets a warning.}
+thresholds:
+  - {threshold: fsync.fdatasync p50 < 100ms, level: fail, rationale: A healthy volume passes this.}
+  - {threshold: fsync.fdatasync p50 < 10ms, level: warn, rationale: A slow volume gets a warning.}
